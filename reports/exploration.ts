@@ -21,7 +21,7 @@ import { type CoverageReport, assertionLines, coverageLines } from './coverage.t
 import type { FoundFailure, SearchFinding } from './findings/finding.ts';
 import { listFailures } from './findings/failure-lines.ts';
 import { listFindings } from './findings/list-lines.ts';
-import { cut, targetWords } from './words.ts';
+import { cut, describeLeaderChanges, targetWords } from './words.ts';
 
 export type { FoundFailure, SearchFinding };
 
@@ -53,6 +53,8 @@ export interface ExplorationReport extends ExplorationState {
   /** Number of runs requested, if there was a limit. */
   readonly planned?: number;
   readonly operations: number;
+  /** Over all runs. Absent if no node was seen to lead. */
+  readonly leaderChanges?: number | undefined;
   /** Each claim of the target, with the number of valid runs that tested it. */
   readonly claims?: readonly { readonly property: string; readonly runs: number }[];
   /** Each `sometimes` and `always`, with the number of judged runs that have reached it. The rarest first. */
@@ -178,10 +180,9 @@ function headWords(report: ExplorationReport): string {
 function searchedWords(report: ExplorationReport): string {
   const { operations, behaviours, failures, real, findings = [] } = report;
   const found = findings.length > 0 ? plural(findings.length, 'finding') : failureWords(failures);
-  if (real !== undefined) return `${plural(operations, 'operation')}, ${found}`;
-  return [speedWords(report), plural(operations, 'operation'), plural(behaviours, 'behaviour'), found].join(
-    ', ',
-  );
+  const work = plural(operations, 'operation');
+  const done = real === undefined ? [speedWords(report), work, plural(behaviours, 'behaviour')] : [work];
+  return [[...done, found].join(', '), ...describeLeaderChanges(report.leaderChanges)].join('; ');
 }
 
 /** The evidence for a pass. The claim that the fewest runs have tested comes first. */

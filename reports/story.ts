@@ -17,13 +17,14 @@ import {
   type Diagnosis,
   type FaultRecord,
   type RunResults,
+  countLeaderChanges,
 } from '../harness/store/results.ts';
 import { describeAdded, describeNeeds, describeShrunk, describeSuspects, findSuspects } from './cause.ts';
 import { describeCertain } from './certain.ts';
 import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
 import { WHY_RECIPE } from './recipe.ts';
 import { buildScene, type Scene } from './scene.ts';
-import { isDecisive, tallyFaults } from './words.ts';
+import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
 
 /** Equal problems of one check. The first stands for all. */
 export interface ProblemGroup {
@@ -234,13 +235,14 @@ function describeOpenClaims(results: RunResults): Reason[] {
   });
 }
 
-function describeProbes({ faults }: RunResults): Reason {
+function describeProbes({ faults, leaders }: RunResults): Reason {
   if (faults.length === 0) return { holds: 'unknown', words: 'No fault was injected.' };
   const { confirmed, masked } = tallyFaults(faults);
   const rest = masked === 0 ? '' : `; other faults masked ${masked}`;
+  const changes = describeLeaderChanges(countLeaderChanges({ leaders }));
   return {
     holds: confirmed + masked === faults.length,
-    words: `Probes confirmed ${confirmed} of ${plural(faults.length, 'fault')}${rest}.`,
+    words: `${[`Probes confirmed ${confirmed} of ${plural(faults.length, 'fault')}${rest}`, ...changes].join('; ')}.`,
   };
 }
 

@@ -13,6 +13,7 @@ import {
   type ClaimResult,
   type EarlyStop,
   type FaultRecord,
+  type Hold,
   type RunResults,
   type TestPlan,
 } from '../harness/store/results.ts';
@@ -125,13 +126,29 @@ export function confirmationWords({ confirmed, masked }: FaultRecord): 'yes' | '
   return confirmed ? 'yes' : masked === true ? 'masked' : 'no';
 }
 
+/** Empty if no node was seen to lead. */
+export function describeLeaderChanges(count: number | undefined): string[] {
+  if (count === undefined) return [];
+  return [
+    count === 0 ? 'no change of leader, so no failover was tested' : `${plural(count, 'change')} of leader`,
+  ];
+}
+
+function describeHold({ isReached, waitedMs, leader, successor }: Hold): string {
+  const waited = formatDuration(waitedMs);
+  if (!isReached) return `and no other node took over within ${waited}`;
+  return leader === undefined || successor === undefined
+    ? `until the other nodes served, after ${waited}`
+    : `until ${successor} took over from ${leader}, after ${waited}`;
+}
+
 /** The fault with its trigger, and how the runtime injected it: `n3 killed, at a new leader`; `native: SIGKILL`. */
-export function faultWords({ description, trigger, way }: FaultRecord): {
+export function faultWords({ description, trigger, hold, way }: FaultRecord): {
   readonly done: string;
   readonly how: string;
 } {
   return {
-    done: trigger === undefined ? description : `${description}, ${trigger}`,
+    done: [description, trigger, hold && describeHold(hold)].filter(Boolean).join(', '),
     how: way === undefined ? 'not recorded' : `${way.means}: ${way.how}`,
   };
 }

@@ -13,7 +13,8 @@ import type { Habits } from '../history/habits.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Invocation } from './client.ts';
 
-const GIVEN_UP: Reply = { kind: 'lost', error: 'the client gave up waiting' };
+export const GAVE_UP = 'the client gave up waiting';
+const GIVEN_UP: Reply = { kind: 'lost', error: GAVE_UP };
 /** A client gives up within this time, so that its next attempt can overtake the first. */
 const PATIENCE_MS = 10;
 /** The largest share of a request's timeout that a slow link takes each way. */

@@ -13,7 +13,7 @@ import type { Random } from '../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../base/time.ts';
 import { type Caller, callers } from './caller.ts';
 import type { Client, ClientFactory, Completion, Invocation } from './client.ts';
-import type { Disturbance, Impatience } from './impatience.ts';
+import { type Disturbance, GAVE_UP, type Impatience } from './impatience.ts';
 import type { TargetBugDetector } from './mistakes.ts';
 import { Refusals } from './refusals.ts';
 import { CLIENT_BUG } from '../history/errors.ts';
@@ -24,6 +24,8 @@ const GRACE_MS = 250;
 const PAUSE_MS = 50;
 /** How long a thread stays away from its own node, at least. */
 const AWAY_MS_MIN = 1000;
+/** How long a request to a node that the thread avoids gets to leave. */
+const SENDING_MS = 1;
 /** One thread in this number stays away from a crowded node, because some bugs show only from another node. */
 const UNCROWDED_EVERY = 4;
 
@@ -35,6 +37,8 @@ export interface Routing {
   readonly returnsHome?: boolean;
   /** Whether it slows down at a node that refuses its operations, and then leaves. */
   readonly backsOff?: boolean;
+  /** Whether some threads leave the nodes that a fault takes away (run/drive/sides.ts). */
+  readonly takesSides?: boolean;
   /** Whether it keeps one node for the whole run. Leaving a failing instance would hide that it never recovers. */
   readonly staysWithNode?: boolean;
 }
@@ -86,6 +90,9 @@ export class ClientWorker {
   #key: Invocation['key'];
   #opened: OpenClient | undefined;
   #pinned: NodeId | undefined;
+  #avoided: readonly NodeId[] = [];
+  /** Present during an operation. Ends it with an unknown outcome. */
+  #giveUp: (() => void) | undefined;
   /** What happens to the requests of the latest operation. */
   #disturbance: Disturbance | undefined;
   readonly #refusals: Refusals | undefined;
@@ -101,6 +108,11 @@ export class ClientWorker {
 
   get process(): number {
     return this.#process;
+  }
+
+  /** Undefined until the next operation opens a client. */
+  get node(): NodeId | undefined {
+    return this.#opened?.node;
   }
 
   /** Performs one operation. Never rejects, and always ends. */
@@ -145,6 +157,20 @@ export class ClientWorker {
   pin(node: NodeId): void {
     this.#pinned = node;
     if (this.#opened?.node !== node) this.#reopen();
+  }
+
+  /**
+   * Keeps this thread away from these nodes, until the next call. It leaves such a node by giving up an operation. The
+   * history then shows that its process has ended, and with it any lock that lasts as long as its connection.
+   */
+  avoid(nodes: readonly NodeId[]): void {
+    const { system, nodes: all } = this.#options.cluster;
+    this.#avoided = (system?.entries ?? all).every((node) => nodes.includes(node)) ? [] : nodes;
+    if (this.#mustLeave) this.#giveUp?.();
+  }
+
+  get #mustLeave(): boolean {
+    return this.#opened !== undefined && this.#avoided.includes(this.#opened.node);
   }
 
   /** Lets the client release its connections. */
@@ -195,7 +221,8 @@ export class ClientWorker {
     const { reaches } = this.#options;
     // A thread stays beside the same node for the whole run, whichever nodes join or leave.
     const beside = reaches === undefined ? undefined : cluster.nodes[this.#thread % cluster.nodes.length];
-    const isNear = (node: NodeId): boolean => beside === undefined || reaches?.(beside, node) !== false;
+    const isNear = (node: NodeId): boolean =>
+      !this.#avoided.includes(node) && (beside === undefined || reaches?.(beside, node) !== false);
     const near = (): readonly NodeId[] => {
       const reachable = members().filter(isNear);
       return reachable.length === 0 ? members() : reachable;
@@ -258,10 +285,17 @@ export class ClientWorker {
     void cluster.time.sleep(timeoutMs + GRACE_MS, finished).then(() => {
       if (!finished.aborted) resolve({ type: 'info', error: `timed out after ${timeoutMs} ms` });
     });
+    this.#giveUp = () => resolve({ type: 'info', error: GAVE_UP });
     try {
-      Promise.resolve(this.#invoke(client, invocation, timeoutMs)).then(resolve, reject);
+      const invoked = Promise.resolve(this.#invoke(client, invocation, timeoutMs));
+      if (!this.#mustLeave) invoked.then(resolve, reject);
+      else {
+        invoked.catch(reject);
+        void cluster.time.sleep(SENDING_MS).then(this.#giveUp);
+      }
       return await promise;
     } finally {
+      this.#giveUp = undefined;
       this.#caller.operation = this.invocationIndex = undefined;
       finished.ring();
     }

@@ -285,6 +285,8 @@ export interface Cluster extends Partial<Parts> {
    * failed. With `everyMs` it also does so at that interval, and only then includes the statuses.
    */
   inspect?(look: (seen: Inspection) => void, everyMs?: number): void;
+  /** Present where `inspect` is. Calls `look` once, before any time passes. A node that is down has no status. */
+  peek?(look: (node: NodeId, status: NodeStatus | undefined) => void): void;
   /** Returns whether the node is running, paused or down. */
   state(node: NodeId): Promise<NodeState>;
   /** Kills the node immediately, as SIGKILL does, even if it is paused. Its unsynced writes are lost. */

@@ -22,10 +22,21 @@ const SURVEY_MS = 100;
 export interface FaultLedger
   extends NodeTracker, CutTracker, ConditionTracker, DiskTracker, ClientCuts, MemberTracker {
   readonly cluster: FullCluster;
+  /** Present if the run follows its leader. It knows more than a single question to the nodes can show. */
+  readonly findLeader?: (() => Promise<Leader | undefined>) | undefined;
+}
+
+export interface Leader {
+  readonly node: NodeId;
+  readonly epoch: number;
 }
 
 /** Makes the ledger of a cluster, with a `membership` if the members of the target can change. */
-export function createLedger(cluster: Cluster, membership?: Membership): FaultLedger {
+export function createLedger(
+  cluster: Cluster,
+  membership?: Membership,
+  findLeader?: FaultLedger['findLeader'],
+): FaultLedger {
   const full = withEveryPart(cluster);
   // Faults change links concurrently. Serialising the changes keeps the ledger in step with the cluster.
   const enqueue = oneAtATime();
@@ -37,6 +48,7 @@ export function createLedger(cluster: Cluster, membership?: Membership): FaultLe
   return {
     cluster: full,
     ...nodes,
+    ...(findLeader && { findLeader, leader: async () => (await findLeader())?.node }),
     ...cuts,
     ...conditions,
     ...disks,
@@ -79,7 +91,7 @@ function trackNodes(cluster: Cluster, tracker: MemberTracker): NodeTracker {
     upheavals: () => upheavals,
     strike: (node) => struck.add(node),
     release: (node) => struck.remove(node),
-    leader: () => findLeader(cluster, healthy()),
+    leader: () => askForLeader(cluster, healthy()),
   };
 }
 
@@ -101,7 +113,7 @@ class Marks {
   }
 }
 
-async function findLeader(cluster: Cluster, nodes: readonly NodeId[]): Promise<NodeId | undefined> {
+async function askForLeader(cluster: Cluster, nodes: readonly NodeId[]): Promise<NodeId | undefined> {
   const claims = await Promise.all(
     nodes.map(async (node) => {
       const role = await probeRole(cluster, node, STATUS_TIMEOUT_MS);

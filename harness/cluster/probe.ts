@@ -216,8 +216,10 @@ export async function probeRole(
   timeoutMs: number,
 ): Promise<RoleProbe | undefined> {
   const body = bodyOf(await ask(cluster, node, 'status', {}, timeoutMs));
-  if (body === undefined) return undefined;
-  const { role, epoch } = body;
+  return body && readRole(body);
+}
+
+export function readRole({ role, epoch }: { readonly role?: unknown; readonly epoch?: unknown }): RoleProbe {
   return { leads: role === 'leader' || role === 'primary', epoch: typeof epoch === 'number' ? epoch : 0 };
 }
 

@@ -39,6 +39,13 @@ export function drawClients(
   return { concurrency, rate, ...(!hasNone && { habits: { untilMs: space.fixed.timeLimitMs, ...habits } }) };
 }
 
+/** A chain waits for successes, so its clients neither rest nor neglect a function. */
+export function drawChainClients(space: SearchSpace, nodes: readonly NodeId[], random: Random): Clients {
+  const { habits, ...clients } = drawClients(space, nodes, random, WEIGHTS.attacks.clients);
+  const kept = defined({ contention: habits?.contention, keyLife: habits?.keyLife });
+  return { ...clients, habits: { untilMs: space.fixed.timeLimitMs, ...kept } };
+}
+
 export function drawServerClients(
   space: SearchSpace,
   { workload, nodes, stretches }: ServerRun,

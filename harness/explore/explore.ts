@@ -57,6 +57,8 @@ export interface Exploration {
   readonly next: number;
   /** Client operations of all runs. */
   readonly operations: number;
+  /** Absent if no node was seen to lead. */
+  readonly leaderChanges?: number | undefined;
   readonly simulatedMs: number;
   readonly elapsedMs: number;
   readonly behaviours: number;
@@ -108,6 +110,7 @@ export class Explorer {
   #started = 0;
   #runs = 0;
   #operations = 0;
+  #leaderChanges: number | undefined;
   #simulatedMs = 0;
   #hasCutRuns = false;
   #over = false;
@@ -129,6 +132,7 @@ export class Explorer {
       runs: this.#runs,
       next: Math.min(this.#request.firstSeed + this.#started, ...this.#underWay.keys()),
       operations: this.#operations,
+      leaderChanges: this.#leaderChanges,
       simulatedMs: this.#simulatedMs,
       elapsedMs: performance.now() - this.#begun,
       behaviours: this.#behaviours.size,
@@ -220,6 +224,8 @@ export class Explorer {
     this.#runs++;
     this.#hasCutRuns ||= outcome.wasCutShort === true;
     this.#operations += outcome.operations;
+    if (outcome.leaderChanges !== undefined)
+      this.#leaderChanges = (this.#leaderChanges ?? 0) + outcome.leaderChanges;
     this.#simulatedMs += outcome.simulatedMs;
     for (const behaviour of outcome.features) this.#behaviours.add(behaviour);
     const { failure, symptoms, isKnown } = outcome;

@@ -13,6 +13,7 @@ import type { NodeId } from '../node/program.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, generateSchedule } from '../run/faults/schedule.ts';
 import { parseSettings } from '../simulator/options.ts';
+import { type AttackRequest, drawChain, followWith, listAttackParts, planFirstAttacks } from './attacks.ts';
 import { drawServerClients } from './draw-clients.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
 import { forkSearch, mergeFaults, planStalls } from './strategy.ts';
@@ -24,9 +25,13 @@ interface Stretch {
   readonly length?: number | undefined;
   /** Whether a single fault fills it. */
   readonly isLong?: boolean | undefined;
+  /** Present if that fault hits the leader, and its time counts from the failover. */
+  readonly attack?: AttackRequest | undefined;
 }
 
 interface PlannedRun {
+  /** Present if the run is a chain of attacks on the leader. Its stretches then only name the families. */
+  readonly chain?: AttackRequest;
   readonly workload: string;
   readonly nodes: readonly NodeId[];
   readonly stretches: readonly Stretch[];
@@ -36,7 +41,7 @@ interface PlannedRun {
   readonly beside: readonly NemesisPart[];
 }
 
-export interface RoundRequest {
+export interface RoundRequest extends Pick<SearchSpace, 'attacks'> {
   readonly workloads: readonly string[];
   readonly nodes: readonly NodeId[];
   /** The smallest cluster that the target allows. */
@@ -116,13 +121,20 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
     ...resolve(round.crashes),
     ...(isSmaller && { nodes: fewestNodes, inner: [] }),
   };
-  const first = [crashes, ...round.first.map(resolve)];
+  const attack = { parts: [], ...request.attacks, nodes };
+  const attacks = listAttackParts(attack);
+  const [cut, ...later] = round.first.map(resolve);
+  // If the leader cannot be cut off, the first run attacks it in another way.
+  const opening = attacks.slice(0, 1).map((part) => toTheme([{ ...round.first[0][0], part, attack }]));
+  const isCutReplaced = attacks.at(0)?.family === cut.stretches.at(0)?.part.family;
+  const first = [...opening, crashes, ...(isCutReplaced ? [] : [cut]), ...later];
+  const chain = { ...toTheme(attacks.map((part) => ({ part, isLong: true }))), chain: attack };
   const covered = first
-    .slice(isSmaller ? 1 : 0)
+    .filter((theme) => !isSmaller || theme !== crashes)
     .flatMap(({ stretches }) => stretches.map(({ part }) => part));
   const share = ({ family }: NemesisPart): number => familyWeights(family).searchShare ?? 0;
   const rest = parts
-    .filter((part) => ![...covered, ...alone].includes(part))
+    .filter((part) => ![...covered, ...alone].some(({ family }) => family === part.family))
     .sort((a, b) => share(b) - share(a));
   const groups = Map.groupBy(rest, (_, at) => Math.floor(at / round.stretchesMax)).values();
   const hasFaults = ({ stretches }: Theme): boolean => stretches.length > 0;
@@ -130,6 +142,7 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
     first: first.filter(hasFaults),
     calm: { nodes, stretches: [], inner: [], beside: [] },
     others: [
+      ...[chain].filter(hasFaults),
       ...alone.map((part) => toTheme([{ part, length: round.aloneLength }])),
       ...Array.from(groups, inSequence),
     ],
@@ -165,6 +178,10 @@ export function scheduleRun(
   limitMs: number,
   random: Random,
 ): { faults: ScheduledFault[]; timeLimitMs: number } {
+  if (run.chain !== undefined) {
+    const { faults, endMs } = drawChain({ ...run.chain, limitMs, isPlain: true }, random);
+    return { faults, timeLimitMs: endMs };
+  }
   const { short, margin, runMsMin, besideChance } = WEIGHTS.round;
   const total = run.stretches.reduce((sum, { length = short }) => sum + length, margin.before + margin.after);
   const timeLimitMs = Math.round(Math.min(limitMs, Math.max(runMsMin, total * limitMs)));
@@ -177,11 +194,9 @@ export function scheduleRun(
   const faults = run.stretches.flatMap((stretch, at) => {
     const span = { start: end, end: (end += (stretch.length ?? short) * unitMs) };
     const own = random.fork(`stretch ${at}`);
-    const outer =
-      stretch.isLong !== true
-        ? repeatFault(stretch.part, span, run, own)
-        : [planFault(stretch.part, span, run, own)];
-    return [...outer, ...nestFault(inner.at(at), own.pick(outer), run, own)];
+    const outer = planStretch(stretch, span, run, own);
+    const around = stretch.isLong === true ? outer[outer.length - 1] : own.pick(outer);
+    return [...outer, ...nestFault(inner.at(at), around, run, own)];
   });
   const beside = run.beside
     .filter((part) => isFree(part) && random.chance(besideChance))
@@ -190,6 +205,20 @@ export function scheduleRun(
 }
 
 type Span = Pick<ScheduledFault, 'start' | 'end'>;
+
+function planStretch(
+  { part, isLong, attack }: Stretch,
+  span: Span,
+  run: PlannedRun,
+  random: Random,
+): ScheduledFault[] {
+  if (attack === undefined)
+    return isLong === true ? [planFault(part, span, run, random)] : repeatFault(part, span, run, random);
+  const { faults } = planFirstAttacks(attack, span.end - span.start, random);
+  const moved = followWith({ faults: [], endMs: Math.round(span.start) }, faults, Infinity);
+  // The last victim stays away, and so falls far behind.
+  return moved.with(-1, { ...moved[moved.length - 1], end: Math.round(span.end) });
+}
 
 function planFault(
   { family, kinds }: NemesisPart,

@@ -5,13 +5,14 @@
 import type { JsonObject } from '../base/json.ts';
 import { type Random, createRandom } from '../base/random.ts';
 import { stallThresholdMs } from '../history/stalls.ts';
-import { type Requirement, requiredFaults, underFault } from '../run/checks/requirements.ts';
+import { FAILOVER, type Requirement, requiredFaults, underFault } from '../run/checks/requirements.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
 import { findLongestFaultMs } from '../run/faults/stretches.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../run/search-options.ts';
 import type { SimSettings } from '../simulator/options.ts';
+import { type AttackRequest, hasFirstAttacks } from './attacks.ts';
 import { WEIGHTS, logBetween } from './weights.ts';
 
 export interface SearchSpace {
@@ -28,6 +29,8 @@ export interface SearchSpace {
   readonly rate?: number | undefined;
   /** The rates of the workloads that limit theirs. */
   readonly rates?: Readonly<Record<string, number | undefined>>;
+  /** Replaces the longest mean time between two faults of a family. */
+  readonly intervalMsMax?: number;
   /** Whether some clients may wait longer than the operation timeout. */
   readonly allowsPatience?: boolean;
   /** Whether the instances of an application are devices. */
@@ -36,6 +39,8 @@ export interface SearchSpace {
   readonly isTimely?: boolean | undefined;
   /** True: no run has a sequence of faults alone that waits for elections. */
   readonly hasNoElections?: boolean | undefined;
+  /** How the leader may be attacked. Default: not at all. */
+  readonly attacks?: Omit<AttackRequest, 'nodes'> | undefined;
   /** Settings of the simulator that are given rather than drawn. */
   readonly settings?: JsonObject;
   /** The target's options that are drawn, for each workload. */
@@ -88,6 +93,7 @@ export function listRequirements(
   const long = space.hasDevices ? space.parts.filter(({ family }) => family.lastsMs !== undefined) : [];
   return [
     ...new Set([...faults, ...long.flatMap(({ family }) => requiredFaults(family.name))]),
+    ...(nemesis === undefined && hasFirstAttacks(strategy.draw('1').faults) ? [FAILOVER] : []),
     ...(faults.length === 0 ? each : each.map(underFault)),
   ];
 }
@@ -104,10 +110,11 @@ export function rotateFamilies(seed: number, workloads: number, families: number
   return (seed + Math.floor(((seed - 1 + pairs) % pairs) / period)) % families;
 }
 
+/** A fault that waits for an event keeps its length anyway. */
 export function mergeFaults(faults: readonly ScheduledFault[]): ScheduledFault[] {
   return faults
     .toSorted((a, b) => a.start - b.start)
-    .map((fault, id) => ({ ...fault, id, keepsLength: true }));
+    .map((fault, id) => ({ ...fault, id, ...(fault.until === undefined && { keepsLength: true }) }));
 }
 
 /** The stall threshold exceeds the longest fault, so a lone fault is never cut short. */

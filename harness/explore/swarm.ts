@@ -16,8 +16,9 @@ import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
 import { sparesWanted, type NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { generateSchedule, listScheduledFamilies, type ScheduledFault } from '../run/faults/schedule.ts';
+import { drawChain, followWith, listAttackParts, planFirstAttacks } from './attacks.ts';
 import { coveringFamily, GOALS, partitionText } from './covering.ts';
-import { drawClients } from './draw-clients.ts';
+import { drawChainClients, drawClients } from './draw-clients.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
 import { drawSegments, forkSearch, listParts, mergeFaults, planStalls, rotateFamilies } from './strategy.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
@@ -26,7 +27,9 @@ import type { Scenario } from '../run/repro/scenario.ts';
 import { WEIGHTS, familyWeights, logBetween } from './weights.ts';
 
 export function createSwarm(space: SearchSpace): Strategy {
-  return { turns: WEIGHTS.faults.focus.every, draw: (seed) => drawScenario(space, seed), hasFewRuns: false };
+  const { firstEvery, share } = WEIGHTS.attacks;
+  const draw = (seed: string): Scenario => withAttacks(drawScenario(space, seed), space, share.ofProgram);
+  return { turns: firstEvery, draw, hasFewRuns: false };
 }
 
 export function drawScenario(space: SearchSpace, seed: string): Scenario {
@@ -35,16 +38,41 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
   return { ...space.fixed, seed, ...conditions, ...drawProgramLoad(space, conditions, random) };
 }
 
+/** In the first run of each turn, and in this share of the others, attacks on the leader replace the faults. */
+function withAttacks(scenario: Scenario, space: SearchSpace, share: number): Scenario {
+  const { nodes, seed } = scenario;
+  const { timeLimitMs: limitMs } = space.fixed;
+  const random = forkSearch(seed).fork('attacks');
+  const request = { parts: [], ...space.attacks, nodes };
+  const isFirst = Number(seed) % WEIGHTS.attacks.firstEvery === 1;
+  const isPicked = random.chance(share) && Number(seed) % WEIGHTS.faults.focus.every !== 0;
+  if (listAttackParts(request).length === 0 || !(isPicked || isFirst)) return scenario;
+  const first = isFirst ? planFirstAttacks(request, limitMs, random) : { faults: [], endMs: 0 };
+  const chain = drawChain({ ...request, limitMs: limitMs - first.endMs }, random);
+  const timeLimitMs = first.endMs + chain.endMs;
+  const faults = followWith(first, chain.faults, timeLimitMs);
+  const short = { ...space, fixed: { ...space.fixed, timeLimitMs } };
+  const { spares: _spares, ...rest } = scenario;
+  return {
+    ...rest,
+    timeLimitMs,
+    faults,
+    ...drawChainClients(short, nodes, random.fork('clients')),
+    ...planStalls(faults, short),
+  };
+}
+
 /** A server's messages are bytes, so none is late for its type. TCP splits and joins them instead. */
-export function createServerSwarm(space: SearchSpace, fixedNodes: readonly NodeId[] | undefined): Strategy {
+export function createServerSwarm(whole: SearchSpace, fixedNodes: readonly NodeId[] | undefined): Strategy {
   const draw = (seed: string): Scenario => {
     const random = forkSearch(seed);
+    const space = random.fork('length').chance(WEIGHTS.faults.shortServer.share) ? shorten(whole) : whole;
     const conditions = drawSimulated(space, Number(seed), random, fixedNodes);
     const { late: _late, ...drawn } = conditions.settings;
     const segments = drawSegments(random, WEIGHTS.simulator.segments.ofServer);
     const faults =
       conditions.faults.length > 0 ? conditions.faults : drawOneFamily(space, conditions, random);
-    return {
+    const scenario = {
       ...space.fixed,
       seed,
       ...conditions,
@@ -55,8 +83,15 @@ export function createServerSwarm(space: SearchSpace, fixedNodes: readonly NodeI
       ...drawClients({ ...space, isTimely: true }, conditions.nodes, random.fork('clients')),
       ...planStalls(faults, space),
     };
+    return withAttacks(scenario, whole, WEIGHTS.attacks.share.ofServer);
   };
-  return { ...createSwarm(space), draw, hasFewRuns: true };
+  return { ...createSwarm(whole), draw, hasFewRuns: true };
+}
+
+/** Many short runs try more combinations of faults than a few long runs. */
+function shorten(space: SearchSpace): SearchSpace {
+  const timeLimitMs = Math.min(space.fixed.timeLimitMs, WEIGHTS.faults.shortServer.ms);
+  return { ...space, fixed: { ...space.fixed, timeLimitMs }, intervalMsMax: timeLimitMs / 2 };
 }
 
 /** A server's run costs seconds, so few are spent without any fault. */
@@ -191,7 +226,7 @@ function drawFamilies({ parts, rareParts = [] }: SearchSpace, random: Random): N
 /** Each family gets some of its kinds, and an interval of its own. */
 function drawFaults(
   parts: readonly NemesisPart[],
-  { fixed }: SearchSpace,
+  { fixed, intervalMsMax }: SearchSpace,
   nodes: readonly NodeId[],
   random: Random,
 ): ScheduledFault[] {
@@ -201,7 +236,8 @@ function drawFaults(
     const own = random.fork(`${family.name}/schedule`);
     const kinds = part.kinds.filter(() => own.chance(included));
     const chosen = { ...part, kinds: kinds.length === 0 ? [own.pick(part.kinds)] : kinds };
-    const intervalMs = logBetween(own, { ...range, low: familyWeights(family).intervalMsMin ?? range.low });
+    const low = familyWeights(family).intervalMsMin ?? range.low;
+    const intervalMs = logBetween(own, { low, high: Math.max(low, intervalMsMax ?? range.high) });
     const drawn = generateSchedule([chosen], nodes, own, { limitMs: fixed.timeLimitMs, intervalMs });
     return allowsAnyPartition(part) && own.chance(covering) ? coverGoal(drawn, family, nodes, own) : drawn;
   });

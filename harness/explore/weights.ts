@@ -75,6 +75,8 @@ export const WEIGHTS = {
     rare: { each: 0.1, all: 0.4 },
     /** Time between two faults of a family. Below the lower bound, a fault ends before the system has noticed it. */
     intervalMs: { low: 400, high: 8000 },
+    /** Most other runs of a simulated server are this short, and their faults follow each other faster. */
+    shortServer: { share: 0.75, ms: 7000 },
     /** A simulated server's run that has got no family stays without faults. */
     calmServer: 0.1,
     /** A run has one sequence of faults and nothing else. */
@@ -134,6 +136,49 @@ export const WEIGHTS = {
         { faults: 'no-restarts', ...SPARSE },
       ],
     },
+  },
+  /** Chains of attacks on the leader (attacks.ts). Their times suit a failover that takes `unitMs`. */
+  attacks: {
+    /** The share of the simulated runs that have no focus. A node program has many more faults to meet. */
+    share: { ofServer: 0.8, ofProgram: 0.1 },
+    /** One simulated run in this number begins with the attack that a pass needs. */
+    firstEvery: 32,
+    unitMs: 500,
+    steps: 10,
+    firstStepMs: 400,
+    /** The families that can take the leader away. A cut comes first, because its victim goes on serving. */
+    included: { partition: 0.7, pause: 0.4, kill: 0.25, power: 0.3 } as Readonly<Record<string, number>>,
+    /** A chain picks one share of its steps for each feature. */
+    shares: {
+      /** The step hits a follower, which then lags behind. */
+      follower: [0, 0, 0.3, 0.5],
+      /** The step ends when the successor is elected, before it has served. */
+      early: [0, 0, 0.3, 0.7],
+      /** The victim returns only when the next step hits. */
+      swap: [0, 0.3, 0.7, 1],
+      /** Nodes crash while the victim catches up. */
+      crash: [0, 0, 0.3, 0.7],
+      /** Followers restart as the step hits. */
+      restarts: [0, 0, 0.3, 0.7],
+      /** A leader that was paused or killed is still cut off when it comes back. */
+      cutOff: [0, 0.3, 0.7],
+      /** The whole chain has a fault of one of the kinds in `moments`. */
+      moments: [0.3],
+      /** In the whole chain, one node at a time is slow. */
+      slow: [0.45],
+    },
+    slow: { changes: 2, delayMs: { low: 40, high: 200 } },
+    moments: ['then-restart', 'then-every-moment', 'then-others', 'then-recovery'] as readonly string[],
+    crashed: ['one', 'follower', 'leader', 'majority', 'all'],
+    /** The time from a failover to the return of the old leader. */
+    dwellMs: { low: 10, high: 1200 },
+    earlyMs: { low: 1, high: 100 },
+    lagMs: { low: 50, high: 2000 },
+    catchUpMs: { low: 2, high: 150 },
+    restMs: { low: 20, high: 600 },
+    /** Replaces the dwell and the rest in a plain chain. */
+    plainMs: { low: 250, high: 500 },
+    clients: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 120 } },
   },
   /** The runs on real clusters (rounds.ts). Lengths are shares of the time limit. */
   round: {

@@ -20,11 +20,11 @@ function noEarlierThan(operation: PlannedOperation, time: number): PlannedOperat
 }
 
 class Stagger extends Wrapper {
-  readonly #meanNs: number;
+  readonly #meanNs: () => number;
   /** When the next operation is due. */
   readonly #due: number;
 
-  constructor(inner: Generator, meanNs: number, due: number) {
+  constructor(inner: Generator, meanNs: () => number, due: number) {
     super(inner);
     this.#meanNs = meanNs;
     this.#due = due;
@@ -32,7 +32,7 @@ class Stagger extends Wrapper {
 
   next(context: GeneratorContext): Step {
     // The gap is drawn first, so that it does not depend on the draws of the inner generator.
-    const gap = Math.round(context.random.between(0, 2 * this.#meanNs));
+    const gap = Math.round(context.random.between(0, 2 * this.#meanNs()));
     const step = this.inner.next(context);
     if (!isOperation(step)) return this.rewrap(step);
     return {
@@ -56,7 +56,12 @@ class Stagger extends Wrapper {
  */
 export function stagger(meanMs: number, generator: Generator): Generator {
   requireAmount('The mean of stagger, in milliseconds,', meanMs, 'above zero');
-  return defer(({ time }) => new Stagger(generator, nanos(meanMs), time));
+  return staggerBy(() => meanMs, generator);
+}
+
+/** Like `stagger`, with a mean that may change during the run. */
+export function staggerBy(meanMs: () => number, generator: Generator): Generator {
+  return defer(({ time }) => new Stagger(generator, () => nanos(meanMs()), time));
 }
 
 /**

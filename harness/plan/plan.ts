@@ -135,6 +135,7 @@ export function createPlan<In extends Mode>(
         checkRetryTime('recoveryLimit', plan) ?? planRecovery(target, devices, values.operationTimeout),
     }),
     ...(values.failFast && { failFast: true }),
+    ...(kind.followsLeader && mode !== 'cap' && { followsLeader: true }),
     final: true,
   };
   const settings = planSettings(sim, plan);

@@ -15,7 +15,7 @@ import { targetInCommand } from '../run/checkout.ts';
 import { isClaimed } from '../run/checks/claims.ts';
 import { requiredParts } from '../run/checks/requirements.ts';
 import { type NemesisPart, ableFamilies, needsLeader, parseNemesis } from '../run/faults/nemesis-spec.ts';
-import { type Kind, findKind, hasLeader } from '../run/kind.ts';
+import { type Kind, findKind, hasLeader, namesLeader } from '../run/kind.ts';
 import { findWorkload } from '../run/load-target.ts';
 import { rangesByWorkload } from '../run/search-options.ts';
 import { RUN_OPTIONS, type RunOptions, formatCommand } from './options.ts';
@@ -28,7 +28,7 @@ export interface PlannedSearch extends Runs {
   readonly command: (more?: Parameters<typeof formatCommand>[3]) => string;
 }
 
-type Families = Pick<SearchSpace, 'parts' | 'rareParts'>;
+type Families = Pick<SearchSpace, 'parts' | 'rareParts' | 'attacks'>;
 
 const DATA_LOSS = [
   ['power', 'power loss'],
@@ -55,7 +55,11 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
   // Commands name the runtime, unless it is the default.
   const runtime = simulates && kind.prefersSimulator ? undefined : name;
   const plan = createPlan(subject, { ...given, runtime }, simulates ? 'explore' : 'real');
-  const space = createSpace(plan, chooseFamilies(plan));
+  const { target } = subject.testbed;
+  // An attack finds the leader by itself, or takes each node in turn.
+  const { parts } = chooseFamilies(plan, true);
+  const attacks = { parts, namesLeader: namesLeader(target), hasNoElections: target.hasNoElections };
+  const space = createSpace(plan, { ...chooseFamilies(plan, hasLeader(target)), attacks });
   const strategy = STRATEGIES[kind.name](plan, space);
   return {
     ...plan,
@@ -103,7 +107,7 @@ export function awaitedChecker({ testbed, workloads, values, runtime }: Plan): s
   return workloads.flatMap((one) => listCheckers(testbed, one)).find(({ name }) => name === caughtBy)?.name;
 }
 
-function describeRound(plan: Plan, { workloads, parts, rareParts = [] }: SearchSpace): RoundRequest {
+function describeRound(plan: Plan, { workloads, parts, rareParts = [], attacks }: SearchSpace): RoundRequest {
   const { nodes, values, runtime, testbed } = plan;
   const { claims, nodesMin } = testbed.target;
   // Faults that the user has written may name nodes.
@@ -119,6 +123,7 @@ function describeRound(plan: Plan, { workloads, parts, rareParts = [] }: SearchS
     parts,
     listRare: (workload) => rareParts.filter((part) => testsClaim(workload, part)),
     hasLeader: hasLeader(testbed.target),
+    attacks,
     isNamed: values.nemesis !== undefined,
   };
 }
@@ -143,17 +148,12 @@ export function explainLeftOut({ space, runtime, values, kind }: PlannedSearch):
  * The families that the user names, or else all that the runtime supports and under which the target makes all of its
  * claims. Families under which it makes only some claims are rare.
  */
-function chooseFamilies({
-  testbed: { target, families },
-  runtime,
-  nodes,
-  values,
-  kind,
-  usualNemesis,
-}: Plan): Families {
+function chooseFamilies(plan: Plan, knowsLeader: boolean): Families {
+  const { runtime, nodes, values, kind, usualNemesis } = plan;
+  const { target, families } = plan.testbed;
   const { claims } = target;
   const { mayLoseData, search } = kind;
-  const environment = { families, runtime, nodes, target, hasLeader: hasLeader(target) };
+  const environment = { families, runtime, nodes, target, hasLeader: knowsLeader };
   if (values.nemesis !== undefined) return { parts: parseNemesis(values.nemesis, environment) };
   const hasNoClaims = claims.length === 0 && values.claims === undefined;
   const countClaims = (family: string): number =>
@@ -169,7 +169,7 @@ function chooseFamilies({
     const kinds = supportedKinds(family, runtime.abilities)
       .filter((one) => !requiredAbilities(family, one).some((ability) => spares(ability, family.name)))
       .filter((one) => !isLone || !needsPeers(family, one))
-      .filter((one) => environment.hasLeader || !needsLeader(family, one));
+      .filter((one) => knowsLeader || !needsLeader(family, one));
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });
   const usual = search?.hasDefaultFaults ? usualNemesis : undefined;

@@ -1,14 +1,23 @@
 /** Plans a test: all its runs have the same cluster, clients and families of faults. The seed picks the rest. */
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
+import { createRandom } from '../base/random.ts';
+import { type Attacks, followWith, planFirstAttacks } from '../explore/attacks.ts';
 import { stallThresholdMs } from '../history/stalls.ts';
 import { targetInCommand } from '../run/checkout.ts';
-import { exactFault, requiredFaults, requiredParts, runRequirements } from '../run/checks/requirements.ts';
+import {
+  FAILOVER,
+  exactFault,
+  requiredFaults,
+  requiredParts,
+  runRequirements,
+} from '../run/checks/requirements.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { type NemesisPart, parseNemesis, sparesWanted } from '../run/faults/nemesis-spec.ts';
 import { partsOf, readSchedule } from '../run/faults/schedule-file.ts';
 import { type GivenFault, assertFaultCountWithinLimit, scheduleFor } from '../run/faults/schedule.ts';
 import { findLongestFaultMs, generateDeviceStretches } from '../run/faults/stretches.ts';
+import { namesLeader } from '../run/kind.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import { parseSettings } from '../simulator/options.ts';
 import { DEFAULT_NEMESIS, type RunOptions, formatCommand } from './options.ts';
@@ -47,8 +56,10 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   // A schedule file fixes its times, so the nemesis waits for recovery only after its last fault.
   const healsStalls = values.recoveryLimit !== 0 && values.schedule === undefined;
   const generate = plan.hasDevices ? generateDeviceStretches : kind.generateFaults;
+  const attacks = planAttacks(plan, planned);
   const planSchedule = (seed: string): Pick<Scenario, 'stallMs' | 'settings' | 'faults'> => {
-    const faults = scheduleFor({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
+    const random = scheduleFor({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
+    const faults = attacks === undefined ? random : followWith(attacks, random, fixed.timeLimitMs);
     const longestMs = Math.max(intervalMs, generate ? findLongestFaultMs(faults) : 0);
     return {
       ...(healsStalls && { stallMs: stallThresholdMs({ ...fixed, intervalMs: longestMs }) }),
@@ -79,7 +90,22 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   };
   const command = (seed?: string): string =>
     formatCommand('test', [targetInCommand(reference)], { ...explicit, seed });
-  return { ...plan, ...planned, createScenario, command, requirements: runRequirements(planned.requested) };
+  // A single run says how often the leader changed. Only the runs of a suite's entry together must have attacked it.
+  const requirements = [...runRequirements(planned.requested), ...(attacks ? [FAILOVER] : [])];
+  return { ...plan, ...planned, createScenario, command, requirements };
+}
+
+/** The attack on the leader with which the default faults begin. Undefined if the run has none. */
+function planAttacks(plan: Plan, { nemesis: parts }: PlannedFaults): Attacks | undefined {
+  const { values, kind, runtime, nodes, fixed } = plan;
+  const { target } = plan.testbed;
+  if ((values.nemesis ?? values.schedule ?? target.nemesis) !== undefined) return undefined;
+  // In the simulator, a node program's seed keeps the faults that it has always had.
+  if (kind.followsLeader !== true && (kind.reportsRoles !== true || runtime.simulates === true))
+    return undefined;
+  const request = { parts, nodes, namesLeader: namesLeader(target), hasNoElections: target.hasNoElections };
+  const attacks = planFirstAttacks(request, fixed.timeLimitMs, createRandom('attacks'));
+  return attacks.faults.length === 0 ? undefined : attacks;
 }
 
 function withRequirements(planned: PlannedFaults, more: readonly string[]): PlannedFaults {

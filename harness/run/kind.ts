@@ -46,6 +46,8 @@ interface TargetTraits {
 export interface Kind extends TargetTraits {
   readonly name: 'program' | 'server' | 'application';
   readonly routing: Routing;
+  /** Whether new runs get `followsLeader`. */
+  readonly followsLeader?: boolean;
   /** Whether the final reads are repeated at every node. */
   readonly hasReplicas?: boolean;
   /** Whether a pass needs each operation of the workload to have been tested. */
@@ -112,7 +114,8 @@ const SIMULATED: NonNullable<Kind['simulator']> = {
 const SERVER: Kind = {
   ...EXTERNAL,
   name: 'server',
-  routing: { triesEveryNode: true, returnsHome: true, backsOff: true },
+  routing: { triesEveryNode: true, returnsHome: true, backsOff: true, takesSides: true },
+  followsLeader: true,
   hasReplicas: true,
   search: { allowsPatience: true, explainsDataLoss: true },
   simulator: { ...SIMULATED, settings: { ...SIMULATED.settings, http: 'direct' }, stopsAtExit: true },
@@ -149,7 +152,12 @@ export function findKind({ system }: Pick<Target, 'system'>, runtime?: Pick<Runt
 }
 
 export function hasLeader(target: Pick<Target, 'system'>): boolean {
-  return findKind(target).reportsRoles === true || listSettings(target.system).some(({ leads }) => leads);
+  return findKind(target).reportsRoles === true || namesLeader(target);
+}
+
+/** Whether the target has a `leads` function. The status of a node program may or may not have a role. */
+export function namesLeader({ system }: Pick<Target, 'system'>): boolean {
+  return listSettings(system).some(({ leads }) => leads);
 }
 
 /** Throws a UsageError if the flag has a value, and does not apply to this kind of target. */

@@ -150,7 +150,10 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   return record;
 }
 
-interface Recorded extends Pick<DriveOutcome, 'faults' | 'problems' | 'notes' | 'stopped' | 'watched'> {
+interface Recorded extends Pick<
+  DriveOutcome,
+  'faults' | 'problems' | 'notes' | 'stopped' | 'watched' | 'leaders'
+> {
   readonly startedMs?: number;
   readonly keyPrefix?: string;
   readonly history: PackedHistory;

@@ -2,6 +2,7 @@
  * A simulated cluster. It runs the same node programs as containers do, in this thread and under virtual time. The seed
  * determines the network, the disks, crashes and the order of events, so the same seed gives the same run.
  */
+import { attempt } from '../base/attempt.ts';
 import assert from 'node:assert';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -198,6 +199,17 @@ export class SimCluster implements SimulatedCluster {
       look({ statuses, failures });
     };
     this.world.glance(glance, everyMs ?? Infinity);
+  }
+
+  peek(look: (node: NodeId, status: NodeStatus | undefined) => void): void {
+    this.world.whenSettled(() => {
+      // A status that throws is the program's bug, which the requests for it report.
+      for (const member of this.#members.values())
+        look(
+          member.id,
+          attempt(() => member.status()),
+        );
+    });
   }
 
   async start(): Promise<void> {

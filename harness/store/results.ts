@@ -57,6 +57,11 @@ export interface RunFields {
   readonly overtimes?: number;
   /** Whether the nemesis goes on with other families while a probe confirms a fault; default: it waits. */
   readonly probesAside?: boolean;
+  /**
+   * Whether the run follows a server's leader, and keeps clients on both sides of a fault. Runs of older versions did
+   * neither, and are repeated as they were.
+   */
+  readonly followsLeader?: boolean;
   /** Present if a suite may excuse some failures: the names of the known ones. The run then stops at no violation. */
   readonly known?: readonly string[];
   /** Whether checks follow the run and stop it at the first violation. */
@@ -237,6 +242,8 @@ export interface FaultRecord {
   readonly way?: Way;
   /** The event that the fault waited for, in words; absent when it began at a time. */
   readonly trigger?: string;
+  /** Present if the fault was held until an event, and that wait has ended. */
+  readonly hold?: Hold;
   /** Errors of its nodes that the fault explains; see `Fault.errors`. */
   readonly errors?: readonly string[];
   /** The sides of a partition: groups of nodes that could not reach each other. */
@@ -257,6 +264,29 @@ export interface FaultRecord {
   /** Whether a probe saw the end of the fault. */
   readonly healed: boolean;
   readonly healEvidence: string;
+}
+
+/** How the wait of a fault with `until` has ended (run/faults/pace.ts). */
+export interface Hold {
+  readonly event: 'failover' | 'new-leader';
+  /** False if the wait has reached its limit. */
+  readonly isReached: boolean;
+  readonly waitedMs: number;
+  /** The leader that the fault has hit, if any. */
+  readonly leader?: string | undefined;
+  /** The node that began to lead during the wait, if any. */
+  readonly successor?: string | undefined;
+}
+
+/** A node that was first seen to lead at that time, in nanoseconds since the start of the test. */
+export interface Leadership {
+  readonly node: string;
+  readonly time: number;
+}
+
+/** Undefined if no node was seen to lead. */
+export function countLeaderChanges({ leaders = [] }: Pick<RunResults, 'leaders'>): number | undefined {
+  return leaders.length === 0 ? undefined : leaders.length - 1;
 }
 
 /** The violation at which a run was stopped: a broken invariant, or any with `--fail-fast`. */
@@ -329,6 +359,8 @@ export interface RunResults {
   readonly startedMs?: number;
   /** The names of the target's `invariants`. Present only if the run tested them. */
   readonly watched?: readonly string[];
+  /** The first leader, and each node that took over. Absent if no node was seen to lead, and in older results. */
+  readonly leaders?: readonly Leadership[] | undefined;
   /** Nanoseconds from the first operation to the last. */
   readonly durationNs: number;
   /** Present if the run was stopped at a violation. */

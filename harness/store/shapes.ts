@@ -13,7 +13,7 @@ import type { Habits } from '../history/habits.ts';
 import { certainShape, needShape } from './diagnosis.ts';
 import type { FieldShapes } from './field-shapes.ts';
 import { examinedShape, validityShape as validity, sanitizeProblem } from './problem-shape.ts';
-import type { ClaimResult, Diagnosis, FaultRecord, RunResults, TestPlan } from './results.ts';
+import type { ClaimResult, Diagnosis, FaultRecord, Hold, RunResults, TestPlan } from './results.ts';
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
 import { tryParseJson, tryReadFile } from '../base/attempt.ts';
@@ -125,6 +125,7 @@ export const runFieldShapes = {
   toleratedMs: z.number().min(0).exactOptional(),
   overtimes: z.int().min(0).exactOptional(),
   probesAside: z.boolean().exactOptional(),
+  followsLeader: z.boolean().exactOptional(),
   known: z.array(z.string()).exactOptional(),
   failFast: z.boolean().exactOptional(),
   keepsGoing: z.boolean().exactOptional(),
@@ -170,6 +171,15 @@ const faultShape = z.object({
   nodes: z.array(z.string()),
   way: z.object({ means: z.enum(['native', 'emulated']), how: z.string() }).optional(),
   trigger: z.string().optional(),
+  hold: z
+    .object({
+      event: z.enum(['failover', 'new-leader']),
+      isReached: z.boolean(),
+      waitedMs: z.number(),
+      leader: z.string().optional(),
+      successor: z.string().optional(),
+    } satisfies FieldShapes<Hold>)
+    .optional(),
   errors: z.array(z.string()).optional(),
   sides: z.array(z.array(z.string())).optional(),
   effect: z
@@ -256,6 +266,7 @@ const resultsShape = z.object({
     .optional(),
   startedMs: z.number().optional(),
   watched: z.array(z.string()).optional(),
+  leaders: z.array(z.object({ node: z.string(), time: z.number() })).optional(),
   shown: shownShape.optional(),
   durationNs: z.number(),
   stopped: z

@@ -27,6 +27,8 @@ export interface EntryVerdict {
   /** The reason for the state, in a sentence or two. */
   readonly words: string;
   readonly runs: Readonly<Record<'passed' | 'failed' | 'unknown' | 'noTime', number>>;
+  /** Over all runs. Absent if no node was seen to lead. */
+  readonly leaderChanges?: number;
   /** The faults that only runs beyond the budget would have tested: whole families, and then `family:kind`. */
   readonly unreachedFaults?: readonly string[];
   /** The claims that none of its runs has tested. */

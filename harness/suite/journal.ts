@@ -119,6 +119,8 @@ const runShape = z.object({
   asserted: z.object({ sometimes: texts, always: texts }).optional(),
   /** One bit for each of the entry's `points`: whether the run has reached it. */
   covered: z.base64().optional(),
+  /** Absent if no node was seen to lead, and in older journals. */
+  leaderChanges: count.optional(),
   /** The number of successful operations, by function. */
   succeeded: z.record(z.string(), count).optional(),
   shown: shownShape.optional(),

@@ -53,11 +53,13 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
     entry.isRaces === true
       ? [...new Set(runs.flatMap((run) => run.notes ?? []))]
       : runs.reduce((tally, run) => tally.add(run.notes), new NoteTally()).notes;
+  const leaderChanges = runs.flatMap((run) => run.leaderChanges ?? []);
   const unreachedFaults = listUnreachedFaults(evidence);
   return {
     name: entry.name,
     ...(entry.kind === 'caught' ? ofVariant(evidence) : ofTest(evidence)),
     runs: { passed: count(true), failed: count(false), unknown: count('unknown'), noTime },
+    ...(leaderChanges.length > 0 && { leaderChanges: sum(leaderChanges) }),
     ...(unreachedFaults.length > 0 && { unreachedFaults }),
     untested: entry.kind === 'test' && count(true) > 0 ? entry.claims.filter((_, at) => !tested.has(at)) : [],
     ...(notes.length > 0 && { notes }),

@@ -6,8 +6,8 @@
  */
 import type { Link } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
+import type { Leader } from '../../harness/cluster/ledger.ts';
 import { probeRole } from '../../harness/cluster/probe.ts';
-import type { NodeId } from '../../harness/node/program.ts';
 import type { BackgroundLoop } from './background-loop.ts';
 import { maskedBecause } from './confirm.ts';
 
@@ -19,13 +19,9 @@ const FIRST_MS = 15_000;
 /** Long enough to see a new leader before its first entry arrives, short enough for elections to succeed. */
 export const ELECTION_DELAY = { delayMs: 20, jitterMs: 30 };
 
-export interface Leader {
-  readonly node: NodeId;
-  readonly epoch: number;
-}
-
 /** The leader of the highest epoch among nodes that no fault strikes. */
 export async function findLeader(ledger: FaultLedger): Promise<Leader | undefined> {
+  if (ledger.findLeader !== undefined) return ledger.findLeader();
   const found = await Promise.all(
     ledger.healthy().map(async (node) => ({ node, role: await probeRole(ledger.cluster, node, ANSWER_MS) })),
   );

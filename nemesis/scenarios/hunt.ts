@@ -14,6 +14,7 @@
 import { z } from 'zod';
 import type { Ability, Link } from '../../harness/cluster/cluster.ts';
 import { type Confirmation, type Fault, type FaultLedger, NO_LEADER } from '../../harness/cluster/fault.ts';
+import type { Leader } from '../../harness/cluster/ledger.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { settleAll } from '../../harness/base/settle.ts';
@@ -21,7 +22,7 @@ import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { NODES } from '../common/aim.ts';
 import { confirmAnswering, confirmCarrying, joint } from '../common/confirm.ts';
 import { defineFamily, drawWhole, mapValues, type Range } from '../common/family.ts';
-import { confirmFirstAttack, findLeader, type Leader } from '../common/leaders.ts';
+import { confirmFirstAttack, findLeader } from '../common/leaders.ts';
 import { STRIKES, type Strike, type StrikeKind } from './node-strike.ts';
 import { isolate } from '../network/partition-shapes.ts';
 import { RepeatingFault } from '../common/repeating-fault.ts';

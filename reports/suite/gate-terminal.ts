@@ -10,9 +10,11 @@ import {
   roomIn,
   wrap,
 } from '../terminal/layout.ts';
+import { sum } from '../../harness/base/collections.ts';
 import { plural, printable } from '../../harness/base/words.ts';
 import { describeFollowers, describeNeeds, describeSize, listCauses } from '../findings/finding.ts';
 import { type ListItem, fitList } from '../findings/list-lines.ts';
+import { describeLeaderChanges } from '../words.ts';
 import { findingLines, findingTitle } from './gate-words.ts';
 import { targetLabel } from './suite.ts';
 
@@ -61,6 +63,7 @@ export function gateSummary(
     ),
     ...(open.length === 0 ? [] : told('Not tested', untested.join('; '), 2)),
     ...told('Runs', gate.effort, 3),
+    ...told('Failovers', describeFailovers(gate), 3),
     ...told('Seeds', gate.origin, 2),
     ...(options.page === undefined ? [] : labelled('Report', [printable(options.page)])),
   ];
@@ -98,6 +101,15 @@ function toListItem(finding: GateFinding): ListItem {
     ...describeFollowers(finding),
   ];
   return { label: LABELS[status], name, sentence, facts: facts.filter(Boolean), path: report };
+}
+
+/** The sum over all entries must not hide an entry whose leader never changed. */
+function describeFailovers({ entries }: Gate): string {
+  const counts = entries.flatMap(({ leaderChanges }) => leaderChanges ?? []);
+  const unchanged = entries.filter(({ leaderChanges }) => leaderChanges === 0).map(({ name }) => name);
+  const total = counts.length === 0 ? undefined : sum(counts);
+  const exceptions = total !== 0 && unchanged.length > 0 ? [`none in ${unchanged.join('; ')}`] : [];
+  return [...describeLeaderChanges(total), ...exceptions].join(', but ');
 }
 
 /** A note that several entries have is told once. */

@@ -2,6 +2,7 @@
 import type { EntryVerdict, GateFinding } from '../../harness/suite/gate.ts';
 import { capitalized, formatList, plural } from '../../harness/base/words.ts';
 import { describeFollowers, describeNeeds } from '../findings/finding.ts';
+import { describeLeaderChanges } from '../words.ts';
 import { targetLabel } from './suite.ts';
 
 /** `likes: linearizable: stale read, in 37 runs`. */
@@ -25,9 +26,11 @@ export function findingLines(finding: GateFinding): string[] {
 }
 
 /** The reason for the entry's state, with what it had no time for, its untested claims and its notes. */
-export function entryWords({ words, untested, runs, unreachedFaults, notes = [] }: EntryVerdict): string {
+export function entryWords(entry: EntryVerdict): string {
+  const { words, leaderChanges, untested, runs, unreachedFaults, notes = [] } = entry;
   return [
     words,
+    ...describeLeaderChanges(leaderChanges).map((changes) => `${capitalized(changes)}.`),
     ...(runs.noTime === 0 ? [] : [`The time budget was too short for ${plural(runs.noTime, 'run')}.`]),
     ...(unreachedFaults === undefined ? [] : [`Faults not reached: ${formatList(unreachedFaults)}.`]),
     ...(untested.length === 0 ? [] : [`Not tested: ${untested.map((claim) => `"${claim}"`).join(', ')}.`]),

@@ -6,7 +6,7 @@ import { placeLines } from '../../harness/history/code-place.ts';
 import { judgedWords } from '../../harness/history/examined.ts';
 import { ASSERTIONS } from '../../harness/history/assertions.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { type RunResults, describeViolations } from '../../harness/store/results.ts';
+import { type RunResults, countLeaderChanges, describeViolations } from '../../harness/store/results.ts';
 import { listOpenClaims, describeExamined, describeService, frequentErrors } from '../evidence.ts';
 import { buildGroupStory, groupProblems, type Story, describeDecidingEvent, findCode } from '../story.ts';
 import {
@@ -17,6 +17,7 @@ import {
   outcomeWords,
   totalsOf,
   stoppedWords,
+  describeLeaderChanges,
 } from '../words.ts';
 import { describeStatusChange } from '../certain.ts';
 import { formatProofTable } from '../proof-table.ts';
@@ -226,7 +227,8 @@ function faultWords(results: RunResults): string {
     const hidden = masked === 0 ? '' : `, ${masked} masked`;
     return `${family} ${injected}, ${confirmed} confirmed${hidden}`;
   });
-  return [...counts, ...describeMissingFaults(results)].join('; ');
+  const changes = describeLeaderChanges(countLeaderChanges(results));
+  return [...counts, ...changes, ...describeMissingFaults(results)].join('; ');
 }
 
 function summarizeFaults(results: RunResults): string {
@@ -236,6 +238,7 @@ function summarizeFaults(results: RunResults): string {
   const { ok, all } = totalsOf(counts);
   return [
     faults.length === 0 ? 'none injected' : `${faults.length} injected (${types}), ${confirmed} confirmed`,
+    ...describeLeaderChanges(countLeaderChanges(results)),
     ...describeMissingFaults(results),
     `${formatCount(ok)} of ${plural(all, 'operation')} succeeded`,
   ].join('; ');

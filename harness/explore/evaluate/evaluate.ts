@@ -17,6 +17,7 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import {
   confirmedFamilies,
   confirmedKinds,
+  countLeaderChanges,
   decides,
   findDecidingCheck,
   claimedProperties,
@@ -96,6 +97,8 @@ export interface Outcome {
   readonly faultKinds?: readonly string[];
   /** For a real run: those kinds that had begun when a failure first showed, by the failure's name. */
   readonly faultsBefore?: Readonly<Record<string, readonly string[]>>;
+  /** Absent if no node was seen to lead. */
+  readonly leaderChanges?: number | undefined;
   readonly simulatedMs: number;
   readonly checksum: string;
   /** Present if the run was stored. */
@@ -323,7 +326,7 @@ export function markKnown<Run extends Pick<Outcome, 'symptoms' | 'isKnown' | 'fa
 }
 
 type JudgedRun = Pick<SimulatedRun, 'history' | 'logs' | 'faults'> &
-  Pick<RunResults, 'valid' | 'checks' | 'claims' | 'shown' | 'notes'> & {
+  Pick<RunResults, 'valid' | 'checks' | 'claims' | 'shown' | 'notes' | 'leaders'> & {
     readonly problems: readonly unknown[];
   };
 
@@ -336,6 +339,7 @@ export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'che
   return {
     valid,
     ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: assertedIn(logs) }),
+    ...defined({ leaderChanges: countLeaderChanges(run) }),
     ...(valid === true && { tested: claimedProperties(run, true) }),
     ...(notes.length > 0 && { notes }),
     ...(cut === undefined && isThin(run) && { thin: true }),

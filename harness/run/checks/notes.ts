@@ -2,7 +2,7 @@
  * Notes change no verdict, but a reader of a pass must see them: what a run could not test, and what it has excused.
  * They follow from the record of the run, so a simulation in memory has them too. A search and a suite add them up.
  */
-import { formatDuration } from '../../base/time.ts';
+import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import { formatCount, plural } from '../../base/words.ts';
 import { isTimeout } from '../../history/errors.ts';
 import {
@@ -44,6 +44,7 @@ export function listNotes(run: NotedRun, valid: Validity): string[] {
     ...(mayPass && services !== undefined && !lacksDatabase && plan.runtime === 'sim'
       ? [NO_INNER_RACES]
       : []),
+    ...describeMissedFailover(run),
     ...describeRestarts(logs),
     ...checks.flatMap(({ notes = [] }) => notes),
     ...unused.map(
@@ -78,6 +79,19 @@ function describeTimeouts({ plan, history, faults }: NotedRun): string[] {
     `Most operations ${names.join(', ')} timed out without a fault: raise --operation-timeout, or operationTimeout ` +
       `in a suite. ${formatCount(calls.filter(isTimeout).length)} of ${formatCount(calls.length)} took more than ` +
       `${formatDuration(plan.operationTimeoutMs)}.`,
+  ];
+}
+
+/** For a run whose first fault has waited in vain for the leader to be replaced. */
+function describeMissedFailover({ faults }: NotedRun): string[] {
+  const { hold, start = 0 } = faults.at(0) ?? {};
+  if (hold?.leader === undefined || hold.isReached) return [];
+  const { leader, successor, waitedMs } = hold;
+  // Further faults may have taken the quorum away.
+  if ((faults.at(1)?.start ?? Infinity) < start + waitedMs * NANOS_PER_MS) return [];
+  const outcome = successor === undefined ? 'no other node led' : `its successor ${successor} did not serve`;
+  return [
+    `No failover happened: ${formatDuration(waitedMs)} after a fault of the leader ${leader}, ${outcome}.`,
   ];
 }
 

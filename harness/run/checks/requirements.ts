@@ -42,6 +42,11 @@ export type Requirement = string;
 export const ANY_FAULT = 'fault';
 /** A run in which every check either passed or failed. An excused failure must not stand in for the other checks. */
 export const COMPLETE_RUN = 'run';
+/**
+ * A fault of the leader was held until another node took over, or until its limit. If no node was seen to lead, each
+ * node must have had such a fault.
+ */
+export const FAILOVER = 'failover';
 /** Met unless a run has an obstacle to it. No other run can read back the writes of that one. */
 const READ_BACK = 'read-back';
 const UNCOUNTED = 'except in runs that tested too little';
@@ -211,21 +216,33 @@ function collectFaultEvidence(history: History, faults: readonly FaultRecord[]):
   return { met: [...met], obstacles: Object.fromEntries(open) };
 }
 
+function collectFailoverEvidence({ history, faults, nodes }: CheckedRun): Shown {
+  const held = faults.filter(({ confirmed, hold }) => confirmed && hold?.event === FAILOVER);
+  const hasHitEach = held.length > 0 && nodes.every((node) => held.some(({ kind }) => kind === node));
+  if (hasHitEach || held.some(({ hold }) => hold?.leader !== undefined)) return { met: [FAILOVER] };
+  const isLeaderless = listRequestedFaults(history).some(({ whySkipped }) => whySkipped === NO_LEADER);
+  return { met: [], obstacles: isLeaderless ? { [FAILOVER]: SKIPPED + NO_LEADER } : {} };
+}
+
 type CheckedRun = Pick<RunResults, 'checks' | 'claims' | 'counts'> & {
+  readonly nodes: readonly string[];
   readonly history: History;
   readonly faults: readonly FaultRecord[];
   readonly workload: string;
 };
 
 /** Everything that happened in a run. A checklist decides whether it counts. */
-export function collectRunEvidence({ history, faults, checks, claims, counts, workload }: CheckedRun): Shown {
+export function collectRunEvidence(run: CheckedRun): Shown {
+  const { history, faults, checks, claims, counts, workload } = run;
   const occurred = collectFaultEvidence(history, faults);
+  const failover = collectFailoverEvidence(run);
   const undecided = checks.filter(({ checker, valid }) => valid === 'unknown' && decides(checker, claims));
   const invariants = checks.flatMap(({ examined }) => Object.entries(examined?.invariants ?? {}));
   const services = Object.entries(backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value ?? {});
   return {
     met: [
       ...occurred.met,
+      ...failover.met,
       `workload ${workload}`,
       ...(occurred.met.length > 0 ? [underFault(`workload ${workload}`)] : []),
       ...Object.entries(counts).flatMap(([f, { ok }]) => (ok > 0 ? `operation ${f}` : [])),
@@ -235,6 +252,7 @@ export function collectRunEvidence({ history, faults, checks, claims, counts, wo
     ],
     obstacles: {
       ...occurred.obstacles,
+      ...failover.obstacles,
       ...Object.fromEntries(undecided.map(({ checker, summary }) => [`check ${checker}`, summary])),
       ...Object.fromEntries(
         invariants.flatMap(([name, why]) => (why === true ? [] : [[`invariant ${name}`, why]])),
@@ -274,6 +292,7 @@ const WORDS: Readonly<Partial<Record<string, (name: string, obstacle?: string) =
   service: (name) => `no instance connected to the service "${name}" at the address that it was given`,
   check: (name) => `the check "${name}" returned unknown`,
   workload: (name) => `no passing run used the workload ${name}`,
+  [FAILOVER]: () => 'no run attacked the leader until another node took over',
   [COMPLETE_RUN]: () => 'no run was checked completely',
 };
 /** More of the same runs would not meet these. */

@@ -57,7 +57,7 @@ import type { Target } from '../target.ts';
 export interface Evidence {
   readonly plan: ClaimsRequest['plan'] &
     ServiceRequest['plan'] &
-    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime' | 'races'> & {
+    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime' | 'races' | 'nodes'> & {
       /** False if shrinking has removed the final operations. */
       readonly final?: boolean;
     };
@@ -110,7 +110,15 @@ export function judgeRun(evidence: Evidence): Judgement {
   const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
   const problems = unproven === undefined || isKnown ? evidence.problems : [...evidence.problems, unproven];
   const counts = countOutcomes(history);
-  const occurred = collectRunEvidence({ history, faults, checks, claims, counts, workload: plan.workload });
+  const occurred = collectRunEvidence({
+    history,
+    faults,
+    checks,
+    claims,
+    counts,
+    workload: plan.workload,
+    nodes: plan.nodes,
+  });
   const { missing } = new Checklist(runRequirements(plan), []).add(occurred);
   const doubts = [
     cut?.why,
@@ -171,11 +179,11 @@ function suggestFaultRemedy({ scheduleFile }: Evidence['plan']): string {
 /** The results of a run: its verdict, its evidence, and the facts in `more`. */
 export function buildResults(
   evidence: Evidence & { readonly plan: TestPlan },
-  more: Pick<RunResults, 'startedMs' | 'watched' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix'>,
+  more: Pick<RunResults, 'startedMs' | 'watched' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'>,
 ): RunResults {
   const { plan, history, faults } = evidence;
   const { valid, checks, claims, problems, doubts, service, shown, ...judged } = judgeRun(evidence);
-  const { startedMs, watched, stopped, gaps = [], keyPrefix = '' } = more;
+  const { startedMs, watched, leaders, stopped, gaps = [], keyPrefix = '' } = more;
   const notes = [...new Set([...(more.notes ?? []), ...judged.notes])];
   const canSimulate =
     valid === false && plan.runtime !== 'sim' && findKind(evidence.target).prefersSimulator === true;
@@ -187,7 +195,7 @@ export function buildResults(
     counts: countOutcomes(history),
     service,
     shown,
-    ...defined({ startedMs, watched }),
+    ...defined({ startedMs, watched, leaders }),
     durationNs: history.at(-1)?.time ?? 0,
     ...defined({ stopped }),
     ...(notes.length > 0 && { notes }),

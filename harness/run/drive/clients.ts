@@ -9,7 +9,7 @@ import { ClientWorker } from '../../client/worker.ts';
 import type { FaultLedger } from '../../cluster/fault.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { withHabits } from '../../generator/habits.ts';
-import { rate } from '../../generator/index.ts';
+import { staggerBy } from '../../generator/time.ts';
 import { withResultValidation } from '../../external/client.ts';
 import { getSignatures } from '../define-workload.ts';
 import type { Kind } from '../kind.ts';
@@ -56,11 +56,15 @@ export function createClients(
   return { workers, impatience, results };
 }
 
-/** The workload's operations at the plan's rate. */
-export function createWork({ plan, workload }: ProgressRequest, { variesData = false }: Kind): Generator {
-  const { concurrency, timeLimitMs, habits } = plan;
+/** The workload's operations at the plan's rate, divided by `slowdown`. */
+export function createWork(
+  { plan, workload }: ProgressRequest,
+  { variesData = false }: Kind,
+  slowdown: () => number,
+): Generator {
+  const { concurrency, timeLimitMs, habits, rate } = plan;
   const options = { concurrency, timeLimitMs, contention: habits?.contention, keyLife: habits?.keyLife };
   const work = createGenerator(workload, 'generator', { ...options, varies: variesData });
-  const paced = plan.rate === undefined ? work : rate(plan.rate, work);
+  const paced = rate === undefined ? work : staggerBy(() => (1000 * slowdown()) / rate, work);
   return habits === undefined ? paced : withHabits(habits, paced);
 }

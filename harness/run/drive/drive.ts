@@ -30,9 +30,10 @@ import { BackgroundWork } from '../application/background.ts';
 import { Instances } from '../application/instances.ts';
 import { describeViolation } from '../checks/online-checks.ts';
 import { assertWithinReach } from '../checks/requirements.ts';
-import { type Clients, createClients, createWork } from './clients.ts';
+import { type Clients, createClients } from './clients.ts';
 import { CutWatch } from './cut.ts';
 import { EarlyStopper } from './early-stop.ts';
+import { Failovers } from './failovers.ts';
 import { findProblemAfterHealing, watchNodes, watchRuntime } from '../cluster-health.ts';
 import { type DriveOutcome, type DriveRequest, type LiveCounts, moveToHost } from './request.ts';
 import { Nemesis } from '../faults/nemesis.ts';
@@ -79,6 +80,7 @@ class Drive {
   readonly #nemesis: Nemesis;
   readonly #triggers: Triggers;
   readonly #recovery: Recovery;
+  readonly #failovers: Failovers;
   readonly #kind: Kind;
   readonly #isSimulated: boolean;
   readonly #instances: Instances | undefined;
@@ -140,6 +142,7 @@ class Drive {
         request.recorded?.();
         instances?.add(operation);
         this.#recovery.add(operation);
+        this.#failovers.add(operation);
         follower?.add(operation);
         this.#stopper.add(operation);
         return operation;
@@ -148,7 +151,18 @@ class Drive {
     this.#finalPhase = new FinalPhase(plan, request.workload, this.#kind);
     this.#progress = planProgress(request);
     const extra = this.#progress === undefined ? [] : [this.#progress];
-    this.#ledger = createLedger(cluster, target.membership);
+    const isCalm = (): boolean => this.#nemesis.inForce.length === 0;
+    const findLeader = plan.followsLeader === true ? () => this.#failovers.leaders.find() : undefined;
+    this.#ledger = createLedger(cluster, target.membership, findLeader);
+    const failovers = new Failovers(request, {
+      kind: this.#kind,
+      ledger: this.#ledger,
+      time: this.#time,
+      workers: () => this.#clients.workers,
+      isCalm,
+      recovery: () => this.#recovery,
+    });
+    this.#failovers = failovers;
     this.#nemesis = new Nemesis({
       families: [...nemesis, ...extra].map(({ family }) => family),
       schedule: [...schedule, ...extra.map(({ fault }) => fault)],
@@ -164,12 +178,17 @@ class Drive {
         request.workload.background?.devices
           ? undefined
           : instances?.whyNotKill(nodes, this.#nemesis.records, restarts, this.#time.now()),
+      pace: failovers.pace,
+      isLeaderless: () => !failovers.leaders.hasSeenLeader,
+      injected: failovers.onInjected.bind(failovers),
+      healing: failovers.onHealing.bind(failovers),
       changed: (place, record) => request.note?.({ faults: { [place]: record } }),
     });
     this.#recovery = new Recovery({
       plan,
       mayFail: request.workload.mayFail,
       nemesis: this.#nemesis,
+      pace: failovers.pace,
       // Loading code takes no virtual time, and a simulated history must stay as it was released.
       startsCold: instances !== undefined && !this.#isSimulated && schedule.length > 0,
       instances,
@@ -181,12 +200,13 @@ class Drive {
       record: (wait) => this.#recordMarker(RECOVERY, wait),
       report: (line) => this.#announce(line, 'routine'),
     });
+    const answerMs = plan.followsLeader === true ? plan.operationTimeoutMs : undefined;
     const pollMs = this.#isSimulated ? POLL_MS.simulated : POLL_MS.real;
-    this.#triggers = new Triggers(schedule, cluster, this.#time, pollMs);
+    this.#triggers = new Triggers(schedule, cluster, this.#time, pollMs, answerMs);
     this.#workers = new Workers(plan.concurrency, plan.seed);
     this.#clients = createClients(request, this.#kind, this.#ledger, {
       time: this.#time,
-      isCalm: () => this.#nemesis.inForce.length === 0,
+      isCalm,
       found: (targetError) => this.#abortForTargetError(targetError),
     });
   }
@@ -243,6 +263,7 @@ class Drive {
       for (const worker of this.#clients.workers) worker.close();
       follower?.signal.removeEventListener('abort', stopEarly);
       await watched;
+      await this.#failovers.leaders.stop();
       await watcher.stop?.();
     }
     if (this.#cut === undefined) return this.#buildOutcome(clientWarnings);
@@ -262,6 +283,7 @@ class Drive {
     return {
       startedMs: this.#startedMs,
       faults: [...this.#nemesis.records],
+      leaders: this.#failovers.listLeaders(),
       happened: this.#nemesis.happened,
       problems: [...this.#problems],
       notes: [...clientWarnings, ...(this.#cluster.notes ?? []), ...leftOut],
@@ -333,9 +355,8 @@ class Drive {
   async #runMainPhase(): Promise<void> {
     const { schedule, observer, operations } = this.#request;
     const recovery = this.#recovery;
-    const faults = scheduleGenerator(schedule, this.#triggers, recovery, this.#nemesis);
-    const work =
-      operations === undefined ? createWork(this.#request, this.#kind) : scriptGenerator(operations);
+    const faults = scheduleGenerator(schedule, this.#triggers, recovery, this.#nemesis, this.#failovers.pace);
+    const work = operations === undefined ? this.#failovers.createWork() : scriptGenerator(operations);
     const everything = clientsAndNemesis(work, faults);
     observer.live(() => this.#liveCounts());
     const finished = new Bell();
@@ -349,6 +370,7 @@ class Drive {
       await this.#interpret(withDeadline(everything, ({ time, free }) => recovery.until(time, free)));
     } finally {
       this.#clients.impatience?.end();
+      this.#failovers.pace.stop();
       finished.ring();
       await watched;
       await recovery.starting;
@@ -460,6 +482,7 @@ class Drive {
       },
       listen: (wake) => {
         this.#nemesis.listen(wake);
+        this.#failovers.pace.listen(wake);
         return this.#triggers.listen(wake);
       },
       signal: this.#clientsStopped,

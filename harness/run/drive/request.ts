@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Cluster, Runtime } from '../../cluster/cluster.ts';
 import type { Problem } from '../../history/checker.ts';
-import type { EarlyStop, FaultRecord } from '../../store/results.ts';
+import type { EarlyStop, FaultRecord, RunResults } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import type { Follower } from '../checks/follow.ts';
 import type { NemesisPart } from '../faults/nemesis-spec.ts';
@@ -63,6 +63,7 @@ export interface DriveOutcome {
   /** The names of the target's `invariants`. Present only if they were tested. */
   readonly watched?: readonly string[];
   readonly faults: readonly FaultRecord[];
+  readonly leaders?: RunResults['leaders'];
   /** The same faults as a schedule that can be given to another run. */
   readonly happened: readonly GivenFault[];
   readonly problems: readonly Problem[];

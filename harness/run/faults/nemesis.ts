@@ -21,11 +21,13 @@ import {
   type FaultLedger,
   type FaultPlan,
 } from '../../cluster/fault.ts';
+import { createRandom } from '../../base/random.ts';
 import { messageOf } from '../../base/errors.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { SKIPPED } from '../../history/faults.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
-import type { FaultRecord } from '../../store/results.ts';
+import type { FaultRecord, Hold } from '../../store/results.ts';
+import type { Pace } from './pace.ts';
 import type { GivenFault, ScheduledFault } from './schedule.ts';
 import { describeTrigger } from './triggers.ts';
 
@@ -40,12 +42,12 @@ export interface NemesisOutcome {
 
 /** The part of a family that the nemesis uses. */
 export type NemesisFamily = Pick<FaultFamily, 'name' | 'aim'> &
-  Partial<Pick<FaultFamily, 'needs' | 'explicit' | 'aimed' | 'withPeers'>>;
+  Partial<Pick<FaultFamily, 'needs' | 'explicit' | 'aimed' | 'withPeers' | 'plan'>>;
 /**
  * The part of a scheduled fault that the nemesis uses. The schedule's generator decides when a fault begins and ends.
  */
 export type PlannedFault = Pick<ScheduledFault, 'id' | 'plan'> &
-  Partial<Pick<ScheduledFault, 'start' | 'end' | 'trigger'>>;
+  Partial<Pick<ScheduledFault, 'start' | 'end' | 'trigger' | 'until' | 'standIn'>>;
 
 type KnownFamily = NemesisFamily & Pick<FaultFamily, 'needs'>;
 type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
@@ -55,6 +57,7 @@ interface ActiveFault {
   readonly record: MutableRecord;
   /** Present if the fault is confirmed while the nemesis goes on. Never rejects. */
   probed?: Promise<void>;
+  isProbing?: boolean;
   /** Its end has come, and it waits until no other fault is active. */
   isOverdue?: boolean;
 }
@@ -78,6 +81,13 @@ export interface NemesisOptions {
     nodes: readonly string[],
     restarts: (fault: FaultRecord) => boolean,
   ) => string | undefined;
+  readonly pace?: Pick<Pace, 'whySkip' | 'toLatestNs'>;
+  /** Whether no node has been seen to lead. A fault of the leader then takes its stand-in. */
+  readonly isLeaderless?: () => boolean;
+  /** Called when a fault has taken effect. `report` adds the outcome of a wait to its record. */
+  readonly injected?: (fault: PlannedFault, record: FaultRecord, report: (hold: Hold) => void) => void;
+  /** Called when the healing of a fault begins. */
+  readonly healing?: (record: FaultRecord) => void;
   /** Called when a record is new or has changed, with its index in `records`. */
   readonly changed?: (index: number, record: FaultRecord) => void;
 }
@@ -131,6 +141,10 @@ export class Nemesis {
   /** The families whose latest fault is being confirmed in the background. Each change gives a new array. */
   get probing(): readonly string[] {
     return this.#probing;
+  }
+
+  isProbing(id: number): boolean {
+    return this.#active.get(id)?.isProbing === true;
   }
 
   /** Calls `wake` whenever a family leaves `probing`, until the next call of this method. */
@@ -191,14 +205,15 @@ export class Nemesis {
   }
 
   async #start(id: number): Promise<NemesisOutcome> {
-    const scheduled = this.#schedule.get(id);
+    const scheduled = this.#takeStandIn(this.#schedule.get(id));
     const family = this.#families.get(scheduled?.plan.family ?? '');
     if (scheduled === undefined || family === undefined) return skip(`no fault ${id} in the schedule`);
-    const { ledger, time, probesAside } = this.#options;
+    const { ledger, time, probesAside, pace } = this.#options;
     if (this.#options.isLone?.() === true && needsPeers(family, scheduled.plan.kind))
       return skip('this fault needs at least two nodes');
     const lack = findLack(family, scheduled.plan.kind, this.#options.lacks?.());
-    if (lack !== undefined) return skip(lack);
+    const reason = lack ?? pace?.whySkip(scheduled);
+    if (reason !== undefined) return skip(reason);
     const fault = await family.aim(scheduled.plan, ledger);
     if (typeof fault === 'string') return skip(fault);
     const objection = this.#restarts(scheduled.plan)
@@ -217,6 +232,10 @@ export class Nemesis {
     await fault.inject(() => (heldFrom = time.now()));
     heldFrom ??= time.now();
     if (heldFrom > record.start) record.heldFrom = heldFrom;
+    this.#options.injected?.(scheduled, record, (hold) => {
+      record.hold = hold;
+      this.#notifyChanged(record);
+    });
     if (fault.conclude !== undefined) {
       Object.assign(record, { masked: true, evidence: 'it has not struck yet' });
       this.#notifyChanged(record);
@@ -225,13 +244,22 @@ export class Nemesis {
     // A fault with a trigger keeps its length, whenever it begins.
     const { start = 0, end = Infinity, trigger } = scheduled;
     const endNs = trigger === undefined ? end * NANOS_PER_MS : record.start + (end - start) * NANOS_PER_MS;
-    const probe = confirmWithRetry(fault, () => time.now() < endNs);
+    const probe = confirmWithRetry(fault, () => time.now() < (pace?.toLatestNs(endNs) ?? endNs));
     if (probesAside === true && family.name !== PROGRESS) {
       active.probed = this.#confirmInBackground(active, probe, upheavals);
       return { value: `${fault.description} (injected)` };
     }
     this.#recordProbe(active, await probe, upheavals, false);
     return { value: `${fault.description} (${describeConfirmation(record)})` };
+  }
+
+  #takeStandIn(scheduled: PlannedFault | undefined): PlannedFault | undefined {
+    if (scheduled?.standIn === undefined || scheduled.plan.kind !== 'leader') return scheduled;
+    if (this.#options.isLeaderless?.() !== true) return scheduled;
+    const members = this.#options.ledger.members();
+    const node = members[scheduled.standIn % members.length];
+    const plan = this.#families.get(scheduled.plan.family)?.plan?.(node, members, createRandom(node));
+    return { ...scheduled, plan: plan ?? scheduled.plan };
   }
 
   #restarts({ family, kind }: Pick<FaultPlan, 'family' | 'kind'>): boolean {
@@ -248,12 +276,14 @@ export class Nemesis {
     // The end of this fault's own start is one more step.
     const steps = this.#steps + 1;
     this.#probing = [...this.#probing, family];
+    active.isProbing = true;
     try {
       const seen = await probe;
       this.#recordProbe(active, seen, upheavals, this.#steps > steps);
     } catch (error) {
       this.#failures.push(`start-${family} failed: ${messageOf(error)}`);
     }
+    active.isProbing = false;
     this.#probing = this.#probing.filter((other) => other !== family);
     this.#wake?.();
   }
@@ -317,6 +347,7 @@ export class Nemesis {
     const wasArmed = active.fault.conclude !== undefined;
     if (!active.record.confirmed) await (wasArmed ? conclude(active) : this.#probeBeforeHealing(active));
     const heldUntil = this.#options.time.now();
+    this.#options.healing?.(active.record);
     const { confirmed, evidence } = await healWithRetry(active.fault);
     const end = this.#options.time.now();
     Object.assign(active.record, { end, healed: confirmed, healEvidence: evidence });

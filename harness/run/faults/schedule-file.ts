@@ -18,6 +18,7 @@ import {
   type FaultEnvironment,
   type NemesisPart,
 } from './nemesis-spec.ts';
+import { untilEventShape } from './pace.ts';
 import { mergeParameters, type GivenFault } from './schedule.ts';
 import { triggerShape } from './triggers.ts';
 
@@ -36,6 +37,7 @@ const fault = z
     parameters: z.json().exactOptional(),
     start: ms.exactOptional(),
     trigger: triggerShape.exactOptional(),
+    until: untilEventShape.exactOptional(),
     end: ms.exactOptional(),
     lastsMs: ms.exactOptional(),
   } satisfies FieldShapes<GivenFault>)
@@ -49,6 +51,14 @@ const fault = z
   .refine(({ end, trigger }) => end === undefined || trigger === undefined, {
     path: ['end'],
     error: 'a fault with a trigger has no fixed times; use lastsMs instead',
+  })
+  .refine(({ until, trigger }) => until === undefined || trigger === undefined, {
+    path: ['until'],
+    error: 'cannot be combined with a trigger; give the fault a start time',
+  })
+  .refine(({ until, end }) => until === undefined || end === undefined, {
+    path: ['end'],
+    error: 'a fault with until has no fixed end; use lastsMs for the time after its event',
   })
   .refine(({ start = 0, end = Infinity }) => end > start, {
     path: ['end'],

@@ -16,6 +16,7 @@ import type { NodeId } from '../../node/program.ts';
 import { createRandom, type Random } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { findFamily, type NemesisPart } from './nemesis-spec.ts';
+import type { Pace, Until } from './pace.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { Trigger, Triggers } from './triggers.ts';
 
@@ -27,6 +28,10 @@ export interface ScheduledFault {
   readonly end: number;
   /** The event that the fault waits for, from `start` on. It then lasts as long as from `start` to `end`. */
   readonly trigger?: Trigger;
+  /** The event that the fault is held for. Its end and all later faults then count from that event (pace.ts). */
+  readonly until?: Until;
+  /** For a fault of the kind `leader`: the position of the member that it hits if no node is seen to lead. */
+  readonly standIn?: number;
   /**
    * If the nemesis begins this fault late, its end and the later faults of its family move by as much. Without this, a
    * fault that begins after its planned end is healed at once.
@@ -47,7 +52,12 @@ export interface GivenFault {
   /** When the fault begins, or from when on it waits for its trigger; 0 unless given. */
   readonly start?: number;
   readonly trigger?: Trigger;
-  /** When the fault is healed, or how long it lasts. Without either, it lasts until the end of the test. */
+  /** Holds the fault until this event. `lastsMs` and the times of later faults then count from the event. */
+  readonly until?: Until['event'];
+  /**
+   * When the fault is healed, or how long it lasts. Without either, it lasts until its event, or else until the end of
+   * the test.
+   */
   readonly end?: number;
   readonly lastsMs?: number;
 }
@@ -80,15 +90,16 @@ export function buildSchedule(
   timeLimitMs: number,
 ): ScheduledFault[] {
   return faults.map((given, id) => {
-    const { kind, aim, parameters, start = 0, trigger, end, lastsMs } = given;
+    const { kind, aim, parameters, start = 0, trigger, until, end } = given;
+    // An end at the very time of the start would not wait for the event.
+    const lastsMs = until === undefined ? given.lastsMs : Math.max(1, given.lastsMs ?? 0);
     const family = findFamily('the schedule', given.family, { families });
     const generated = family.plan(kind, nodes, random.fork(`given/${id}`), aim);
-    const until = end ?? (lastsMs === undefined ? Math.max(timeLimitMs, start) : start + lastsMs);
     return {
       id,
       start,
-      end: until,
-      ...defined({ trigger }),
+      end: end ?? (lastsMs === undefined ? Math.max(timeLimitMs, start) : start + lastsMs),
+      ...defined({ trigger, until: until && { event: until } }),
       plan:
         parameters === undefined
           ? generated
@@ -182,14 +193,18 @@ export function listScheduledFamilies(
  * The schedule as operations of the nemesis, `start-<family>` and `stop-<family>`, each at its time. A fault with a
  * trigger begins when `triggers` says that its event has happened. While the nemesis waits for `recovery`, it heals all
  * faults and begins none; the later ones are then delayed. A family waits while the `nemesis` probes its latest fault.
+ * The `pace` stops the schedule for the faults that wait for events.
  */
 export function scheduleGenerator(
   schedule: readonly ScheduledFault[],
   triggers?: Timing['triggers'],
   recovery: Timing['recovery'] = { isWaiting: false, delayNs: 0, quietUntilNs: 0 },
   nemesis: Timing['nemesis'] = { probing: [] },
+  pace: Timing['pace'] = { version: 0, toActualNs: (plannedNs) => plannedNs, mayBegin: () => true },
 ): Generator {
-  return new ScheduleGenerator(buildQueues(schedule), [], { triggers, recovery, nemesis, lagsNs: new Map() });
+  const isPaced = schedule.some(({ until }) => until !== undefined);
+  const timing = { triggers, recovery, nemesis, pace, isPaced, lagsNs: new Map<string, number>() };
+  return new ScheduleGenerator(buildQueues(schedule), [], timing);
 }
 
 /** A linked list: a waiting fault, and those that cannot begin before it. */
@@ -230,15 +245,18 @@ function buildQueues(schedule: readonly ScheduledFault[]): FaultQueue[] {
 interface Timing {
   readonly triggers: Pick<Triggers, 'due'> | undefined;
   readonly recovery: { readonly isWaiting: boolean; readonly delayNs: number; readonly quietUntilNs: number };
-  readonly nemesis: { readonly probing: readonly string[] };
+  readonly nemesis: { readonly probing: readonly string[]; isProbing?(id: number): boolean };
+  readonly pace: Pick<Pace, 'version' | 'toActualNs' | 'mayBegin'>;
+  readonly isPaced: boolean;
   /** How far each family is behind its plan; see `ScheduledFault.keepsLength`. */
   readonly lagsNs: ReadonlyMap<string, number>;
 }
 
-/** A fault that has begun, and its end in nanoseconds. */
+/** A fault that has begun. */
 interface ActiveFault {
   readonly fault: ScheduledFault;
-  readonly end: number;
+  /** How far its end has moved, apart from the pace. */
+  readonly shiftNs: number;
 }
 
 /** The next operation of the nemesis. */
@@ -252,7 +270,7 @@ class ScheduleGenerator implements Generator {
   readonly #active: readonly ActiveFault[];
   readonly #timing: Timing;
   /** Caches the next step unless it depends on a trigger: the interpreter asks thousands of times before taking it. */
-  #cached: { readonly step: Step; readonly delayNs: number; readonly probing: readonly string[] } | undefined;
+  #cached: { step: Step; delayNs: number; probing: readonly string[]; version: number } | undefined;
 
   constructor(waiting: readonly FaultQueue[], active: readonly ActiveFault[], timing: Timing) {
     this.#waiting = waiting;
@@ -271,11 +289,14 @@ class ScheduleGenerator implements Generator {
         : this.#stepTo({ ...newest, at: context.time, begins: false }, context.time);
     }
     const { probing } = this.#timing.nemesis;
-    if (this.#cached?.delayNs === delayNs && this.#cached.probing === probing) return this.#cached.step;
-    const next = this.#findNextDue();
+    const { version } = this.#timing.pace;
+    const cached = this.#cached;
+    if (cached?.delayNs === delayNs && cached.probing === probing && cached.version === version)
+      return cached.step;
+    const next = this.#findNextDue(context.time);
     const step = next === undefined ? 'pending' : this.#stepTo(next, context.time);
-    if (this.#waiting.every(({ startNs }) => startNs !== undefined))
-      this.#cached = { step, delayNs, probing };
+    if (this.#waiting.every(({ startNs, fault }) => startNs !== undefined && fault.until === undefined))
+      this.#cached = { step, delayNs, probing, version };
     return step;
   }
 
@@ -295,44 +316,50 @@ class ScheduleGenerator implements Generator {
     return { operation: { f, value, time: at, thread: 'nemesis' }, next: rest };
   }
 
-  #afterStart({ at, fault, end }: DueOperation, now: number): ScheduleGenerator {
+  #afterStart({ at, fault, shiftNs }: DueOperation, now: number): ScheduleGenerator {
     const waiting = this.#waiting
       .map((queue) => (queue.fault === fault ? queue.rest : queue))
       .filter((queue) => queue !== undefined);
     if (fault.keepsLength !== true || fault.trigger !== undefined)
-      return new ScheduleGenerator(waiting, [...this.#active, { fault, end }], this.#timing);
-    const { recovery, lagsNs } = this.#timing;
-    const lagNs = Math.max(at, now) - Math.round(fault.start * NANOS_PER_MS) - recovery.delayNs;
+      return new ScheduleGenerator(waiting, [...this.#active, { fault, shiftNs }], this.#timing);
+    const { recovery, lagsNs, pace } = this.#timing;
+    const startNs = pace.toActualNs(Math.round(fault.start * NANOS_PER_MS)) ?? now;
+    const lagNs = Math.max(at, now) - startNs - recovery.delayNs;
     const timing = { ...this.#timing, lagsNs: new Map(lagsNs).set(fault.plan.family, lagNs) };
-    return new ScheduleGenerator(waiting, [...this.#active, { fault, end: end + lagNs }], timing);
+    return new ScheduleGenerator(waiting, [...this.#active, { fault, shiftNs: shiftNs + lagNs }], timing);
   }
 
   /** The earliest operation. On a tie, one fault starts before another ends, so that no gap lies between them. */
-  #findNextDue(): DueOperation | undefined {
-    const { triggers, recovery, nemesis, lagsNs } = this.#timing;
+  #findNextDue(now: number): DueOperation | undefined {
+    const { triggers, recovery, nemesis, pace, isPaced, lagsNs } = this.#timing;
     const { delayNs, quietUntilNs } = recovery;
+    // The steps of a chain follow each other more closely than a probe takes, so each waits only for its own probe.
+    const waitsForProbe = ({ id, plan }: ScheduledFault): boolean =>
+      isPaced ? nemesis.isProbing?.(id) === true : nemesis.probing.includes(plan.family);
     let first: DueOperation | undefined;
     let firstPosition = 0;
     for (const { fault, position, startNs, family } of this.#waiting) {
-      const start = startNs ?? triggers?.due(fault.id);
-      if (start === undefined || nemesis.probing.includes(family)) continue;
+      const start = startNs === undefined ? triggers?.due(fault.id) : pace.toActualNs(startNs);
+      if (start === undefined || waitsForProbe(fault)) continue;
       const lagNs = startNs === undefined ? 0 : (lagsNs.get(family) ?? 0);
       const at = Math.max(start + delayNs + lagNs, quietUntilNs);
       if (first !== undefined && (at > first.at || (at === first.at && position > firstPosition))) continue;
-      first = { at, begins: true, fault, end: computeEndNs(fault, start) + delayNs };
+      const waitedNs = startNs === undefined ? start - fault.start * NANOS_PER_MS : 0;
+      first = { at, begins: true, fault, shiftNs: waitedNs + delayNs };
       firstPosition = position;
     }
-    for (const { fault, end } of this.#active)
-      if ((first === undefined || end < first.at) && !nemesis.probing.includes(fault.plan.family))
-        first = { at: end, begins: false, fault, end };
+    if (first?.fault.until !== undefined && first.at <= now && !pace.mayBegin(first.fault)) first = undefined;
+    for (const { fault, shiftNs } of this.#active) {
+      const plannedNs = fault.end * NANOS_PER_MS;
+      const endNs = fault.trigger === undefined ? pace.toActualNs(Math.round(plannedNs)) : plannedNs;
+      if (endNs === undefined || waitsForProbe(fault)) continue;
+      const at = Math.round(endNs + shiftNs);
+      if (first === undefined || at < first.at) first = { at, begins: false, fault, shiftNs };
+    }
     return first;
   }
 
   update(): Generator {
     return this;
   }
-}
-
-function computeEndNs({ start, end, trigger }: ScheduledFault, at: number): number {
-  return Math.round(trigger === undefined ? end * NANOS_PER_MS : at + (end - start) * NANOS_PER_MS);
 }

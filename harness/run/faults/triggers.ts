@@ -71,17 +71,19 @@ export class Triggers {
   readonly #cluster: Cluster;
   readonly #time: Time;
   readonly #pollMs: number;
+  readonly #roleMs: number;
   readonly #waiting: readonly Watch[];
   readonly #due = new Map<number, number>();
   readonly #listeners = new Set<() => void>();
   readonly #leaders: Leaders;
   #completed = 0;
 
-  /** Probes the nodes every `pollMs`. `time` is the test's clock. */
-  constructor(faults: readonly Waiting[], cluster: Cluster, time: Time, pollMs: number) {
+  /** Probes the nodes every `pollMs`. `time` is the test's clock. A node gets `roleMs` to say whether it leads. */
+  constructor(faults: readonly Waiting[], cluster: Cluster, time: Time, pollMs: number, roleMs = ANSWER_MS) {
     this.#cluster = cluster;
     this.#time = time;
     this.#pollMs = pollMs;
+    this.#roleMs = roleMs;
     this.#waiting = faults.flatMap(({ id, start, trigger }) =>
       trigger === undefined ? [] : [{ id, since: start * NANOS_PER_MS, trigger, seen: 0, open: false }],
     );
@@ -122,7 +124,7 @@ export class Triggers {
     const roleMatters = ({ trigger }: Watch): boolean =>
       'state' in trigger || ('point' in trigger && trigger.node === 'leader');
     while (!over.aborted && left().length > 0) {
-      if (left().some(roleMatters)) this.#sawRole(node, await probeRole(this.#cluster, node, ANSWER_MS));
+      if (left().some(roleMatters)) this.#sawRole(node, await probeRole(this.#cluster, node, this.#roleMs));
       if (left().some(({ trigger }) => 'point' in trigger))
         this.#sawPoints(node, points.passed(await probePoints(this.#cluster, node, ANSWER_MS)));
       await this.#time.sleep(this.#pollMs, over);

@@ -23,6 +23,7 @@ import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import type { Instances } from '../application/instances.ts';
 import { findExcessiveStall } from '../checks/service.ts';
 import type { Nemesis } from '../faults/nemesis.ts';
+import type { Pace } from '../faults/pace.ts';
 import type { TestPlan } from '../../store/results.ts';
 
 /** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
@@ -47,6 +48,7 @@ export interface RecoveryOptions {
   readonly plan: TestPlan;
   readonly mayFail: readonly string[] | undefined;
   readonly nemesis: Pick<Nemesis, 'records' | 'inForce' | 'failures'>;
+  readonly pace?: Pick<Pace, 'victims' | 'toLatestNs'>;
   /** Whether the schedule waits for the first response, for at most as long as a stall. */
   readonly startsCold?: boolean;
   /** Present for an application: each of its instances must recover. */
@@ -115,7 +117,8 @@ export class Recovery {
     const plannedNs = Math.round(timeLimitMs * NANOS_PER_MS);
     const owedNs = Math.max(0, this.delayNs - Math.round(toleratedMs * NANOS_PER_MS));
     const prolongedNs = Math.min(owedNs, Math.max(PROLONGED_MAX * plannedNs, this.#limitNs));
-    return Math.max(plannedNs + prolongedNs, this.#overtimeEndNs);
+    const pacedNs = this.#options.pace?.toLatestNs(plannedNs) ?? plannedNs;
+    return Math.max(pacedNs + prolongedNs, this.#overtimeEndNs);
   }
 
   add(entry: Operation): void {
@@ -167,7 +170,12 @@ export class Recovery {
   }
 
   #beginWaitIfDue(now: number): void {
-    const { plan, nemesis, report } = this.#options;
+    const { plan, nemesis, report, pace } = this.#options;
+    // A fault that waits for a failover expects a stall, and its wait moves the schedule already.
+    if (pace?.victims !== undefined) {
+      this.#resumedNs = now;
+      return;
+    }
     const isLast = now >= this.endNs;
     if (!isLast && plan.stallMs === undefined) return;
     const stall = this.#currentStalls(now).at(0);

@@ -9,13 +9,14 @@ import type { History } from '../../history/operation.ts';
 import { waitsIn } from '../../history/recovery.ts';
 import { faultSpans, listRequestedFaults } from '../../history/faults.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
-import type { JsonObject } from '../../base/json.ts';
+import { type JsonObject, defined } from '../../base/json.ts';
 import { parseSettings, type SimSettings } from '../../simulator/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
 import type { RunFields, TestPlan } from '../../store/results.ts';
 import { runFieldShapes } from '../../store/shapes.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 import { operationsOf, type ScheduledOperation } from '../operations.ts';
+import { untilShape } from '../faults/pace.ts';
 import { triggerShape } from '../faults/triggers.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 
@@ -69,6 +70,8 @@ const shape = z.strictObject({
       start: ms,
       end: ms,
       trigger: triggerShape.exactOptional(),
+      until: untilShape.exactOptional(),
+      standIn: z.int().min(0).exactOptional(),
       keepsLength: z.boolean().exactOptional(),
       plan: z.strictObject({ family: z.string(), kind: z.string(), parameters: json }),
     }),
@@ -185,6 +188,13 @@ function findFirstDelayNs({ faults, stallMs }: Scenario, history: History): numb
   return delayNs > JITTER_NS ? delayNs : 0;
 }
 
+/** The end of the clients' work in a run whose faults waited for events, if no wait for recovery marks it. */
+function findPacedEndNs({ recoveryLimitMs = 0 }: Scenario, history: History): number {
+  // A run that should have had such a wait was stopped early, so it has no final operations.
+  const last = history.findLast(({ f }) => recoveryLimitMs > 0 || f.startsWith('stop-'));
+  return (last?.time ?? 0) + 1;
+}
+
 /**
  * The scenario with its run's recorded operations in place of the workload's generator. If waits moved the faults and
  * the time limit, they get their actual times, so that the operations meet the same faults again.
@@ -202,20 +212,21 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
     return { ...rest, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
   const last = waitsIn(history).at(-1);
   const delayNs = findFirstDelayNs(scenario, history);
-  const endNs =
-    last === undefined
-      ? scenario.timeLimitMs * NANOS_PER_MS + delayNs
-      : Math.max(last.time, last.value.limit);
+  const isPaced = scenario.faults.some(({ until }) => until !== undefined);
+  const plannedNs = scenario.timeLimitMs * NANOS_PER_MS + delayNs;
+  const unmarkedNs = isPaced ? Math.max(plannedNs, findPacedEndNs(scenario, history)) : plannedNs;
+  const endNs = last === undefined ? unmarkedNs : Math.max(last.time, last.value.limit);
   // Listed operations may end before the time limit. The final ones that follow must not join the list: shrinking would
   // move them into a fault, or ahead of the time that the system gets to settle.
   const operations = operationsOf(history, scenario.concurrency, endNs).slice(0, scenario.operations?.length);
-  if (last === undefined && delayNs === 0) return { ...rest, operations };
+  if (last === undefined && delayNs === 0 && !isPaced) return { ...rest, operations };
   const timeLimitMs = Math.ceil(endNs / NANOS_PER_MS);
   const spans = new Map(faultSpans(history).map((span) => [span.id, span]));
-  const faults = scenario.faults.flatMap(({ id, plan }) => {
+  const faults = scenario.faults.flatMap(({ id, plan, standIn }) => {
     const { start, stop = Infinity } = spans.get(id) ?? {};
     if (start === undefined) return [];
-    return [{ id, start: start / NANOS_PER_MS, end: Math.min(stop / NANOS_PER_MS, timeLimitMs), plan }];
+    const end = Math.min(stop / NANOS_PER_MS, timeLimitMs);
+    return [{ id, start: start / NANOS_PER_MS, end, ...defined({ standIn }), plan }];
   });
   return { ...rest, timeLimitMs, faults, operations };
 }

@@ -3,12 +3,14 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { type ScannedProgram, requiredOf, scanTarget } from '../../explore/coverage/program.ts';
+import { dropUnplannedAttack } from '../../explore/attacks.ts';
 import { keepGoing, withKnown } from '../../explore/findings/scenarios.ts';
 import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { assertFlagApplies, findKind } from '../../run/kind.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
 import { canSimulate } from '../../stock/registry.ts';
 import { findFaultTypo } from '../../suite/fault-typos.ts';
 import { type Shard, parseShard } from '../../suite/shards.ts';
@@ -67,12 +69,15 @@ export async function prepareExploration(
   assertFlagApplies(subject.testbed.target, '--require-sometimes', flags.requireSometimes);
   const shard = parseShard(flags.shard);
   const search = goPastFailures(planSearch(subject, flags), flags);
-  const { first: firstSeed, count: runs } = splitSeeds(parseSeeds(flags.seeds, search.strategy.turns), shard);
+  const seeds = parseSeeds(flags.seeds, search.strategy.turns);
+  const { first: firstSeed, count: runs } = splitSeeds(seeds, shard);
+  const drawRun = (run: number): Scenario => search.strategy.draw(String(seeds.first + run));
   const budgetMs = duration('--budget', flags.budget ?? (isReal ? REAL_SEARCH.budget : BUDGET));
   // Fails early: a search of a whole night must not discover at its end that it cannot write the failure.
   prepareOutDirectory(flags.out);
   return {
     ...search,
+    requirements: dropUnplannedAttack(search.requirements, drawRun, seeds.count ?? search.strategy.turns),
     flags,
     shard,
     firstSeed,

@@ -44,13 +44,13 @@ export function buildReport(
   prepared: PreparedExploration,
 ): Omit<ExplorationReport, 'found'> {
   const { testbed, values, jobs, firstSeed, runs: planned } = prepared;
-  const { runs, operations, interrupted, known = new Map<string, number>() } = exploration;
+  const { runs, operations, leaderChanges, interrupted, known = new Map<string, number>() } = exploration;
   const { thin, harnessFailures, reasons, untested } = exploration.unjudged;
   const mistake = testbed.target.variants?.[values.variant ?? '']?.mistake;
   return {
     valid,
     targetName: testbed.target.name,
-    ...defined({ variant: values.variant, mistake, param: values.param, planned }),
+    ...defined({ variant: values.variant, mistake, param: values.param, planned, leaderChanges }),
     jobs,
     seeds: { first: firstSeed, last: firstSeed + Math.max(0, runs - 1) },
     ...summarizeProgress(exploration),

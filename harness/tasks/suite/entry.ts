@@ -8,13 +8,14 @@ import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { requiredOf, scanTarget, writtenAssertions } from '../../explore/coverage/program.ts';
 import type { Extras } from '../../explore/evaluate/evaluate.ts';
+import { dropUnplannedAttack, hasFirstAttacks } from '../../explore/attacks.ts';
 import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { targetFrom } from '../../run/checkout.ts';
 import { findKind } from '../../run/kind.ts';
 import { isPath } from '../../run/load-target.ts';
-import { ANY_FAULT, type Requirement, isFault, metByPlan } from '../../run/checks/requirements.ts';
+import { ANY_FAULT, FAILOVER, type Requirement, isFault, metByPlan } from '../../run/checks/requirements.ts';
 import type { Entry } from '../../suite/entries.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
 import { OPTION_ROWS, type RunOptions, hasFlag, toArguments } from '../../plan/options.ts';
@@ -81,13 +82,14 @@ export async function planEntry(entry: Entry, home: string, suiteSeed: string): 
   const createScenario = runtime.simulates ? runs.createScenario : undefined;
   const { counted, ...reach } = await planCoverage(entry, testbed);
   const first = String(seed ?? chooseFirstSeed(suiteSeed, entry, requirements, createScenario));
+  const drawRun = (run: number): Scenario => runs.createScenario(seedAfter(first, run));
   return {
     about: {
       ...describeTarget(target, testbed, entry.variant),
       name: entry.name,
       kind: entry.expect === 'caught' ? 'caught' : 'test',
       runtime: runtime.name,
-      ...toJournalRequirements(requirements),
+      ...toJournalRequirements(dropUnplannedAttack(requirements, drawRun, entry.runs)),
       minRuns: entry.minRuns,
       command,
       ...reach,
@@ -191,6 +193,7 @@ function chooseFirstSeed(
   for (let offset = 0; offset < SEED_CHOICE.tried && best.shortfall > 0; offset++) {
     // The budget may allow only the first run.
     if (plannedAt(offset).size === 0) continue;
+    if (requirements.includes(FAILOVER) && !plannedAt(offset).has(FAILOVER)) continue;
     let shortfall = 0;
     for (const fault of named) {
       let wanted = Math.min(width, SEED_CHOICE.planning);
@@ -205,7 +208,10 @@ function chooseFirstSeed(
 
 /** The requirements that a run meets if all of its faults occur. */
 export function plannedFaults({ faults }: Scenario): Set<Requirement> {
-  return new Set(faults.flatMap(({ plan }) => metByPlan(plan)));
+  return new Set([
+    ...faults.flatMap(({ plan }) => metByPlan(plan)),
+    ...(hasFirstAttacks(faults) ? [FAILOVER] : []),
+  ]);
 }
 
 export function describeTarget(

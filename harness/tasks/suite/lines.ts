@@ -12,6 +12,7 @@ import {
   confirmedFamilies,
   confirmedKinds,
   claimedProperties,
+  countLeaderChanges,
   symptomsOf,
   formatProblem,
 } from '../../store/results.ts';
@@ -53,6 +54,7 @@ export function launchedFacts(entry: JournalEntry, { run, code, error }: Launche
     ...outcome,
     valid,
     counts,
+    leaderChanges: countLeaderChanges(results),
     ...defined({ shown, asserted, notes }),
   });
   return { ...facts, directory: inStore(store, directory) };
@@ -72,6 +74,7 @@ function toFacts(
     faultKinds: valid === 'unknown' ? undefined : outcome.faultKinds?.slice(),
     succeeded: Object.fromEntries(Object.entries(counts).map(([f, { ok }]) => [f, ok])),
     tested: outcome.tested?.map((claim) => claims.indexOf(claim)),
+    leaderChanges: outcome.leaderChanges,
     asserted,
     covered,
     failures: symptoms ? [...symptoms.names] : failure && [fatalName(failure.kind, failure.summary)],

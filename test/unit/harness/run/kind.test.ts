@@ -72,10 +72,10 @@ describe('the target of an external system', () => {
 /** Users keep seeds in commands and suites. `npm run scenarios` compares many more, with another checkout. */
 describe('the scenarios of 200 seeds', () => {
   const RECORDED = [
-    ['a node program in the simulator', 'raft', { runtime: 'sim' }, 'b77b06a35c87'],
-    ['a node program on processes', 'raft', { runtime: 'process' }, '611d717dab21'],
-    ['a server', TALLY, { runtime: 'process' }, '66e9dce56e88'],
-    ['an application', ...COMPOSED, '40e4d220feb0'],
+    ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', '15228f721d05']],
+    ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', '0fb3e91678a7']],
+    ['a server', TALLY, { runtime: 'process' }, ['1f7fe1ef965f', 'fa319db6819d']],
+    ['an application', ...COMPOSED, ['8f644ec2bf27', '6a035d1bdabd']],
   ];
 
   for (const [what, target, choice, recorded] of RECORDED)
@@ -83,10 +83,14 @@ describe('the scenarios of 200 seeds', () => {
       // The default faults depend on the machine.
       const options = { ...choice, nemesis: 'partition,kill,pause' };
       const subject = await loadSubject(target, options);
-      const digest = createHash('sha256');
-      for (const { createScenario } of [planTest(subject, options), planSearch(subject, options)])
+      const digests = [planTest(subject, options), planSearch(subject, options)].map(({ createScenario }) => {
+        const digest = createHash('sha256');
         for (let seed = 1; seed <= 200; seed++)
-          digest.update(JSON.stringify({ ...createScenario(String(seed)), target: '' }));
-      assert.equal(digest.digest('hex').slice(0, 12), recorded);
+          digest.update(
+            JSON.stringify({ ...createScenario(String(seed)), target: '', followsLeader: undefined }),
+          );
+        return digest.digest('hex').slice(0, 12);
+      });
+      assert.deepEqual(digests, recorded);
     });
 });

@@ -4,7 +4,10 @@ import { TICK, history } from '../../../checkers/histories.ts';
 
 const application = (services) => history(['nemesis', 'info', 'services', services]);
 const list = (run, valid = true) =>
-  listNotes({ plan: { runtime: 'process' }, target: {}, history: [], logs: {}, checks: [], ...run }, valid);
+  listNotes(
+    { plan: { runtime: 'process' }, target: {}, history: [], faults: [], logs: {}, checks: [], ...run },
+    valid,
+  );
 
 describe('the notes of a run', () => {
   it('should say what a simulated pass of an application has not tested', () => {

@@ -1,0 +1,128 @@
+/** What tests, searches and suites do to a leader by default, and what their verdicts say about it. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { testCases } from '../../support/e2e/cases.ts';
+
+const SEARCH = 'explore ./target.ts --runtime sim --rate 20 --jobs 1';
+const FIRST_RUN = `${SEARCH} --runs 1 --no-shrink`;
+const TEST = 'test ./target.ts --runtime sim --rate 20 --time-limit 4s --seed 1 --no-shrink';
+const NEVER = 'failoverMs=1000000';
+
+const readLatest = (store, file) => JSON.parse(readFileSync(join(store, 'latest', file), 'utf8'));
+const suiteOf = (param) => ({
+  tests: [{ target: './target.ts', runtime: 'sim', rate: 20, runs: 1, shrink: false, param }],
+});
+
+describe('the first run of a search', () => {
+  const findsLoss = (param) => ({
+    command: `${FIRST_RUN} --param ${param}`,
+    exit: 1,
+    says: /1 change of leader/,
+  });
+
+  testCases('failover', {
+    'should hold its cut for a failover of 400 ms @full': findsLoss('failoverMs=400'),
+    'should hold its cut for a failover of 30 s': findsLoss('failoverMs=30000'),
+    'should wait for a slow `leads` @full': findsLoss('statusMs=900'),
+    'should take the node that acknowledges writes for the leader': findsLoss('leads=absent'),
+    'should attack each node in turn if all nodes accept writes': {
+      command: `${FIRST_RUN} --param leads=absent,forwards=yes`,
+      exit: 1,
+      says: /failures: 1 linearizable(?!; \d+ change)/,
+    },
+    'should pass, and say so, if no other node takes over': {
+      command: `${FIRST_RUN} --param ${NEVER}`,
+      exit: 0,
+      says: /no change of leader.*No failover happened: 1 m .* after a fault of the leader n3, no other node led/,
+    },
+    'should be unknown if it could not attack the leader': {
+      command: `${SEARCH} --runs 4 --param ${NEVER},leads=denies`,
+      exit: 2,
+      says: /no run attacked the leader until another node took over \(skipped: no node says that it leads\)/,
+    },
+    'should pass, and say so, if the user names other faults @full': {
+      command: `${FIRST_RUN} --time-limit 4s --nemesis partition:n2`,
+      exit: 0,
+      says: /no change of leader, so no failover was tested/,
+    },
+    'should leave a repro that names the leader @full': {
+      command: `${SEARCH} --runs 1 --param failoverMs=400`,
+      exit: 1,
+      says: /FAIL/,
+      check(_, store) {
+        const { scenario } = readLatest(store, 'repro.json');
+        assert.deepEqual(
+          scenario.faults.map(({ plan }) => `${plan.family}:${plan.kind}`),
+          ['partition:leader'],
+        );
+        assert.ok(scenario.operations.length <= 5, `${scenario.operations.length} operations`);
+      },
+    },
+    'should hold its cut on local processes too @full': {
+      command: 'explore ./target.ts --runtime process --rate 20 --runs 1 --no-shrink',
+      exit: 1,
+      says: /1 change of leader/,
+    },
+  });
+});
+
+describe('a test', () => {
+  testCases('failover', {
+    'should attack the leader first, for longer than its time limit': {
+      command: TEST,
+      edits: [['target.ts', "['partition']", "'any'"]],
+      exit: 1,
+      says: /violated its claim "linearizable"/,
+      check(_, store) {
+        const { faults, leaders } = readLatest(store, 'results.json');
+        const { waitedMs, ...hold } = faults[0].hold;
+        assert.deepEqual(hold, { event: 'failover', isReached: true, leader: 'n3', successor: 'n1' });
+        assert.ok(waitedMs > 7000 && waitedMs < 12_000, `${waitedMs} simulated ms`);
+        assert.deepEqual(
+          leaders.map(({ node }) => node),
+          ['n3', 'n1'],
+        );
+      },
+    },
+    'should keep the times of faults that the user names': {
+      command: `${TEST} --nemesis partition:leader`,
+      exit: 0,
+      says: /confirmed; no change of leader, so no failover was tested/,
+    },
+    'should hold a fault of a schedule until its event': {
+      command: `${TEST} --schedule until.json`,
+      exit: 1,
+      says: /violated its claim "linearizable"/,
+    },
+    'should end the same fault in time without `until`': {
+      command: `${TEST} --schedule until.json`,
+      edits: [['until.json', '"until": "failover", ', '']],
+      exit: 0,
+      says: /no change of leader/,
+    },
+  });
+});
+
+describe('a suite entry', () => {
+  testCases('failover', {
+    'should attack the leader in its first run': {
+      command: 'suite --seed 1',
+      config: suiteOf('failoverMs=8000'),
+      exit: 1,
+      says: /1 entry: 1 failed.* Failovers 1 change of leader/,
+    },
+    'should say that the leader never changed @full': {
+      command: 'suite --seed 1',
+      config: suiteOf(NEVER),
+      exit: 0,
+      says: /no change of leader/i,
+    },
+    'should be unknown if it could not attack the leader': {
+      command: 'suite --seed 1',
+      config: { tests: [{ ...suiteOf(`${NEVER},leads=denies`).tests[0], runs: 4 }] },
+      exit: 2,
+      says: /No run attacked the leader/,
+    },
+  });
+});

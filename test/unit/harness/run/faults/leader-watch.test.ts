@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { createLedger } from '../../../../../harness/cluster/ledger.ts';
+import { LeaderWatch } from '../../../../../harness/run/faults/leader-watch.ts';
+import { FakeCluster } from '../../../../support/fake-cluster.ts';
+
+const NODES = ['n1', 'n2', 'n3'];
+
+function createWatch(source) {
+  const cluster = Object.assign(new FakeCluster(NODES), { system: { entries: NODES } });
+  const ledger = createLedger(cluster);
+  const run = { hasHadFault: false, isCalm: true };
+  const { time } = cluster;
+  const faults = { hasHadFault: () => run.hasHadFault, isCalm: () => run.isCalm };
+  const watch = new LeaderWatch({ ledger, time, source, timeoutMs: 3000, mayFail: ['cas'], ...faults });
+  return { cluster, ledger, run, watch, listLeaders: () => watch.leaderships.map(({ node }) => node) };
+}
+
+describe('LeaderWatch', () => {
+  describe('on nodes that say who leads', () => {
+    it('should count a successor once, although the deposed leader still claims to lead', async () => {
+      const { cluster, run, watch, listLeaders } = createWatch('roles');
+      cluster.statuses.set('n1', { role: 'leader' });
+      assert.equal((await watch.find()).node, 'n1');
+      run.hasHadFault = true;
+      cluster.statuses.set('n2', { role: 'leader' });
+      for (let times = 0; times < 3; times++) assert.equal((await watch.find()).node, 'n2');
+      assert.deepEqual(listLeaders(), ['n1', 'n2']);
+    });
+
+    it('should not count the same node in a later epoch, or the first leaders of several groups', async () => {
+      const { cluster, run, watch, listLeaders } = createWatch('roles');
+      for (const node of ['n1', 'n2']) {
+        cluster.statuses.set(node, { role: 'leader', epoch: 1 });
+        await watch.find();
+      }
+      run.hasHadFault = true;
+      cluster.statuses.set('n2', { role: 'leader', epoch: 2 });
+      assert.deepEqual(await watch.find(), { node: 'n2', epoch: 2 });
+      assert.deepEqual(listLeaders(), ['n1']);
+    });
+
+    it('should not offer a leader that a fault has stopped', async () => {
+      const { cluster, ledger, watch } = createWatch('roles');
+      cluster.statuses.set('n1', { role: 'leader' });
+      ledger.strike('n1');
+      assert.equal(await watch.find(), undefined);
+      ledger.release('n1');
+      assert.equal((await watch.find()).node, 'n1');
+    });
+  });
+
+  describe('on the outcomes of clients', () => {
+    /** Each step is a node, and `+` for a success or `-` for a refusal. */
+    const play = (watch, f, steps) => {
+      for (const [node, outcomes] of steps.split(' ').map((step) => [step.slice(0, 2), step.slice(2)]))
+        for (const sign of outcomes)
+          watch.add({ process: 0, time: 0, f, node, type: sign === '+' ? 'ok' : 'fail' });
+    };
+
+    it('should take the node that acknowledges what all others refuse, and follow its successor', async () => {
+      const { run, watch, listLeaders } = createWatch('outcomes');
+      play(watch, 'read', 'n1+ n2+ n3+');
+      play(watch, 'write', 'n1--- n2+ n3--- n2+');
+      assert.equal((await watch.find()).node, 'n2');
+      run.hasHadFault = true;
+      play(watch, 'write', 'n1--- n3+ n2+-+ n3+ n2+');
+      assert.equal((await watch.find()).node, 'n3');
+      assert.deepEqual(listLeaders(), ['n2', 'n3']);
+    });
+
+    it('should learn nothing from refusals under a fault', () => {
+      const { run, watch, listLeaders } = createWatch('outcomes');
+      run.isCalm = false;
+      play(watch, 'write', 'n1--- n3--- n2+');
+      assert.deepEqual(listLeaders(), []);
+    });
+
+    for (const [title, f, steps] of [
+      ['every node acknowledges', 'write', 'n1+ n2+ n3+ n1--- n2--- n3+'],
+      ['a node has not been tried', 'write', 'n1--- n2+'],
+      ['the operation may fail anyway', 'cas', 'n1--- n3--- n2+'],
+      ['the other nodes were only slow to start', 'write', 'n1--- n3--- n2+ n1+ n3+ n2+'],
+    ])
+      it(`should see no leader if ${title}`, async () => {
+        const { watch, listLeaders } = createWatch('outcomes');
+        play(watch, f, steps);
+        assert.deepEqual(listLeaders(), []);
+        assert.equal(await watch.find(), undefined);
+      });
+  });
+});

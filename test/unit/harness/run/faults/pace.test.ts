@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict';
+import { NANOS_PER_MS } from '../../../../../harness/base/time.ts';
+import { Pace } from '../../../../../harness/run/faults/pace.ts';
+import { World } from '../../../../../harness/simulator/world.ts';
+
+const ATTACK = { start: 0, until: { event: 'failover' } };
+const STEP = { start: 0, until: { event: 'failover', unitMs: 500 } };
+
+/** A pace in virtual time, whose leader n1 has served reads and writes. */
+function createPace() {
+  const { time } = new World('pace');
+  const leading = [{ node: 'n1', sinceNs: -1 }];
+  const leaders = {
+    hasSeenLeader: true,
+    survey: () => undefined,
+    listLeading: (fromNs = -Infinity) =>
+      leading.filter(({ sinceNs }) => sinceNs >= fromNs).map(({ node }) => node),
+  };
+  const recovery = () => ({ isWaiting: false, delayNs: 0 });
+  const pace = new Pace({ time, leaders, recovery, mayFail: ['cas'], pollMs: 10, idleMs: 1e9 });
+  const succeed = (f, node) => {
+    for (const type of ['invoke', 'ok']) pace.add({ process: 0, time: time.now(), type, f, node });
+  };
+  for (const f of ['read', 'write', 'cas']) for (let times = 0; times < 5; times++) succeed(f, 'n1');
+  const holds = [];
+  return {
+    time,
+    pace,
+    holds,
+    leading,
+    succeed,
+    hold: (fault, victim = 'n1') => pace.hold(fault, [victim], (hold) => holds.push(hold)),
+    elect: (node) => leading.unshift({ node, sinceNs: time.now() }),
+    toActualMs: (plannedMs) => pace.toActualNs(plannedMs * NANOS_PER_MS) / NANOS_PER_MS,
+  };
+}
+
+async function failOver({ time, hold, elect, succeed }, fault, tookMs) {
+  hold(fault);
+  await time.sleep(tookMs);
+  elect('n2');
+  for (const f of ['read', 'write']) succeed(f, 'n2');
+}
+
+describe('Pace', () => {
+  it('should stop the clock until another node leads, and has served each common operation', async () => {
+    const { time, pace, holds, hold, elect, succeed, toActualMs } = createPace();
+    hold(ATTACK);
+    await time.sleep(30_000);
+    elect('n2');
+    succeed('write', 'n1');
+    succeed('read', 'n2');
+    assert.equal(pace.toActualNs(1), undefined);
+    succeed('write', 'n2');
+    assert.deepEqual(holds, [
+      { event: 'failover', isReached: true, waitedMs: 30_000, leader: 'n1', successor: 'n2' },
+    ]);
+    assert.equal(toActualMs(100), 30_100);
+  });
+
+  it('should wait only for the election with `new-leader`, and only for service after a follower', async () => {
+    const { time, holds, hold, elect, succeed } = createPace();
+    hold({ start: 0, until: { event: 'new-leader' } });
+    elect('n2');
+    await time.sleep(50);
+    hold(ATTACK, 'n3');
+    await time.sleep(1);
+    for (const f of ['read', 'write']) succeed(f, 'n2');
+    assert.deepEqual(
+      holds.map(({ isReached, leader }) => [isReached, leader]),
+      [
+        [true, 'n1'],
+        [true, undefined],
+      ],
+    );
+  });
+
+  it('should give up after a minute if other nodes serve but none leads, and sooner the next time', async () => {
+    const { time, holds, hold, succeed } = createPace();
+    for (const waitMs of [70_000, 5000]) {
+      hold(ATTACK);
+      await time.sleep(1);
+      for (const f of ['read', 'write']) succeed(f, 'n2');
+      await time.sleep(waitMs);
+    }
+    assert.deepEqual(
+      holds.map(({ isReached, waitedMs }) => [isReached, Math.round(waitedMs / 10_000)]),
+      [
+        [false, 6],
+        [false, 0],
+      ],
+    );
+  });
+
+  it("should stretch a chain's times after a slow failover, and never shorten them", async () => {
+    for (const [tookMs, nextMs] of [
+      [5000, 6000],
+      [100, 200],
+    ]) {
+      const run = createPace();
+      await failOver(run, STEP, tookMs);
+      assert.equal(run.toActualMs(100), nextMs);
+    }
+  });
+
+  it('should skip the steps of a chain that has taken too long, but no other attack', async () => {
+    const run = createPace();
+    assert.equal(run.pace.whySkip(STEP), undefined);
+    await failOver(run, STEP, 50_000);
+    assert.match(run.pace.whySkip(STEP), /used up the time/);
+    assert.equal(run.pace.whySkip(ATTACK), undefined);
+  });
+
+  it('should let an attack begin only when there is a leader', async () => {
+    const { time, pace, leading, elect } = createPace();
+    leading.length = 0;
+    assert.equal(pace.mayBegin(ATTACK), false);
+    await time.sleep(2000);
+    assert.equal(pace.mayBegin(ATTACK), false);
+    elect('n3');
+    await time.sleep(200);
+    assert.equal(pace.mayBegin(ATTACK), true);
+  });
+});
