@@ -7,6 +7,8 @@
  * fifth of the runs has one such sequence and nothing else. Alone, one run in two reproduces figure 8 of the Raft
  * paper; among all families, a hundred runs do not.
  *
+ * Other runs are chains of attacks on the leader (attacks.ts), because random faults rarely cause two failovers in a row.
+ *
  * The search is not steered. Scenarios near a run that showed new behaviour, rare `sometimes` or rare code fail no more
  * often than fresh ones (`npm run bench -- steering`), and a seed alone would not repeat them.
  */

@@ -203,8 +203,8 @@ export interface DefinedTarget {
    */
   readonly needsTimelyMessages?: boolean;
   /**
-   * Set to true if the system does not elect a leader. Searches then skip the runs that consist of fault sequences
-   * aimed at leaders.
+   * Set to true if the system never replaces a leader. Tests and searches then skip the attacks that wait for a
+   * failover, and the runs that consist of fault sequences aimed at leaders.
    */
   readonly hasNoElections?: boolean;
   /**
