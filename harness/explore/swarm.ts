@@ -7,7 +7,7 @@
  * fifth of the runs has one such sequence and nothing else. Alone, one run in two reproduces figure 8 of the Raft
  * paper; among all families, a hundred runs do not.
  *
- * Other runs are chains of attacks on the leader (attacks.ts), because random faults rarely cause two failovers in a row.
+ * Other runs are chains of attacks on the leader (attack-chain.ts). Random faults rarely cause failovers in a row.
  *
  * The search is not steered. Scenarios near a run that showed new behaviour, rare `sometimes` or rare code fail no more
  * often than fresh ones (`npm run bench -- steering`), and a seed alone would not repeat them.
@@ -18,7 +18,8 @@ import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
 import { sparesWanted, type NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { generateSchedule, listScheduledFamilies, type ScheduledFault } from '../run/faults/schedule.ts';
-import { drawChain, followWith, listAttackParts, planFirstAttacks } from './attacks.ts';
+import { drawChain } from './attack-chain.ts';
+import { followWith, listAttackParts, planFirstAttacks } from './attacks.ts';
 import { coveringFamily, GOALS, partitionText } from './covering.ts';
 import { drawChainClients, drawClients } from './draw-clients.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';

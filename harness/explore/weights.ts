@@ -137,7 +137,7 @@ export const WEIGHTS = {
       ],
     },
   },
-  /** Chains of attacks on the leader (attacks.ts). Their times suit a failover that takes `unitMs`. */
+  /** Chains of attacks on the leader (attack-chain.ts). Their times suit a failover that takes `unitMs`. */
   attacks: {
     /** The share of the simulated runs that have no focus. A node program has many more faults to meet. */
     share: { ofServer: 0.8, ofProgram: 0.1 },

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { drawChain, dropUnplannedAttack, planFirstAttacks } from '../../../../harness/explore/attacks.ts';
+import { drawChain } from '../../../../harness/explore/attack-chain.ts';
+import { dropUnplannedAttack, planFirstAttacks } from '../../../../harness/explore/attacks.ts';
 import { faults as families } from '../../../../nemesis/index.ts';
 
 const nodes = ['n1', 'n2', 'n3'];
