@@ -33,6 +33,7 @@ export class InferredLeader {
   readonly #mayFail: readonly string[];
   readonly #listener: Listener;
   readonly #outcomes = new Map<string, Outcomes>();
+  #hasLeader = false;
 
   /**
    * @param nodes those that clients talk to
@@ -42,6 +43,14 @@ export class InferredLeader {
     this.#nodes = nodes;
     this.#mayFail = mayFail;
     this.#listener = listener;
+  }
+
+  /** Whether only one node has acknowledged some function, which another has refused. More outcomes will decide. */
+  get isUndecided(): boolean {
+    return [...this.#outcomes.values()].some(
+      ({ acknowledgers, refusals, needsLeader }) =>
+        !needsLeader && acknowledgers.size === 1 && refusals.size > 0,
+    );
   }
 
   add(entry: Operation): void {
@@ -58,16 +67,21 @@ export class InferredLeader {
 
   #addSuccess(node: NodeId, outcomes: Outcomes): void {
     const { acknowledgers, refusals } = outcomes;
+    // Once another function has shown that there is a leader, a single refusal is evidence enough for this function.
+    if (this.#hasLeader && acknowledgers.size === 1 && !acknowledgers.has(node))
+      outcomes.needsLeader ||= refusals.has(node);
     acknowledgers.add(node);
     refusals.delete(node);
     const others = this.#nodes.filter((other) => other !== node);
     const isAlone = others.length > 0 && others.every((other) => (refusals.get(other) ?? 0) >= REFUSALS_MIN);
     if (acknowledgers.size === 1) outcomes.needsLeader ||= isAlone;
     else if (outcomes.needsLeader && !this.#listener.hasHadFault()) {
-      outcomes.needsLeader = false;
+      outcomes.needsLeader = this.#hasLeader = false;
       this.#listener.retract();
     }
-    if (outcomes.needsLeader) this.#listener.saw(node, true);
+    if (!outcomes.needsLeader) return;
+    this.#hasLeader = true;
+    this.#listener.saw(node, true);
   }
 
   #addRefusal(node: NodeId, { refusals, needsLeader }: Outcomes): void {

@@ -65,6 +65,11 @@ export class LeaderWatch {
     return this.leaderships.length > 0;
   }
 
+  /** Whether no leader was seen, and the clients' outcomes do not hint at a leader either. */
+  get seemsLeaderless(): boolean {
+    return !this.hasSeenLeader && this.#inferred?.isUndecided !== true;
+  }
+
   /** The nodes that lead as far as is known, and have begun to at that time or later. The latest comes first. */
   listLeading(sinceNs = -Infinity): NodeId[] {
     return [...this.#leading].flatMap(([node, role]) => (role.sinceNs >= sinceNs ? node : [])).reverse();

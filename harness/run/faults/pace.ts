@@ -232,7 +232,7 @@ export class Pace {
     const { leaders, time } = this.#options;
     if (this.#successes < WARM_UP.successes || this.#isUnproven) return false;
     if (leaders.listLeading().length > 0) return true;
-    const isLeaderless = standIn !== undefined && !leaders.hasSeenLeader;
+    const isLeaderless = standIn !== undefined && leaders.seemsLeaderless;
     return isLeaderless && time.now() - this.#firstSuccessNs >= toNs(WARM_UP.leaderlessMs);
   }
 

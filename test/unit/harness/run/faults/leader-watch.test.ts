@@ -68,6 +68,25 @@ describe('LeaderWatch', () => {
       assert.deepEqual(listLeaders(), ['n2', 'n3']);
     });
 
+    it('should not call a system leaderless while only one node has acknowledged what another refuses', () => {
+      const { watch } = createWatch('outcomes');
+      play(watch, 'write', 'n1- n2+');
+      assert.equal(watch.seemsLeaderless, false);
+      play(watch, 'write', 'n3+');
+      assert.equal(watch.seemsLeaderless, true);
+    });
+
+    it('should see a successor by a rarely refused function, but not by one that followers serve', () => {
+      const { run, watch, listLeaders } = createWatch('outcomes');
+      play(watch, 'write', 'n1--- n3--- n2+');
+      play(watch, 'read', 'n2+ n1-');
+      play(watch, 'scan', 'n2+');
+      run.hasHadFault = true;
+      play(watch, 'scan', 'n3+');
+      play(watch, 'read', 'n1+');
+      assert.deepEqual(listLeaders(), ['n2', 'n1']);
+    });
+
     it('should learn nothing from refusals under a fault', () => {
       const { run, watch, listLeaders } = createWatch('outcomes');
       run.isCalm = false;
