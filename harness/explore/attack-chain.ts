@@ -19,7 +19,7 @@ const CRASHES = ['kill', 'power'];
 export interface ChainRequest extends AttackRequest {
   /** The latest planned end. */
   readonly limitMs: number;
-  /** Whether each step is one failover with a rest after it, and the families take turns. */
+  /** Whether each step is one failover of a cluster whose nodes are all ready, and the families take turns. */
   readonly isPlain?: boolean;
 }
 
@@ -105,7 +105,7 @@ class Chain {
       id: 0,
       start: this.#nowMs,
       end: this.#nowMs + this.#drawMs(isFollower ? lagMs : isEarly ? earlyMs : usualMs),
-      until: { event: isEarly ? 'new-leader' : 'failover', unitMs },
+      until: { event: isEarly ? 'new-leader' : 'failover', unitMs, ...(isPlain && { needsAllReady: true }) },
     };
     const cut = listAttackParts(this.#request).find(
       ({ family }) => family.name === CUT && family !== part.family,

@@ -177,7 +177,7 @@ export const WEIGHTS = {
     catchUpMs: { low: 2, high: 150 },
     restMs: { low: 20, high: 600 },
     /** Replaces the dwell and the rest in a plain chain. */
-    plainMs: { low: 250, high: 500 },
+    plainMs: { low: 50, high: 200 },
     clients: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 120 } },
   },
   /** The runs on real clusters (rounds.ts). Lengths are shares of the time limit. */

@@ -24,7 +24,10 @@ const IMAGE = { debian: ['patroni', 'postgresql', 'python3-etcd', 'etcd-server']
 /** The codes of a serialization failure, of a deadlock, and of a standby's two refusals. */
 const ROLLED_BACK = ['40001', '40P01', '0A000', '25006'];
 
-const TABLE = 'CREATE TABLE lists (name text PRIMARY KEY, elements int[])';
+/** Commits that wait for a standby use up the connections. A standby that rejoins needs those of the superuser. */
+const SETUP = `CREATE TABLE lists (name text PRIMARY KEY, elements int[]);
+  CREATE ROLE client LOGIN;
+  GRANT ALL ON lists TO client`;
 const READ = 'SELECT elements FROM lists WHERE name = $1';
 const APPEND =
   'INSERT INTO lists VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET elements = lists.elements || $2';
@@ -58,6 +61,7 @@ function configure({ id, data, listen, reach, roles }: Placement): object {
           use_pg_rewind: true,
           parameters: {
             deadlock_timeout: '50ms',
+            superuser_reserved_connections: 10,
             wal_keep_size: '1GB',
             wal_retrieve_retry_interval: '200ms',
             // A primary that is cut off cannot finish its shutdown before it has given up on its standbys.
@@ -81,10 +85,10 @@ function configure({ id, data, listen, reach, roles }: Placement): object {
   };
 }
 
-async function open({ reach }: NodeAccess): Promise<pg.Client> {
+async function open({ reach }: NodeAccess, user: string): Promise<pg.Client> {
   const client = new pg.Client({
     ...hostAndPort(reach.sql),
-    user: 'postgres',
+    user,
     database: 'postgres',
     ssl: false,
   });
@@ -94,7 +98,7 @@ async function open({ reach }: NodeAccess): Promise<pg.Client> {
 
 /** Runs a statement on a connection of its own, and tells whether it found a row. */
 async function ask(node: NodeAccess, sql: string): Promise<boolean> {
-  const client = await open(node);
+  const client = await open(node, 'postgres');
   return (await client.query(sql).finally(() => client.end())).rowCount !== 0;
 }
 
@@ -166,12 +170,12 @@ export default defineTarget({
         readyTimeoutMs: 120_000,
         leads: isPrimary,
         async setup({ nodes }) {
-          for (const node of nodes) if (await isPrimary(node)) await ask(node, TABLE);
+          for (const node of nodes) if (await isPrimary(node)) await ask(node, SETUP);
         },
       },
     },
   }),
-  connect: open,
+  connect: (node) => open(node, 'client'),
   disconnect: (client) => client.end(),
   client: { txn },
   workloads: [listAppend.with({ consistency: 'serializable' })],

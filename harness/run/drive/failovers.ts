@@ -69,6 +69,8 @@ export class Failovers {
       recovery,
       mayFail,
       leaders: this.leaders,
+      // The probes of the next fault report a runtime that has failed.
+      awaitReady: async (signal) => ledger.cluster.awaitReady?.(signal).catch(() => undefined),
       pollMs: ledger.cluster.peek === undefined ? askedMs : POLL_MS.read,
       idleMs: stallThresholdMs({ ...plan, intervalMs: 0 }),
     });

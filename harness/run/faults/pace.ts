@@ -27,6 +27,8 @@ export const untilShape = z.strictObject({
    * they stretch by the same factor, and the chain ends early if it takes too long.
    */
   unitMs: z.number().positive().exactOptional(),
+  /** Whether the fault begins only when all nodes are ready, so that a successor is at hand. */
+  needsAllReady: z.boolean().exactOptional(),
 });
 
 export type Until = z.infer<typeof untilShape>;
@@ -38,6 +40,7 @@ const LEARNED_LIMIT = { factor: 5, leastMs: 3000 };
 const PROLONGED_MS_MAX = 45_000;
 /** Before the first attack, the clients give the system something to lose, and show whether it has a leader. */
 const WARM_UP = { successes: 10, leaderlessMs: 1000, limitMs: 10_000 };
+const ALL_READY_LIMIT_MS = 30_000;
 /** A failover need not serve the functions with a smaller share of the successes. */
 const COMMON_SHARE = 0.05;
 /** A long wait polls less often, because the same precision matters less. */
@@ -59,6 +62,8 @@ export interface PaceOptions {
   readonly pollMs: number;
   /** A function that no client has invoked for this long has gone out of use. */
   readonly idleMs: number;
+  /** Resolves when all nodes are ready, or when the signal aborts. Never rejects. */
+  readonly awaitReady?: ((signal: AbortSignal) => Promise<unknown>) | undefined;
   /** The waits for recovery move the schedule too. */
   readonly recovery: () => { readonly isWaiting: boolean; readonly delayNs: number };
 }
@@ -68,6 +73,8 @@ interface Wait {
   readonly sinceNs: number;
   readonly limitMs: number;
   readonly ended: Bell;
+  /** Present if the fault needs all nodes. Aborts when they are ready. */
+  readonly unready?: AbortSignal;
   /** Absent while the fault waits to begin. */
   readonly attack?: Attack;
 }
@@ -138,8 +145,7 @@ export class Pace {
   /** Call when a fault with `until` is due. If it may not begin yet, the clock stops. */
   mayBegin(fault: PacedFault): boolean {
     if (this.#ready === fault) return true;
-    if (this.#wait === undefined)
-      this.#beginWait({ fault, limitMs: this.#hasRunOut ? LEARNED_LIMIT.leastMs : WARM_UP.limitMs });
+    if (this.#wait === undefined) this.#awaitBegin(fault);
     return this.#ready === fault;
   }
 
@@ -188,6 +194,18 @@ export class Pace {
     if (this.#wait !== undefined) this.#endWait(this.#wait, 1);
   }
 
+  #awaitBegin(fault: PacedFault): void {
+    const { awaitReady } = this.#options;
+    if (fault.until?.needsAllReady !== true || awaitReady === undefined) {
+      this.#beginWait({ fault, limitMs: this.#hasRunOut ? LEARNED_LIMIT.leastMs : WARM_UP.limitMs });
+      return;
+    }
+    const unready = new AbortController();
+    this.#beginWait({ fault, limitMs: ALL_READY_LIMIT_MS, unready: unready.signal });
+    this.#wait?.ended.addEventListener('abort', () => unready.abort());
+    if (this.#wait !== undefined) void awaitReady(unready.signal).finally(() => unready.abort());
+  }
+
   #chooseLimitMs({ until }: PacedFault, { leader }: Attack): number {
     // Without a known leader, the victim may be a leader that nothing has shown.
     const mayNeedFailover = leader !== undefined || !this.#options.leaders.hasSeenLeader;
@@ -221,15 +239,16 @@ export class Pace {
     const waitedMs = (this.#options.time.now() - wait.sinceNs) / NANOS_PER_MS;
     if (wait.attack !== undefined) this.#updateAttack(wait, wait.attack, waitedMs);
     else if (this.#isOutOfTime(wait.fault)) this.#endWait(wait, 1);
-    else if (this.#isReady(wait.fault) || waitedMs >= wait.limitMs) this.#endWait(wait, this.#clock.stretch);
+    else if (this.#isReady(wait) || waitedMs >= wait.limitMs) this.#endWait(wait, this.#clock.stretch);
   }
 
   #isOutOfTime({ start = 0, until }: PacedFault): boolean {
     return until?.unitMs !== undefined && this.#options.time.now() - toNs(start) > toNs(PROLONGED_MS_MAX);
   }
 
-  #isReady({ standIn }: PacedFault): boolean {
+  #isReady({ fault: { standIn }, unready }: Wait): boolean {
     const { leaders, time } = this.#options;
+    if (unready?.aborted === false) return false;
     if (this.#successes < WARM_UP.successes || this.#isUnproven) return false;
     if (leaders.listLeading().length > 0) return true;
     const isLeaderless = standIn !== undefined && leaders.seemsLeaderless;

@@ -7,7 +7,7 @@ const ATTACK = { start: 0, until: { event: 'failover' } };
 const STEP = { start: 0, until: { event: 'failover', unitMs: 500 } };
 
 /** A pace in virtual time, whose leader n1 has served reads and writes. */
-function createPace() {
+function createPace(options = {}) {
   const { time } = new World('pace');
   const leading = [{ node: 'n1', sinceNs: -1 }];
   const leaders = {
@@ -17,7 +17,7 @@ function createPace() {
       leading.filter(({ sinceNs }) => sinceNs >= fromNs).map(({ node }) => node),
   };
   const recovery = () => ({ isWaiting: false, delayNs: 0 });
-  const pace = new Pace({ time, leaders, recovery, mayFail: ['cas'], pollMs: 10, idleMs: 1e9 });
+  const pace = new Pace({ time, leaders, recovery, mayFail: ['cas'], pollMs: 10, idleMs: 1e9, ...options });
   const succeed = (f, node) => {
     for (const type of ['invoke', 'ok']) pace.add({ process: 0, time: time.now(), type, f, node });
   };
@@ -109,6 +109,18 @@ describe('Pace', () => {
     await failOver(run, STEP, 50_000);
     assert.match(run.pace.whySkip(STEP), /used up the time/);
     assert.equal(run.pace.whySkip(ATTACK), undefined);
+  });
+
+  it('should wait until all nodes are ready if the attack needs that', async () => {
+    const ready = Promise.withResolvers();
+    const { time, pace } = createPace({ awaitReady: () => ready.promise });
+    const step = { start: 0, until: { event: 'failover', needsAllReady: true } };
+    assert.equal(pace.mayBegin(step), false);
+    await time.sleep(20_000);
+    assert.equal(pace.mayBegin(step), false);
+    ready.resolve();
+    await time.sleep(2000);
+    assert.equal(pace.mayBegin(step), true);
   });
 
   it('should let an attack begin only when there is a leader', async () => {
