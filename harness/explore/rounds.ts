@@ -15,7 +15,7 @@ import { type ScheduledFault, generateSchedule } from '../run/faults/schedule.ts
 import { parseSettings } from '../simulator/options.ts';
 import { drawChain } from './attack-chain.ts';
 import { type AttackRequest, followWith, listAttackParts, planFirstAttacks } from './attacks.ts';
-import { drawServerClients } from './draw-clients.ts';
+import { drawChainClients, drawServerClients } from './draw-clients.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
 import { forkSearch, mergeFaults, planStalls } from './strategy.ts';
 import { WEIGHTS, familyWeights, logBetween } from './weights.ts';
@@ -82,10 +82,15 @@ export function createRounds(space: SearchSpace, request: RoundRequest, drawLoad
 }
 
 /** A server has no options and no rare paths, and the requests of its clients are lost only by faults. */
-export const drawServerLoad: DrawLoad = (space, run, random) => ({
-  ...drawServerClients({ ...space, isTimely: true }, run, random.fork('clients')),
-  ...planStalls(run.faults, space),
-});
+export const drawServerLoad: DrawLoad = (space, run, random) => {
+  const timely = { ...space, isTimely: true };
+  // At full speed, the clients take the CPU time that a node needs to rejoin before the next failover.
+  const clients =
+    run.chain === undefined
+      ? drawServerClients(timely, run, random.fork('clients'))
+      : drawChainClients(timely, run.nodes, random.fork('clients'));
+  return { ...clients, ...planStalls(run.faults, space) };
+};
 
 export function planRound(request: RoundRequest): PlannedRun[] {
   const { workloads, nodes, listRare } = request;
@@ -124,11 +129,18 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
   };
   const attack = { parts: [], ...request.attacks, nodes };
   const attacks = listAttackParts(attack);
-  const [cut, ...later] = round.first.map(resolve);
+  const toAttack = (wanted: Omit<Stretch, 'part'>, part: NemesisPart): Theme =>
+    toTheme([{ ...wanted, part, attack: { ...attack, parts: [part] } }]);
+  /** A long fault of any node hits the leader, if an attack can find it. */
+  const resolveLong = (wanted: readonly WantedStretch[]): Theme => {
+    const part = attacks.find(({ family }) => family.name === wanted[0].family);
+    return part === undefined ? resolve(wanted) : toAttack(wanted[0], part);
+  };
+  const [cut, ...later] = round.first;
   // If the leader cannot be cut off, the first run attacks it in another way.
-  const opening = attacks.slice(0, 1).map((part) => toTheme([{ ...round.first[0][0], part, attack }]));
-  const isCutReplaced = attacks.at(0)?.family === cut.stretches.at(0)?.part.family;
-  const first = [...opening, crashes, ...(isCutReplaced ? [] : [cut]), ...later];
+  const opening = attacks.slice(0, 1).map((part) => toAttack(cut[0], part));
+  const isCutReplaced = attacks.at(0)?.family.name === cut[0].family;
+  const first = [...opening, crashes, ...(isCutReplaced ? later : round.first).map(resolve)];
   const chain = { ...toTheme(attacks.map((part) => ({ part, isLong: true }))), chain: attack };
   const covered = first
     .filter((theme) => !isSmaller || theme !== crashes)
@@ -147,7 +159,7 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
       ...alone.map((part) => toTheme([{ part, length: round.aloneLength }])),
       ...Array.from(groups, inSequence),
     ],
-    last: nodes.length === 1 ? [] : round.last.map(resolve).filter(hasFaults),
+    last: nodes.length === 1 ? [] : round.last.map(resolveLong).filter(hasFaults),
   };
 }
 
