@@ -6,6 +6,8 @@ import { type Socket, connect, createServer } from 'node:net';
 import { NODES, PEER_ADDRESS, SELF } from './cluster.ts';
 
 const CONNECT_TIMEOUT_MS = 1000;
+/** A firewall may forget a connection and drop its packets. TCP would notice that only after many minutes. */
+const CONNECTION_AGE_MS_MAX = 20_000;
 /** Further messages to a peer that does not read are dropped. */
 const BUFFERED_BYTES_MAX = 64 * 1024;
 
@@ -37,10 +39,12 @@ export class Peers<Message extends { readonly type: string }> {
   #connect(to: number): Socket {
     const socket = connect({ ...NODES[to], noDelay: true });
     const timeout = setTimeout(() => socket.destroy(), CONNECT_TIMEOUT_MS);
+    const renewal = setTimeout(() => socket.destroy(), CONNECTION_AGE_MS_MAX);
     socket.on('connect', () => clearTimeout(timeout));
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
       clearTimeout(timeout);
+      clearTimeout(renewal);
       this.#sockets.delete(to);
     });
     // A socket that nobody reads does not notice that its peer has closed it.
