@@ -7,12 +7,13 @@
  * And the client must keep the keys of runs apart, which a short trial shows once for each workload: it reads an
  * earlier run's keys with a new prefix before it writes anything, so the checkers would reject any old data.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { type Json, canonical } from '../../base/json.ts';
 import { oneAtATime } from '../../base/settle.ts';
+import { fromHere } from '../../base/shell.ts';
 import type { Ability, Runtime } from '../../cluster/cluster.ts';
 import { phases, timeLimit } from '../../generator/index.ts';
 import { type History, isClient } from '../../history/operation.ts';
@@ -41,6 +42,8 @@ const LASTING: readonly Ability[] = [...DAMAGING, 'upgrade', 'spares'];
 interface ReuseRequest {
   readonly testbed: Testbed;
   readonly runtime: Runtime;
+  /** Gets the run of a trial that did not pass. */
+  readonly store: string;
   /** The faults of the whole search. */
   readonly parts: readonly NemesisPart[];
   readonly observer: Pick<RunObserver, 'phase'>;
@@ -160,10 +163,10 @@ export class ClusterReuse {
 
   /** Returns why the trial did not pass, or undefined if it did. */
   async #runTrial({ scenario, keys }: LatestRun): Promise<string | undefined> {
-    const { testbed, signal } = this.#request;
+    const { testbed, store, signal } = this.#request;
     const workloads = [readFirst(findWorkload(testbed.target, scenario.workload), keys, scenario.nodes)];
     const { habits: _habits, known: _known, operations: _operations, ...load } = scenario;
-    const { record } = await writeRun(
+    const { record, directory } = await writeRun(
       { ...load, faults: [], timeLimitMs: TRIAL.limitMs, progressLimitMs: 0 },
       { ...testbed, target: { ...testbed.target, workloads } },
       { store: join(this.#scratch, 'trials'), runtime: this.#kept.runtime, reporters: [], signal },
@@ -171,8 +174,10 @@ export class ClusterReuse {
     // The checks count, and not the verdict: a claim may need an event that so short a run lacks.
     const { checks, summary } = record.results;
     const check = checks.find(({ valid }) => valid === false) ?? checks.find(({ valid }) => valid !== true);
-    if (check !== undefined) return `${check.checker}: ${check.summary}`;
-    return leftClean(record) ? undefined : summary;
+    if (check === undefined && leftClean(record)) return undefined;
+    const kept = join(store, testbed.target.name, basename(directory));
+    cpSync(directory, kept, { recursive: true });
+    return `${check === undefined ? summary : `${check.checker}: ${check.summary}`} See ${fromHere(kept)}`;
   }
 
   /** A cluster that cannot be stopped is reaped at the next start, and must not cost the result. */

@@ -246,13 +246,14 @@ export class Pace {
     return until?.unitMs !== undefined && this.#options.time.now() - toNs(start) > toNs(PROLONGED_MS_MAX);
   }
 
-  #isReady({ fault: { standIn }, unready }: Wait): boolean {
+  #isReady({ fault: { plan, standIn }, unready }: Wait): boolean {
     const { leaders, time } = this.#options;
     if (unready?.aborted === false) return false;
     if (this.#successes < WARM_UP.successes || this.#isUnproven) return false;
     if (leaders.listLeading().length > 0) return true;
-    const isLeaderless = standIn !== undefined && leaders.seemsLeaderless;
-    return isLeaderless && time.now() - this.#firstSuccessNs >= toNs(WARM_UP.leaderlessMs);
+    const needsLeader = plan?.kind === 'leader' && standIn === undefined;
+    const canBegin = !needsLeader && leaders.seemsLeaderless;
+    return canBegin && time.now() - this.#firstSuccessNs >= toNs(WARM_UP.leaderlessMs);
   }
 
   #updateAttack(wait: Wait, attack: Attack, waitedMs: number): void {

@@ -28,6 +28,7 @@ export async function runInTurn(steps: { fault?: string; operations: object[] }[
   const reuse = new ClusterReuse({
     testbed,
     runtime: { ...inner, create },
+    store,
     parts: partsByStep.flat(),
     observer: { phase: () => undefined },
     signal: new AbortController().signal,

@@ -56,6 +56,7 @@ describe('the runs of a search on a real service', () => {
     const { seen, notes } = await search([{}, {}, {}], { variant: 'drops-prefix' });
     assert.deepEqual(seen, ['true 1', 'true 2', 'true 3']);
     assert.match(notes.join(), /had a fresh cluster.* use its whole `key`.*: linearizable/);
+    assert.ok(existsSync(join(/See (\S+)$/.exec(notes[0])[1], 'history.jsonl')));
   });
 
   it('should keep a failure that a fresh cluster would not show, with the data of its nodes', async () => {

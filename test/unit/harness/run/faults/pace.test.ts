@@ -3,7 +3,7 @@ import { NANOS_PER_MS } from '../../../../../harness/base/time.ts';
 import { Pace } from '../../../../../harness/run/faults/pace.ts';
 import { World } from '../../../../../harness/simulator/world.ts';
 
-const ATTACK = { start: 0, until: { event: 'failover' } };
+const ATTACK = { start: 0, plan: { kind: 'leader' }, until: { event: 'failover' } };
 const STEP = { start: 0, until: { event: 'failover', unitMs: 500 } };
 
 /** A pace in virtual time, whose leader n1 has served reads and writes. */
