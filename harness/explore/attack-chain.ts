@@ -1,7 +1,7 @@
 /**
- * Chains of attacks on the leader (attacks.ts). One failover shows the simplest bugs. The others need a certain history,
- * which a chain makes likely: the old leader returns just when its successor is hit, a follower has fallen behind, or a
- * node crashes while it catches up.
+ * Chains of attacks on the leader (attacks.ts). One failover shows the simplest bugs. The others need a certain
+ * history, which a chain makes likely: the old leader returns just when its successor is hit, a follower has fallen
+ * behind, or a node crashes while it catches up.
  *
  * The schedule's clock stands still during each failover, so faults with the same planned time happen together.
  */

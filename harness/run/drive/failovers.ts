@@ -21,6 +21,7 @@ import { splitClients, withRests } from './sides.ts';
 /** The time between two polls of the leader while a fault waits, by what a poll costs. */
 const POLL_MS = { read: 3, simulated: 20, real: 50 };
 
+/** Stale reads show only briefly after a failover, so the next operations of a simulated run begin faster. */
 const BURST = { operations: 16, speed: 5 };
 
 interface FailoverParts extends Pick<PaceOptions, 'recovery'> {

@@ -34,7 +34,12 @@ export class RealRuns implements Evaluator {
   constructor(prepared: PreparedExploration, watch: Watch) {
     this.#prepared = prepared;
     this.#watch = watch;
-    this.#clusters = new ClusterReuse({ ...prepared, ...watch, store: prepared.flags.out, parts: listParts(prepared.space) });
+    this.#clusters = new ClusterReuse({
+      ...prepared,
+      ...watch,
+      store: prepared.flags.out,
+      parts: listParts(prepared.space),
+    });
   }
 
   async evaluate(scenario: Scenario, { realLimitMs }: Extras = {}): Promise<Outcome> {
