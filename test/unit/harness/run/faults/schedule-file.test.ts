@@ -118,6 +118,15 @@ describe('faults from a file', () => {
       { family: 'slow-link', kind: 'one', start, parameters: { delayMs: '3' } },
       /\[0\]\.parameters\.delayMs: expected a number, got a string/,
     ],
+    [{ family: 'kill', kind: 'leader', start, until: 'election' }, /\[0\]\.until: .*failover.*new-leader/],
+    [
+      { family: 'kill', kind: 'leader', start, until: 'failover', end: 9000 },
+      /\[0\]\.end: a fault with until has no fixed end; use lastsMs/,
+    ],
+    [
+      { family: 'kill', kind: 'leader', trigger: { operations: 5 }, until: 'failover' },
+      /\[0\]\.until: cannot be combined with a trigger/,
+    ],
   ];
   for (const [given, message] of refused) {
     it(`should refuse ${JSON.stringify(given)} and name the mistake with its place`, () => {
@@ -131,6 +140,11 @@ describe('faults from a file', () => {
       );
     });
   }
+
+  it('should read a fault that lasts until an event, and write it again', () => {
+    const held = { family: 'kill', kind: 'leader', start: 1000, until: 'failover', lastsMs: 500 };
+    assert.deepEqual(read(formatSchedule(readAll(held))), [held]);
+  });
 
   it('should refuse a file that is missing, or has no JSON, or no list', () => {
     assert.throws(() => read('{}'), /faults\.json: expected a list of faults/);
