@@ -38,7 +38,7 @@ export function captureCallSites(callee: (...given: never[]) => unknown): NodeJS
   return stack;
 }
 
-/** Creates an error whose place nobody reads. Its stack trace would cost more than a simulated request. */
+/** Creates an error without a stack trace, which would take longer to capture than a simulated request takes. */
 export function withoutStack<T>(create: () => T): T {
   const limit = Error.stackTraceLimit;
   Error.stackTraceLimit = 0;

@@ -37,7 +37,7 @@ export function listAttackParts({ parts, nodes, hasNoElections }: AttackRequest)
   );
 }
 
-/** Whoever names the seeds has chosen their faults. A pass then needs no attack that these runs lack. */
+/** A user who names the seeds has chosen the faults. If those runs have no attack, a pass does not require an attack. */
 export function dropUnplannedAttack(
   requirements: readonly Requirement[],
   draw: (run: number) => Pick<Scenario, 'faults'>,

@@ -12,7 +12,7 @@ const OUTPUT_LINES = 8;
 
 export interface Package {
   readonly name: string;
-  /** The first numbers of the version that is needed, such as `7.2`. Default: any version. */
+  /** The prefix that the package's version must have, such as `7.2`. If absent, every version is accepted. */
   readonly version?: string | undefined;
 }
 

@@ -396,7 +396,7 @@ export function claimedProperties({ claims }: Pick<RunResults, 'claims'>, valid:
     .map(({ property }) => property);
 }
 
-/** Whoever has written claims may expect that only those can fail a run. Empty for any other check. */
+/** Explains why a check that no claim names has failed the run, which may surprise the user. Otherwise empty. */
 function describeUnclaimed(checker: string, claims: readonly ClaimResult[]): string {
   const isStandard = STANDARD_CHECKER_NAMES.some((name) => name === checker);
   if (isStandard || claims.length === 0 || claims.some((claim) => claim.checker === checker)) return '';

@@ -1,4 +1,4 @@
-/** Node's client is the oracle: each client talks to the same scripted server, and nobody may see a difference. */
+/** The direct client and Node's client talk to the same scripted server, and must behave alike. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { listenOnLoopback } from '../../../../../harness/cluster/ports.ts';

@@ -47,7 +47,7 @@ export class Peers<Message extends { readonly type: string }> {
       clearTimeout(renewal);
       this.#sockets.delete(to);
     });
-    // A socket that nobody reads does not notice that its peer has closed it.
+    // Node reports that the peer has closed a socket only while that socket is being read.
     socket.resume();
     this.#sockets.set(to, socket);
     return socket;

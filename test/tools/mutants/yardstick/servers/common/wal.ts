@@ -1,6 +1,6 @@
 /**
  * A write-ahead log: one file with a checksum and a record on each line. Calls block until their data is durable. An
- * error of the disk is not caught, so it ends the process: after a failed sync, nobody knows what the file holds.
+ * error of the disk is not caught, so it ends the process: after a failed sync, the file's content is unknown.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
