@@ -37,7 +37,7 @@ export function listAttackParts({ parts, nodes, hasNoElections }: AttackRequest)
   );
 }
 
-/** A user who names the seeds has chosen the faults. If those runs have no attack, a pass does not require an attack. */
+/** A user who names the seeds has chosen the faults. If those runs have no attack, a pass needs no attack. */
 export function dropUnplannedAttack(
   requirements: readonly Requirement[],
   draw: (run: number) => Pick<Scenario, 'faults'>,
