@@ -11,7 +11,7 @@ import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { WEIGHTS } from './weights.ts';
 
-const LEADER = 'leader';
+export const LEADER = 'leader';
 /** Only a part with this kind may hit other nodes than the leader. The user may have named its kinds. */
 export const ANY_NODE = 'one';
 

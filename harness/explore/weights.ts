@@ -38,6 +38,41 @@ export interface ApplicationTurn {
   readonly rate?: LogRange;
 }
 
+/** What the steps of a chain of attacks may do. A style lists the shares of the steps from which a chain picks. */
+export interface ChainStyle {
+  /** The step hits a follower, which then lags behind. */
+  readonly follower?: readonly number[];
+  /** The step ends as soon as the successor is elected, or as soon as the others serve without the follower. */
+  readonly early?: readonly number[];
+  /** The victim returns only when the next step hits. */
+  readonly swap?: readonly number[];
+  /** Nodes crash while the victim catches up. */
+  readonly crash?: readonly number[];
+  /** Followers restart as the step hits. */
+  readonly restarts?: readonly number[];
+  /** A leader that was paused or killed is still cut off when it comes back. */
+  readonly cutOff?: readonly number[];
+  /** The leader's links become slow, and then a cut blocks only what the leader sends. */
+  readonly fade?: readonly number[];
+  /** In the whole chain, nodes die just after a sync or a message. */
+  readonly moments?: readonly number[];
+  /** In the whole chain, one node at a time is slow. */
+  readonly slowNode?: readonly number[];
+  /** In the whole chain, all links are slow. */
+  readonly slowLinks?: readonly number[];
+}
+
+const MIXED: ChainStyle = {
+  follower: [0, 0, 0.3, 0.5],
+  early: [0, 0, 0.3, 0.7],
+  swap: [0, 0.3, 0.7, 1],
+  crash: [0, 0, 0.3, 0.7],
+  restarts: [0, 0, 0.3, 0.7],
+  cutOff: [0, 0.3, 0.7],
+  moments: [0.45],
+  slowNode: [0.45],
+};
+
 const BRIEF = { intervalMs: { low: 600, high: 1500 } };
 const LIGHT = { rate: { low: 8, high: 20 } };
 /** A fault breaks at most ten connections in a second. A leak must drain the pools of all instances to show. */
@@ -48,7 +83,7 @@ const AFTER_START = { faults: 'connections', ms: 1000, ...BRIEF } as const;
 
 export const WEIGHTS = {
   /** A small cluster reaches more states in the same time: it loses quorum and splits votes sooner. */
-  smallCluster: { size: 3, share: 0.5 },
+  smallCluster: { size: 3, share: 0.7 },
   /** `FaultFamily` explains the two fields. */
   families: {
     'crash-point': { searchShare: 0.7, intervalMsMin: 1500 },
@@ -140,7 +175,7 @@ export const WEIGHTS = {
   /** Chains of attacks on the leader (attack-chain.ts). Their times suit a failover that takes `unitMs`. */
   attacks: {
     /** The share of the simulated runs that have no focus. A node program has many more faults to meet. */
-    share: { ofServer: 0.8, ofProgram: 0.1 },
+    share: { ofServer: 0.9, ofProgram: 0.1 },
     /** One simulated run in this number begins with the attack that a pass needs. */
     firstEvery: 32,
     unitMs: 500,
@@ -148,26 +183,19 @@ export const WEIGHTS = {
     firstStepMs: 400,
     /** The families that can take the leader away. A cut comes first, because its victim goes on serving. */
     included: { partition: 0.7, pause: 0.4, kill: 0.25, power: 0.3 } as Readonly<Record<string, number>>,
-    /** A chain picks one share of its steps for each feature. */
-    shares: {
-      /** The step hits a follower, which then lags behind. */
-      follower: [0, 0, 0.3, 0.5],
-      /** The step ends when the successor is elected, before it has served. */
-      early: [0, 0, 0.3, 0.7],
-      /** The victim returns only when the next step hits. */
-      swap: [0, 0.3, 0.7, 1],
-      /** Nodes crash while the victim catches up. */
-      crash: [0, 0, 0.3, 0.7],
-      /** Followers restart as the step hits. */
-      restarts: [0, 0, 0.3, 0.7],
-      /** A leader that was paused or killed is still cut off when it comes back. */
-      cutOff: [0, 0.3, 0.7],
-      /** The whole chain has a fault of one of the kinds in `moments`. */
-      moments: [0.3],
-      /** In the whole chain, one node at a time is slow. */
-      slow: [0.45],
-    },
-    slow: { changes: 2, delayMs: { low: 40, high: 200 } },
+    /** A chain picks a style. Features get in each other's way, so half of the chains have only a few that fit. */
+    styles: [
+      // The old leader goes on serving.
+      { fade: [0, 1, 1], cutOff: [0.5, 1] },
+      // The next step hits before the messages of the previous step have arrived.
+      { follower: [0, 0.5, 0.5], early: [0.6, 1], swap: [0.8, 1], restarts: [0, 0, 0.6], slowLinks: [1] },
+      MIXED,
+      MIXED,
+    ] as readonly ChainStyle[],
+    slowLinks: { delayMs: { low: 30, high: 100 } },
+    /** `leadMs` is the time from the delay to the cut. */
+    fade: { delayMs: { low: 300, high: 1000 }, leadMs: { low: 100, high: 500 } },
+    slowNode: { changes: 2, delayMs: { low: 40, high: 200 } },
     moments: ['then-restart', 'then-every-moment', 'then-others', 'then-recovery'] as readonly string[],
     crashed: ['one', 'follower', 'leader', 'majority', 'all'],
     /** The time from a failover to the return of the old leader. */
@@ -178,7 +206,7 @@ export const WEIGHTS = {
     restMs: { low: 20, high: 600 },
     /** Replaces the dwell and the rest in a plain chain. */
     plainMs: { low: 50, high: 200 },
-    clients: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 120 } },
+    clients: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 90 } },
   },
   /** The runs on real clusters (rounds.ts). Lengths are shares of the time limit. */
   round: {
@@ -248,7 +276,7 @@ export const WEIGHTS = {
   /** The share of a program's `rarely` points that a run opens. */
   rarePaths: [0, 0, 0.25, 0.5, 1],
   /** The share of a target's options that a run changes. Not always all, since one small limit can hide another. */
-  options: [0, 0.3, 0.6, 0.6, 1],
+  options: [0, 0.6, 0.3, 0.3, 0.6, 0.6, 0.6, 0.6, 1, 1],
   clients: {
     /** At least three, because a workload may reserve clients for roles. At a low rate, they work one at a time. */
     counts: [3, 3, 3, 5, 5, 5, 10, 10, 10, 20, 20, 50],

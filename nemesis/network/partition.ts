@@ -52,10 +52,14 @@ const SHAPES: Readonly<Partial<Record<string, (nodes: readonly NodeId[], random:
   'one-way': oneWay,
 };
 
+/** Blocks only what the leader sends. This kind is used on request, and is never drawn at random. */
+const MUTED_LEADER = 'muted-leader';
+
 /** Kinds that cut off the leader, and how many nodes stay on its side. The other side is a majority. */
 const LEADER_KEEPS: Readonly<Partial<Record<string, (nodes: number) => number>>> = {
   leader: () => 0,
   primary: () => 0,
+  [MUTED_LEADER]: () => 0,
   'leader-minority': (nodes) => Math.max(0, Math.ceil(nodes / 2) - 2),
 };
 
@@ -102,6 +106,7 @@ function isSpec(text: string, nodes: readonly NodeId[]): boolean {
 }
 
 function explicitProblem(text: string, nodes: readonly NodeId[]): string | undefined {
+  if (text === MUTED_LEADER) return undefined;
   if (isSpec(text, nodes))
     return text === 'all'
       ? 'the partition cuts no link; specify groups of nodes, such as n1-n2/n3'
@@ -134,6 +139,7 @@ async function linksOf(kind: string, drawn: Parameters, ledger: FaultLedger): Pr
   if (typeof struck === 'string') return struck;
   const others = nodes.filter((node) => !struck.includes(node));
   others.sort((a, b) => drawn.indexOf(a) - drawn.indexOf(b));
+  if (kind === MUTED_LEADER) return others.map((to) => ({ from: struck[0], to }));
   const kept = keeps?.(nodes.length) ?? 0;
   return split([[...struck, ...others.slice(0, kept)], others.slice(kept)]);
 }
@@ -223,7 +229,9 @@ export const partition = defineFamily<Parameters>({
     [FLAKY]: 'repeatedly isolates one node or splits the cluster in half, for about a second each time',
   },
   explicit: {
-    form: 'groups such as n1-n2/n3-n4-n5, one-way cuts such as n1>n2-n3/n4>n1, or a node selector such as minority',
+    form:
+      'groups such as n1-n2/n3-n4-n5, one-way cuts such as n1>n2-n3/n4>n1, a node selector such as minority, or ' +
+      `${MUTED_LEADER}, which blocks only what the leader sends`,
     problem: explicitProblem,
   },
   favourites: FAVOURITES,
@@ -253,7 +261,8 @@ export const partition = defineFamily<Parameters>({
     const links = await linksOf(kind, parameters, ledger);
     if (typeof links === 'string') return links;
     if (links.length === 0) return `${kind} cuts nothing among ${ledger.cluster.nodes.length} nodes`;
-    if (!('beats' in parameters)) return { ...cutOff(links, ledger), named: { ...plan, parameters: links } };
-    return flappingCut(links, parameters.beats, ledger);
+    if ('beats' in parameters) return flappingCut(links, parameters.beats, ledger);
+    const fault = { ...cutOff(links, ledger), named: { ...plan, parameters: links } };
+    return kind === MUTED_LEADER ? { ...fault, nodes: [links[0].from] } : fault;
   },
 });

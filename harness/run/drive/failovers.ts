@@ -21,7 +21,10 @@ import { splitClients, withRests } from './sides.ts';
 /** The time between two polls of the leader while a fault waits, by what a poll costs. */
 const POLL_MS = { read: 3, simulated: 20, real: 50 };
 
-/** Stale reads show only briefly after a failover, so the next operations of a simulated run begin faster. */
+/**
+ * Stale reads show only briefly after a failover. So in a simulated run, the next operations begin faster after the
+ * successor's first success, and again when the wait ends and the resting clients return.
+ */
 const BURST = { operations: 16, speed: 5 };
 
 interface FailoverParts extends Pick<PaceOptions, 'recovery'> {
@@ -86,7 +89,9 @@ export class Failovers {
 
   add(entry: Operation): void {
     this.leaders.add(entry);
+    const hadServed = this.pace.hasServed;
     if (this.#waits) this.pace.add(entry);
+    if (!hadServed && this.pace.hasServed) this.#burst = BURST.operations;
     if (entry.type === 'invoke' && this.#burst > 0) this.#burst--;
   }
 

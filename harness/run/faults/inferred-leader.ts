@@ -73,7 +73,8 @@ export class InferredLeader {
     acknowledgers.add(node);
     refusals.delete(node);
     const others = this.#nodes.filter((other) => other !== node);
-    const isAlone = others.length > 0 && others.every((other) => (refusals.get(other) ?? 0) >= REFUSALS_MIN);
+    const isAlone =
+      others.length > 0 && others.every((other) => refusals.has(other) && this.#keepsRefusing(other));
     if (acknowledgers.size === 1) outcomes.needsLeader ||= isAlone;
     else if (outcomes.needsLeader && !this.#listener.hasHadFault()) {
       outcomes.needsLeader = this.#hasLeader = false;
@@ -82,6 +83,12 @@ export class InferredLeader {
     if (!outcomes.needsLeader) return;
     this.#hasLeader = true;
     this.#listener.saw(node, true);
+  }
+
+  /** Clients soon leave a node that refuses them, so its refusals of all functions count together. */
+  #keepsRefusing(node: NodeId): boolean {
+    const counts = [...this.#outcomes.values()].map(({ refusals }) => refusals.get(node) ?? 0);
+    return counts.reduce((sum, count) => sum + count, 0) >= REFUSALS_MIN;
   }
 
   #addRefusal(node: NodeId, { refusals, needsLeader }: Outcomes): void {

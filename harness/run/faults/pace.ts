@@ -104,8 +104,8 @@ export class Pace {
   #successes = 0;
   #firstSuccessNs = Infinity;
   #hasRunOut = false;
-  /** Whether nothing has succeeded since a fault was healed. What is known of the leader may be outdated then. */
-  #isUnproven = false;
+  /** When a fault was healed, if nothing has succeeded since. What was known of the leader before may be outdated. */
+  #unprovenSinceNs: number | undefined;
   #wake: (() => void) | undefined;
 
   constructor(options: PaceOptions) {
@@ -115,6 +115,11 @@ export class Pace {
   /** The nodes that the waiting fault has hit. Undefined unless a fault is in force and waits. */
   get victims(): readonly NodeId[] | undefined {
     return this.#wait?.attack?.victims;
+  }
+
+  /** Whether a fault is in force and waits, and an operation has succeeded at a node that it spares. */
+  get hasServed(): boolean {
+    return this.#wait?.attack?.hasServed === true;
   }
 
   /** How many times slower than planned the chain runs. During a wait, the time so far is a lower bound. */
@@ -173,7 +178,7 @@ export class Pace {
     if (type === 'invoke') this.#invokedNs.set(process, (uses.invokedNs = time));
     if (type !== 'ok') return;
     uses.successes++;
-    this.#isUnproven = false;
+    this.#unprovenSinceNs = undefined;
     this.#successes++;
     this.#firstSuccessNs = Math.min(this.#firstSuccessNs, time);
     const { attack, sinceNs = 0 } = this.#wait ?? {};
@@ -186,7 +191,7 @@ export class Pace {
   }
 
   noteHealing(): void {
-    this.#isUnproven = true;
+    this.#unprovenSinceNs = this.#options.time.now();
   }
 
   /** Call when the clients' work has ended. A fault that still waits gets no outcome. */
@@ -224,10 +229,12 @@ export class Pace {
     void this.#poll(wait);
   }
 
-  async #poll({ sinceNs, ended }: Wait): Promise<void> {
+  async #poll({ fault, attack, sinceNs, ended }: Wait): Promise<void> {
     const { time, leaders, pollMs } = this.#options;
+    const needsSuccess = attack !== undefined && fault.until?.event === 'failover';
     while (!ended.aborted) {
-      leaders.survey();
+      // A question costs as much as an operation, and its answer cannot end this wait before the others serve.
+      if (!needsSuccess || attack.hasServed) leaders.survey();
       this.#update();
       await time.sleep(Math.max(pollMs, (time.now() - sinceNs) / NANOS_PER_MS / POLLS_PER_WAIT), ended);
     }
@@ -249,10 +256,10 @@ export class Pace {
   #isReady({ fault: { plan, standIn }, unready }: Wait): boolean {
     const { leaders, time } = this.#options;
     if (unready?.aborted === false) return false;
-    if (this.#successes < WARM_UP.successes || this.#isUnproven) return false;
-    if (leaders.listLeading().length > 0) return true;
+    if (this.#successes < WARM_UP.successes) return false;
+    if (leaders.listLeading(this.#unprovenSinceNs).length > 0) return true;
     const needsLeader = plan?.kind === 'leader' && standIn === undefined;
-    const canBegin = !needsLeader && leaders.seemsLeaderless;
+    const canBegin = !needsLeader && leaders.seemsLeaderless && this.#unprovenSinceNs === undefined;
     return canBegin && time.now() - this.#firstSuccessNs >= toNs(WARM_UP.leaderlessMs);
   }
 
