@@ -1,7 +1,7 @@
 /** The tables that say how many published bugs, broken variants and mutants a search finds. */
 import { medianOf } from '../bench/benchmark.ts';
 import { type Finding, isOnlyAsserted, readFindings } from '../mutants/catalogue/findings.ts';
-import { readCatalogue } from '../mutants/catalogue/halves.ts';
+import { readCatalogue } from '../mutants/catalogue/sets.ts';
 import { foundIn, readResults, runsOf } from '../mutants/results.ts';
 import { CORRECT } from '../mutants/row.ts';
 import { BUGS, type Bug, type Version } from '../track-record/bugs.ts';
@@ -47,7 +47,7 @@ function listTotal(label: string, bugs: readonly Bug[]): Cell[] {
 }
 
 async function readUnseenMutants(): Promise<Finding[]> {
-  const unseen = (await readCatalogue()).filter(({ half }) => half === 'second');
+  const unseen = (await readCatalogue()).filter(({ set }) => set === 'second');
   return readFindings().filter(({ name }) => unseen.some((mutant) => mutant.name === name));
 }
 

@@ -15,7 +15,8 @@ export function formatFinds(bugs: readonly { name: string }[], findings: readonl
 
 async function tabulateYardstick(): Promise<string> {
   const bugs = await readBugs();
-  const secondHalf = bugs.filter(({ half }) => half === 'second');
+  const known = bugs.filter(({ set }) => set !== 'third');
+  const unseen = bugs.filter(({ set }) => set === 'third');
   const baseline = readYardstick('baseline');
   const releases = new Set(baseline.map(({ version }) => version.split(' ')[0]));
   const searches = [
@@ -23,12 +24,8 @@ async function tabulateYardstick(): Promise<string> {
     [['baseline', ...releases].join(', '), baseline],
   ] as const;
   const finds = formatTable(
-    ['search', 'bugs found', 'of the second half'],
-    searches.map(([label, findings]) => [
-      label,
-      formatFinds(bugs, findings),
-      formatFinds(secondHalf, findings),
-    ]),
+    ['search', 'bugs that were known in development', 'bugs that were written afterwards'],
+    searches.map(([label, findings]) => [label, formatFinds(known, findings), formatFinds(unseen, findings)]),
   );
   const correct = formatTable(
     ['correct server', 'runs', 'failed', 'unknown'],

@@ -36,7 +36,7 @@ Examples:
   npm run mutants -- --target raft --only stale-vote,correct   these rows, on both runtimes
   npm run mutants -- --missing                                 only variants without a row
   npm run mutants -- --runtime sim --quick                     a quick look: one search for each variant, writes nothing
-  npm run mutants -- --catalogue --half second                 the mutants that the search has not seen
+  npm run mutants -- --catalogue --set second                  the mutants that the search has not seen
   npm run mutants -- --catalogue raft --prove                  those in raft, with a longer search for each miss
   npm run mutants -- --yardstick --checkout ../old             the baseline: the search of another checkout
   npm run mutants -- --yardstick quorum --correct 40 --quick   40 runs of one correct server
@@ -64,7 +64,7 @@ export interface MutantsOptions extends Choice {
   readonly correct?: string | true;
   readonly checkout?: string;
   readonly copy?: string;
-  readonly half?: string;
+  readonly set?: string;
   readonly budget?: string;
   readonly jobs?: string;
   readonly seed?: string;
@@ -124,7 +124,7 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
     .addOption(yardstickMode('--correct [runs]', 'search the correct servers (default: 500 runs)'))
     .addOption(yardstickMode('--checkout <directory>', 'measure the search of this checkout as the baseline'))
     .addOption(yardstickMode('--copy <directory>', 'only write the patched servers, and print their targets'))
-    .option('--half <name>', 'with mutants or bugs: first or second (default: both)')
+    .option('--set <name>', 'with mutants or bugs: first, second or third (default: all)')
     .option('--budget <duration>', 'with mutants or bugs: real time for each search (default: 60s)')
     .option('--jobs <number>', 'with mutants or bugs: processes of each search (default: one for each core)')
     .option('--seed <number>', 'with mutants or bugs: the first seed (default: a random one)')
@@ -148,7 +148,7 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
   if (catalogue === undefined) refuse(['prove'], '--catalogue');
   if (yardstick === undefined) refuse(YARDSTICK_MODES, '--yardstick');
   if ((catalogue ?? yardstick) === undefined)
-    refuse(['half', 'budget', 'jobs', 'seed'], '--catalogue or --yardstick');
+    refuse(['set', 'budget', 'jobs', 'seed'], '--catalogue or --yardstick');
   return {
     ...rest,
     ...(catalogue === undefined ? {} : { catalogue: catalogue === true ? [] : catalogue }),

@@ -16,7 +16,7 @@ import { Explorer } from '../../../../harness/explore/explore.ts';
 import { drawScenario } from '../../../../harness/explore/swarm.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
-import { chooseMistakes, readCatalogue } from '../../mutants/catalogue/halves.ts';
+import { chooseMistakes, readCatalogue } from '../../mutants/catalogue/sets.ts';
 import type { Mistake } from '../../mutants/catalogue/mistake.ts';
 import { plant } from '../../mutants/catalogue/patch.ts';
 import type { Benchmark, Measurement } from '../benchmark.ts';

@@ -7,7 +7,7 @@ import { plural } from '../../../../harness/base/words.ts';
 import { ASSERTIONS } from '../../../../harness/history/assertions.ts';
 import { writeRows } from '../../figures/result-file.ts';
 import { readRows } from '../results.ts';
-import { HALVES, type Half } from './halves.ts';
+import { SETS, type InSet } from './sets.ts';
 
 const RESULTS = new URL('./results.json', import.meta.url);
 
@@ -98,16 +98,16 @@ function isLate({ search, budget }: Finding): boolean {
   return 1000 * search.seconds > duration('--budget', budget);
 }
 
-/** A line for each half. Every mistake of the half counts, so an unusable or unmeasured one lowers the rate. */
+/** A line for each set. Every mistake of the set counts, so an unusable or unmeasured one lowers the rate. */
 export function rates(
-  all: readonly (Half & { readonly name: string })[],
+  all: readonly (InSet & { readonly name: string })[],
   findings: readonly Finding[],
 ): string[] {
-  return HALVES.map((half) => {
-    const mistakes = all.filter((mistake) => mistake.half === half);
-    if (mistakes.length === 0) return `The ${half} half has no mistakes.`;
+  return SETS.flatMap((set) => {
+    const mistakes = all.filter((mistake) => mistake.set === set);
+    if (mistakes.length === 0) return [];
     const own = findings.filter(({ name }) => mistakes.some((mistake) => mistake.name === name));
-    if (own.length === 0) return `The ${half} half: none of ${mistakes.length} measured.`;
+    if (own.length === 0) return `The ${set} set: none of ${mistakes.length} measured.`;
     const having = (verdict: Search['verdict']): Finding[] =>
       own.filter(({ search }) => search.verdict === verdict);
     const found = having('found');
@@ -125,6 +125,6 @@ export function rates(
     const efforts = new Set(own.map(({ budget, jobs }) => `${budget} with ${plural(jobs, 'job')}`));
     const percent = Math.floor((100 * found.length) / mistakes.length);
     const share = `${found.length} of ${mistakes.length} found (${percent}%)`;
-    return `The ${half} half: ${share} within ${[...efforts].join(' or ')}${details.join('')}.`;
+    return `The ${set} set: ${share} within ${[...efforts].join(' or ')}${details.join('')}.`;
   });
 }

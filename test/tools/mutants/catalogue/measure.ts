@@ -9,7 +9,7 @@ import type { Measuring } from '../measure.ts';
 import type { MutantsOptions } from '../options.ts';
 import { measureEvents } from './events.ts';
 import { findingWords, keepFinding, rates, readFindings, type Finding } from './findings.ts';
-import { chooseMistakes, readCatalogue } from './halves.ts';
+import { chooseMistakes, readCatalogue } from './sets.ts';
 import type { Mistake } from './mistake.ts';
 import { searchFor, type Searching } from './search.ts';
 
@@ -29,7 +29,7 @@ export async function measureCatalogue(
 ): Promise<number> {
   const all = await readCatalogue();
   const known = options.missing === true ? readFindings().map(({ name }) => name) : [];
-  const chosen = chooseMistakes(all, options.catalogue ?? [], options.half).filter(
+  const chosen = chooseMistakes(all, options.catalogue ?? [], options.set).filter(
     ({ name }) => !known.includes(name),
   );
   if (options.causes === true) return measureEvents(chosen, { out, signal, say });

@@ -5,7 +5,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { GivenFault } from '../../../../harness/run/faults/schedule.ts';
-import { type Half, readHalves } from '../catalogue/halves.ts';
+import { type InSet, readSets } from '../catalogue/sets.ts';
 import type { Mistake } from '../catalogue/mistake.ts';
 import { applyPatch } from '../catalogue/patch.ts';
 import type { Subject } from '../catalogue/search.ts';
@@ -26,8 +26,8 @@ export interface Bug extends Omit<Mistake, 'witness'> {
   };
 }
 
-export function readBugs(): Promise<(Bug & Half)[]> {
-  return readHalves<Bug>(new URL('./', import.meta.url));
+export function readBugs(): Promise<(Bug & InSet)[]> {
+  return readSets<Bug>(new URL('./', import.meta.url));
 }
 
 /** Writes the servers into `directory`, with the patch. Throws a HarnessError if the patch does not apply. */

@@ -5,7 +5,7 @@ import { EXIT, UsageError } from '../../../../harness/base/errors.ts';
 import { wholeNumber } from '../../../../harness/plan/values.ts';
 import { describeVersion } from '../../figures/result-file.ts';
 import { type Finding, findingWords, rates } from '../catalogue/findings.ts';
-import { chooseMistakes } from '../catalogue/halves.ts';
+import { chooseMistakes } from '../catalogue/sets.ts';
 import { countJobs, measureMistake } from '../catalogue/measure.ts';
 import { LAUNCHER, splitbrain } from '../command.ts';
 import type { Measuring } from '../measure.ts';
@@ -21,7 +21,7 @@ const GOAL = 22 / 24;
 
 /** Returns the exit code. */
 export async function measureYardstick(options: MutantsOptions, measuring: Measuring): Promise<number> {
-  const bugs = chooseMistakes(await readBugs(), options.yardstick ?? [], options.half, '--yardstick');
+  const bugs = chooseMistakes(await readBugs(), options.yardstick ?? [], options.set, '--yardstick');
   if (options.copy !== undefined) {
     for (const bug of bugs) measuring.say(copyServers(bug, resolve(options.copy, bug.name)).target);
     return EXIT.valid;

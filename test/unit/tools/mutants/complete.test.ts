@@ -4,7 +4,7 @@ import { loadTarget } from '../../../../harness/run/load-target.ts';
 import type { Target } from '../../../../harness/run/target.ts';
 import { targets as registry } from '../../../../targets/index.ts';
 import { readFindings } from '../../../tools/mutants/catalogue/findings.ts';
-import { readCatalogue } from '../../../tools/mutants/catalogue/halves.ts';
+import { readCatalogue } from '../../../tools/mutants/catalogue/sets.ts';
 import { missingRows, readResults } from '../../../tools/mutants/results.ts';
 import { chooseRows, isSameRow, nameOf, type RowName } from '../../../tools/mutants/row.ts';
 import { SERVERS, readBugs } from '../../../tools/mutants/yardstick/bugs.ts';

@@ -8,12 +8,12 @@ import {
   type Finding,
   type Search,
 } from '../../../../tools/mutants/catalogue/findings.ts';
-import type { Planted } from '../../../../tools/mutants/catalogue/halves.ts';
+import type { Planted } from '../../../../tools/mutants/catalogue/sets.ts';
 import { searchFor } from '../../../../tools/mutants/catalogue/search.ts';
 
 const mistake: Planted = {
   name: 'slip',
-  half: 'first',
+  set: 'first',
   target: 'paxos',
   mistake: 'A slip.',
   breaks: 'Agreement.',
@@ -127,7 +127,7 @@ describe('findings', () => {
     assert.match(findingWords(finding('a', { passes: [4] })), /it ran in 4 runs, and no check failed$/);
   });
 
-  it('should count only finds of the plain search, among all mistakes of a half', () => {
+  it('should count only finds of the plain search, among all mistakes of a set', () => {
     const all = ['a', 'b', 'c', 'd', 'e'].map((name) => ({ ...mistake, name }));
     const findings = [
       finding('a', { verdict: 'found', by: ['assertions', 'linearizable'], seconds: 61 }),
@@ -137,10 +137,9 @@ describe('findings', () => {
       finding('deleted', { verdict: 'found' }),
     ];
     assert.deepEqual(rates(all, findings), [
-      'The first half: 2 of 5 found (40%) within 60s with 2 jobs; 1 found by assertions only; ' +
+      'The first set: 2 of 5 found (40%) within 60s with 2 jobs; 1 found by assertions only; ' +
         '1 found by a run that ended after the budget; ' +
         '1 missed, but shown to be real; 1 unusable; 1 not measured.',
-      'The second half has no mistakes.',
     ]);
   });
 });

@@ -3,7 +3,7 @@ import { exploreCommand } from '../../../../../harness/cli/explore.ts';
 import { loadSubject } from '../../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../../harness/plan/search.ts';
 import { targets } from '../../../../../targets/index.ts';
-import { chooseMistakes, readCatalogue, type Planted } from '../../../../tools/mutants/catalogue/halves.ts';
+import { chooseMistakes, readCatalogue, type Planted } from '../../../../tools/mutants/catalogue/sets.ts';
 import { patched } from '../../../../tools/mutants/catalogue/patch.ts';
 
 describe('the catalogue', () => {
@@ -39,15 +39,15 @@ describe('the catalogue', () => {
     }
   });
 
-  it('should choose by name, target and half', () => {
+  it('should choose by name, target and set', () => {
     const [one] = all;
     const some: Planted[] = [
-      { ...one, name: 'a', target: 'raft', half: 'first' },
-      { ...one, name: 'b', target: 'raft', half: 'second' },
-      { ...one, name: 'c', target: 'paxos', half: 'second' },
+      { ...one, name: 'a', target: 'raft', set: 'first' },
+      { ...one, name: 'b', target: 'raft', set: 'second' },
+      { ...one, name: 'c', target: 'paxos', set: 'second' },
     ];
-    const chosen = (names: string[], half?: string): string =>
-      chooseMistakes(some, names, half)
+    const chosen = (names: string[], set?: string): string =>
+      chooseMistakes(some, names, set)
         .map(({ name }) => name)
         .join('');
     assert.deepEqual(
@@ -55,6 +55,6 @@ describe('the catalogue', () => {
       ['abc', 'ab', 'ac', 'bc'],
     );
     assert.throws(() => chosen(['d']), /no mistake or target called "d"/);
-    assert.throws(() => chosen([], 'third'), /no half called "third"/);
+    assert.throws(() => chosen([], 'last'), /no set called "last"/);
   });
 });
