@@ -63,6 +63,8 @@ export interface ExplorationReport extends ExplorationState {
   readonly unmet?: readonly AssertionCount[];
   /** What a pass needs and the runs have not shown, with the remedy. */
   readonly missing?: string;
+  /** A violation that showed outside its runs, and so keeps the search from passing. */
+  readonly doubt?: string;
   /** What its runs have noted without a change of their verdicts. */
   readonly notes?: readonly string[];
   readonly coverage?: CoverageReport;
@@ -249,6 +251,7 @@ function runsWords({ runs, seeds }: SomeRuns): string {
 /** Why the whole search is unknown, and what to do. */
 function unknownWords(report: ExplorationReport): string {
   const { runs, planned, interrupted, harnessFailures, neverJudged, thin, unknown } = report;
+  if (report.doubt !== undefined) return report.doubt;
   if (interrupted) {
     const left =
       planned === undefined ? '' : `, with ${formatCount(planned - runs)} of ${plural(planned, 'run')} to go`;

@@ -5,7 +5,8 @@
  * A failure on a used cluster counts like any other, because a rerun would often miss it. So what could make it false
  * is ruled out first. The earlier runs must have passed, under faults that do no damage and that every claim covers.
  * And the client must keep the keys of runs apart, which a short trial shows once for each workload: it reads an
- * earlier run's keys with a new prefix before it writes anything, so the checkers would reject any old data.
+ * earlier run's keys with a new prefix before it writes anything, so the checkers would reject any old data. A client
+ * that mixes keys up fails every trial. So if only the first of two trials fails, the system is to blame.
  */
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +29,9 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Workload } from '../../run/target.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { type WrittenRun, writeRun } from '../../run/write-run.ts';
+import { markKnown } from './evaluate.ts';
 import { DAMAGING, KeptCluster, leftClean, mayKeep, usedOnlyKeys } from './kept-cluster.ts';
+import { outcomeOfRun } from './real-evaluator.ts';
 
 /** Data and logs add up on a cluster, and some bugs show only on a young one. */
 const RUNS_MAX = 8;
@@ -58,9 +61,20 @@ interface LatestRun {
   readonly keys: readonly Json[];
 }
 
+/** Why a trial did not pass. */
+interface TrialProblem {
+  readonly summary: string;
+  /** Absent if the trial could not be made. */
+  readonly directory?: string;
+  /** Whether a check has found a violation that the user has not listed as known. */
+  readonly isViolation: boolean;
+}
+
 export class ClusterReuse {
-  /** A sentence for each trial that did not pass. */
+  /** A sentence for each workload whose trials did not pass. */
   readonly notes: string[] = [];
+  /** Describes a violation in a trial for which the client is not to blame. The search must not pass then. */
+  doubt: string | undefined;
   readonly #request: ReuseRequest;
   readonly #scratch = mkdtempSync(join(tmpdir(), 'splitbrain-search-'));
   readonly #kept: KeptCluster;
@@ -140,32 +154,46 @@ export class ClusterReuse {
   async #testLatestWorkload(): Promise<void> {
     const latest = this.#latest;
     if (latest === undefined || this.#trials.has(latest.scenario.workload)) return;
-    const { observer, signal } = this.#request;
+    const { observer } = this.#request;
     const { workload } = latest.scenario;
     observer.phase(
       `checking that the workload ${workload} can use the cluster again, with new keys`,
       'routine',
     );
-    const problem = await this.#runTrial(latest).catch((error: unknown) => {
-      if (!(error instanceof HarnessError || error instanceof UsageError)) throw error;
-      // The wrapping error names a directory that is about to be removed.
-      return messageOf(error.cause instanceof HarnessError ? error.cause : error);
-    });
-    signal.throwIfAborted();
+    const problem = await this.#findProblem(latest);
     this.#trials.set(workload, problem === undefined);
     if (problem === undefined) return;
-    this.notes.push(
-      `Each run of the workload ${workload} had a fresh cluster, because a trial with new keys on a used cluster ` +
-        `did not pass. The client may not use its whole \`key\`, or the system has a bug: ${problem}`,
-    );
+    // The directory comes before the check's summary, because the terminal shortens long lines.
+    const { summary, directory, isViolation } = problem;
+    const see = directory === undefined ? '' : ` (see ${fromHere(directory)})`;
+    if (isViolation && (await this.#findProblem(latest)) === undefined)
+      this.doubt ??=
+        `The system may have a rare bug${see}. A short run of the workload ${workload} failed on a used cluster ` +
+        `without faults, and then passed with other keys. ${summary}`;
+    else
+      this.notes.push(
+        `Each run of the workload ${workload} had a fresh cluster, because a trial with new keys on a used cluster ` +
+          `did not pass${see}. The client may not use its whole \`key\`, or the system has a bug: ${summary}`,
+      );
     await this.#release();
   }
 
-  /** Returns why the trial did not pass, or undefined if it did. */
-  async #runTrial({ scenario, keys }: LatestRun): Promise<string | undefined> {
+  /** Makes a trial. Undefined if it passes. */
+  async #findProblem(latest: LatestRun): Promise<TrialProblem | undefined> {
+    const problem = await this.#runTrial(latest).catch((error: unknown) => {
+      if (!(error instanceof HarnessError || error instanceof UsageError)) throw error;
+      // The wrapping error names a directory that is about to be removed.
+      const summary = messageOf(error.cause instanceof HarnessError ? error.cause : error);
+      return { summary, isViolation: false };
+    });
+    this.#request.signal.throwIfAborted();
+    return problem;
+  }
+
+  async #runTrial({ scenario, keys }: LatestRun): Promise<TrialProblem | undefined> {
     const { testbed, store, signal } = this.#request;
     const workloads = [readFirst(findWorkload(testbed.target, scenario.workload), keys, scenario.nodes)];
-    const { habits: _habits, known: _known, operations: _operations, ...load } = scenario;
+    const { habits: _habits, known, operations: _operations, ...load } = scenario;
     const { record, directory } = await writeRun(
       { ...load, faults: [], timeLimitMs: TRIAL.limitMs, progressLimitMs: 0 },
       { ...testbed, target: { ...testbed.target, workloads } },
@@ -177,7 +205,11 @@ export class ClusterReuse {
     if (check === undefined && leftClean(record)) return undefined;
     const kept = join(store, testbed.target.name, basename(directory));
     cpSync(directory, kept, { recursive: true });
-    return `${check === undefined ? summary : `${check.checker}: ${check.summary}`} See ${fromHere(kept)}`;
+    return {
+      summary: check === undefined ? summary : `${check.checker}: ${check.summary}`,
+      directory: kept,
+      isViolation: check?.valid === false && markKnown(outcomeOfRun(record), known).isKnown !== true,
+    };
   }
 
   /** A cluster that cannot be stopped is reaped at the next start, and must not cost the result. */

@@ -80,6 +80,11 @@ export class RealRuns implements Evaluator {
     return this.#clusters.notes;
   }
 
+  /** See `ClusterReuse.doubt`. */
+  get doubt(): string | undefined {
+    return this.#clusters.doubt;
+  }
+
   get reach(): Omit<NonNullable<ExplorationReport['real']>, 'missing'> {
     const families = listParts(this.#prepared.space).map(({ family }) => family.name);
     return {

@@ -77,12 +77,13 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const missing = shard.count === 1 && exploration.found.length === 0 ? checklist.missing : [];
   const neverTrue = shard.count === 1 ? unmet(assertions, required) : [];
   const verdict = judgeSearch(exploration);
-  const lacksEvidence = neverTrue.length > 0 || missing.length > 0;
+  const doubt = realRuns?.doubt;
+  const lacksEvidence = neverTrue.length > 0 || missing.length > 0 || doubt !== undefined;
   const leftOut = realRuns ? [] : explainLeftOut(context);
   const real = realRuns && { ...realRuns.reach, missing: listMissing(missing) };
   const unlisted = {
     ...buildReport(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
-    ...defined({ real }),
+    ...defined({ real, doubt }),
     ...(missing.length > 0 && {
       missing: describeMissing(missing, 'raise --budget or --runs, or change --nemesis'),
     }),

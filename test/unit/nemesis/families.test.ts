@@ -117,6 +117,13 @@ describe('fault families', () => {
     }
   });
 
+  it('should block only what a muted leader sends', async () => {
+    const cluster = new FakeCluster(['n1', 'n2', 'n3']);
+    cluster.statuses.set('n2', { role: 'leader', epoch: 7 });
+    await inject(cluster, 'partition', 'muted-leader');
+    assert.deepEqual([...cluster.cutNow].toSorted(), ['n2>n1', 'n2>n3']);
+  });
+
   it('should be skipped with a reason when no node leads', async () => {
     const family = familyOf('pause');
     const cluster = new FakeCluster(NODES);

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import { runInTurn } from '../../../support/e2e/cluster-reuse.ts';
-import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { ROOT, splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 const TARGET = join(ROOT, 'test/fixtures/external/tally/reused.ts');
 
@@ -53,10 +53,30 @@ describe('the runs of a search on a real service', () => {
   });
 
   it('should give fresh clusters to a client that drops the prefix of its keys, and say so', async () => {
-    const { seen, notes } = await search([{}, {}, {}], { variant: 'drops-prefix' });
+    const { seen, notes, doubt } = await search([{}, {}, {}], { variant: 'drops-prefix' });
+    assert.equal(doubt, undefined);
     assert.deepEqual(seen, ['true 1', 'true 2', 'true 3']);
     assert.match(notes.join(), /had a fresh cluster.* use its whole `key`.*: linearizable/);
-    assert.ok(existsSync(join(/See (\S+)$/.exec(notes[0])[1], 'history.jsonl')));
+    assert.ok(existsSync(join(/\(see (\S+)\)/.exec(notes[0])[1], 'history.jsonl')));
+  });
+
+  it('should blame the system for a violation that only the first of two trials shows', async () => {
+    const { seen, notes, doubt } = await search([{}, {}], { variant: 'wrong-once' });
+    assert.deepEqual([seen, notes], [['true 1', 'true 2'], []]);
+    assert.match(doubt, /failed on a used cluster without faults, and then passed.* linearizable/);
+    assert.ok(existsSync(join(/\(see (\S+)\)/.exec(doubt)[1], 'history.jsonl')));
+  });
+
+  it('should make the search unknown after such a violation, and let it pass without one @full', async () => {
+    const explore = (...more: string[]) =>
+      splitbrain([
+        ...['explore', TARGET, '--param', 'startMs=5000', '--nemesis', 'none', '--runs', '2'],
+        ...['--time-limit', '2s', '--rate', '100', '--out', store.path, ...more],
+      ]);
+    assert.equal((await explore()).code, 0);
+    const { code, stdout } = await explore('--variant', 'wrong-once');
+    assert.equal(code, 2);
+    assert.match(stdout, /Unknown +The system may have a rare bug/);
   });
 
   it('should keep a failure that a fresh cluster would not show, with the data of its nodes', async () => {

@@ -68,4 +68,17 @@ describe('a chain of attacks', () => {
     assert.ok(has(({ plan, until }) => plan.family === 'kill' && !until));
     assert.ok(has(({ end }, next) => next?.until && next.start === end));
   });
+
+  it('should slow a leader down before it mutes that leader, and only after an earlier failover', () => {
+    const request = { parts: partsOf('partition', 'slow-link'), nodes, limitMs: 20_000 };
+    const chains = Array.from({ length: 30 }, (_, seed) => drawChain(request, createRandom(seed)).faults);
+    const muting = chains.filter((faults) => faults.some(({ plan }) => plan.kind === 'muted-leader'));
+    assert.ok(muting.length > 0);
+    for (const faults of muting) {
+      const at = faults.findIndex(({ plan }) => plan.kind === 'muted-leader');
+      const [slow, mute] = faults.slice(at - 1);
+      assert.deepEqual([slow.plan.family, slow.plan.kind, slow.end], ['slow-link', 'leader', mute.end]);
+      assert.ok(slow.start < mute.start && faults[0].until !== undefined);
+    }
+  });
 });

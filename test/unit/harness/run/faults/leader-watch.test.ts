@@ -87,6 +87,14 @@ describe('LeaderWatch', () => {
       assert.deepEqual(listLeaders(), ['n2', 'n1']);
     });
 
+    it("should add up a node's refusals of different functions", () => {
+      const { watch, listLeaders } = createWatch('outcomes');
+      play(watch, 'write', 'n1-- n3-- n2+');
+      assert.deepEqual(listLeaders(), []);
+      play(watch, 'read', 'n1- n3- n2+');
+      assert.deepEqual(listLeaders(), ['n2']);
+    });
+
     it('should learn nothing from refusals under a fault', () => {
       const { run, watch, listLeaders } = createWatch('outcomes');
       run.isCalm = false;

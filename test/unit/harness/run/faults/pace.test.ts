@@ -133,4 +133,20 @@ describe('Pace', () => {
     await time.sleep(200);
     assert.equal(pace.mayBegin(ATTACK), true);
   });
+
+  for (const [title, prove] of [
+    ['an operation has succeeded', ({ succeed }) => succeed('read', 'n1')],
+    ['a node has been elected, which need not have served', ({ elect }) => elect('n2')],
+  ])
+    it(`should let an attack follow a healing only when ${title}`, async () => {
+      const run = createPace();
+      const { time, pace } = run;
+      pace.noteHealing();
+      assert.equal(pace.mayBegin(ATTACK), false);
+      await time.sleep(1000);
+      assert.equal(pace.mayBegin(ATTACK), false);
+      prove(run);
+      await time.sleep(200);
+      assert.equal(pace.mayBegin(ATTACK), true);
+    });
 });
