@@ -82,9 +82,9 @@ export class Failovers {
 
   /** Undefined if no node was seen to lead, or if no other node could take over. */
   listLeaders(): Leadership[] | undefined {
-    return this.leaders.hasSeenLeader && this.#request.plan.nodes.length > 1
-      ? [...this.leaders.leaderships]
-      : undefined;
+    const { plan, target } = this.#request;
+    const mayFailOver = plan.nodes.length > 1 && target.hasNoElections !== true;
+    return this.leaders.hasSeenLeader && mayFailOver ? [...this.leaders.leaderships] : undefined;
   }
 
   add(entry: Operation): void {

@@ -143,6 +143,8 @@ export default defineTarget({
   summary: 'a counter on two nodes',
   nodeModule: ${isCommonJs ? 'pathToFileURL(__filename).href' : 'import.meta.url'},
   nodes: 2,
+  // n1 is always the primary, so no fault should wait for a successor.
+  hasNoElections: true,
   client: clientThatReadsFrom('n1'),
   workloads: [counting],
   claims: [{ property: 'linearizable', checker: 'linearizable', under: ['partition', 'kill', 'pause'] }],
