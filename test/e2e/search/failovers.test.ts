@@ -36,6 +36,12 @@ describe('the first run of a search', () => {
       exit: 0,
       says: /no change of leader.*No failover happened: 1 m .* after a fault of the leader n3, no other node led/,
     },
+    'should not speak of failovers if the target has no elections': {
+      command: `${FIRST_RUN} --time-limit 4s --param ${NEVER}`,
+      edits: [['target.ts', '  claims:', '  hasNoElections: true,\n  claims:']],
+      exit: 0,
+      says: /^(?!.*(?:of leader|failover (?:was|happened))).*PASS/s,
+    },
     'should be unknown if it could not attack the leader': {
       command: `${SEARCH} --runs 4 --param ${NEVER},leads=denies`,
       exit: 2,
