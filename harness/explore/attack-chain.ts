@@ -4,8 +4,8 @@
  * behind, or a node crashes while it catches up.
  *
  * Some bugs need the next attack between two rounds of messages, such as after a vote and before the winner's first
- * entry. On a fast network that gap lasts a millisecond. So some chains slow all links down, which widens every such gap,
- * and begin most steps as soon as the previous step has reached its event.
+ * entry. On a fast network that gap lasts a millisecond. So some chains slow all links down, which widens every such
+ * gap, and begin most steps as soon as the previous step has reached its event.
  *
  * The schedule's clock stands still during each failover, so faults with the same planned time happen together.
  */

@@ -227,6 +227,7 @@ const outsideShape = only({
   requests: FUNCTION.optional(),
   ignore: IGNORE.optional(),
   mayMiss: FUNCTION.optional(),
+  hasNoElections: z.boolean().optional(),
   nodesMin: z.int().optional(),
   checkers: z.array(z.unknown()).optional(),
   // Released programs may have spelt out the empty one.

@@ -275,7 +275,15 @@ export const RACES_WORKLOAD: Workload = {
   checkers: [],
 };
 
-type OfBothKinds = 'name' | 'nodesMin' | 'mayMiss' | 'nemesis' | 'workloads' | 'checkers' | 'allowedErrors';
+type OfBothKinds =
+  | 'name'
+  | 'nodesMin'
+  | 'mayMiss'
+  | 'hasNoElections'
+  | 'nemesis'
+  | 'workloads'
+  | 'checkers'
+  | 'allowedErrors';
 
 export interface ProgramTarget extends DefinedTarget {
   readonly system?: never;

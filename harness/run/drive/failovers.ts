@@ -91,7 +91,7 @@ export class Failovers {
     this.leaders.add(entry);
     const hadServed = this.pace.hasServed;
     if (this.#waits) this.pace.add(entry);
-    if (!hadServed && this.pace.hasServed) this.#burst = BURST.operations;
+    if (this.pace.hasServed && !hadServed) this.#burst = BURST.operations;
     if (entry.type === 'invoke' && this.#burst > 0) this.#burst--;
   }
 
