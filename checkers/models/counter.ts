@@ -1,5 +1,6 @@
 /**
- * A counter: clients add numbers, possibly negative ones, and read the sum.
+ * A counter: clients add numbers, possibly negative ones, and read the sum. Many stores create a counter with its
+ * first addition, so a read of nil counts as a read of 0.
  */
 import { isDecimal, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
@@ -18,12 +19,12 @@ function number(value: Json): Decimal {
 export const counter = defineModel<Decimal>({
   name: 'counter',
   summary: 'a counter with add and read',
-  operations: { add: 'adds a number, which may be negative', read: 'returns the sum' },
+  operations: { add: 'adds a number, which may be negative', read: 'returns the sum; nil counts as 0' },
   init: (value = null) => (value === null ? 0 : number(value)),
   step(sum, { f, argument, result }) {
     if (f === 'add') return plus(sum, number(argument));
     refuseRounded(result, sum);
-    return result === undefined || result === sum ? sum : undefined;
+    return result === undefined || (result ?? 0) === sum ? sum : undefined;
   },
   key: (sum) => sum,
   pure: ({ f }) => f === 'read',

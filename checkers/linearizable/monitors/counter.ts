@@ -173,7 +173,8 @@ class CounterCheck {
 
   /** How many adds precede a read; undefined if no number of adds gives its result. */
   #level(call: number, amount: number): number | undefined {
-    const result: Json = this.#calls.values.at(this.#calls.columns.result[call]);
+    // The model reads nil as 0.
+    const result: Json = this.#calls.values.at(this.#calls.columns.result[call]) ?? 0;
     if (typeof result !== 'number' || !Number.isSafeInteger(result)) return undefined;
     const level = (result - this.#initial) / amount;
     // All levels that the adds cannot reach are treated as one.

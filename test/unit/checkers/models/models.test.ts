@@ -182,6 +182,17 @@ describe('set', () => {
 });
 
 describe('counter', () => {
+  it('should read nil as 0, in the search and in the monitors', async () => {
+    const absent = alone(1, 'read', null, null);
+    for (const adds of [[3], [3, 4]].map((amounts) => amounts.flatMap((amount) => alone(0, 'add', amount)))) {
+      for (const algorithm of ['auto', 'wgl', 'frontier']) {
+        const check = async (...entries) =>
+          (await checkLinearizable(history(...entries), { model: 'counter', algorithm })).valid;
+        assert.deepEqual([await check(...absent, ...adds), await check(...adds, ...absent)], [true, false]);
+      }
+    }
+  });
+
   it('should count up and down', () => {
     assert.ok(allows(models.counter, 5, op('add', 2, 2), op('add', -4, -4), op('read', null, 3)));
     assert.ok(!allows(models.counter, 5, op('add', 2, 2), op('read', null, 5)));
