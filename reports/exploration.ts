@@ -55,7 +55,7 @@ export interface ExplorationReport extends ExplorationState {
   readonly operations: number;
   /** Over all runs. Absent if no node was seen to lead. */
   readonly leaderChanges?: number | undefined;
-  /** Each claim of the target, with the number of valid runs that tested it. */
+  /** Each claim of the target, with the number of runs in which it held or was violated. */
   readonly claims?: readonly { readonly property: string; readonly runs: number }[];
   /** Each `sometimes` and `always`, with the number of judged runs that have reached it. The rarest first. */
   readonly assertions?: readonly AssertionCount[];

@@ -64,7 +64,7 @@ export interface Exploration {
   readonly behaviours: number;
   /** By kind, in the order in which they were found, but one that `isCaught` comes first. */
   readonly found: readonly Found[];
-  /** For each claim, the number of valid runs that have tested it. */
+  /** For each claim, the number of runs in which it held or was violated. */
   readonly tested?: ReadonlyMap<string, number>;
   /** The number of runs with each failure that the scenarios list as known. The search goes on past those. */
   readonly known?: ReadonlyMap<string, number>;

@@ -113,7 +113,7 @@ const runShape = z.object({
   faultKinds: texts.optional(),
   /** The families of the run's schedule, if the run has no verdict. */
   planned: texts.optional(),
-  /** The claims that the run tested, as indices into the entry's `claims`. */
+  /** The claims with a verdict, as indices into the entry's `claims`. Older journals have them only for passes. */
   tested: z.array(count).optional(),
   /** The `sometimes` that were true, and the `always` that ran. */
   asserted: z.object({ sometimes: texts, always: texts }).optional(),

@@ -41,7 +41,6 @@ const SEEDS_KEPT = 20;
 export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
   const { entry, runs, failures, noTime } = evidence;
   const count = (verdict: RunLine['valid']): number => runs.filter(({ valid }) => valid === verdict).length;
-  const tested = new Set(runs.flatMap((run) => run.tested ?? []));
   const blocking = failures
     .filter(({ blocks }) => blocks)
     .flatMap((group) => group.runs.slice(0, SEEDS_KEPT));
@@ -61,13 +60,22 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
     runs: { passed: count(true), failed: count(false), unknown: count('unknown'), noTime },
     ...(leaderChanges.length > 0 && { leaderChanges: sum(leaderChanges) }),
     ...(unreachedFaults.length > 0 && { unreachedFaults }),
-    untested: entry.kind === 'test' && count(true) > 0 ? entry.claims.filter((_, at) => !tested.has(at)) : [],
+    untested: listUntestedClaims(evidence),
     ...(notes.length > 0 && { notes }),
     succeeded: Object.fromEntries(succeeded),
     ...(entry.assertions && { assertions: evidence.assertions }),
     ms: sum(runs.map(({ ms }) => ms)),
     seeds: [...new Set(blocking.map(({ seed }) => seed))],
   };
+}
+
+/** The claims that have a verdict in no run. An older journal does not say which claims a failed run has tested. */
+function listUntestedClaims({ entry, runs }: EntryEvidence): string[] {
+  const judged = runs.filter(({ valid }) => valid !== 'unknown');
+  if (entry.kind !== 'test' || judged.length === 0 || judged.some(({ tested }) => tested === undefined))
+    return [];
+  const tested = new Set(judged.flatMap((run) => run.tested));
+  return entry.claims.filter((_, at) => !tested.has(at));
 }
 
 /** A search has about a hundred kinds of faults. So a family that no run has reached is named once, and comes first. */

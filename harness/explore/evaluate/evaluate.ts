@@ -20,7 +20,6 @@ import {
   countLeaderChanges,
   decides,
   findDecidingCheck,
-  claimedProperties,
   symptomsOf,
   type Failure,
   type RunResults,
@@ -37,6 +36,7 @@ import type { FuturePlan } from './future.ts';
 import type { Witnessed } from './witness.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
+import { listTestedClaims } from '../../run/checks/claims.ts';
 import type { Testbed, TestbedModules } from '../../run/testbed.ts';
 import { abortAfter } from '../../run/drive/cut.ts';
 import { operationsOf } from '../../run/operations.ts';
@@ -64,7 +64,7 @@ export interface Outcome {
   readonly notes?: readonly string[];
   /** The abilities that have turned out not to reach the system, if any. */
   readonly lacks?: SimulatedRun['lacks'];
-  /** The claims that a valid run has tested. */
+  /** The claims that held or were violated. Absent if the run is unknown. */
   readonly tested?: readonly string[];
   /** The assertions that the nodes have reached, if any. */
   readonly asserted?: AssertionsReached;
@@ -340,7 +340,7 @@ export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'che
     valid,
     ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: assertedIn(logs) }),
     ...defined({ leaderChanges: countLeaderChanges(run) }),
-    ...(valid === true && { tested: claimedProperties(run, true) }),
+    ...(valid !== 'unknown' && { tested: listTestedClaims(run) }),
     ...(notes.length > 0 && { notes }),
     ...(cut === undefined && isThin(run) && { thin: true }),
     ...(cut !== undefined && { wasCutShort: true }),

@@ -6,7 +6,7 @@ import { describeThrown } from '../../base/mistake.ts';
 import { isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
-import type { ClaimResult, TestPlan } from '../../store/results.ts';
+import type { ClaimResult, RunResults, TestPlan } from '../../store/results.ts';
 import type { Claim, Happenings, Need, Target, Workload } from '../target.ts';
 
 export const NONE_SUCCEEDED = 'no client operation succeeded';
@@ -55,6 +55,14 @@ export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
       check.valid === false && ![...unmet].some(([other, need]) => other.checker === checker && !need);
     return why === undefined || isBlamed ? { ...known, valid: check.valid } : untested(why);
   });
+}
+
+/** The claims that held or were violated. An unknown run may have tested too little, so it has tested no claim. */
+export function listTestedClaims({ valid, claims }: Pick<RunResults, 'valid' | 'claims'>): string[] {
+  if (valid === 'unknown') return [];
+  return claims
+    .filter((claim) => claim.claimed === 'yes' && claim.valid !== 'unknown')
+    .map(({ property }) => property);
 }
 
 /** The first need of the claim that the run has not met, in words. Users write needs, so they may throw. */

@@ -5,13 +5,13 @@ import { defined } from '../../base/json.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
 import { fatalName } from '../../history/failure-name.ts';
+import { listTestedClaims } from '../../run/checks/claims.ts';
 import { keepRelevant } from '../../run/checks/requirements.ts';
 import { withMoreTime } from '../../history/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import {
   confirmedFamilies,
   confirmedKinds,
-  claimedProperties,
   countLeaderChanges,
   symptomsOf,
   formatProblem,
@@ -44,7 +44,7 @@ export function launchedFacts(entry: JournalEntry, { run, code, error }: Launche
   const problem = results.harnessProblems.at(0);
   const outcome = defined({
     symptoms: valid === false ? symptomsOf(results) : undefined,
-    tested: valid === true ? claimedProperties(results, true) : undefined,
+    tested: listTestedClaims(results),
     confirmed: confirmedFamilies(results.faults),
     faultKinds: confirmedKinds(results.faults),
     unknown: valid === true ? undefined : results.summary,
@@ -73,7 +73,7 @@ function toFacts(
     families: [...confirmed],
     faultKinds: valid === 'unknown' ? undefined : outcome.faultKinds?.slice(),
     succeeded: Object.fromEntries(Object.entries(counts).map(([f, { ok }]) => [f, ok])),
-    tested: outcome.tested?.map((claim) => claims.indexOf(claim)),
+    tested: (outcome.tested ?? []).map((claim) => claims.indexOf(claim)),
     leaderChanges: outcome.leaderChanges,
     asserted,
     covered,

@@ -117,6 +117,15 @@ describe('the verdict of a suite', () => {
     });
   });
 
+  it('should not call a claim untested that has a verdict in a failed run', () => {
+    const untestedAfter = (failed) =>
+      judge(journalWith([runLine(0, { tested: [] }), runLine(1, { valid: false, ...failed })])).entries[0]
+        .untested;
+    assert.deepEqual(untestedAfter({ tested: [0] }), ['live']);
+    // Journals of 0.3.0 and before do not say what a failed run has tested.
+    assert.deepEqual(untestedAfter({ tested: undefined }), []);
+  });
+
   it('should name the claims that no run has tested', () => {
     assert.deepEqual(judge(journalWith([runLine(0, { tested: [0] })])).entries[0].untested, ['live']);
     assert.deepEqual(
