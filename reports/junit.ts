@@ -8,7 +8,8 @@
 import { leadLines, type Problem, type Validity } from '../harness/history/checker.ts';
 import { placeLines, type CodePlace } from '../harness/history/code-place.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
-import type { FaultRecord, RunResults } from '../harness/store/results.ts';
+import { RUN_FILES } from '../harness/store/directory.ts';
+import type { CheckResult, FaultRecord, RunResults } from '../harness/store/results.ts';
 import { narrowToHeld } from '../harness/store/fault-record.ts';
 import { plural, printable } from '../harness/base/words.ts';
 import {
@@ -22,6 +23,14 @@ import {
 } from './words.ts';
 import { listRemarks, readSearch, type ShownFinding, type ShownSearch } from './races/search.ts';
 import { toShownRecord } from './shown-record.ts';
+import {
+  type Story,
+  buildStory,
+  causeTitle,
+  describeBrokenClaim,
+  describeDecidingEvent,
+  describeOtherViolations,
+} from './story.ts';
 
 export const junit: Reporter = {
   name: 'junit',
@@ -43,6 +52,9 @@ export interface TestCase {
   readonly place?: CodePlace | undefined;
 }
 
+/** A check with the history file that its problems refer to. */
+type ToldCheck = CheckResult & { readonly file: string };
+
 function renderJunit(record: RunRecord): string {
   const { plan, results } = record;
   const search = readSearch(record);
@@ -50,7 +62,11 @@ function renderJunit(record: RunRecord): string {
     name: `splitbrain.${plan.targetName}.${plan.workload}`,
     started: plan.started,
     seconds: results.durationNs / 1e9,
-    cases: testCases(results, search),
+    cases: testCases(
+      results,
+      search,
+      search === undefined && results.valid === false ? buildStory(record) : undefined,
+    ),
     properties: {
       target: targetWords(plan),
       setup: setupWords(plan, results),
@@ -97,7 +113,29 @@ export function junitText({ name, started, seconds, properties, cases }: TestSui
   ].join('\n');
 }
 
-function testCases(results: RunResults, search: ShownSearch | undefined): TestCase[] {
+/** The cases are those of the original run, which has judged every claim. The story tells the check that decides. */
+function testCases(
+  results: RunResults,
+  search: ShownSearch | undefined,
+  story: Story | undefined,
+): TestCase[] {
+  const tellCheck = (check: CheckResult): ToldCheck => {
+    const isShrunk = story?.run.original !== undefined;
+    if (check.checker !== story?.group.foundBy)
+      return {
+        ...check,
+        summary: isShrunk && check.valid === false ? `In the original run: ${check.summary}` : check.summary,
+        file: RUN_FILES.history,
+      };
+    const { problems } = story.run.results.checks.find(({ checker }) => checker === check.checker) ?? check;
+    return {
+      ...check,
+      summary: story.sentence,
+      problems,
+      file: isShrunk ? `${RUN_FILES.shrunk}/${RUN_FILES.history}` : RUN_FILES.history,
+    };
+  };
+  const told = results.checks.map(tellCheck);
   const claims = results.claims.map((claim): TestCase => {
     const { property, checker, valid } = claim;
     const { decides, note } = claimWords(claim);
@@ -105,12 +143,12 @@ function testCases(results: RunResults, search: ShownSearch | undefined): TestCa
     const found = claim.untested
       ? `"${property}" was not tested`
       : `"${property}" is ${state}, says the check "${checker}"`;
-    const evidence = results.checks.find((check) => check.checker === checker)?.summary ?? note;
+    const evidence = told.find((check) => check.checker === checker)?.summary ?? note;
     const outcome = outcomeOf(valid, decides, found, evidence, note);
     return { name: `claim: ${property}`, seconds: 0, outcome };
   });
-  const checks = results.checks.map((check): TestCase => {
-    const problems = check.problems.map(problemText);
+  const checks = told.map((check): TestCase => {
+    const problems = check.problems.map((problem) => problemText(problem, check.file));
     // The summary is the message, and often a sentence of the first problem too.
     const text = (problems.length === 0 ? [check.summary] : problems).join('\n\n');
     const outcome = outcomeOf(check.valid, isDecisive(check, results), check.summary, text);
@@ -118,12 +156,8 @@ function testCases(results: RunResults, search: ShownSearch | undefined): TestCa
     return { name: `check: ${check.checker}`, seconds: check.tookMs / 1000, outcome, place };
   });
   const doubts = search?.doubts.map(({ sentence }) => sentence) ?? [];
-  const verdict = outcomeOf(
-    results.valid,
-    true,
-    results.summary,
-    [...new Set([results.summary, ...doubts])].join('\n'),
-  );
+  const lines = story === undefined ? [...new Set([results.summary, ...doubts])] : listStoryLines(story);
+  const verdict = outcomeOf(results.valid, true, lines[0], lines.join('\n'));
   return [
     { name: 'verdict', seconds: results.durationNs / 1e9, outcome: verdict },
     ...claims,
@@ -132,6 +166,19 @@ function testCases(results: RunResults, search: ShownSearch | undefined): TestCa
       { name: 'faults confirmed', seconds: 0, outcome: faultsOutcome(results.faults) },
     ]),
     { name: 'harness', seconds: 0, outcome: harnessOutcome(results.harnessProblems) },
+  ];
+}
+
+function listStoryLines(story: Story): string[] {
+  const { sentence, mismatch, cause, run } = story;
+  const others = describeOtherViolations(story);
+  return [
+    `${describeBrokenClaim(run)} ${sentence}`,
+    ...(mismatch === undefined ? [] : [mismatch]),
+    ...(cause.length === 0
+      ? []
+      : [`${causeTitle(story)}: ${[...cause, ...describeDecidingEvent(story)].join(' ')}`]),
+    ...(others === '' ? [] : [`Also ${others}.`]),
   ];
 }
 
@@ -171,13 +218,16 @@ function faultsOutcome(faults: readonly FaultRecord[]): Outcome {
 function harnessOutcome(problems: readonly Problem[]): Outcome {
   const first = problems.at(0);
   if (first === undefined) return { kind: 'passed' };
-  return { kind: 'error', message: first.title, text: problems.map(problemText).join('\n\n') };
+  return {
+    kind: 'error',
+    message: first.title,
+    text: problems.map((problem) => problemText(problem, RUN_FILES.history)).join('\n\n'),
+  };
 }
 
-function problemText(problem: Problem): string {
+function problemText(problem: Problem, file: string): string {
   const { title, explanation, operations = [] } = problem;
-  const where =
-    operations.length === 0 ? '' : `\nOperations (indices in history.jsonl): ${operations.join(', ')}`;
+  const where = operations.length === 0 ? '' : `\nOperations (indices in ${file}): ${operations.join(', ')}`;
   return [title, ...leadLines(problem), ...placeLines(problem.place), `${explanation}${where}`].join('\n');
 }
 

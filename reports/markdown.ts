@@ -98,13 +98,19 @@ function testBlocks(record: RunRecord): string[] {
     const { word, note } = claimWords(claim);
     return [word, claim.property, note];
   });
+  const isShrunk = story?.run.original !== undefined;
+  // The story stands for the first group of problems.
   const others = groupProblems(results)
-    .filter(({ decides, problems }) => decides && problems[0] !== story?.group.problems[0])
+    .filter(({ decides }) => decides)
+    .slice(story === undefined ? 0 : 1)
     .map(({ foundBy, problems }) => `${foundBy}: ${problemSentence(problems[0])}`);
   return [
     escaped(results.valid === false && story !== undefined ? describeBrokenClaim(record) : results.summary),
     ...(story === undefined ? [] : storyBlocks(story)),
-    paragraph('Other problems', results.valid === true ? [] : others.slice(0, ROWS_MAX)),
+    paragraph(
+      `Other problems${isShrunk ? ' of the original run' : ''}`,
+      results.valid === true ? [] : others.slice(0, ROWS_MAX),
+    ),
     paragraph(
       'Evidence',
       reasonsToBelieve(record, story).map(({ words }) => words),

@@ -1,16 +1,14 @@
 /**
  * The story of a run that did not pass: one sentence, the cause, where else it was seen, why to believe it, and how to
- * repeat it. The page, the terminal and the Markdown summary all take it from here, so they agree.
+ * repeat it. Every report takes it from here, so they agree. The story of a shrunk failure is that of the shrunk run.
  */
 import { describeMismatch, type Problem, type Validity } from '../harness/history/checker.ts';
 import type { CodePlace } from '../harness/history/code-place.ts';
 import { attribute } from '../harness/history/failure-name.ts';
-import { type Lane, findLaneProcess } from '../harness/history/figure.ts';
-import { isClient } from '../harness/history/operation.ts';
 import { countProblems, problemKind, problemSentence } from '../harness/history/problem-kind.ts';
 import { formatList, plural } from '../harness/base/words.ts';
 import { canonical } from '../harness/base/json.ts';
-import type { RunRecord } from '../harness/store/reporter.ts';
+import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
 import {
   describeViolations,
   findDecidingCheck,
@@ -24,6 +22,7 @@ import { describeCertain } from './certain.ts';
 import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
 import { WHY_RECIPE } from './recipe.ts';
 import { buildScene, type Scene } from './scene.ts';
+import { type ToldRun, countOperations, selectToldRun } from './shrunk-run.ts';
 import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
 
 /** Equal problems of one check. The first stands for all. */
@@ -49,8 +48,8 @@ export interface Story {
   /** Whether experiments have proved the cause. If not, it only lists the faults at the time. */
   readonly isProved: boolean;
   /** The run that the problem and its scene belong to. */
-  readonly run: RunRecord;
-  /** Present if that is the small run. */
+  readonly run: ToldRun;
+  /** Present if that run is the result of shrinking. */
   readonly diagnosis?: Diagnosis;
   /** `Also seen on 4 other keys`. */
   readonly also: string | undefined;
@@ -85,15 +84,21 @@ export function groupProblems(results: RunResults): ProblemGroup[] {
 
 /** The story behind the verdict. Undefined for a pass, and if no problem explains the verdict. */
 export function buildStory(record: RunRecord): Story | undefined {
-  const { results, repro } = record;
+  const run = selectToldRun(record);
+  const { results, repro } = run;
   const group = groupProblems(results).find(({ decides, valid }) => decides && valid === results.valid);
   if (group === undefined) return undefined;
   // The deciding check may name no problem, and that of another check must not stand under its claim.
   if (group.valid === false && group.foundBy !== findDecidingCheck(results, false)?.kind) return undefined;
-  const story = buildGroupStory(group, record);
-  // Shrinking in the simulator may find another failure than that of a real run.
-  if (results.valid === false && results.diagnosis?.checker === group.foundBy)
-    return buildShrunkStory(results.diagnosis, story);
+  const story = buildGroupStory(group, run);
+  const { diagnosis } = results;
+  if (diagnosis === undefined) return addReproCause(story, repro);
+  const told = diagnosis.runtime === undefined ? addNeeds(story, diagnosis) : addReproCause(story, repro);
+  return { ...told, diagnosis, cause: [describeShrinking(run, diagnosis), ...told.cause] };
+}
+
+/** Without experiments, the cause is what shrinking has left. */
+function addReproCause(story: Story, repro: RunRepro | undefined): Story {
   if (repro?.shrunk === undefined) return story;
   const { finished, faults, unchanged, recipe } = repro.shrunk;
   if (unchanged && !finished) return story;
@@ -107,24 +112,31 @@ export function buildStory(record: RunRecord): Story | undefined {
   return { ...story, cause, isProved, ...(faults.length === 0 && { suspects: [] }) };
 }
 
-function buildShrunkStory(diagnosis: Diagnosis, { group, also, run: whole }: Story): Story {
-  const { problem, history, faults, startedMs, concurrency, operations, nodes } = diagnosis;
-  const plan = { ...whole.plan, concurrency };
-  const run = { plan, results: { ...whole.results, faults, startedMs }, history, logs: {} };
-  const story = buildGroupStory({ ...group, problems: [problem] }, run);
-  const known = whole.repro?.shrunk?.added ?? diagnosis.added ?? [];
-  const absent = faults.filter(({ family }) => whole.results.faults.every((own) => own.family !== family));
-  const added = known.length > 0 ? known : [...new Set(absent.map(({ family }) => family))];
+function addNeeds(story: Story, diagnosis: Diagnosis): Story {
+  const { repro, original = story.run } = story.run;
+  const known = repro?.shrunk?.added ?? diagnosis.added ?? [];
+  const families = new Set(diagnosis.faults.map(({ family }) => family));
+  const absent = [...families].filter((name) =>
+    original.results.faults.every(({ family }) => family !== name),
+  );
+  const added = known.length > 0 ? known : absent;
   const needs = describeNeeds({ ...diagnosis, added });
-  const where = plan.runtime === 'sim' ? '' : ' in the simulator';
-  const before = whole.history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length;
-  const verb = operations < before ? `Shrunk${where} to` : `Shrinking${where} kept all`;
-  const size = whole.repro?.shrunk?.unchanged
-    ? 'Not shrunk: no smaller run failed.'
-    : `${verb} ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.`;
-  const proved = needs && { isProved: added.length === 0, suspects: faults };
-  const cause = [size, ...(needs ?? [...describeAdded(added), ...story.cause])];
-  return { ...story, ...proved, group, also, diagnosis, cause };
+  if (needs === undefined) return { ...story, cause: [...describeAdded(added), ...story.cause] };
+  return { ...story, cause: needs, isProved: added.length === 0, suspects: diagnosis.faults };
+}
+
+function describeShrinking(run: ToldRun, { operations, nodes }: Diagnosis): string {
+  const { plan, repro, original = run } = run;
+  if (repro?.shrunk?.unchanged) return 'Not shrunk: no smaller run failed.';
+  const where =
+    plan.runtime === original.plan.runtime
+      ? ''
+      : plan.runtime === 'sim'
+        ? ' in the simulator'
+        : ` on ${plan.runtime}`;
+  const verb =
+    operations < countOperations(original.history) ? `Shrunk${where} to` : `Shrinking${where} kept all`;
+  return `${verb} ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.`;
 }
 
 export function causeTitle({ isProved }: Story): string {
@@ -155,7 +167,7 @@ export function isDebuggable({ plan, results }: Pick<RunRecord, 'plan' | 'result
 
 export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
   const [problem] = group.problems;
-  const scene = labelClientLanes(buildScene(problem, record), record.plan.concurrency);
+  const scene = buildScene(problem, record);
   const suspects = findSuspects(scene, record);
   return {
     group,
@@ -169,23 +181,6 @@ export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
     run: record,
     also: describeOtherOccurrences(scene, group, record),
   };
-}
-
-/**
- * Checkers name processes, but the timeline and a repro name clients. A client takes a new process number after each
- * unknown outcome, so a lane has both numbers where they differ.
- */
-function labelClientLanes(scene: Scene, clients: number): Scene {
-  const named = (lane: Lane): Lane => {
-    const process = findLaneProcess(lane);
-    return clients > 0 && process >= clients
-      ? { ...lane, name: `${lane.name} (client ${process % clients})` }
-      : lane;
-  };
-  const figures = scene.figures.map((figure) =>
-    figure.shape === 'lanes' ? { ...figure, lanes: figure.lanes.map(named) } : figure,
-  );
-  return { ...scene, figures };
 }
 
 function describeOtherOccurrences(
@@ -209,12 +204,23 @@ export function describeBrokenClaim({ plan, results }: RunRecord): string {
   return `${plan.targetName} ${describeViolations(results).at(0) ?? 'failed'}.`;
 }
 
+/** The further checks that failed, which a shrunk run may pass. Empty if there is none. */
+export function describeOtherViolations({ run }: Story): string {
+  const others = describeViolations((run.original ?? run).results)
+    .slice(1)
+    .join('; ');
+  return others === '' || run.original === undefined ? others : `in the original run: ${others}`;
+}
+
 /** What supports the verdict, and what is missing. */
 export function reasonsToBelieve({ results }: RunRecord, story: Story | undefined): Reason[] {
   if (results.valid !== false)
     return [...describeEvidence(results), describeProbes(results), ...describeOpenClaims(results)];
   if (story === undefined) return [describeProbes(results)];
-  return [describeProbes(story.run.results), describeSecondOpinion(story, results), describeReplays(results)];
+  const told = story.run.results;
+  // The cause says so already if a shrunk run has no fault.
+  const probes = told.faults.length === 0 && story.diagnosis !== undefined ? [] : [describeProbes(told)];
+  return [...probes, describeSecondOpinion(story, told), describeReplays(results)];
 }
 
 function describeEvidence(results: RunResults): Reason[] {
@@ -277,11 +283,12 @@ function describeReplays({ replays }: RunResults): Reason {
 }
 
 /** One command that repeats the run from a checkout, and what may keep it from giving the same result. */
-export function buildRepeatCommand({ plan, repro }: RunRecord): {
+export function buildRepeatCommand(run: ToldRun): {
   readonly command: string;
   readonly needsRepro: boolean;
   readonly caveats: readonly string[];
 } {
+  const { plan, repro } = run.original ?? run;
   const { checkout, invocation, runtime } = plan;
   // A replay or a schedule reads a file that a checkout may lack. The page embeds the repro, so use its command.
   const readsFile = invocation?.name === 'replay' || invocation?.schedule === true;
@@ -294,6 +301,7 @@ export function buildRepeatCommand({ plan, repro }: RunRecord): {
     needsRepro,
     caveats: [
       ...(needsRepro ? ['Download repro.json from the report first.'] : []),
+      ...(run.original !== undefined && !needsRepro ? ['It repeats the original run.'] : []),
       ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),
       ...(runtime === 'sim' || plan.races !== undefined
         ? []

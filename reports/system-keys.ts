@@ -28,7 +28,10 @@ const renamedRecords = new WeakMap<RunRecord, RunRecord>();
 
 /** The record with the system's keys in its history and in the findings of its checks. */
 export function withSystemKeys(record: RunRecord): RunRecord {
-  return getOrInsert(renamedRecords, record, () => renameKeys(record));
+  return getOrInsert(renamedRecords, record, () => {
+    const renamed = renameKeys(record);
+    return record.shrunk === undefined ? renamed : { ...renamed, shrunk: withSystemKeys(record.shrunk) };
+  });
 }
 
 function renameKeys(record: RunRecord): RunRecord {

@@ -90,8 +90,6 @@ export function callMark(call: Call, isWrong = false, words: string = callWords(
 }
 
 export const nameProcessLane = (process: number | string): string => `process ${process}`;
-/** NaN if the lane stands for no process. Older results and users' checkers tell that only by its name. */
-export const findLaneProcess = ({ name }: Lane): number => Number(/^process (\d+)$/.exec(name)?.[1]);
 
 /** A lane for each process, in the order of their first calls. */
 export function processLanes(calls: readonly Call[], markOf: (call: Call) => Mark): Lane[] {

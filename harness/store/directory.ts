@@ -14,6 +14,8 @@ export const RUN_FILES = {
   trace: 'trace.jsonl',
   log: 'harness.log',
   repro: 'repro.json',
+  /** A run directory of its own, without reports. */
+  shrunk: 'shrunk',
   violated: 'violated.jsonl',
   running: 'running.jsonl',
   reserve: '.reserve',

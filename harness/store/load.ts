@@ -46,10 +46,21 @@ export async function loadRun(directory: string): Promise<LoadedRun> {
     history,
     logs,
     ...openTrace(directory),
+    ...(await loadShrunkRun(directory, results)),
     directory,
     complete: written !== undefined,
     notes,
   };
+}
+
+/** The shrunk run as part of a run's record. Empty if it was not stored, or not to its end. */
+export async function loadShrunkRun(
+  directory: string,
+  { diagnosis }: RunResults,
+): Promise<Pick<RunRecord, 'shrunk'>> {
+  const path = join(directory, RUN_FILES.shrunk);
+  const isStored = diagnosis !== undefined && existsSync(join(path, RUN_FILES.results));
+  return isStored ? { shrunk: await loadRun(path) } : {};
 }
 
 /** Like `loadRun`, without history, logs and trace: cheap enough for every run of a store. */

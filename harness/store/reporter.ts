@@ -48,6 +48,8 @@ export interface RunRecord {
   /** Events between and inside nodes by time, if the run was traced. May be long: iterate once. */
   readonly trace?: Iterable<TraceEntry>;
   readonly repro?: RunRepro;
+  /** The run of the shrunk repro, if it was stored. `results.diagnosis` describes it. */
+  readonly shrunk?: RunRecord;
 }
 
 export interface Reporter {
@@ -57,5 +59,7 @@ export interface Reporter {
   readonly file: string;
   /** Whether a run writes this report by itself; default: yes. `splitbrain report` writes it in any case. */
   wanted?(record: RunRecord): boolean;
+  /** Further files that this report links to. Each is written with it, if that reporter wants the run. */
+  readonly companions?: readonly Reporter[];
   render(record: RunRecord): string | Promise<string>;
 }

@@ -172,12 +172,18 @@ export interface Failure {
   readonly summary: string;
 }
 
-/** The first deciding check with this verdict. */
+/**
+ * The first deciding check with this verdict.
+ *
+ * @param preferred comes first if it has that verdict. An older release may have recorded another of several failures.
+ */
 export function findDecidingCheck(
   { checks, claims }: Pick<RunResults, 'checks' | 'claims'>,
   valid: Validity,
+  preferred?: string,
 ): Failure | undefined {
-  const found = checks.find((check) => check.valid === valid && decides(check.checker, claims));
+  const deciding = checks.filter((check) => check.valid === valid && decides(check.checker, claims));
+  const found = deciding.find(({ checker }) => checker === preferred) ?? deciding.at(0);
   return found === undefined ? undefined : { kind: found.checker, summary: found.summary };
 }
 
@@ -316,6 +322,8 @@ export interface Service {
 
 /** A small run that fails in the same way as a larger one, and what experiments on it have shown (diagnosis.ts). */
 export interface Diagnosis {
+  /** Where the small run was made. Default: in the simulator. */
+  readonly runtime?: string;
   readonly operations: number;
   readonly nodes: number;
   readonly concurrency: number;
@@ -379,7 +387,7 @@ export interface RunResults {
   readonly replays?: { readonly runs: number; readonly same: number };
   /** Present if a node program failed on real nodes. The simulator can try the same run. */
   readonly canSimulate?: true;
-  /** Present if a failure was shrunk in the simulator. */
+  /** Present if a failure was shrunk. */
   readonly diagnosis?: Diagnosis;
 }
 

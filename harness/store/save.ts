@@ -23,7 +23,10 @@ export interface WrittenReports {
 
 /** Smaller and smaller versions of a record to fall back on, each with a description of what it lacks. */
 const PARTS: readonly (readonly [lacks: string, of: (record: RunRecord) => RunRecord])[] = [
-  ["the nodes' logs and messages", ({ trace: _, ...record }) => ({ ...record, logs: {} })],
+  [
+    "the nodes' logs and messages",
+    ({ trace: _trace, shrunk: _shrunk, ...record }) => ({ ...record, logs: {} }),
+  ],
   ["the history, the figures, the repro and the nodes' logs", wordsOnly],
 ];
 
@@ -34,7 +37,11 @@ export async function writeReports(
   reporters: readonly Reporter[],
 ): Promise<WrittenReports> {
   const written = { paths: [] as string[], notes: [] as string[], problems: [] as Problem[] };
-  for (const reporter of reporters) {
+  const withCompanions = reporters.flatMap((reporter) => [
+    reporter,
+    ...(reporter.companions ?? []).filter((companion) => companion.wanted?.(record) ?? true),
+  ]);
+  for (const reporter of withCompanions) {
     try {
       written.notes.push(...(await writeReport(directory, record, reporter)));
       written.paths.push(join(directory, reporter.file));

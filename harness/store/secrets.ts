@@ -32,7 +32,7 @@ function hideInData<T>(data: T, known: ReadonlySet<string>): T {
 }
 
 function hideInRecord(record: RunRecord): RunRecord {
-  const { plan, results, history, logs, trace, repro } = record;
+  const { plan, results, history, logs, trace, repro, shrunk } = record;
   const known = findSecretsOfRun(history);
   const hide = <T>(data: T): T => hideInData(data, known);
   function* hideEach<T>(entries: Iterable<T>): Generator<T> {
@@ -47,6 +47,7 @@ function hideInRecord(record: RunRecord): RunRecord {
     history: hide(history),
     logs: Object.fromEntries(Object.entries(logs).map(([node, log]) => [node, hide(log)])),
     ...(trace && { trace: { [Symbol.iterator]: () => hideEach(trace) } }),
+    ...(shrunk && { shrunk: withoutSecrets(shrunk) }),
     // With its secrets hidden, the repro would be another run.
     ...(repro && hasSecrets && { repro: { ...repro, text: '', hasSecrets } }),
   };

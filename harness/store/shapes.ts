@@ -204,6 +204,7 @@ const faultShape = z.object({
 } satisfies FieldShapes<FaultRecord>);
 
 const diagnosisShape = z.object({
+  runtime: z.string().optional(),
   operations: z.int().min(0),
   nodes: z.int().min(1),
   concurrency: z.int().min(1),

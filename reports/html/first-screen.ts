@@ -18,6 +18,7 @@ import {
   type Story,
 } from '../story.ts';
 import { describeFailureRate, describeRecipe } from '../recipe.ts';
+import { type ToldRun, countOperations } from '../shrunk-run.ts';
 import { cut, setupWords, verdictWords } from '../words.ts';
 import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
@@ -25,13 +26,15 @@ import { markup, type Child, type Markup } from './markup.ts';
 import { alsoSeen, storyActions } from './problems.ts';
 import { verdictClass } from './sections.ts';
 
+export const PAGES = { main: 'report.html', original: 'original.html' } as const;
+
 const SENTENCE_MAX = 400;
 const EXPLANATION_MAX = 800;
 const SIGNS = { true: '✓', false: '!', unknown: '–' } as const;
 const DEBUG = markup`<p class="hint" id="debug"><code>npx splitbrain replay repro.json --debug</code> opens a debugger,
   and <code>--trace</code> draws every message.</p>`;
 
-export function firstScreen(record: RunRecord): Markup {
+export function firstScreen(record: ToldRun): Markup {
   const { plan, results } = record;
   const { word, meaning, exitCode } = verdictWords(results.valid);
   const story = buildStory(record);
@@ -44,7 +47,8 @@ export function firstScreen(record: RunRecord): Markup {
         <span class="word">${word}</span>
         <h1>${cut(headline, SENTENCE_MAX)}</h1>
         <p><strong>${hasFailed ? describeBrokenClaim(record) : meaning}</strong>
-          ${capitalized(`${variant}${setupWords(plan, results)}`)}. Exit code ${exitCode}.</p>
+          ${capitalized(`${variant}${describeSetup(record)}`)}. Exit code ${exitCode}.
+          ${otherRun(record)}</p>
       </div>
       ${caution(record)}
       ${story === undefined ? '' : [evidence(story), code(story)]}
@@ -54,11 +58,30 @@ export function firstScreen(record: RunRecord): Markup {
     </div>`;
 }
 
+/** The operations of a shrunk run are listed, so its time limit and its seed say little. */
+function describeSetup({ plan, results, original }: ToldRun): string {
+  if (original === undefined) return setupWords(plan, results);
+  return `workload ${plan.workload}, ${plural(plan.nodes.length, 'node')} on ${plan.runtime}`;
+}
+
 /** What the reader must know before trusting the rest: the run was cut short, or the page leaves something out. */
-function caution({ results: { valid, notes = [], harnessProblems } }: RunRecord): Child {
+function caution({ results, original }: ToldRun): Child {
+  const { valid, notes = [], harnessProblems } = original?.results ?? results;
   const troubles = valid === false ? harnessProblems.slice(0, 1).map(problemSentence) : [];
   const words = [...troubles, ...notes.slice(0, 1)].join(' ');
-  return words === '' ? '' : markup`<p class="caution">${cut(words, SENTENCE_MAX)}</p>`;
+  const lead = original === undefined ? '' : 'In the original run: ';
+  return words === '' ? '' : markup`<p class="caution">${lead}${cut(words, SENTENCE_MAX)}</p>`;
+}
+
+/** Says which of the two runs of a shrunk failure the page shows, and links to the other. */
+function otherRun({ original, isOriginal }: ToldRun): Child {
+  if (isOriginal)
+    return markup`<span id="other-run">This is the original run. <a href="${PAGES.main}">The shrunk run</a> is easier
+      to read.</span>`;
+  if (original === undefined) return '';
+  const size = `${plural(countOperations(original.history), 'operation')} and ${plural(original.results.faults.length, 'fault')}`;
+  return markup`<span id="other-run">This page shows the shrunk run.
+    <a href="${PAGES.original}">The original run</a> had ${size}.</span>`;
 }
 
 function evidence(story: Story): Markup {
@@ -128,8 +151,7 @@ function describeRepro({ shrunk, fails }: RunRepro): string {
 
 function elsewhere(story: Story, record: RunRecord): Markup {
   const others = groupProblems(record.results).filter(({ decides }) => decides).length - 1;
-  const isSmall = story.diagnosis !== undefined;
   const more = others === 0 ? '' : `, and ${plural(others, 'other kind')} of problem`;
-  return markup`${isSmall ? '' : alsoSeen(story, record)}
-    <a href="#problems">The ${isSmall ? 'whole run' : 'full evidence'}${more}</a>`;
+  return markup`${alsoSeen(story, record)}
+    <a href="#problems">The full evidence${more}</a>`;
 }

@@ -76,12 +76,12 @@ function withoutRepeats(texts: readonly (string | undefined)[]): string[] {
 }
 
 /** What was expected, and the buttons that lead to the proof. `number` counts the groups from 1. */
-export function storyActions({ problem, scene, mismatch, diagnosis }: Story, number: number): Markup {
+export function storyActions({ problem, scene, mismatch }: Story, number: number): Markup {
   const walk = markup`<button type="button" data-walk="${number}">Walk the linearization</button>`;
   const buttons = markup`${timelineButton(scene, ` problem ${number}`)}
     ${problem.linearization === undefined ? '' : walk}`;
   return markup`<div class="actions">${mismatch === undefined ? '' : markup`<strong>${mismatch}</strong>`}
-    ${diagnosis === undefined ? buttons : markup`<a href="#small-run">Details of the repro</a>`}</div>`;
+    ${buttons}</div>`;
 }
 
 /** The other problems of the story's group, folded. */

@@ -11,7 +11,7 @@ import { renderRacesPage } from '../races/report.ts';
 import { readSearch } from '../races/search.ts';
 import { verdictWords } from '../words.ts';
 import { decisionsSection } from './decisions-section.ts';
-import { firstScreen } from './first-screen.ts';
+import { PAGES, firstScreen } from './first-screen.ts';
 import { framedPage } from './frame.ts';
 import { logsSection, timelineSection } from './live-sections.ts';
 import { LIVE_STYLE } from './styles/live-style.ts';
@@ -33,6 +33,7 @@ import { STORY_STYLE } from './styles/story-style.ts';
 import { traceSection } from './trace-section.ts';
 import { tracePart } from './trace-part.ts';
 import { toShownRecord } from '../shown-record.ts';
+import { selectOriginalRun, selectToldRun } from '../shrunk-run.ts';
 
 /** A section that the caller adds to the page, after the problems. */
 export interface ExtraSection {
@@ -46,10 +47,17 @@ export interface ExtraSection {
 }
 
 export function htmlWith(extras: readonly ExtraSection[]): Reporter {
+  const original: Reporter = {
+    name: 'original',
+    file: PAGES.original,
+    wanted: (record) => selectToldRun(record).original !== undefined,
+    render: (record) => renderPage(selectOriginalRun(toShownRecord(record)), extras),
+  };
   return {
     name: 'html',
-    file: 'report.html',
-    render: (record) => renderPage(toShownRecord(record), extras),
+    file: PAGES.main,
+    companions: [original],
+    render: (record) => renderPage(selectToldRun(toShownRecord(record)), extras),
   };
 }
 
@@ -84,7 +92,7 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
   ]);
   const small = smallRunSection(record);
   const sections = [
-    ...(small === undefined ? [] : [['small-run', 'The repro']]),
+    ...(small === undefined ? [] : [['small-run', 'The deciding event']]),
     ['problems', 'What failed'],
     ...extras.filter((_, place) => added[place] !== undefined).map(({ id, title }) => [id, title]),
     ...SECTIONS.filter(([id]) => !missing.has(id)),

@@ -1,21 +1,13 @@
-/** The section "The repro": the event after which nearly all reruns fail, with state and code, and all steps. */
+/** The section about the event of a shrunk run after which nearly all reruns fail, with state and code. */
 import { placeWords } from '../../harness/history/code-place.ts';
-import { pairCalls } from '../../harness/history/operation.ts';
-import { nodeOf, showKey } from '../../harness/history/words.ts';
-import { labelCall } from '../scene.ts';
 import type { Certain } from '../../harness/store/diagnosis.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import type { Diagnosis } from '../../harness/store/results.ts';
-import { narrowToHeld } from '../../harness/store/fault-record.ts';
 import { describeCertain, describeEvent, describeFutures } from '../certain.ts';
 import { buildStory } from '../story.ts';
-import { cut, seconds } from '../words.ts';
+import { seconds } from '../words.ts';
 import { codeFrame } from './code-frame.ts';
-import { drawFigure } from './figures.ts';
 import { markup, scrollingTable, section, type Child, type Markup } from './markup.ts';
 
-const STEPS_MAX = 50;
-const WORDS_MAX = 200;
 const RERUNS = 'A rerun is the same up to the event, and then drops or delays events at random.';
 const APPLICATION_RERUNS =
   'A rerun is the same up to the event, and then stalls connections at random. In half of the reruns, faults ' +
@@ -24,19 +16,12 @@ const APPLICATION_RERUNS =
 
 export function smallRunSection(record: RunRecord): Child {
   const story = buildStory(record);
-  if (story?.diagnosis === undefined) return undefined;
-  const { diagnosis } = story;
-  const { statements } = diagnosis.problem;
-  const { certain } = diagnosis;
+  // Real runs cannot be repeated from an event on.
+  if (story?.diagnosis === undefined || story.diagnosis.runtime !== undefined) return undefined;
+  const { certain } = story.diagnosis;
   const none = markup`<p>Rerunning found no single event that makes the failure almost certain.
     <code>npx splitbrain shrink repro.json</code> searches longer for one.</p>`;
-  const content = markup`
-    <p class="hint">Nodes, times and values here and above are those of repro.json. The sections below show the
-      whole run.</p>
-    ${certain === undefined ? none : moment(certain)}
-    ${steps(diagnosis)}
-    ${statements && drawFigure(statements, story, story.run)}`;
-  return section('small-run', 'The repro', content);
+  return section('small-run', 'The deciding event', certain === undefined ? none : moment(certain));
 }
 
 function moment(certain: Certain): Markup {
@@ -76,33 +61,6 @@ function states({ states: all }: Certain): Child {
   ]);
   const nodes = all.map(({ node, status }) => (status === undefined ? `${node} (down)` : node));
   return table("The nodes' status() after that event", ['Field', ...nodes], rows);
-}
-
-function steps({ history, faults, operations, concurrency, problem }: Diagnosis): Child {
-  const calls = pairCalls(history).map((call) => {
-    const { time, process, key } = call.invoke;
-    const words = `${key === undefined ? '' : `key ${showKey(key)}: `}${labelCall(call, problem.labels)}`;
-    const who = `client ${Number(process) % concurrency}`;
-    return { start: time, end: call.completion?.time, who, words, nodes: [nodeOf(call)] };
-  });
-  const struck = faults.map((fault) => ({
-    ...narrowToHeld(fault),
-    who: fault.family,
-    words: fault.description,
-  }));
-  const rows = [...calls, ...struck]
-    .sort((a, b) => a.start - b.start)
-    .slice(-STEPS_MAX)
-    .map(({ start, end, who, words, nodes }) => [
-      seconds(start),
-      end === undefined ? 'never' : seconds(end),
-      who,
-      cut(words, WORDS_MAX),
-      nodes.join(' '),
-    ]);
-  const all = operations + faults.length;
-  const title = `${rows.length < all ? `${rows.length} of its ${all}` : 'All its'} operations and faults`;
-  return table(title, ['Began', 'Ended', 'Who', 'What', 'Nodes'], rows);
 }
 
 function table(title: string, columns: readonly string[], rows: readonly (readonly Child[])[]): Child {

@@ -6,9 +6,16 @@ import { placeLines } from '../../harness/history/code-place.ts';
 import { judgedWords } from '../../harness/history/examined.ts';
 import { ASSERTIONS } from '../../harness/history/assertions.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { type RunResults, countLeaderChanges, describeViolations } from '../../harness/store/results.ts';
+import { type RunResults, countLeaderChanges } from '../../harness/store/results.ts';
 import { listOpenClaims, describeExamined, describeService, frequentErrors } from '../evidence.ts';
-import { buildGroupStory, groupProblems, type Story, describeDecidingEvent, findCode } from '../story.ts';
+import {
+  buildGroupStory,
+  groupProblems,
+  type Story,
+  describeDecidingEvent,
+  describeOtherViolations,
+  findCode,
+} from '../story.ts';
 import {
   claimsInOrder,
   claimWords,
@@ -58,8 +65,8 @@ export function listBriefParts({ record, failure, run, room, colour }: Subject):
       codePart(failure, room),
       text(failure.isProved ? 'Cause' : 'At the time', failure.cause.join(' '), 6, 2),
       text('Event', describeDecidingEvent(failure).at(0) ?? '', 3, 0),
-      text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(record), 3, 1),
-      text('Also', describeViolations(results).slice(1).join('; '), 2, 1),
+      text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(failure.run), 3, 1),
+      text('Also', describeOtherViolations(failure), 2, 1),
       text('Run', run, 2, 0),
       text('NOT TESTED', listOpenClaims(results, 'NOT TESTED').brief, 3, 3),
       notesPart(results, room),
@@ -89,7 +96,7 @@ export function listDetailedParts({ record, failure, run, room, colour }: Subjec
   const hasFailed = results.valid === false;
   // The sentence about a broken invariant has its name and its time already.
   const isStopTold = stopped?.checker === ASSERTIONS && failure?.group.foundBy === ASSERTIONS;
-  const lead = failure?.diagnosis === undefined ? '' : 'In the whole run: ';
+  const lead = failure?.run.original === undefined ? '' : 'In the original run: ';
   const certain = failure?.diagnosis?.certain;
   const event = [...describeDecidingEvent(failure), certain && describeStatusChange(certain)];
   return [
@@ -97,9 +104,14 @@ export function listDetailedParts({ record, failure, run, room, colour }: Subjec
     codePart(failure, room),
     text(failure?.isProved === true ? 'Cause' : 'At the time', failure?.cause.join(' ') ?? '', 6, 1),
     text('Event', event.join(' '), 4, 2),
-    text('Crash', hasFailed && failure?.group.foundBy !== 'log-patterns' ? crashWords(record) : '', 3, 1),
+    text(
+      'Crash',
+      hasFailed && failure?.group.foundBy !== 'log-patterns' ? crashWords(failure?.run ?? record) : '',
+      3,
+      1,
+    ),
     { label: 'Problem', lines: (most) => problemLines(record, lead, room, most), size: [6, 1] },
-    text('Also', failure ? describeViolations(results).slice(1).join('; ') : '', 2, 1),
+    text('Also', failure ? describeOtherViolations(failure) : '', 2, 1),
     text('Run', failure === undefined ? '' : run, 2, 0),
     { label: 'Claims', lines: (most) => claimLines(results, room, most, colour), size: [CLAIMS_MAX, 2] },
     // After a failure, the story needs the space.

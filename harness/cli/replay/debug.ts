@@ -158,7 +158,7 @@ async function findStop(choices: readonly Choice[], rehearsal: Rehearsal, testbe
 }
 
 function printVerdict(stored: StoredRun, run: SimulatedRun, judged: Judgement): void {
-  const found = findDecidingCheck(judged, false);
+  const found = findDecidingCheck(judged, false, stored.failure?.kind);
   if (stored.history !== undefined)
     printLabelled('Replay', formatComparison(compareHistories(stored, run.history), stored));
   if (stored.failure !== undefined) printLabelled('Failure', formatFailure(stored.failure, found));

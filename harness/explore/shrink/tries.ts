@@ -1,5 +1,5 @@
 /** Runs the candidates of real.ts on real clusters. Their directories are temporary, and have no reports. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -11,8 +11,9 @@ import type { FaultPlan } from '../../cluster/fault.ts';
 import { readAccesses } from '../../run/checks/evidence/statements.ts';
 import { type Kind, findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { RUN_FILES } from '../../store/directory.ts';
+import { RUN_FILES, discardDisks } from '../../store/directory.ts';
 import type { RunRecord } from '../../store/reporter.ts';
+import type { Outcome } from '../evaluate/evaluate.ts';
 import { KeptCluster, leftClean, mayKeep, mayRestore, usedOnlyKeys } from '../evaluate/kept-cluster.ts';
 import { outcomeOfRun } from '../evaluate/real-evaluator.ts';
 import { writeRun, type WrittenRun } from '../../run/write-run.ts';
@@ -57,6 +58,8 @@ export class Tries implements Trier {
   readonly #scratch = mkdtempSync(join(tmpdir(), 'splitbrain-shrink-'));
   readonly #kept: KeptCluster;
   readonly #kind: Kind['name'];
+  /** The directories of the tries that have failed. The report shows the try that shrinking ends with. */
+  readonly #failedRuns = new Map<Outcome, string>();
   /** False once the system has refused the longer keys of a used cluster, or an undo has not served. */
   #mayReuse = true;
   /** Whether a run has repeated after an undo. */
@@ -84,6 +87,13 @@ export class Tries implements Trier {
       const unknown = messageOf(error.cause instanceof HarnessError ? error.cause : error);
       return { outcome: { ...UNMADE, unknown }, leads: [], isFresh: true };
     }
+  }
+
+  /** Copies the directory of the try with this outcome. False if no try has failed with it. */
+  copyFailedRun(outcome: Outcome, to: string): boolean {
+    const directory = this.#failedRuns.get(outcome);
+    if (directory !== undefined) cpSync(directory, to, { recursive: true });
+    return directory !== undefined;
   }
 
   /** Stops the last cluster. */
@@ -147,7 +157,14 @@ export class Tries implements Trier {
         reporters: [],
         signal: this.#signal,
       });
-      return { tried: await tryOf(scenario, run, this.#kind, this.#runtime), record: run.record };
+      const tried = await tryOf(scenario, run, this.#kind, this.#runtime);
+      if (tried.outcome.valid === false) {
+        const directory = join(this.#scratch, `failed-${this.#failedRuns.size}`);
+        discardDisks(run.directory, scenario.nodes);
+        renameSync(run.directory, directory);
+        this.#failedRuns.set(tried.outcome, directory);
+      }
+      return { tried, record: run.record };
     } finally {
       rmSync(store, { recursive: true, force: true });
     }

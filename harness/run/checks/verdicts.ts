@@ -20,6 +20,7 @@ import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { findCut } from '../../history/time-up.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
+import { rankCheck } from '../../store/headline.ts';
 import { collectCheckers } from './checkers.ts';
 import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims, lacksSuccess } from './claims.ts';
 import { hasOnlyKnown } from './known-failures.ts';
@@ -148,7 +149,7 @@ export function judgeRun(evidence: Evidence): Judgement {
   };
   return {
     valid,
-    checks: checks.toSorted((a, b) => rank(a) - rank(b)),
+    checks: checks.toSorted((a, b) => rank(a) - rank(b) || rankCheck(a) - rankCheck(b)),
     claims,
     problems,
     doubts,

@@ -97,11 +97,17 @@ async function shrinkInTime(
     throw new Error('the run did not fail when it was repeated; try --verify-determinism');
   // Most runs pass, and need not load the shrinkers.
   const { shrinkFailure } = await import('./shrink.ts');
+  const runDirectory = stored.record && stored.directory;
   const limit = limitMs === undefined ? undefined : AbortSignal.timeout(limitMs);
   limit?.addEventListener('abort', () => void context.evaluator?.close());
   const signal = limit ? AbortSignal.any([watch.signal, limit]) : watch.signal;
   try {
-    const shrunk = await shrinkFailure(stored, { ...context, budgetMs, watch: { ...watch, signal } });
+    const shrunk = await shrinkFailure(stored, {
+      ...context,
+      budgetMs,
+      watch: { ...watch, signal },
+      runDirectory,
+    });
     writeRepro(stored.directory, shrunk.repro);
     return shrunk;
   } catch (error) {

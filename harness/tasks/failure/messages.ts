@@ -68,7 +68,7 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
     '',
     printableLines(describeScenario(shrunk.scenario)),
     '',
-    ...(shrunk.diagnosis === undefined ? [] : formatDiagnosis(shrunk.diagnosis)),
+    ...(shrunk.diagnosis === undefined || runtime !== undefined ? [] : formatDiagnosis(shrunk.diagnosis)),
     runtime === undefined
       ? `Written to ${path}. The mocha test next to it fails until the bug is fixed.`
       : `Written to ${path}. "splitbrain keep" adds it to your suite.`,

@@ -43,7 +43,11 @@ interface NotShrunk {
   readonly harnessFailed?: boolean;
 }
 
-type Context = Pick<FailureContext, 'testbed' | 'watch'> & { readonly options: ShrinkStoredOptions };
+interface Context extends Pick<FailureContext, 'testbed' | 'watch'> {
+  readonly options: ShrinkStoredOptions;
+  /** Present if the result goes into the directory of the run, whose reports then show it. */
+  readonly runDirectory: string | undefined;
+}
 
 export async function shrinkStored(
   path: string,
@@ -68,13 +72,13 @@ export async function shrinkStored(
     throw new UsageError(
       '--jobs works only in the simulator, since real clusters run one at a time; leave it out',
     );
-  const context = { testbed, watch, options };
+  const isInRun = isRunDirectory(directory) && realpathSync(directory) === dirname(stored.file);
+  const context = { testbed, watch, options, runDirectory: isInRun ? directory : undefined };
   const simulated = isSimulated ? await trySimulator(stored, jobs, context) : undefined;
   const result = simulated ?? (await tryClusters(stored, context));
   if ('message' in result) return result;
   const file = writeRepro(directory, result.repro);
-  if (isRunDirectory(directory) && realpathSync(directory) === dirname(stored.file))
-    await updateReports({ directory, record: await loadRun(directory) }, result.diagnosis);
+  if (isInRun) await updateReports({ directory, record: await loadRun(directory) }, result.diagnosis);
   return { ...result, file };
 }
 
@@ -82,7 +86,7 @@ export async function shrinkStored(
 function trySimulator(
   { scenario, runtime = 'sim', path, file, repro, failure: recorded }: StoredRun,
   jobs: number,
-  { testbed, watch, options }: Context,
+  { testbed, watch, options, runDirectory }: Context,
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
     watch.observer.phase('repeating the original run', 'routine');
@@ -105,7 +109,7 @@ function trySimulator(
         ? { scenarios: [begun], symptoms, performed: countPerformed({ scenario, outcome }) }
         : undefined;
     const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.simulated);
-    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, leads };
+    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, leads, runDirectory };
     const found = { ...(path === file && repro), scenario, failure };
     return shrinkFailure(found, { ...context, isThorough: options.budget === undefined });
   });
@@ -113,7 +117,7 @@ function trySimulator(
 
 async function tryClusters(
   stored: StoredRun,
-  { testbed, watch, options }: Context,
+  { testbed, watch, options, runDirectory }: Context,
 ): Promise<ShrunkFailure | NotShrunk> {
   const { scenario, failure, repro, path, results } = stored;
   const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {
@@ -136,7 +140,7 @@ async function tryClusters(
   const found = { scenario, ...given, ...slowed, failure, directory: path, record };
   const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.real);
   try {
-    return await shrinkFailure(found, { testbed, runtime, budgetMs, watch });
+    return await shrinkFailure(found, { testbed, runtime, budgetMs, watch, runDirectory });
   } catch (error) {
     if (!(error instanceof NotRepeated)) throw error;
     if (watch.signal.aborted) return unknownBecause(formatInterrupted(path));

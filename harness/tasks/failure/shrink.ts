@@ -27,12 +27,16 @@ import type { Recipe, RunRecord } from '../../store/reporter.ts';
 import { symptomsOf } from '../../store/results.ts';
 import { withProgress } from '../common/cluster-steps.ts';
 import { formatShrinkProgress } from './messages.ts';
+import { storeRealShrunkRun, storeSimulatedShrunkRun } from './shrunk-run.ts';
 import type { FailureContext, FoundFailure } from './store.ts';
 
 /** The least runs on real clusters in which a failure may show again before shrinking gives up. */
 const RERUNS_MIN = 5;
 
-type ShrinkContext = FailureContext & Pick<DiagnoseOptions, 'budgetMs' | 'leads' | 'isThorough'>;
+interface ShrinkContext extends FailureContext, Pick<DiagnoseOptions, 'budgetMs' | 'leads' | 'isThorough'> {
+  /** The directory of the run whose reports will show the result. The shrunk run is stored in it. */
+  readonly runDirectory?: string | undefined;
+}
 type Shrinking = ShrinkContext & {
   readonly signal: AbortSignal;
   readonly progress: (now: ShrinkProgress) => void;
@@ -99,11 +103,14 @@ function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
 
 async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
   assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
-  return diagnose(found.scenario, found.failure, shrinking.evaluator, {
+  const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, {
     leads: await findLeads(found, shrinking.testbed),
     processes: await findProcesses(found, shrinking.testbed),
     ...shrinking,
   });
+  if (shrinking.runDirectory !== undefined && shrunk.diagnosis !== undefined)
+    await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking.testbed);
+  return shrunk;
 }
 
 /** Undefined if the target cannot run as processes. */
@@ -140,7 +147,7 @@ async function findLeads(
 /** Without a stored run on this runtime, the scenario is first run until it fails. */
 async function shrinkOnClusters(
   { scenario, failure, fails, directory, record }: FoundFailure,
-  { testbed, runtime, budgetMs, signal, progress, watch: { observer } }: Shrinking,
+  { testbed, runtime, budgetMs, signal, progress, runDirectory, watch: { observer } }: Shrinking,
 ): Promise<Diagnosed> {
   // Checks that follow a run need a thread of their own, and a short run gains nothing from them.
   const { failFast: _failFast, ...given } = scenario;
@@ -164,7 +171,8 @@ async function shrinkOnClusters(
     const shrunk = await shrinkReal({ ...first, scenario: given }, tries, options);
     if (shrunk.trouble !== undefined)
       observer.phase(`stopping, because the harness keeps failing: ${shrunk.trouble}`);
-    return shrunk;
+    if (runDirectory === undefined || shrunk.unchanged) return shrunk;
+    return { ...shrunk, ...defined({ diagnosis: await storeRealShrunkRun(runDirectory, shrunk, tries) }) };
   } finally {
     await tries.close().catch((error: unknown) => {
       observer.phase(`the cluster could not be stopped: ${messageOf(error)}`);

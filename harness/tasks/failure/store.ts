@@ -15,7 +15,7 @@ import { loadRunRepro } from '../../run/repro/run-repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { UnfinishedRun, createRun } from '../../run/run.ts';
 import { reporters } from '../../stock/reports.ts';
-import { loadRun } from '../../store/load.ts';
+import { loadRun, loadShrunkRun } from '../../store/load.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { type CheckResult, type Diagnosis, findDecidingCheck } from '../../store/results.ts';
 import { noteFacts } from '../../store/running.ts';
@@ -148,7 +148,8 @@ export async function updateReports(
     same: reruns.filter((failed) => failed.includes(failure.kind)).length,
   };
   const results = { ...before, ...(diagnosis && { diagnosis }), ...(reruns.length > 0 && { replays }) };
-  return await writeReports(directory, { ...record, results, ...loadRunRepro(directory, record) });
+  const files = { ...loadRunRepro(directory, record), ...(await loadShrunkRun(directory, results)) };
+  return await writeReports(directory, { ...record, results, ...files });
 }
 
 async function writeReports(directory: string, record: RunRecord): Promise<WrittenRun> {

@@ -22,6 +22,7 @@ import { loadRun } from '../../store/load.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { runAndStore } from '../common/runs.ts';
 import { failedChecks, keepRepro, updateReports } from '../failure/store.ts';
+import { copyShrunkRun } from '../failure/shrunk-run.ts';
 import type { RealRun, Repeated } from './messages.ts';
 
 export interface Replay {
@@ -45,10 +46,10 @@ interface SimulatedReplay extends WrittenRun {
   readonly repeated: Repeated | undefined;
 }
 
-function summarize(results: Pick<RunResults, 'valid' | 'checks' | 'claims'>): Judged {
+function summarize(results: Pick<RunResults, 'valid' | 'checks' | 'claims'>, { failure }: StoredRun): Judged {
   return {
     valid: results.valid,
-    failure: findDecidingCheck(results, false),
+    failure: findDecidingCheck(results, false, failure?.kind),
     failed: failedChecks(results.checks),
   };
 }
@@ -64,10 +65,11 @@ export async function replaySimulated(replay: Replay, trace: boolean): Promise<S
   const { history, results } = first.record;
   const isWhole = !watch.signal.aborted;
   const comparison = isWhole && stored.history !== undefined ? compareHistories(stored, history) : undefined;
-  const runs = [summarize(results)];
+  const runs = [summarize(results, stored)];
   const repeated = isWhole && times > 1 ? await repeatInMemory(replay, first, runs) : undefined;
   // With another history the code has changed, and the earlier experiments say nothing about it.
   const diagnosis = comparison?.same === true ? stored.results?.diagnosis : undefined;
+  if (diagnosis !== undefined) copyShrunkRun(stored.path, first.directory);
   return { ...(await reportReruns(first, stored, runs.slice(1), diagnosis)), runs, comparison, repeated };
 }
 
@@ -83,7 +85,7 @@ async function repeatInMemory(
   while (runs.length < times) {
     const run = await simulate(stored.scenario, testbed, { signal });
     if (signal.aborted) break;
-    runs.push(summarize(await judge(run, testbed, CHECK_MS)));
+    runs.push(summarize(await judge(run, testbed, CHECK_MS), stored));
     same &&= compareHistories({ history, complete: true }, run.history).same;
   }
   return { runs: runs.length, failed: runs.filter(({ valid }) => valid === false).length, same };
@@ -110,7 +112,7 @@ export async function replayOnClusters(
     while (runs.length < times && !signal.aborted) {
       const run = await runAndStore(scenario, testbed, { store, requested, runtime, command }, watch);
       if (watch.signal.aborted) break;
-      runs.push({ ...summarize(run.record.results), directory: run.directory });
+      runs.push({ ...summarize(run.record.results, stored), directory: run.directory });
       onRun(run, runs.length);
     }
   } catch (thrown) {

@@ -1,9 +1,10 @@
 /** From a failing `test` to its cause, its page and a debugger in its handler. */
 import assert from 'node:assert/strict';
-import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { loadRun } from '../../../harness/store/load.ts';
+import { html } from '../../../reports/html/report.ts';
 import { markdown } from '../../../reports/markdown.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
 import { openPage, useBrowser } from '../../support/browser.ts';
@@ -60,12 +61,51 @@ describe('the small run of a failure', () => {
     await page.waitForSelector('html[data-ready]');
     assert.match(await page.textContent('#cause'), new RegExp(`^Cause${CAUSE.source}`));
     assert.match(await page.textContent('#debug'), /replay repro.json --debug[^]*--trace/);
-    assert.match(
-      await page.textContent('#small-run'),
-      /voting-target.ts:\d+[^]*"<b>leader<\/b>"[^]*All its op/,
-    );
+    assert.match(await page.textContent('#small-run'), /voting-target.ts:\d+[^]*"<b>leader<\/b>"/);
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
     assert.deepEqual(await seriousFindings(page), []);
+  });
+
+  it('should be the only run on its page, which links to the original run', async () => {
+    const { shrunk } = record;
+    const listFaults = (page) => page.locator('#faults tbody tr').count();
+    assert.ok(shrunk.results.faults.length < record.results.faults.length, 'shrinking has removed faults');
+    await using page = await openPage(browser());
+    await page.goto(pathToFileURL(join(directory, 'report.html')).href);
+    assert.equal(await page.textContent('h1'), 'Two leaders.');
+    assert.equal(await listFaults(page), shrunk.results.faults.length);
+    assert.equal(await page.locator('#messages').count(), 1);
+    await page.click('#other-run a');
+    await page.waitForURL(/original\.html$/);
+    assert.equal(await listFaults(page), record.results.faults.length);
+    assert.equal(await page.getAttribute('#other-run a', 'href'), 'report.html');
+  });
+
+  it('should be on the page of a replay, and of reports that are written again', async () => {
+    const again = temporaryDirectory();
+    try {
+      await splitbrain(['replay', directory, '--out', again.path]);
+      const copy = join(again.path, 'latest');
+      for (const name of ['report.html', 'original.html']) rmSync(join(copy, name));
+      await splitbrain(['report', copy, '--format', 'html']);
+      assert.match(
+        readFileSync(join(copy, 'report.html'), 'utf8'),
+        /This page shows the shrunk run[^]*id="messages"/,
+      );
+      assert.match(readFileSync(join(copy, 'original.html'), 'utf8'), /This is the original run/);
+    } finally {
+      again.remove();
+    }
+  });
+
+  it('should be drawn from the results alone if its files are missing, as in older runs', async () => {
+    const page = await html.render({ ...record, shrunk: undefined });
+    assert.match(page, /This page shows the shrunk run/);
+    assert.match(
+      page,
+      new RegExp(`Probes confirmed \\d+ of ${record.results.diagnosis.faults.length} faults?[.;]`),
+    );
+    assert.doesNotMatch(page, /id="messages"/);
   });
 
   it('should call no fault a cause without a proof, or with one for another check', () => {

@@ -1,4 +1,4 @@
-/** What a story says about the number of problems and about clients, and that a card says nothing twice. */
+/** What a story says about the number of problems, and that a card says nothing twice. */
 import assert from 'node:assert/strict';
 import { firstProblems } from '../../../checkers/common/findings.ts';
 import { set } from '../../../checkers/workloads/set.ts';
@@ -42,14 +42,6 @@ describe('evidence in a story', () => {
     assert.deepEqual(
       firstProblems(all, 3).map(({ unlisted }) => unlisted),
       [2, 1, undefined, undefined],
-    );
-  });
-
-  it('should name the client of a process whose number differs from it', () => {
-    const { lanes } = losing([1], 21).scene.figures[0];
-    assert.deepEqual(
-      lanes.map(({ name }) => name),
-      ['process 9', 'process 21 (client 1)'],
     );
   });
 

@@ -1,0 +1,69 @@
+/** Stores the shrunk run inside the directory of the original run, so that a report can show its logs and messages. */
+import { cpSync, existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
+import type { Tries } from '../../explore/shrink/tries.ts';
+import { callsAt } from '../../history/operation.ts';
+import type { Testbed } from '../../run/testbed.ts';
+import { writeRun } from '../../run/write-run.ts';
+import { RUN_FILES, discardDisks, makeDirectory } from '../../store/directory.ts';
+import { findHeadline } from '../../store/headline.ts';
+import { loadRun } from '../../store/load.ts';
+import type { Diagnosis } from '../../store/results.ts';
+
+/** The messages of a run that is still larger would take tens of megabytes. */
+const TRACED_MAX = { operations: 500, simulatedMs: 60_000 };
+
+/** Removes the shrunk run of an earlier attempt, and returns the place for the next. */
+function clearPlace(home: string): string {
+  const directory = join(home, RUN_FILES.shrunk);
+  rmSync(directory, { recursive: true, force: true });
+  return directory;
+}
+
+/** For a replay that has the same history as its stored run. */
+export function copyShrunkRun(from: string, to: string): void {
+  const directory = join(from, RUN_FILES.shrunk);
+  if (existsSync(directory)) cpSync(directory, clearPlace(to), { recursive: true });
+}
+
+/** Simulates the shrunk run once more, with a directory. */
+export async function storeSimulatedShrunkRun(
+  home: string,
+  { scenario, outcome }: Diagnosed,
+  testbed: Testbed,
+): Promise<void> {
+  const directory = clearPlace(home);
+  makeDirectory(directory);
+  const run = { directory, runId: `${testbed.target.name}-shrunk`, started: new Date().toISOString() };
+  const trace = outcome.operations <= TRACED_MAX.operations && outcome.simulatedMs <= TRACED_MAX.simulatedMs;
+  await writeRun(scenario, testbed, { store: home, run, reporters: [], trace, wasChecked: true });
+  discardDisks(directory, scenario.nodes);
+}
+
+/** A real run cannot be made again, so this stores the try that has failed. Undefined if it names no problem. */
+export async function storeRealShrunkRun(
+  home: string,
+  { outcome }: Diagnosed,
+  tries: Tries,
+): Promise<Diagnosis | undefined> {
+  const directory = clearPlace(home);
+  if (!tries.copyFailedRun(outcome, directory)) return undefined;
+  const { plan, results, history } = await loadRun(directory);
+  const { checker, problem } = findHeadline(results) ?? {};
+  if (checker === undefined || problem === undefined || results.startedMs === undefined) return undefined;
+  const named = [...(problem.operations ?? []), ...(problem.culprit === undefined ? [] : [problem.culprit])];
+  return {
+    runtime: plan.runtime,
+    operations: outcome.operations,
+    nodes: plan.nodes.length,
+    concurrency: plan.concurrency,
+    checker,
+    problem,
+    history: callsAt(named, history)
+      .flatMap(({ invoke, completion }) => (completion ? [invoke, completion] : [invoke]))
+      .sort((a, b) => a.index - b.index),
+    faults: results.faults,
+    startedMs: results.startedMs,
+  };
+}

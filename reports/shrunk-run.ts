@@ -1,0 +1,115 @@
+/**
+ * A failure that was shrunk has two runs, whose nodes, times and faults differ. A story that mixed them would
+ * contradict itself, so reports take one run from here, and name the other where they mention it.
+ */
+import { getOrInsert } from '../harness/base/collections.ts';
+import { countOutcomes, isClient, type History, type Operation } from '../harness/history/operation.ts';
+import type { RunRecord } from '../harness/store/reporter.ts';
+import { type Diagnosis, type RunResults, decides, findDecidingCheck } from '../harness/store/results.ts';
+
+export interface ToldRun extends RunRecord {
+  /** Present if this is a shrunk run: the run in which the failure was found. */
+  readonly original?: RunRecord;
+  /** Present if this is that original run. */
+  readonly isOriginal?: true;
+}
+
+/** Each part of a page asks, and compares problems by identity. */
+const toldRuns = new WeakMap<RunRecord, ToldRun>();
+
+/** The shrunk run if there is one, and otherwise the given run. The result has a diagnosis only if it is about it. */
+export function selectToldRun(record: ToldRun): ToldRun {
+  const { diagnosis, valid } = record.results;
+  if (diagnosis === undefined || record.original !== undefined) return record;
+  return getOrInsert(toldRuns, record, () => {
+    // Shrinking a real run in the simulator may find another failure.
+    const isSameFailure =
+      valid === false && diagnosis.checker === findDecidingCheck(record.results, false)?.kind;
+    if (!isSameFailure) return withoutDiagnosis(record);
+    if (isDiagnosed(record, diagnosis)) return record;
+    const { shrunk } = record;
+    const isStored = shrunk !== undefined && isDiagnosed(shrunk, diagnosis);
+    return joinRuns(isStored ? shrunk : sketchRun(record, diagnosis), diagnosis, record);
+  });
+}
+
+/** The run in which a shrunk failure was found, as its own page shows it. */
+export function selectOriginalRun(record: RunRecord): ToldRun {
+  return { ...withoutDiagnosis(record), isOriginal: true };
+}
+
+function withoutDiagnosis({ shrunk: _shrunk, results, ...record }: RunRecord): RunRecord {
+  const { diagnosis: _diagnosis, ...rest } = results;
+  return { ...record, results: rest };
+}
+
+export function countOperations(history: History): number {
+  return history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length;
+}
+
+/** Whether the diagnosis describes this very run. */
+function isDiagnosed({ history, results }: RunRecord, diagnosis: Diagnosis): boolean {
+  const isInHistory = ({ index, time, type, f }: Operation): boolean => {
+    const entry = history.at(index);
+    return entry?.time === time && entry.type === type && entry.f === f;
+  };
+  return (
+    countOperations(history) === diagnosis.operations &&
+    results.faults.length === diagnosis.faults.length &&
+    diagnosis.history.every(isInHistory) &&
+    findDecidingCheck(results, false)?.kind === diagnosis.checker
+  );
+}
+
+/** What the results alone know of a shrunk run. Older releases did not store its files. */
+function sketchRun({ plan, results }: RunRecord, diagnosis: Diagnosis): RunRecord {
+  const { checker, problem, history, faults, startedMs, concurrency, nodes, runtime = 'sim' } = diagnosis;
+  const times = [...history.map(({ time }) => time), ...faults.map(({ start, end = start }) => end)];
+  const durationNs = Math.max(0, ...times, ...(problem.window ?? []));
+  const summary = problem.explanation;
+  const { rate: _rate, ...rest } = plan;
+  return {
+    plan: { ...rest, runtime, concurrency, nodes: plan.nodes.slice(0, nodes), timeLimitMs: durationNs / 1e6 },
+    results: {
+      valid: false,
+      summary,
+      claims: results.claims,
+      checks: [{ checker, valid: false, summary, problems: [problem], tookMs: 0 }],
+      faults,
+      counts: countOutcomes(history),
+      startedMs,
+      durationNs,
+      harnessProblems: [],
+    },
+    history,
+    logs: {},
+  };
+}
+
+/** A few operations cannot support a pass, so only the failed checks of the shrunk run are shown. */
+function joinRuns(shrunk: RunRecord, diagnosis: Diagnosis, original: RunRecord): ToldRun {
+  const { claims, replays, canSimulate } = original.results;
+  const failed = shrunk.results.checks.filter(
+    ({ checker, valid }) => valid === false && decides(checker, claims),
+  );
+  // The simulator's diagnosis also knows the order of simultaneous statements, and when a fault at a step began.
+  const checks = failed.map((check) =>
+    check.checker === diagnosis.checker && diagnosis.runtime === undefined
+      ? { ...check, problems: check.problems.with(0, { ...check.problems[0], ...diagnosis.problem }) }
+      : check,
+  );
+  const results: RunResults = {
+    ...shrunk.results,
+    checks,
+    claims: claims.filter(
+      ({ checker, valid }) => valid === false && failed.some((check) => check.checker === checker),
+    ),
+    faults: diagnosis.faults,
+    notes: [],
+    diagnosis,
+    ...(replays && { replays }),
+    ...(canSimulate && { canSimulate }),
+  };
+  const plan = { ...shrunk.plan, runId: original.plan.runId };
+  return { ...shrunk, plan, results, ...(original.repro && { repro: original.repro }), original };
+}
