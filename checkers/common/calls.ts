@@ -1,15 +1,49 @@
 /** Helpers for the calls of a history. */
-import { canonical, isJsonObject, type JsonObject } from '../../harness/base/json.ts';
-import type { LeftOut } from '../../harness/history/checker.ts';
-import type { Call, Operation } from '../../harness/history/operation.ts';
+import { UsageError } from '../../harness/base/errors.ts';
+import { canonical, isJsonObject, type Json, type JsonObject } from '../../harness/base/json.ts';
+import type { LeftOut, Verdict } from '../../harness/history/checker.ts';
+import {
+  isClient,
+  pairCalls,
+  type Call,
+  type History,
+  type Operation,
+} from '../../harness/history/operation.ts';
+
+/** The error for a success that belongs to no call. Skipping it could hide a violation. */
+export function unpairedError({ index, process, f }: Operation): UsageError {
+  return new UsageError(
+    `operation ${index}: process ${process} completes ${f}, but has no operation open; ` +
+      'record an invocation first, and give concurrent operations different processes',
+  );
+}
+
+/** Like `pairCalls`, for a whole history. Throws a UsageError if a success has no invocation. */
+export function pairAllCalls(history: History): Call[] {
+  const isOpen: boolean[] = [];
+  for (const entry of history) {
+    if (!isClient(entry)) continue;
+    if (entry.type === 'ok' && !isOpen[entry.process]) throw unpairedError(entry);
+    isOpen[entry.process] = entry.type === 'invoke';
+  }
+  return pairCalls(history);
+}
 
 /** The result of a successful call if it is an object, otherwise an empty object. */
 export function answerOf({ completion }: Call): JsonObject {
   return completion?.type === 'ok' && isJsonObject(completion.value) ? completion.value : {};
 }
 
+/** The key of a call. Some clients record it only with the response. */
+export function getKey({ invoke, completion }: Call): Json | undefined {
+  return invoke.key === undefined ? completion?.key : invoke.key;
+}
+
 export function byKey(calls: readonly Call[]): Call[][] {
-  const groups = Map.groupBy(calls, ({ invoke: { key } }) => (key === undefined ? '' : canonical(key)));
+  const groups = Map.groupBy(calls, (call) => {
+    const key = getKey(call);
+    return key === undefined ? '' : canonical(key);
+  });
   return [...groups.values()];
 }
 
@@ -32,6 +66,14 @@ export function leftOutOf(calls: readonly Call[], matters: (call: Call) => boole
     count: own.length,
     matters: own.some((call) => call.completion?.type !== 'fail' && matters(call)),
   }));
+}
+
+/** Reports responses that the checker cannot use. They may hide a violation, so a pass becomes unknown. */
+export function withUnusable(verdict: Verdict, calls: readonly Call[], remedy: string): Verdict {
+  const { valid, examined } = verdict;
+  if (calls.length === 0 || examined === undefined) return verdict;
+  const leftOut = [...(examined.leftOut ?? []), ...leftOutOf(calls, () => valid !== false)];
+  return { ...verdict, examined: { ...examined, leftOut, remedy } };
 }
 
 /**

@@ -124,6 +124,11 @@ export function hasAnswer(call: Call): call is Answered {
   return call.completion?.type === 'ok' && call.completion.value !== null;
 }
 
+/** Whether the call succeeded with nil. */
+export function isBlank({ completion }: Call): boolean {
+  return completion?.type === 'ok' && completion.value === null;
+}
+
 /** The calls of this function that succeeded with a result. */
 export function answered(calls: readonly Call[], f: string): readonly Answered[] {
   return callsOf(calls, f).filter(hasAnswer);

@@ -5,10 +5,10 @@
  */
 import type { CheckContext, Checker, LeftOut, Verdict } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
-import { pairCalls, type Call } from '../../harness/history/operation.ts';
+import type { Call } from '../../harness/history/operation.ts';
 import { formatList } from '../../harness/base/words.ts';
 import { compareResponses } from './responses.ts';
-import { leftOutOf } from './calls.ts';
+import { leftOutOf, pairAllCalls } from './calls.ts';
 
 export interface WorkloadChecker extends Checker {
   /**
@@ -39,7 +39,7 @@ export function workloadChecker(rules: Rules): WorkloadChecker {
     ...rest,
     ignoring: (...more) => workloadChecker({ ...rules, harmless: [...harmless, ...more] }),
     check(history, context) {
-      const { known = [], others = [] } = Object.groupBy(pairCalls(history), ({ invoke: { f } }) =>
+      const { known = [], others = [] } = Object.groupBy(pairAllCalls(history), ({ invoke: { f } }) =>
         isKnown(f) ? 'known' : 'others',
       );
       const leftOut = leftOutOf(others, ({ invoke }) => !harmless.includes(invoke.f));

@@ -8,7 +8,7 @@
 import { worst, type Examined, type Problem, type Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { byKey } from './calls.ts';
+import { byKey, getKey } from './calls.ts';
 import { show } from '../../harness/history/words.ts';
 import { plural } from '../../harness/base/words.ts';
 import { workloadChecker, type Rules, type WorkloadChecker } from './known-functions.ts';
@@ -24,7 +24,7 @@ export function perKey({ judge, ...rules }: Rules): WorkloadChecker {
     ...rules,
     judge(calls, context) {
       const objects = byKey(calls);
-      const isOne = objects.length === 0 || (objects.length === 1 && calls[0].invoke.key === undefined);
+      const isOne = objects.length === 0 || (objects.length === 1 && getKey(calls[0]) === undefined);
       return isOne
         ? judge(calls, context)
         : together(objects.map((own) => [keyOf(own), judge(own, context)]));
@@ -32,7 +32,7 @@ export function perKey({ judge, ...rules }: Rules): WorkloadChecker {
   });
 }
 
-const keyOf = ([{ invoke }]: readonly Call[]): Json => invoke.key ?? null;
+const keyOf = ([call]: readonly Call[]): Json => getKey(call) ?? null;
 
 type KeyVerdict = readonly [key: Json, verdict: Verdict];
 

@@ -126,6 +126,11 @@ export class ResponseCheck {
     }
   }
 
+  /** The updates whose responses may be results, such as the new sum of a counter. */
+  listWithResults(): readonly string[] {
+    return [...this.#tallies].filter(([, { changes }]) => changes > 0).map(([f]) => f);
+  }
+
   /** Why the history cannot pass. `shouldRepeat` can excuse a function whose responses look like repetitions. */
   findObjection(
     shouldRepeat: (f: string, repeats: number) => boolean,

@@ -15,9 +15,10 @@
  */
 import { isNemesisAction } from '../../harness/history/external/background.ts';
 import type { CheckContext, Problem, Verdict } from '../../harness/history/checker.ts';
-import type { Call, History } from '../../harness/history/operation.ts';
+import { ASKING } from '../../harness/history/formats/independent.ts';
+import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { type Json, canonical } from '../../harness/base/json.ts';
-import { entriesOf } from '../common/calls.ts';
+import { entriesOf, getKey } from '../common/calls.ts';
 import { callWords, show } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { addKeyMoves, type Damage, type Locator } from '../placement/key-moves.ts';
@@ -27,6 +28,7 @@ import { Elements, elementsIn, returnOf, unexpected } from '../common/elements.t
 import { finding, verdictOn } from '../common/findings.ts';
 import { workloadChecker, type WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
+import { stepsIn } from '../isolation/recorder.ts';
 import { lossesInRegister, valueOf } from './register.ts';
 import { lossesAmongSiblings } from './siblings.ts';
 import { judgeFinalReads } from './transactions.ts';
@@ -145,7 +147,7 @@ function checkKeys(
     harmless,
     judge(calls) {
       const own = judge(calls, options, quietFrom);
-      for (const { kind = '' } of own.problems) damages.push({ key: calls[0].invoke.key ?? null, kind });
+      for (const { kind = '' } of own.problems) damages.push({ key: getKey(calls[0]) ?? null, kind });
       unread += Number(own.details?.['unread']);
       return own;
     },
@@ -165,9 +167,11 @@ function checkKeys(
 function checkTransactions(history: History, context: CheckContext, ignored: readonly string[]): Verdict {
   // An operation that names neither a key nor a value, such as a probe of the commit protocol, writes nothing.
   const bare = new Set(history.map(({ f }) => f));
-  for (const { type, f, key, value } of history) {
-    if (f === 'txn' || (type === 'invoke' && (key !== undefined || value !== null))) bare.delete(f);
+  for (const { invoke, completion } of pairCalls(history)) {
+    const mayBeFinalRead = ASKING.has(invoke.f) || stepsIn(completion?.value ?? null).length > 0;
+    if (invoke.key !== undefined || invoke.value !== null || mayBeFinalRead) bare.delete(invoke.f);
   }
+  bare.delete('txn');
   return workloadChecker({
     name,
     functions: ['txn'],

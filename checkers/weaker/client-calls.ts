@@ -7,7 +7,8 @@
  * operations count as a new client's.
  */
 import { canonical, type Json } from '../../harness/base/json.ts';
-import { earliestIndex, pairCalls, type History } from '../../harness/history/operation.ts';
+import { earliestIndex, type History } from '../../harness/history/operation.ts';
+import { pairAllCalls } from '../common/calls.ts';
 import type { OperationEvidence } from '../linearizable/index.ts';
 import { show } from '../../harness/history/words.ts';
 import type { ModelOperation } from '../models/operation.ts';
@@ -32,7 +33,7 @@ export interface ClientCall extends ModelOperation {
 export function clientCalls(history: History): ClientCall[] {
   const open = new Map<number, number>();
   let sessions = 0;
-  return pairCalls(history).flatMap(({ invoke, completion }) => {
+  return pairAllCalls(history).flatMap(({ invoke, completion }) => {
     if (completion?.type === 'fail') return [];
     const returned = completion?.type === 'ok' ? completion : undefined;
     const process = Number(invoke.process);

@@ -252,15 +252,15 @@ function withoutHelpers(
 
 /**
  * Checks the session guarantees, for reads, writes and compare-and-set of single keys. A value that was written
- * twice and read makes its key unknown, unless the key is linearizable. `init` is the initial value of every
- * key, by default null.
+ * twice and read makes its key unknown, unless the key is linearizable. So does a compare-and-set that did not match.
+ * `init` is the initial value of every key, by default null.
  *
  * @example
  * const { guarantees, conflicts } = checkSessions(history);
  */
 export function checkSessions(history: History, { init }: { readonly init?: Json } = {}): SessionResult {
   const keys = versionedKeys(history, { init, cas: true });
-  const unknown = keys.find(({ why }) => why !== null);
+  const unknown = keys.find(({ why, miss }) => why !== null || miss !== undefined);
   const conflicts = keys.filter(({ why }) => why === null).flatMap(conflictsOf);
   const garbage = keys.flatMap((key) => key.garbage.map(evidenceOf));
   const known: Validity = unknown === undefined ? true : 'unknown';
@@ -271,7 +271,7 @@ export function checkSessions(history: History, { init }: { readonly init?: Json
   const valid = worst([known, conflicts.length === 0 && garbage.length === 0]);
   const result = {
     valid,
-    why: unknown === undefined ? null : `key ${show(unknown.key)}: ${unknown.why ?? ''}`,
+    why: unknown === undefined ? null : `key ${show(unknown.key)}: ${explainUnknown(unknown)}`,
     guarantees: {
       'read your writes': verdictOn('read your writes'),
       'monotonic reads': verdictOn('monotonic reads'),
@@ -283,6 +283,14 @@ export function checkSessions(history: History, { init }: { readonly init?: Json
     examined: examinedReads(keys),
   };
   return { ...result, summary: summaryOf(result, keys.length) };
+}
+
+function explainUnknown({ why, miss }: VersionedKey): string {
+  if (miss === undefined || why !== null) return why ?? '';
+  return (
+    `the cas at operation ${miss.invoked} did not match, and it is unknown which value it found; ` +
+    'record a read of that value, or record the cas as failed'
+  );
 }
 
 function summaryOf({ valid, why, conflicts, garbage }: Omit<SessionResult, 'summary'>, keys: number): string {

@@ -15,6 +15,7 @@ import type { History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import type { SearchLimits } from '../linearizable/search.ts';
 import { casRegister } from '../models/cas-register.ts';
+import { missed } from '../models/register.ts';
 import { pairOf } from '../models/model.ts';
 import { byKey, clientCalls, type ClientCall } from './client-calls.ts';
 import { linearization } from './linearization.ts';
@@ -33,6 +34,8 @@ export interface VersionedKey {
   readonly key: Json;
   /** Why some read does not identify its write. Null if all do. */
   readonly why: string | null;
+  /** A compare-and-set that did not match, on a key that is not known to be linearizable. It names no version. */
+  readonly miss?: ClientCall | undefined;
   /** All versions. The initial one is included only if it was read. */
   readonly versions: readonly Version[];
   /** Reads that no write explains. */
@@ -171,7 +174,7 @@ function versionsByValue(key: Json, calls: readonly ClientCall[], init: Json, ca
     }
     accesses.push(access);
   }
-  return versionsOf(key, withoutUnobserved(accesses), init);
+  return { ...versionsOf(key, withoutUnobserved(accesses), init), miss: calls.find(missed) };
 }
 
 /** The call in the words of `casRegister`. Undefined if that model has no such call. */
@@ -211,7 +214,8 @@ export function versionedKeys(
   const deadline = performance.now() + SEARCH_MS;
   const limits = { memoryBytes: SEARCH_BYTES, remainingMs: () => deadline - performance.now() };
   return byValue.map((known, at) => {
-    const versions = known.why === null ? undefined : versionsByOrder(keys[at].calls, init, limits);
-    return versions === undefined ? known : { ...known, why: null, versions };
+    const isSettled = known.why === null && known.miss === undefined;
+    const versions = isSettled ? undefined : versionsByOrder(keys[at].calls, init, limits);
+    return versions === undefined ? known : { ...known, why: null, miss: undefined, versions };
   });
 }

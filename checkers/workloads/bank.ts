@@ -22,7 +22,7 @@ import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { looksRounded, ROUNDING_MAX } from '../common/rounding.ts';
 import { blame } from '../common/blame.ts';
-import { withBlankReads } from './blank-reads.ts';
+import { judgeWithBlankReads } from './blank-reads.ts';
 
 const ACCOUNTS_SHOWN = 8;
 /** How many of the first reads vote on the total, if the caller does not give it. */
@@ -219,6 +219,7 @@ export function bank(options: BankOptions = {}): WorkloadChecker & Named<'bank'>
     functions: ['transfer', 'read'],
     // An audit moves no money. Banks that are built on sagas have one, for the checker `saga`.
     harmless: ['audit'],
-    judge: (calls) => withBlankReads(calls, judge(calls, options)),
+    judge: (calls) =>
+      judgeWithBlankReads(calls, { f: 'read', empty: {} }, (variant) => judge(variant, options)),
   });
 }

@@ -32,7 +32,7 @@ import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { blame } from '../common/blame.ts';
-import { withBlankReads } from './blank-reads.ts';
+import { judgeWithBlankReads } from './blank-reads.ts';
 
 export interface CausalReverseOptions {
   /** If true, the order of a list that a read returns is not checked. Default: false. */
@@ -158,6 +158,7 @@ export function causalReverse(options: CausalReverseOptions = {}): WorkloadCheck
   return perKey({
     name: 'causal-reverse',
     functions: ['write', 'read'],
-    judge: (calls) => withBlankReads(calls, judge(calls, options)),
+    judge: (calls) =>
+      judgeWithBlankReads(calls, { f: 'read', empty: [] }, (variant) => judge(variant, options)),
   });
 }

@@ -30,7 +30,7 @@ import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { refuseRounded } from '../common/rounding.ts';
 import { blame } from '../common/blame.ts';
-import { withBlankReads } from './blank-reads.ts';
+import { judgeWithBlankReads } from './blank-reads.ts';
 import { explainSum, tallyOf, type Addition } from '../common/sums.ts';
 
 export interface CounterOptions {
@@ -190,6 +190,6 @@ export function counter({ init = 0 }: CounterOptions = {}): WorkloadChecker {
     name: 'counter',
     prefixClosed: true,
     functions: [...Object.keys(SIGNS), 'read'],
-    judge: (calls) => withBlankReads(calls, judge(calls, init)),
+    judge: (calls) => judgeWithBlankReads(calls, { f: 'read', empty: 0 }, (variant) => judge(variant, init)),
   });
 }

@@ -5,11 +5,13 @@
  */
 import { compare, minus, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import type { Verdict } from '../../harness/history/checker.ts';
+import type { Json } from '../../harness/base/json.ts';
+import type { CheckContext, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { FINAL_READ } from '../../harness/history/words.ts';
 import { formatList, plural } from '../../harness/base/words.ts';
 import { blame } from '../common/blame.ts';
+import { judgeWithBlankReads } from './blank-reads.ts';
 import { numberIn } from './counter.ts';
 import { answered, callsOf, hasAnswer, returnOf, unexpected, type Answered } from '../common/elements.ts';
 import { FinalReads } from './final-reads.ts';
@@ -23,30 +25,35 @@ export { FINAL_READ };
 /** Up to this range of sums, the possible sums are computed exactly. In a wider range, only the bounds are checked. */
 const SUMS_MAX = 50_000;
 
-/** A pass needs a final read from every node that was asked for one, or that has a log and serves clients. */
+/**
+ * A pass needs a final read from every node that was asked for one, or that has a log and serves clients. `empty` is
+ * the result of reading an empty object.
+ */
 function onEveryNode(
-  rules: Omit<Rules, 'judge'>,
+  { empty, ...rules }: Omit<Rules, 'judge'> & { readonly empty: Json },
   judge: (calls: readonly Call[], finals: readonly Answered[]) => Verdict,
 ): WorkloadChecker {
+  const judgeNodes = (calls: readonly Call[], { logs, nodesWithoutClients = [] }: CheckContext): Verdict => {
+    const finals = answered(calls, FINAL_READ);
+    const verdict = judge(calls, finals);
+    const unread = new Set([
+      ...Object.keys(logs).filter((node) => !nodesWithoutClients.includes(node)),
+      ...callsOf(calls, FINAL_READ).map(({ invoke }) => invoke.value),
+    ]);
+    for (const { invoke } of finals) unread.delete(invoke.value);
+    if (verdict.valid === false || unread.size === 0) return verdict;
+    return {
+      ...verdict,
+      ...undecided(
+        `No final read succeeded on ${formatList([...unread].map(String))}`,
+        'Only a final read on every node shows that the nodes have converged. Look at the errors of these reads.',
+      ),
+    };
+  };
   return workloadChecker({
     ...rules,
-    judge(calls, { logs, nodesWithoutClients = [] }) {
-      const finals = answered(calls, FINAL_READ);
-      const verdict = judge(calls, finals);
-      const unread = new Set([
-        ...Object.keys(logs).filter((node) => !nodesWithoutClients.includes(node)),
-        ...callsOf(calls, FINAL_READ).map(({ invoke }) => invoke.value),
-      ]);
-      for (const { invoke } of finals) unread.delete(invoke.value);
-      if (verdict.valid === false || unread.size === 0) return verdict;
-      return {
-        ...verdict,
-        ...undecided(
-          `No final read succeeded on ${formatList([...unread].map(String))}`,
-          'Only a final read on every node shows that the nodes have converged. Look at the errors of these reads.',
-        ),
-      };
-    },
+    judge: (calls, context) =>
+      judgeWithBlankReads(calls, { f: FINAL_READ, empty }, (variant) => judgeNodes(variant, context)),
   });
 }
 
@@ -69,6 +76,7 @@ const SET = {
   name: 'eventual-set',
   functions: [...ADDS, 'read', FINAL_READ],
   harmless: ['topology'],
+  empty: [],
 };
 
 /** Only frequent reads can time an element. A workload whose reads become rare says from when on, and why. */
@@ -150,7 +158,7 @@ function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum:
   };
 }
 
-const COUNTER = { name: 'eventual-counter', functions: ['add', FINAL_READ], harmless: ['read'] };
+const COUNTER = { name: 'eventual-counter', functions: ['add', FINAL_READ], harmless: ['read'], empty: 0 };
 
 /** `eventual-counter`: `add` adds an integer, which may be negative. Fails if a final read is not a possible sum. */
 export const eventualCounter: WorkloadChecker = onEveryNode(COUNTER, (calls, finals) => {

@@ -13,7 +13,8 @@ import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Call, Operation, ProcessId } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { workloadChecker } from '../common/known-functions.ts';
-import { arePairs, FUNCTIONS, judgeEnded } from './kafka.ts';
+import { judgeWithBlankReads } from './blank-reads.ts';
+import { arePairs, FINAL_POLLS, FUNCTIONS, judgeEnded } from './kafka.ts';
 
 type Step = readonly [f: 'send' | 'poll', logOrMessages?: Json, message?: Json];
 
@@ -83,5 +84,8 @@ export const recordedKafka = workloadChecker({
   name: 'kafka',
   functions: [...FUNCTIONS, 'assign', 'subscribe'],
   harmless: ['crash', 'debug-topic-partitions'],
-  judge: (calls) => judgeEnded(withoutSteps(calls), lacksFinalPolls(calls)),
+  judge: (calls) =>
+    judgeWithBlankReads(withoutSteps(calls), FINAL_POLLS, (variant) =>
+      judgeEnded(variant, lacksFinalPolls(calls)),
+    ),
 });

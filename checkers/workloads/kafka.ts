@@ -41,8 +41,10 @@ import {
 } from '../common/elements.ts';
 import { finding, undecided, verdictOn } from '../common/findings.ts';
 import { workloadChecker, type WorkloadChecker } from '../common/known-functions.ts';
+import { judgeWithBlankReads } from './blank-reads.ts';
 
 export const FINAL_POLL = 'final-poll';
+export const FINAL_POLLS = { f: FINAL_POLL, empty: {} };
 const POLLS = ['poll', FINAL_POLL];
 export const FUNCTIONS = ['send', ...POLLS, 'commit', 'list-committed'];
 
@@ -368,7 +370,7 @@ export const kafkaKept: Checker = {
   ...workloadChecker({
     name: 'kafka-kept',
     functions: FUNCTIONS,
-    judge: (calls) => judgeKept(judgeLogs(calls)),
+    judge: (calls) => judgeWithBlankReads(calls, FINAL_POLLS, (variant) => judgeKept(judgeLogs(variant))),
   }),
   // Some stored runs have no final polls.
   applies: (history) => history.some(({ f }) => f === FINAL_POLL),

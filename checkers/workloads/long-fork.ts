@@ -12,8 +12,8 @@ import { UsageError } from '../../harness/base/errors.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import { isTransaction } from '../../harness/history/formats/fields/entry-fields.ts';
 import type { Call, Operation } from '../../harness/history/operation.ts';
-import type { Json } from '../../harness/base/json.ts';
-import { entriesOf } from '../common/calls.ts';
+import { equal, type Json } from '../../harness/base/json.ts';
+import { entriesOf, withUnusable } from '../common/calls.ts';
 import { Values } from '../common/values.ts';
 import { show, subjectOf } from '../../harness/history/words.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -36,6 +36,22 @@ function microOperations({ index, f, value }: Operation): readonly MicroOperatio
   throw new UsageError(
     `operation ${index}: expected ${f} to have a list of micro-operations such as ["r", 3, null], got ${show(value)}`,
   );
+}
+
+const isRead = ([f]: MicroOperation): boolean => f === 'r' || f === 'read';
+
+/** The reads of keys that the transaction does not write. Only these show the writes of others. */
+function readsIn(entry: Operation): readonly MicroOperation[] {
+  const steps = microOperations(entry);
+  if (steps.every(isRead)) return steps;
+  const writes = steps.filter((step) => !isRead(step));
+  return steps.filter((step) => isRead(step) && !writes.some(([, key]) => equal(key, step[1])));
+}
+
+/** Whether a call succeeded without the results of its reads. A request without steps may have been a read. */
+function lacksResults({ invoke, completion }: Call): boolean {
+  if (completion?.type !== 'ok' || readsIn(completion).length > 0) return false;
+  return invoke.value === null ? completion.value === null : readsIn(invoke).length > 0;
 }
 
 /**
@@ -83,7 +99,7 @@ const sizeOf = ({ shown, lacking }: Snapshot): number => shown.length + lacking.
 
 function snapshotOf(read: Answered, keys: Values): Snapshot {
   const [shown, lacking]: [number[], number[]] = [[], []];
-  for (const [, key, value] of microOperations(read.completion)) {
+  for (const [, key, value] of readsIn(read.completion)) {
     (value === null ? lacking : shown).push(keys.idOf(key));
   }
   return { read, shown, lacking };
@@ -174,11 +190,11 @@ function unexpectedWrites(
   const writes = new Writes(keys);
   for (const call of calls) {
     for (const [f, key, value] of microOperations(call.invoke))
-      if (f === 'w') writes.of(key, value).attempt(call);
+      if (f === 'w' || f === 'write') writes.of(key, value).attempt(call);
   }
   if (writes.isEmpty) return [];
   for (const read of reads) {
-    for (const [, key, value] of microOperations(read.completion)) {
+    for (const [, key, value] of readsIn(read.completion)) {
       if (value !== null) writes.of(key, value).appear(read);
     }
   }
@@ -187,23 +203,23 @@ function unexpectedWrites(
 
 function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
   const keys = new Values();
-  const reads = calls
-    .filter(hasAnswer)
-    .filter(({ completion }) => microOperations(completion).every(([f]) => f === 'r'));
+  const reads = calls.filter(hasAnswer).filter(({ completion }) => readsIn(completion).length > 0);
   const snapshots = reads.map((read) => snapshotOf(read, keys));
   const examined = {
-    judged: snapshots.filter((snapshot) => sizeOf(snapshot) > 0).length,
+    judged: snapshots.length,
     what: 'reads',
     remedy:
-      'A read is a transaction that succeeds and only reads. Make clients read several keys in one transaction.',
+      'Make clients read several keys in one transaction, and make sure that such transactions succeed.',
   };
-  const odd = snapshots.find((snapshot) => sizeOf(snapshot) !== (group ?? sizeOf(snapshot)));
+  const isOdd = (snapshot: Snapshot): boolean =>
+    sizeOf(snapshot) !== group && microOperations(snapshot.read.completion).every(isRead);
+  const odd = group === undefined ? undefined : snapshots.find(isOdd);
   if (odd !== undefined) {
     const why = `The read at operation ${odd.read.invoke.index} has ${sizeOf(odd)} keys instead of ${group ?? ''}.`;
     return { ...undecided('Reads take other groups', why), summary: why, examined };
   }
   const fork = forkIn(snapshots, keys);
-  return verdictOn(
+  const verdict = verdictOn(
     plural(snapshots.length, 'read'),
     [
       finding(
@@ -218,6 +234,10 @@ function judge(calls: readonly Call[], { group }: LongForkOptions): Verdict {
     { reads: snapshots.length },
     examined,
   );
+  const remedy =
+    'These transactions succeeded without the results of their reads. Record the steps with the values that were ' +
+    'read, or else record the transaction as failed.';
+  return withUnusable(verdict, calls.filter(lacksResults), remedy);
 }
 
 /** Fails if reads disagree on the order of writes. `unknown` if no read succeeded. */

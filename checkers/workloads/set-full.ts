@@ -32,7 +32,7 @@ import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { blame, labelRead } from '../common/blame.ts';
-import { withBlankReads } from './blank-reads.ts';
+import { judgeWithBlankReads } from './blank-reads.ts';
 import { FinalReads, finalReads, missedBy } from './final-reads.ts';
 
 /** The functions that add an element. Maelstrom's word is `broadcast`. */
@@ -191,12 +191,13 @@ export function judgeSet(
 
 /** Fails if elements are lost, missing, duplicated or unexpected. `unknown` if no read tests an element. */
 export function setFull(options: SetFullOptions = {}): WorkloadChecker {
+  const judge = (calls: readonly Call[]): Verdict => {
+    const [adds, reads] = [addsIn(calls), answered(calls, 'read')];
+    return judgeSet(adds, reads, finalReads(adds, reads), options);
+  };
   return perKey({
     name: 'set-full',
     functions: [...ADDS, 'read'],
-    judge(calls) {
-      const [adds, reads] = [addsIn(calls), answered(calls, 'read')];
-      return withBlankReads(calls, judgeSet(adds, reads, finalReads(adds, reads), options));
-    },
+    judge: (calls) => judgeWithBlankReads(calls, { f: 'read', empty: [] }, judge),
   });
 }

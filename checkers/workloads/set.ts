@@ -3,23 +3,27 @@
  * likes before. Each must show every element whose add had succeeded before, once, and no element that was not added.
  * An element whose add crashed may be there or not. set-full.ts and final-reads.ts have the rules.
  */
-import { withBlankReads } from './blank-reads.ts';
+import type { Verdict } from '../../harness/history/checker.ts';
+import type { Call } from '../../harness/history/operation.ts';
+import { judgeWithBlankReads } from './blank-reads.ts';
 import { answered, returnOf } from '../common/elements.ts';
 import { finalReads } from './final-reads.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { ADDS, addsIn, judgeSet } from './set-full.ts';
 
+function judge(calls: readonly Call[]): Verdict {
+  const [adds, reads] = [addsIn(calls), answered(calls, 'read')];
+  const found = new Set(finalReads(adds, reads));
+  // Jepsen judges the read that returned last, so that one always counts.
+  const end = reads.reduce((latest, read) => Math.max(latest, returnOf(read)), -1);
+  const finals = reads.filter((read) => found.has(read) || returnOf(read) === end);
+  return judgeSet(adds, finals, finals);
+}
+
 /** Fails if a final read of the set has missing or unexpected elements. `unknown` if no final read tests one. */
 export const set: WorkloadChecker = perKey({
   name: 'set',
   functions: [...ADDS, 'read'],
-  judge(calls) {
-    const [adds, reads] = [addsIn(calls), answered(calls, 'read')];
-    const found = new Set(finalReads(adds, reads));
-    // Jepsen judges the read that returned last, so that one always counts.
-    const end = reads.reduce((latest, read) => Math.max(latest, returnOf(read)), -1);
-    const finals = reads.filter((read) => found.has(read) || returnOf(read) === end);
-    return withBlankReads(calls, judgeSet(adds, finals, finals));
-  },
+  judge: (calls) => judgeWithBlankReads(calls, { f: 'read', empty: [] }, judge),
 });

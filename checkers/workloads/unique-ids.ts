@@ -5,17 +5,20 @@
 import type { Problem, Verdict } from '../../harness/history/checker.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { entriesOf } from '../common/calls.ts';
+import { entriesOf, withUnusable } from '../common/calls.ts';
 import { Values } from '../common/values.ts';
 import { show } from '../../harness/history/words.ts';
 import { plural } from '../../harness/base/words.ts';
-import { answered } from '../common/elements.ts';
+import { answered, isBlank } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 import { blame } from '../common/blame.ts';
 
 const CALLS_NAMED = 8;
+const NIL_REMEDY =
+  'These calls returned nil, which may hide a repeated id. Record a call without an id as failed, or pass ' +
+  '--nil-reads unknown to splitbrain check.';
 
 interface Repeated {
   readonly value: Json;
@@ -53,12 +56,13 @@ function judge(calls: readonly Call[]): Verdict {
     what: 'generated ids',
     remedy: 'At least two calls of generate must succeed, each with its id as the value.',
   };
-  return verdictOn(
+  const verdict = verdictOn(
     checked,
     [finding('duplicated', found, duplicated)],
     { generated: generated.length },
     examined,
   );
+  return withUnusable(verdict, calls.filter(isBlank), NIL_REMEDY);
 }
 
 /** Fails if two calls returned the same id. `unknown` if fewer than two returned one. */

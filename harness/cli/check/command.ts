@@ -17,6 +17,7 @@ import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
 import { FORMAT_NAMES } from '../../history/formats/read.ts';
 import { formatFileCount } from '../../tasks/check/files.ts';
+import { NIL_MEANINGS } from '../../tasks/check/nil-reads.ts';
 import { planJobs, runJobs } from '../../tasks/check/jobs.ts';
 import { parseCheckOptions, type CheckArguments } from './options.ts';
 import type { CheckerName, Consistency } from '../../tasks/check/property.ts';
@@ -140,6 +141,12 @@ export function checkCommand(): Command {
       '--ignore <functions>',
       'skip these operations, which must not change state, such as ping,compact; repeatable',
       collect,
+    )
+    .addOption(
+      new Option(
+        '--nil-reads <meaning>',
+        'what a read of nil means: the object was absent, or its value is unknown and the read is skipped',
+      ).choices(NIL_MEANINGS),
     )
     .option('--only-key <value>', 'check only the operations of this key')
     .addOption(

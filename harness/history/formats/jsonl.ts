@@ -101,7 +101,7 @@ class JsonlParser implements HistoryParser {
 /**
  * The first line of our recorder's files. Other programs write the same fields in another order; jepsen-json reads
  * those. If another program writes exactly like our recorder, its files are read as foreign files, with two exceptions:
- * a gap between indices is an error, and a read that returns nil is taken to have found nil.
+ * a gap between indices is an error, and Knossos's rule for reads of nil does not apply.
  */
 const FIRST_LINE = /^\{"index":\d+,"time":-?\d+,"process":(\d+|"nemesis"),"type":"\w+","f":"/;
 

@@ -65,7 +65,10 @@ export function findFormat(name: string): Format {
 export interface HistoryStream {
   readonly format: FormatName;
   /** What the reader has learnt about the file. Complete after the last operation. */
-  readonly info: Pick<HistoryBuilder, 'timeless' | 'notes' | 'clients' | 'doubts' | 'isTimed' | 'areJepsens'>;
+  readonly info: Pick<
+    HistoryBuilder,
+    'timeless' | 'notes' | 'clients' | 'doubts' | 'isTimed' | 'areJepsens' | 'paths'
+  >;
   /**
    * All operations in order, in batches of some thousand. Can be iterated once. Throws a UsageError with file, line,
    * field and the expected value if the file is malformed. Only the current batch is in memory, except for an entry

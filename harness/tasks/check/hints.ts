@@ -9,14 +9,14 @@ import { isTransaction } from '../../history/formats/fields/entry-fields.ts';
 import { WRITING } from '../../history/formats/fields/vocabulary.ts';
 import { ASKING } from '../../history/formats/independent.ts';
 import { pairCalls, type Call, type Operation } from '../../history/operation.ts';
-import type { FormatName } from '../../history/formats/read.ts';
 import { canonical, equal, isJsonObject, setElements, type Json } from '../../base/json.ts';
 import { hasSteps, TRANSACTIONAL, type Batches, type Transform, type Subject } from './transforms.ts';
+import { findWrapping, type Access, type Wrapping } from './wrapped-reads.ts';
 
 interface ReadAs extends Subject {
-  readonly format: FormatName;
   readonly isInitGiven: boolean;
   readonly isKeyGiven: boolean;
+  readonly isNilSettled: boolean;
 }
 
 type Hint = (calls: readonly Call[], read: ReadAs) => string | undefined;
@@ -46,9 +46,21 @@ export class HistoryHead implements Transform {
     const calls = pairCalls(this.#entries);
     const all =
       this.#read.checker === undefined
-        ? [otherInitialState, unsplitTuples, transactions, numbersAsTexts, silentReads, emptyReads]
+        ? [
+            otherInitialState,
+            unsplitTuples,
+            transactions,
+            numbersAsTexts,
+            wrappedReads,
+            silentReads,
+            emptyReads,
+          ]
         : [unsplitTuples, numbersAsTexts];
     return all.flatMap((hint) => hint(calls, this.#read) ?? []);
+  }
+
+  findWrapping(): Wrapping | undefined {
+    return findWrappedValues(pairCalls(this.#entries), this.#read);
   }
 }
 
@@ -185,13 +197,27 @@ const numbersAsTexts: Hint = (calls) => {
   return undefined;
 };
 
-/** Suspects that a read of nil means "unknown", as in Jepsen. Our own format takes nil as an ordinary value. */
-const silentReads: Hint = (calls, { format, init = null, model }) => {
-  const applies = format === 'jsonl' && init !== null && REGISTERS.includes(model);
-  if (!applies || !calls.some((call) => getReadValue(call) === null)) return undefined;
+function findWrappedValues(calls: readonly Call[], { model, checker }: Subject): Wrapping | undefined {
+  if (checker !== undefined || !REGISTERS.includes(model)) return undefined;
+  const listAccesses = (getValue: (call: Call) => Json | undefined, among: readonly Call[]): Access[] =>
+    among.map((call) => ({ call, value: getValue(call) ?? null })).filter(({ value }) => value !== null);
+  const happened = calls.filter(({ completion }) => completion?.type !== 'fail');
+  const reads = calls.filter(({ invoke }) => ASKING.has(invoke.f));
+  return findWrapping(listAccesses(getWrittenValue, happened), listAccesses(getReadValue, reads));
+}
+
+const wrappedReads: Hint = (calls, read) => {
+  const wrapping = findWrappedValues(calls, read);
+  return wrapping && `${wrapping.mismatch}; record only the value as the result of a read`;
+};
+
+/** Suspects that a read of nil means "unknown", as in Jepsen, because the object did not begin as nil. */
+const silentReads: Hint = (calls, { init = null, model, isNilSettled }) => {
+  const applies = model === 'counter' || (init !== null && REGISTERS.includes(model));
+  if (isNilSettled || !applies || !calls.some((call) => getReadValue(call) === null)) return undefined;
   return (
-    'reads of nil were checked as if they had found nil; ' +
-    "if nil means that the value is unknown, as in Jepsen's histories, add --format jepsen-json"
+    'reads of nil were checked as if they had found no value; ' +
+    "if nil means that the client learned nothing, as in Jepsen's histories, add --nil-reads unknown"
   );
 };
 

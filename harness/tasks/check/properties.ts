@@ -65,7 +65,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   linearizable: {
     adjective: 'linearizable',
     meaning: 'each operation takes effect at one moment between its invocation and its return',
-    accepts: ['--algorithm', '--init', '--key none', '--memory', '--model', '--witness'],
+    accepts: ['--algorithm', '--init', '--key none', '--memory', '--model', '--nil-reads', '--witness'],
     honoursTimeout: true,
     async check(source, options, { onProgress }) {
       const { checkLinearizable } = await import('../../../checkers/linearizable/index.ts');
@@ -88,7 +88,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   sequential: {
     adjective: 'sequentially consistent',
     meaning: "all operations fit one order that preserves each client's order; real time is ignored",
-    accepts: ['--init', '--memory', '--model', '--witness'],
+    accepts: ['--init', '--memory', '--model', '--nil-reads', '--witness'],
     isTimeless: true,
     async check(source, options, listener) {
       const { checkSequential } = await import('../../../checkers/weaker/sequential.ts');
@@ -101,7 +101,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   sessions: {
     adjective: 'session-consistent',
     meaning: 'each client gets read-your-writes, monotonic reads, monotonic writes and writes-follow-reads',
-    accepts: ['--init', '--model'],
+    accepts: ['--init', '--model', '--nil-reads'],
     models: REGISTERS,
     needsClients: true,
     async check(source, _, listener) {
@@ -113,7 +113,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   '2-atomic': {
     adjective: '2-atomic',
     meaning: 'every read returns one of the two latest values',
-    accepts: ['--init', '--model'],
+    accepts: ['--init', '--model', '--nil-reads'],
     models: REGISTERS,
     async check(source, _, listener) {
       const { checkTwoAtomicity } = await import('../../../checkers/weaker/two-atomicity.ts');
@@ -124,7 +124,7 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
   staleness: {
     adjective: 'fresh enough',
     meaning: 'every read returns a value that was the latest at most --max-staleness before the read began',
-    accepts: ['--init', '--max-staleness', '--model'],
+    accepts: ['--init', '--max-staleness', '--model', '--nil-reads'],
     models: REGISTERS,
     async check(source, { maxStalenessNs = 0 }, listener) {
       const { freshness, measureStaleness } = await import('../../../checkers/weaker/staleness.ts');
@@ -149,17 +149,17 @@ async function compareWithKnossos(
   { valid, keys, tookMs }: LinearizableResult,
 ): Promise<readonly string[]> {
   const isKnossos = JEPSEN_FORMATS.includes(format) && (model === 'register' || model === 'cas-register');
-  if (valid !== false || !isKnossos || options.explain === false) return [];
+  if (valid !== false || !isKnossos || options.explain === false || options.nilReads !== undefined) return [];
   const blamesNil = keys.every(
     (key) => key.valid !== false || [...key.core, ...key.stuck].some(({ text }) => text === 'read → nil'),
   );
   const timeoutMs = Math.min(options.timeoutMs - tookMs, Math.max(RECHECK_MS_MIN, 2 * tookMs));
   if (!blamesNil || timeoutMs <= 0 || !(await canReadTwice(path))) return [];
-  const { result } = await checkFile(path, { ...options, timeoutMs, skipsNilReads: true, explain: false });
+  const { result } = await checkFile(path, { ...options, timeoutMs, nilReads: 'unknown', explain: false });
   if ((result as LinearizableResult).valid !== true) return [];
   return [
     'without its reads of nil, the history is linearizable. Knossos lets a read of nil match any value, so it ' +
-      'does not see this violation. If nil means that a read got no response, record that read as fail',
+      'does not see this violation. If nil means that a read got no response, add --nil-reads unknown',
   ];
 }
 
@@ -254,7 +254,9 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
     const { notes = [], ...found } = await (name === 'isolation'
       ? check(source)
       : checkWithResponses(source, reading, check));
-    const judgement = weighEvidence(found, source.leftOut());
+    const weighed = weighEvidence(found, source.leftOut());
+    const doubt = found.valid === true ? source.findDoubt() : undefined;
+    const judgement = doubt === undefined ? weighed : overrule(weighed, 'unknown', doubt);
     const hints = 'summary' in judgement ? nameHints(String(judgement.summary)) : [];
     const all = [...notes, ...hints, ...source.notes(judgement, property.isAboutTransactions)];
     return {

@@ -51,6 +51,7 @@ export type SpecialOption =
   | '--memory'
   | '--model'
   | '--negative-balances'
+  | '--nil-reads'
   | '--sequential-keys'
   | '--siblings'
   | '--total'

@@ -27,10 +27,10 @@ export async function withReadings<Result extends Found>(
   check: (source: CheckSource, options: CheckOptions) => Promise<Result>,
 ): Promise<Result> {
   const begun = performance.now();
-  const [first, doubts] = await withSource(
+  const [first, source] = await withSource(
     path,
     options,
-    async (source) => [await check(source, options), source.info.doubts] as const,
+    async (opened) => [await check(opened, options), opened] as const,
   );
   const recheckWithin =
     (limitMs: number): Recheck<Result> =>
@@ -43,7 +43,10 @@ export async function withReadings<Result extends Found>(
       });
     };
   const recheckBriefly = recheckWithin(Math.max(BRIEF.minMs, BRIEF.factor * (performance.now() - begun)));
+  const { doubts } = source.info;
   const { reversedLine, tiedLine, cutLine } = doubts;
+  const unwrapped = first.valid === false && (await recheckUnwrapped(source, options, recheckBriefly));
+  if (unwrapped !== false) return { ...overrule(first, 'unknown', unwrapped), notes: source.notes() };
   if (first.valid === false && cutLine !== undefined) {
     const cut = await recheckBriefly({ isCut: true, explain: false });
     if (cut !== undefined && cut.valid !== false) return overrule(first, 'unknown', describeCutLine(cutLine));
@@ -63,6 +66,23 @@ export async function withReadings<Result extends Found>(
 function usesRealTime({ consistency, levels, assume }: CheckOptions): boolean {
   if (levels === undefined || assume?.linearizableKeys === true) return consistency !== 'sequential';
   return levels.some((level) => TIMED.definitionOf(level).order === 'real-time');
+}
+
+/** Says why a violation is in doubt, if it rests only on the shape of the reads' results (wrapped-reads.ts). */
+async function recheckUnwrapped<Result extends Found>(
+  source: CheckSource,
+  { fields }: CheckOptions,
+  recheck: Recheck<Result>,
+): Promise<string | false> {
+  const wrapping = source.findWrapping();
+  if (wrapping === undefined) return false;
+  const { paths } = source.info;
+  const output = [...(paths.result ?? paths.output ?? paths.value ?? ['value']), wrapping.part].join('.');
+  if ((await recheck({ fields: { ...fields, output }, explain: false }))?.valid !== true) return false;
+  return (
+    `The history fails only because ${wrapping.mismatch}. ` +
+    `Add --field output=${output} to check that part of each result.`
+  );
 }
 
 /** Looks for a violation of the own order of a client that lost it in a tie (see history/formats/fields/ties.ts). */

@@ -5,7 +5,7 @@ import { observeEntries, overrule, type Judgement, type CheckOptions } from './p
 import type { CheckSource } from './source.ts';
 
 /** Runs the check. If it finds no violation, a response that differs from its request overrules its verdict. */
-export async function checkWithResponses<Found extends Judgement>(
+export async function checkWithResponses<Found extends Judgement & { readonly notes?: readonly string[] }>(
   source: CheckSource,
   { checker }: CheckOptions,
   check: (source: CheckSource) => Promise<Found>,
@@ -17,6 +17,10 @@ export async function checkWithResponses<Found extends Judgement>(
   const found = await check(observeEntries(source, (batch) => responses.add(batch)));
   const mayReturnSums = (checker ?? model ?? '').endsWith('counter');
   const objection = responses.findObjection((_, repeats) => !mayReturnSums || repeats >= REPEATS_MIN);
-  if (objection === undefined || found.valid === false) return found;
-  return overrule(found, objection.valid, objection.problem.explanation);
+  if (found.valid === false) return found;
+  if (objection !== undefined) return overrule(found, objection.valid, objection.problem.explanation);
+  const unchecked = responses
+    .listWithResults()
+    .map((f) => `the results of ${f} mean nothing to this check; to check them too, write a model`);
+  return { ...found, notes: [...(found.notes ?? []), ...unchecked] };
 }

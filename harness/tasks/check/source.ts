@@ -26,6 +26,8 @@ import { locateHistory, type HistoryFile } from './files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
 import { Preview, type Batches, type Transform, chooseTransforms } from './transforms.ts';
 import { FailedWrites, HistoryHead } from './hints.ts';
+import { chooseNilTransforms, type NilMeaning } from './nil-reads.ts';
+import type { Wrapping } from './wrapped-reads.ts';
 
 /** How to read a file. Absent options follow from the format or from the entries. */
 export interface SourceOptions
@@ -45,8 +47,8 @@ export interface SourceOptions
   readonly order?: 'file' | 'time';
   /** Whether a history of transactions may consist of completions only. */
   readonly mayLackInvocations?: boolean;
-  /** Whether to leave out a register's reads of nil, as Knossos does, even if the register begins with nil. */
-  readonly skipsNilReads?: boolean;
+  /** What a read of nil means. Default: see nil-reads.ts. */
+  readonly nilReads?: NilMeaning;
 }
 
 export interface CheckSource {
@@ -64,6 +66,10 @@ export interface CheckSource {
   holdsTransactions(): Promise<boolean>;
   /** The operations that were read but left out of the check. Complete after the last entry. */
   leftOut(): readonly LeftOut[];
+  /** Why the history cannot pass without a further option. Complete after the last entry. */
+  findDoubt(): string | undefined;
+  /** Where the results of reads have the written values, if they wrap them. */
+  findWrapping(): Wrapping | undefined;
   /**
    * Notes for the user on how the file was read, one sentence each; complete after the last entry. Given the outcome
    * of the check, they also name the clients in it and the mistakes in the file that may explain a violation.
@@ -129,22 +135,25 @@ function createSource(
   const model = options.model ?? defaults?.model;
   const given = options.init === undefined ? undefined : parseValue(options.init, format);
   const init = given === undefined && model === defaults?.model ? defaults?.init : given;
-  const subject = { format, model, checker, init };
+  const subject = { model, checker, init };
   const head = new HistoryHead({
     ...subject,
     isInitGiven: given !== undefined,
     isKeyGiven: options.key !== undefined,
+    isNilSettled: options.nilReads !== undefined,
   });
+  const { onlyKey, nilReads: meaning } = options;
+  const isJepsens = recordedBy === 'jepsen' || options.format !== undefined;
+  const writes = new FailedWrites();
   const transforms: readonly Transform[] = [
     new FunctionNames(options, model),
-    ...chooseTransforms(stream, subject, options.skipsNilReads),
+    ...chooseTransforms(subject),
+    ...(onlyKey === undefined ? [] : [{ apply: (all: Batches) => filterByKey(path, onlyKey, format, all) }]),
+    ...chooseNilTransforms(stream, subject, { meaning, isJepsens }),
     head,
   ];
   const all = transforms.reduce<Batches>((batches, transform) => transform.apply(batches), stream.operations);
-  const writes = new FailedWrites();
-  const operations = new Preview(
-    writes.apply(options.onlyKey === undefined ? all : filterByKey(path, options.onlyKey, format, all)),
-  );
+  const operations = new Preview(writes.apply(all));
   const changesEntries =
     (options.rename ?? options.ignore ?? options.onlyKey ?? options.key ?? options.fields) !== undefined;
   const readSteps = changesEntries || options.order === 'time' ? undefined : stream.readSteps;
@@ -158,6 +167,8 @@ function createSource(
     operations,
     holdsTransactions: async () => readSteps !== undefined || operations.beginsWithTransaction(),
     leftOut: () => transforms.flatMap(({ leftOut = [] }) => leftOut),
+    findDoubt: () => transforms.find(({ doubt }) => doubt !== undefined)?.doubt,
+    findWrapping: () => head.findWrapping(),
     notes: (outcome, areTransactions = false) => [
       ...(outcome?.valid === false && !areTransactions ? head.findHints() : []),
       ...writes.notes,
@@ -252,21 +263,25 @@ async function* filterByKey(path: string, text: string, format: FormatName, oper
   /** Operations whose key is the typed text as a string. `7` selects the key "7" if no key is the number 7. */
   const alike: Operation[] = [];
   const others = new Set<string>();
-  /** Keys of open invocations by process, since completions may leave them out. */
-  const open = new Map<Operation['process'], Json>();
+  /** The open invocation of each process. Either it or its completion may leave out the key. */
+  const open = new Map<Operation['process'], Operation>();
   for await (const batch of operations) {
     for (const operation of batch) {
-      const { process, type, key = open.get(process) } = operation;
-      if (type === 'invoke' && key !== undefined) open.set(process, key);
+      const { process, type } = operation;
+      const invocation = type === 'invoke' ? undefined : open.get(process);
+      if (type === 'invoke') open.set(process, operation);
       else open.delete(process);
+      const key = invocation?.key === undefined ? operation.key : invocation.key;
       if (process === 'nemesis' || key === undefined) continue;
       const name = canonical(key);
-      if (name === wanted) found.push(operation);
-      else if (key === text) alike.push(operation);
-      else if (others.size < KEYS_NAMED) others.add(name);
+      const kept = name === wanted ? found : key === text ? alike : undefined;
+      if (invocation !== undefined && invocation.key === undefined) kept?.push({ ...invocation, key });
+      kept?.push(operation);
+      if (kept === undefined && others.size < KEYS_NAMED) others.add(name);
     }
   }
-  if (found.length + alike.length > 0) yield found.length > 0 ? found : alike;
+  if (found.length + alike.length > 0)
+    yield (found.length > 0 ? found : alike).sort((a, b) => a.index - b.index);
   else if (others.size === 0) {
     throw new UsageError(`${path}: no operation has a key; if values are [key, value], add --key tuple`);
   } else {

@@ -6,7 +6,7 @@ import { UsageError } from '../../base/errors.ts';
 import type { LeftOut } from '../../history/checker.ts';
 import { isTransaction } from '../../history/formats/fields/entry-fields.ts';
 import { isClient, type Operation } from '../../history/operation.ts';
-import type { FormatName, HistoryStream } from '../../history/formats/read.ts';
+import type { FormatName } from '../../history/formats/read.ts';
 import type { Json } from '../../base/json.ts';
 
 /** Entries in batches, as they are read. */
@@ -50,12 +50,11 @@ export interface Transform {
   readonly notes?: readonly string[];
   /** The operations that the check does not get. Complete after the last entry. */
   readonly leftOut?: readonly LeftOut[];
+  /** Why the history cannot pass without a further option. Complete after the last entry. */
+  readonly doubt?: string | undefined;
 }
 
 export const JEPSEN_FORMATS: readonly FormatName[] = ['jepsen-json', 'jepsen-edn', 'etcd-log'];
-
-/** The models that `SilentReads` applies to. Checks without a model (undefined) are about registers too. */
-const REGISTERS: readonly (string | undefined)[] = ['register', 'cas-register', undefined];
 
 /** What a history is checked against. */
 export interface Subject {
@@ -66,57 +65,12 @@ export interface Subject {
   readonly init: Json | undefined;
 }
 
-/** The transforms that a model or checker needs. `skipsNilReads`: even if the register begins with nil. */
-export function chooseTransforms(
-  { format, info }: HistoryStream,
-  { model, checker, init = null }: Subject,
-  skipsNilReads = false,
-): Transform[] {
+/** The transforms that a model or checker needs. */
+export function chooseTransforms({ model, checker }: Subject): Transform[] {
   if (TRANSACTIONAL.includes(model)) return [nameTransactions(isTransaction)];
   // This checker also takes plain reads and writes, whose values may be any lists.
   if (checker === 'durability') return [nameTransactions(hasSteps)];
-  if (model === 'fifo-queue') return [new Drains()];
-  const isKnossos = checker === undefined && JEPSEN_FORMATS.includes(format) && REGISTERS.includes(model);
-  return isKnossos && (init !== null || skipsNilReads) ? [new SilentReads(info, init)] : [];
-}
-
-/**
- * Drops reads that returned nil from a register that has an initial value. Jepsen's clients return nil if they know no
- * value, and Knossos allows that in any state. If the register begins with nil, nil is an ordinary value. So it is in
- * the files of other programs, where a read of nil may show lost data.
- */
-class SilentReads implements Transform {
-  readonly #init: Json;
-  readonly #info: HistoryStream['info'];
-  #count = 0;
-
-  constructor(info: HistoryStream['info'], init: Json) {
-    this.#info = info;
-    this.#init = init;
-  }
-
-  async *apply(batches: Batches): Batches {
-    for await (const batch of batches) {
-      const kept = this.#info.areJepsens
-        ? batch.filter(({ type, f, value }) => type !== 'ok' || f !== 'read' || value !== null)
-        : batch;
-      this.#count += batch.length - kept.length;
-      yield kept;
-    }
-  }
-
-  get leftOut(): readonly LeftOut[] {
-    return this.#count === 0 ? [] : [{ f: 'read', count: this.#count, matters: false }];
-  }
-
-  get notes(): readonly string[] {
-    if (this.#count === 0) return [];
-    return [
-      `Reads that returned nil (${this.#count}) were skipped: where a register begins with ` +
-        `${JSON.stringify(this.#init)}, nil means that the value is unknown (Knossos's rule). ` +
-        'With --init null, nil is a value.',
-    ];
-  }
+  return model === 'fifo-queue' ? [new Drains()] : [];
 }
 
 /** Models whose only operations are transactions. */

@@ -50,7 +50,7 @@ function maelstromProperty(
 ): Property {
   return workloadProperty(
     meaning,
-    [],
+    name === 'recordedEcho' ? [] : ['--nil-reads'],
     async () => (await import('../../../checkers/workloads/maelstrom-recorded.ts'))[name],
   );
 }
@@ -58,12 +58,12 @@ function maelstromProperty(
 export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
   set: workloadProperty(
     'every final read shows each added element once, and no other',
-    [],
+    ['--nil-reads'],
     async () => (await import('../../../checkers/workloads/set.ts')).set,
   ),
   'set-full': workloadProperty(
     'like set, and no earlier read has duplicates or unknown elements, or exceeds --max-staleness',
-    ['--max-staleness'],
+    ['--max-staleness', '--nil-reads'],
     async ({ maxStalenessNs }) => {
       const { setFull } = await import('../../../checkers/workloads/set-full.ts');
       return setFull(defined({ maxStalenessNs }));
@@ -71,7 +71,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
   ),
   counter: workloadProperty(
     'each read returns a sum that was possible while it ran',
-    ['--init'],
+    ['--init', '--nil-reads'],
     async (_, source) => {
       const { counter } = await import('../../../checkers/workloads/counter.ts');
       return counter({ init: getInitialSum(source) });
@@ -87,12 +87,12 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
   ),
   'unique-ids': workloadProperty(
     'no id is generated twice',
-    [],
+    ['--nil-reads'],
     async () => (await import('../../../checkers/workloads/unique-ids.ts')).uniqueIds,
   ),
   bank: workloadProperty(
     'each read returns balances with the same --total, and none is negative',
-    ['--negative-balances', '--total'],
+    ['--negative-balances', '--nil-reads', '--total'],
     async ({ total, negativeBalances }) => {
       const { bank } = await import('../../../checkers/workloads/bank.ts');
       return bank(defined({ total, negativeBalances }));
@@ -104,17 +104,21 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
   }),
   'causal-reverse': workloadProperty(
     'a read that shows a write also shows, before it, all writes that finished before that write began',
-    ['--unordered'],
+    ['--nil-reads', '--unordered'],
     async ({ unordered = false }) => {
       const { causalReverse } = await import('../../../checkers/workloads/causal-reverse.ts');
       return causalReverse({ unordered });
     },
   ),
   kafka: {
-    ...workloadProperty('each message of a log has one offset, and polls skip no message', [], async () => {
-      const { recordedKafka } = await import('../../../checkers/workloads/kafka-recorded.ts');
-      return recordedKafka;
-    }),
+    ...workloadProperty(
+      'each message of a log has one offset, and polls skip no message',
+      ['--nil-reads'],
+      async () => {
+        const { recordedKafka } = await import('../../../checkers/workloads/kafka-recorded.ts');
+        return recordedKafka;
+      },
+    ),
     needsClients: true,
   },
   broadcast: maelstromProperty(
@@ -133,7 +137,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
   echo: maelstromProperty('each request gets its own text back in the response', 'recordedEcho'),
   durability: workloadProperty(
     'the last read of each key shows what was acknowledged; also for transactions that append or write',
-    ['--siblings'],
+    ['--nil-reads', '--siblings'],
     async ({ siblings = false }) => {
       const { durability } = await import('../../../checkers/durability/checker.ts');
       return durability({ siblings });

@@ -354,7 +354,8 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [json(...done(0, 'read', null, 0), ...done(0, 'write', 1)), '--consistency sessions', 1, /add --init 0/],
   ],
   'reads of nil in a file that is laid out as ours are': [
-    [OURS, '--model register --init 0', 1, /reads of nil .* add --format jepsen-json/],
+    [OURS, '--model register --init 0', 1, /reads of nil .* add --nil-reads unknown/],
+    [OURS, '--model register --init 0 --nil-reads unknown', 0, /Skipped: read \(1\)/],
     [OURS, '--model register --init 0 --format jepsen-json', 0, /Knossos's rule/],
   ],
   'answers that are not in the field for values': [

@@ -46,3 +46,23 @@ describe('entries that lack a field', () => {
     });
   }
 });
+
+describe('a success without an invocation', () => {
+  const CHECKS = {
+    checkSequential: (history) => checkers.checkSequential(history, register),
+    checkSessions: (history) => checkers.checkSessions(history),
+    durability: (history) => checkers.durability().check(history, { logs: {}, timeoutMs: 60_000 }),
+  };
+  const valid = historyOf(['write', 1, 1], ['read', null, 1]);
+  const unpaired = [...valid, { ...valid[3], index: 4, value: 2 }];
+
+  for (const [name, check] of Object.entries(CHECKS)) {
+    it(`should be refused by ${name}, which passes the history without it`, async () => {
+      assert.equal((await check(valid)).valid, true);
+      await assert.rejects(async () => check(unpaired), {
+        name: 'UsageError',
+        message: /operation 4: process 1 completes read, but has no operation open/,
+      });
+    });
+  }
+});

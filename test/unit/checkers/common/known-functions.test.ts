@@ -68,11 +68,14 @@ for (const [checker, before, proof] of WORKLOADS) {
 
 describe('a read that succeeded with nil', () => {
   for (const [checker, before, proof] of WORKLOADS.filter(([, , [[, , f]]]) => f === 'read')) {
-    it(`should withhold the pass of ${checker.name} only if it is last`, () => {
+    it(`should withhold the pass of ${checker.name} if it is last, or wrong for an empty object`, () => {
       const blank = alone(1, 'read', null, null);
       assert.equal(judged(checker, ...before, ...proof, ...blank).valid, 'unknown');
       const { valid, examined } = judged(checker, ...before, ...blank, ...proof);
-      assert.deepEqual([valid, examined?.leftOut], [true, [{ f: 'read', count: 1, matters: false }]]);
+      // The other checkers allow stale reads.
+      const matters = ['counter', 'bank'].includes(checker.name);
+      assert.equal(valid, matters ? 'unknown' : true);
+      assert.deepEqual(examined?.leftOut, [{ f: 'read', count: 1, matters }]);
     });
   }
 });

@@ -144,7 +144,7 @@ describe('questions about a history', () => {
   it('should leave out reads that returned nil for an unknown value', async () => {
     const path = file(
       [...alone(0, 'write', 1), ...alone(0, 'read', null, 1), ...alone(0, 'read', null, null)],
-      'jepsen-json',
+      'jepsen-edn',
     );
     const silent = await check('sessions', path, { init: '0' });
     assert.deepEqual([silent.valid, silent.notes.length], [true, 1]);

@@ -99,10 +99,11 @@ describe('checkFile', () => {
       [2 * value, 'ok', 'write', value],
     ]);
     const path = file('long.json', [...writes.flat(), ...alone(3, 'read', null, null)], 'jepsen-json');
-    const silent = await checkFile(path, { model: 'register', init: '0' });
+    const silent = await checkFile(path, { model: 'register', init: '0', format: 'jepsen-json' });
     assert.deepEqual([silent.valid, silent.result.operations], [true, 39_999]);
     assert.match(silent.notes.join(' '), /returned nil \(2\) were skipped/);
     assert.equal((await checkFile(path, { model: 'register' })).valid, false);
+    assert.equal((await checkFile(path, { model: 'register', init: '0' })).valid, 'unknown');
   });
 
   it('should split by the keys whose place the user gives', async () => {

@@ -1,0 +1,279 @@
+/**
+ * A pass never rests on a skipped response that could have shown a violation. Every model, property and checker of
+ * `splitbrain check` has a valid history here. Its marked response is damaged in several ways, and must then not pass.
+ */
+import assert from 'node:assert/strict';
+import { models } from '../../../../../checkers/models/index.ts';
+import { UsageError } from '../../../../../harness/base/errors.ts';
+import { checkers, consistencies } from '../../../../../harness/tasks/check/properties.ts';
+import { checkText } from './check-text.ts';
+
+/** An operation of process 0. `more` has further fields of both its entries. */
+const call = (f, argument, result = argument, more = {}) => ({ f, argument, result, more });
+/** The operation whose response gets damaged. */
+const marked = (f, result, argument = null) => ({ ...call(f, argument, result), isMarked: true });
+const read = (result) => call('read', null, result);
+
+const REGISTER = [call('write', 2), call('write', 1), read(1), marked('read', 1), read(1)];
+const COUNTER = [call('add', 3), read(3), marked('read', 3), read(3)];
+const BANK = [
+  call('transfer', { from: 0, to: 1, amount: 2 }),
+  read([3, 7]),
+  marked('read', [3, 7]),
+  read([3, 7]),
+];
+const set = (f) => [call(f, 1), read([1]), marked('read', [1])];
+const transactions = (write, shown) => {
+  const [asked, got] = [[['r', 'x', null]], [['r', 'x', shown]]];
+  return [call('txn', [[write, 'x', 1]]), marked('txn', got, asked), call('txn', asked, got)];
+};
+const container = (put, take) => [call(put, 1), marked(take, 1), call(take, null)];
+const PUT = { Type: 'put-operation', Put: { Key: 'x', Value: { Value: '1' } } };
+const FOUND = { Count: 1, KVs: [{ Key: 'x', Value: { Value: '1' }, ModRevision: 2 }] };
+
+/** The options, the operations, and an initial value other than the default, if the check takes one. */
+const SUBJECTS = [
+  [{ model: 'register' }, REGISTER, '0'],
+  [{ model: 'cas-register' }, REGISTER, '0'],
+  [{ model: 'kv' }, [call('put', 'a'), marked('get', 'a'), call('get', null, 'a')], '""'],
+  [{ model: 'multi-register' }, transactions('w', 1), '{"x":0}'],
+  [{ model: 'multi-list' }, transactions('append', [1]), '{"y":[0]}'],
+  [{ model: 'fenced-lock' }, [call('acquire', null, 1), call('release', null), marked('acquire', 2)], '0'],
+  [{ model: 'fifo-queue' }, container('enqueue', 'dequeue'), '[]'],
+  [{ model: 'stack' }, container('push', 'pop'), '[]'],
+  [{ model: 'priority-queue' }, container('insert', 'poll'), '[]'],
+  [{ model: 'set' }, [...set('add'), read([1])], '[1]'],
+  [{ model: 'set' }, [call('add', 1), marked('contains', true, 1), read([1])], '[1]'],
+  [{ model: 'counter' }, COUNTER, '0'],
+  [{ model: 'list-append' }, [...set('append'), read([1])], '[]'],
+  [{ model: 'bank', init: '[5,5]' }, BANK],
+  [
+    { model: 'znodes' },
+    [
+      call('create', { name: 'x', data: 1 }, { name: 'x', zxid: 1 }),
+      marked('get', { data: 1, version: 0, zxid: 1 }, { name: 'x' }),
+      call('children', null, ['x']),
+    ],
+  ],
+  [
+    { model: 'etcd', fields: { input: 'value', output: 'value' } },
+    [
+      call('txn', { Txn: { OperationsOnSuccess: [PUT] } }, { Revision: 2, Txn: { Results: [{}] } }),
+      marked('range', { Revision: 2, Range: FOUND }, { Range: { Start: 'x' } }),
+    ],
+  ],
+  ...consistencies.map((consistency) => [{ consistency, model: 'register' }, REGISTER, '0']),
+  [{ levels: ['strict-serializable'] }, transactions('w', 1), '0'],
+  [{ levels: ['strict-serializable'] }, transactions('append', [1])],
+  [{ checker: 'set' }, set('add')],
+  [{ checker: 'set-full' }, set('add')],
+  [{ checker: 'set-full', maxStalenessNs: 0 }, [...set('add'), read([1])]],
+  [{ checker: 'counter' }, COUNTER, '0'],
+  [{ checker: 'bank' }, BANK],
+  [{ checker: 'causal-reverse' }, set('write')],
+  [{ checker: 'total-queue' }, container('enqueue', 'dequeue')],
+  [{ checker: 'total-queue' }, [call('enqueue', 1), marked('drain', [1])]],
+  [{ checker: 'long-fork' }, transactions('w', 1)],
+  [{ checker: 'durability' }, REGISTER.slice(0, -1)],
+  [{ checker: 'durability', siblings: true }, set('write')],
+  [{ checker: 'durability' }, transactions('append', [1]).slice(0, -1)],
+  [
+    { checker: 'kafka' },
+    [
+      call('send', 'a', [0, 'a'], { key: 'x' }),
+      call('poll', { x: 0 }, { x: [[0, 'a']] }),
+      marked('final-poll', { x: [[0, 'a']] }, { x: 0 }),
+    ],
+  ],
+  [{ checker: 'echo' }, [call('echo', 'a'), marked('echo', 'b', 'b')]],
+  ...[
+    ['broadcast', 'broadcast', [1]],
+    ['g-set', 'add', [1]],
+    ['g-counter', 'add', 1],
+    ['pn-counter', 'add', 1],
+  ].map(([checker, f, whole]) => [
+    { checker },
+    [call(f, 1), marked('final-read', whole, 'n1'), call('final-read', 'n1', whole)],
+  ]),
+];
+
+/** Any value is a good id, so `unique-ids` has a test of its own. The responses of these locks have no result. */
+const WITHOUT_SUBJECT = ['unique-ids', 'mutex', 'semaphore', 'read-write-lock'];
+
+const DAMAGES = { nil: null, 'no value': undefined, 'a map': { strange: 'x' }, 'a string': 'strange' };
+
+/** Our format as the recorder writes it, as the guide does, and as one list. */
+const FORMS = {
+  recorded: (entries) =>
+    entries.map((entry, index) => JSON.stringify({ index, time: index, ...entry })).join('\n'),
+  plain: (entries) => entries.map((entry) => JSON.stringify(entry)).join('\n'),
+  list: (entries) => JSON.stringify(entries),
+};
+
+function toEntries(calls) {
+  return calls.flatMap(({ f, argument, result, more }) => [
+    { process: 0, type: 'invoke', f, value: argument, ...more },
+    { process: 0, type: 'ok', f, value: result, ...more },
+  ]);
+}
+
+const damage = (calls, result) => calls.map((each) => (each.isMarked ? { ...each, result } : each));
+const check = (calls, options) => checkText(FORMS.plain(toEntries(calls)), options);
+const judge = async (calls, options) => (await check(calls, options)).valid;
+
+/** The verdict, or the message of a refusal. */
+async function tryCheck(text, options) {
+  try {
+    return (await checkText(text, options)).valid;
+  } catch (error) {
+    if (error instanceof UsageError) return error.message;
+    throw error;
+  }
+}
+
+describe('a damaged response', () => {
+  it('should be tried with every model and every checker', () => {
+    const tried = [
+      ...SUBJECTS.map(([{ model, checker }]) => checker ?? `model ${model}`),
+      ...WITHOUT_SUBJECT,
+    ];
+    const isTried = (name) => tried.includes(name) || WITHOUT_SUBJECT.includes(name.replace('model ', ''));
+    const all = [...Object.keys(models).map((model) => `model ${model}`), ...checkers];
+    assert.deepEqual(
+      all.filter((name) => !isTried(name)),
+      [],
+    );
+  });
+
+  for (const [options, calls, init] of SUBJECTS) {
+    const { f } = calls.find(({ isMarked }) => isMarked);
+    it(`to ${f} should not pass with ${JSON.stringify(options)}`, async () => {
+      for (const given of init === undefined ? [options] : [options, { ...options, init }]) {
+        for (const [form, write] of Object.entries(FORMS)) {
+          const where = `${form}, --init ${given.init}`;
+          assert.equal(await tryCheck(write(toEntries(calls)), given), true, where);
+          for (const [name, result] of Object.entries(DAMAGES)) {
+            const valid = await tryCheck(write(toEntries(damage(calls, result))), given);
+            assert.notEqual(valid, true, `${name}, ${where}`);
+          }
+        }
+      }
+    });
+  }
+});
+
+describe('a read of nil', () => {
+  const ZERO = { model: 'register', init: '0' };
+
+  for (const [options, calls] of [
+    [ZERO, REGISTER],
+    [{ ...ZERO, consistency: 'sessions' }, REGISTER],
+    [{ checker: 'counter' }, COUNTER],
+    [{ checker: 'bank' }, BANK],
+    [{ checker: 'set' }, set('add')],
+    SUBJECTS.find(([{ checker }]) => checker === 'g-counter'),
+  ]) {
+    it(`should be unknown with ${JSON.stringify(options)} until --nil-reads settles it`, async () => {
+      const lost = damage(calls, null);
+      const { valid, withheld, summary } = await check(lost, options);
+      assert.equal(valid, 'unknown');
+      assert.match(withheld ?? summary, /--nil-reads absent .*--nil-reads unknown/);
+      assert.equal(await judge(lost, { ...options, nilReads: 'absent' }), false);
+      assert.equal(await judge(lost, { ...options, nilReads: 'unknown' }), true);
+    });
+  }
+
+  it('should pass before the object is created', async () => {
+    assert.equal(await judge([read(null), ...REGISTER], ZERO), true);
+    assert.equal(await judge([read(0), read(null), ...REGISTER], ZERO), 'unknown');
+    assert.equal(await judge([read(null), ...COUNTER], { checker: 'counter' }), true);
+    assert.equal(await judge([read(null), ...COUNTER], { model: 'counter' }), true);
+  });
+
+  it('should be in doubt only on its own key', async () => {
+    const onKey = (key, calls) => calls.map((each) => ({ ...each, more: { key } }));
+    assert.equal(await judge([...onKey('a', REGISTER), ...onKey('b', [read(null)])], ZERO), true);
+    const lost = [...onKey('a', REGISTER), ...onKey('b', damage(REGISTER, null))];
+    assert.equal(await judge(lost, { ...ZERO, onlyKey: 'a' }), true);
+    assert.equal(await judge(lost, { ...ZERO, onlyKey: 'b' }), 'unknown');
+  });
+
+  it('should not hide another violation, or end its session', async () => {
+    for (const consistency of ['linearizable', 'sequential', 'sessions']) {
+      const options = { ...ZERO, consistency };
+      assert.equal(await judge([call('write', 1), read(null), read(0)], options), false, consistency);
+      assert.equal(await judge([call('write', 1), read(null), read(1)], options), 'unknown', consistency);
+    }
+  });
+
+  it('should not pass as an id', async () => {
+    const ids = (...results) => results.map((result) => call('generate', null, result));
+    assert.equal(await judge(ids(1, 2), { checker: 'unique-ids' }), true);
+    assert.equal(await judge(ids(1, null, 2), { checker: 'unique-ids' }), 'unknown');
+    assert.equal(await judge(ids(1, null, 2), { checker: 'unique-ids', nilReads: 'unknown' }), true);
+    assert.equal(await judge(ids(1, null, 1), { checker: 'unique-ids' }), false);
+  });
+});
+
+describe('a response', () => {
+  it('should be checked if only the response has the key', async () => {
+    const history = (f, first, last) => {
+      const calls = [call(f, 1), read(first), read(last)].map((each) => ({ ...each, more: { key: 'a' } }));
+      return FORMS.plain(toEntries(calls).with(4, { process: 0, type: 'invoke', f: 'read', value: null }));
+    };
+    for (const [options, f, right, wrong] of [
+      [{ model: 'register', onlyKey: 'a' }, 'write', 1, 2],
+      [{ checker: 'set' }, 'add', [1], []],
+    ]) {
+      assert.equal(await tryCheck(history(f, right, right), options), true);
+      assert.equal(await tryCheck(history(f, right, wrong), options), false);
+    }
+  });
+
+  it('should count for a long fork if its transaction also writes', async () => {
+    const txn = (x, y, ...writes) =>
+      call('txn', [['r', 'x', null], ['r', 'y', null], ...writes], [['r', 'x', x], ['r', 'y', y], ...writes]);
+    const before = [call('txn', [['w', 'x', 1]]), call('txn', [['w', 'y', 1]]), txn(1, null)];
+    assert.equal(await judge([...before, txn(1, 1, ['w', 'z', 1])], { checker: 'long-fork' }), true);
+    assert.equal(await judge([...before, txn(null, 1, ['w', 'z', 1])], { checker: 'long-fork' }), false);
+  });
+
+  it('should not be skipped by durability because its request has no steps', async () => {
+    const calls = transactions('append', [1]);
+    const lost = [...calls, read([['r', 'x', []]])];
+    assert.equal(await judge([...calls, call('ping', null, 'pong')], { checker: 'durability' }), true);
+    assert.equal(await judge(lost, { checker: 'durability' }), 'unknown');
+    assert.equal(await judge(lost, { checker: 'durability', rename: new Map([['read', 'txn']]) }), false);
+  });
+
+  it('should keep the session guarantees from passing if a cas missed without an explanation', async () => {
+    const missing = (expected) => [call('write', 1), read(1), call('cas', [expected, 2], false)];
+    assert.equal(await judge(missing(0), { consistency: 'sessions' }), true);
+    assert.equal(await judge(missing(1), { consistency: 'sessions' }), 'unknown');
+    assert.equal(await judge([...missing(1), read(null)], { consistency: 'sessions' }), false);
+  });
+
+  it('should be named in a note if it has a result that no check reads', async () => {
+    const notes = async (second) =>
+      (await check([call('add', 1), call('add', 1, second), read(2)], { model: 'counter' })).notes.join();
+    assert.match(await notes(2), /the results of add mean nothing to this check/);
+    assert.doesNotMatch(await notes(1), /results/);
+  });
+
+  it('should be unknown if it only wraps the written value, and fail if that value is wrong too', async () => {
+    for (const [wrap, output] of [
+      [(value, version) => ({ version, value }), 'value.value'],
+      [(value, version) => [`v${version}`, value], 'value.1'],
+    ]) {
+      const versioned = (last) => [call('write', 1), read(wrap(1, 1)), call('write', 2), read(wrap(last, 2))];
+      const { valid, withheld } = await check(versioned(2), { model: 'register' });
+      assert.deepEqual([valid, /--field output=(\S+)/.exec(withheld)[1]], ['unknown', output]);
+      assert.equal(await judge(versioned(2), { model: 'register', fields: { output } }), true);
+      assert.equal(await judge(versioned(1), { model: 'register', fields: { output } }), false);
+    }
+    const stale = [call('write', 'a'), call('write', 'b'), read({ value: 'a' })];
+    const { valid, notes } = await check(stale, { model: 'register' });
+    assert.equal(valid, false);
+    assert.match(notes.join(), /has another shape than the read of it/);
+  });
+});
