@@ -73,7 +73,7 @@ export function withUnusable(verdict: Verdict, calls: readonly Call[], remedy: s
   const { valid, examined } = verdict;
   if (calls.length === 0 || examined === undefined) return verdict;
   const leftOut = [...(examined.leftOut ?? []), ...leftOutOf(calls, () => valid !== false)];
-  return { ...verdict, examined: { ...examined, leftOut, remedy } };
+  return { ...verdict, examined: { ...examined, leftOut, ...(valid !== false && { remedy }) } };
 }
 
 /**

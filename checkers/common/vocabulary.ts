@@ -1,12 +1,16 @@
 /**
  * Fills in `examined` for checkers that recognise operations by name. A user's workload may have operations of its own,
  * and these usually do no harm. But if the history lacks a function that the checker needs, an unknown function may be
- * that one under another name. Then it could change the verdict.
+ * that one under another name. Then it could change the verdict. So could a response whose shape the
+ * checker cannot read.
  */
 import type { Verdict } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
-import { isClient, type History } from '../../harness/history/operation.ts';
+import { callsAt, isClient, type History, type Operation } from '../../harness/history/operation.ts';
+import { show } from '../../harness/history/words.ts';
+import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import { formatList } from '../../harness/base/words.ts';
+import { withUnusable } from './calls.ts';
 
 export interface Vocabulary {
   /** What the checker judges, in the plural. */
@@ -17,6 +21,8 @@ export interface Vocabulary {
   readonly excusing?: readonly string[];
   /** Further functions that the checker reads, or knows to be harmless. */
   readonly others?: readonly string[];
+  /** For each function whose results the checker needs, whether it can read a result. */
+  readonly results?: Readonly<Record<string, (result: Json) => boolean>>;
 }
 
 /** Adds `examined` to the verdict, and makes the verdict `unknown` if that evidence is too weak. */
@@ -32,8 +38,35 @@ export function examinedBy(words: Vocabulary, history: History, judged: number, 
   const leftOut = [...used].flatMap(([f, { length }]) => (known.has(f) ? [] : { f, count: length, matters }));
   const names = formatList(deciding.map((same) => same.map((f) => `"${f}"`).join(' or ')));
   const remedy = `The checker needs ${names} to succeed: use these names, run longer, or inject fewer faults.`;
-  return requireEvidence({
-    ...verdict,
-    examined: { judged, what, leftOut, ...(deciding.length > 0 && { remedy }) },
-  });
+  const examined = { judged, what, leftOut, ...(deciding.length > 0 && { remedy }) };
+  return requireEvidence(withUnreadable({ ...verdict, examined }, history, words.results));
+}
+
+/** Whether a result is an object with a number in each of these fields. */
+export function hasNumbers(result: Json | undefined, ...fields: readonly string[]): boolean {
+  return isJsonObject(result) && fields.every((field) => typeof result[field] === 'number');
+}
+
+/** Adds the successes whose results the checker cannot read. */
+export function withUnreadable(
+  verdict: Verdict,
+  history: History,
+  results: Vocabulary['results'] = {},
+): Verdict {
+  const isUnreadable = ({ type, f, value }: Operation): boolean =>
+    type === 'ok' && Object.hasOwn(results, f) && !results[f](value);
+  const entries = history.filter((entry) => isUnreadable(entry) && isClient(entry));
+  if (entries.length === 0) return verdict;
+  const [{ f, index, value }] = entries;
+  const remedy =
+    `The checker cannot read ${show(value)}, the result of the ${f} at operation ${index}. ` +
+    'Make the client return the result that the checker describes, or report the operation as failed.';
+  return withUnusable(
+    verdict,
+    callsAt(
+      entries.map((entry) => entry.index),
+      history,
+    ),
+    remedy,
+  );
 }

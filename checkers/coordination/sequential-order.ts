@@ -18,13 +18,14 @@ import { subjectOf } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { sketchCalls, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 import { askedName } from './session-facts.ts';
 
 const WORDS: Vocabulary = {
   what: 'sequential nodes',
   needed: [['create'], ['children']],
   others: ['delete', 'get', 'set'],
+  results: { create: (result) => hasNumbers(result, 'zxid'), children: Array.isArray },
 };
 const NUMBER = /\d{10}$/;
 

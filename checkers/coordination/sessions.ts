@@ -20,6 +20,7 @@
  */
 import { sum } from '../../harness/base/collections.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
+import { isJsonObject } from '../../harness/base/json.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import type { Call, History } from '../../harness/history/operation.ts';
 import type { Lane } from '../../harness/history/figure.ts';
@@ -44,6 +45,7 @@ const WORDS: Vocabulary = {
   what: 'lists of registered nodes',
   needed: [['register'], ['list']],
   others: ['touch', 'sleep', 'close'],
+  results: { list: Array.isArray, register: (result) => isJsonObject(result) && 'session' in result },
 };
 
 const ms = (nanos: number): string => `${(nanos / NANOS_PER_MS).toFixed(3)} ms`;

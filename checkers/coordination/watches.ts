@@ -28,9 +28,16 @@ import { subjectOf } from '../../harness/history/words.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { firstAndLast, sketchCalls, type Labelled, type Sketch, judgeSketches } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = { what: 'watch notifications', needed: [['watch'], ['set']] };
+const WORDS: Vocabulary = {
+  what: 'watch notifications',
+  needed: [['watch'], ['set']],
+  results: {
+    set: (result) => hasNumbers(result, 'version', 'zxid'),
+    watch: (result) => isJsonObject(result) && isJsonObject(result['seen']) && isJsonObject(result['event']),
+  },
+};
 const NO_EVENT = 'no-event';
 
 /** Time limits that certainly hold, in milliseconds. */

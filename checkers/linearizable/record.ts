@@ -4,6 +4,7 @@
  */
 import { type Operation, isClient, requireNumber } from '../../harness/history/operation.ts';
 import { ABSENT, type CallColumns, Calls, newColumns, NEVER, resized } from './calls.ts';
+import { unpairedError } from '../common/calls.ts';
 import { Values } from '../common/values.ts';
 
 const INITIAL_CAPACITY = 256;
@@ -59,9 +60,13 @@ export class CallRecorder {
     this.#open[process] = call;
   }
 
-  #complete({ index, time, type, value, key }: Operation, process: number): void {
+  #complete(entry: Operation, process: number): void {
+    const { index, time, type, value, key } = entry;
     const call = this.#open[process];
-    if (call === undefined) return;
+    if (call === undefined) {
+      if (type === 'ok') throw unpairedError(entry);
+      return;
+    }
     this.#open[process] = undefined;
     const columns = this.#columns;
     if (type === 'fail') this.#failed.push(call);

@@ -14,6 +14,7 @@ import { canonical, isJsonObject, asList, type Json } from '../../harness/base/j
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { byKey } from '../common/calls.ts';
+import { hasNumbers } from '../common/vocabulary.ts';
 import { UPDATES } from './holds.ts';
 
 /** A write that the resource accepted. */
@@ -49,6 +50,15 @@ function effectOf(value: Json, call: Call): Effect[] {
   if (typeof id !== 'string' || typeof base !== 'number' || typeof version !== 'number') return [];
   return [{ id, token: typeof token === 'number' ? token : null, base, version, call }];
 }
+
+const isEffect = (result: Json): boolean =>
+  hasNumbers(result, 'base', 'version') && isJsonObject(result) && typeof result['id'] === 'string';
+
+/** The results that `resourcesOf` can read. */
+export const RESOURCE_RESULTS = {
+  ...Object.fromEntries(UPDATES.map((f) => [f, isEffect])),
+  read: isJsonObject,
+};
 
 function resourceOf(calls: readonly Call[]): ResourceHistory {
   const done = calls.filter(({ completion }) => completion?.type === 'ok');

@@ -13,21 +13,29 @@
  *
  * It does not matter whether two holders overlap. With fencing they may.
  */
+import type { Json } from '../../harness/base/json.ts';
 import type { Checker } from '../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import type { Named } from '../../harness/history/tag.ts';
-import { resourcesOf, type Effect, type ResourceHistory } from './effects.ts';
+import { RESOURCE_RESULTS, resourcesOf, type Effect, type ResourceHistory } from './effects.ts';
 import { answerOf, byKey, entriesOf, nameOf, trackGreatest } from '../common/calls.ts';
 import { ASKS, asksForLock, isShared, LOCK_FUNCTIONS } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
 import { reported, sketchCalls, type Labelled, type Sketch } from '../common/sketch.ts';
 import { earlierWords } from '../common/blame.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 
 const WORDS: Vocabulary = {
   what: 'lock grants with a fencing token',
   needed: [ASKS],
   others: LOCK_FUNCTIONS,
+  results: {
+    ...RESOURCE_RESULTS,
+    // The result `false` means refused.
+    ...Object.fromEntries(
+      ASKS.map((f) => [f, (result: Json) => result === false || hasNumbers(result, 'token')]),
+    ),
+  },
 };
 
 /** An acquire or a campaign that returned a token. */

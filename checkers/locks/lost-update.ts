@@ -18,7 +18,13 @@ import type { History } from '../../harness/history/operation.ts';
 import { callMark, processLanes } from '../../harness/history/figure.ts';
 import { subjectOf } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
-import { resourcesOf, type Effect, type ReadOfResource, type ResourceHistory } from './effects.ts';
+import {
+  RESOURCE_RESULTS,
+  resourcesOf,
+  type Effect,
+  type ReadOfResource,
+  type ResourceHistory,
+} from './effects.ts';
 import { entriesOf, nameOf } from '../common/calls.ts';
 import { LOCK_FUNCTIONS, UPDATES } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
@@ -27,7 +33,12 @@ import { plural } from '../../harness/base/words.ts';
 import { earlierWords } from '../common/blame.ts';
 import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = { what: 'updates', needed: [UPDATES, ['read']], others: LOCK_FUNCTIONS };
+const WORDS: Vocabulary = {
+  what: 'updates',
+  needed: [UPDATES, ['read']],
+  others: LOCK_FUNCTIONS,
+  results: RESOURCE_RESULTS,
+};
 /** Number of overwritten updates that are drawn. */
 const LOST_SHOWN = 3;
 

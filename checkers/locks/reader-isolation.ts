@@ -16,12 +16,13 @@ import { answerOf, byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { endOfLease, LOCK_FUNCTIONS } from './holds.ts';
 import { writesDrawer, type DrawWrites } from './lock-figures.ts';
 import { reported, type Sketch } from '../common/sketch.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { examinedBy, hasNumbers, type Vocabulary } from '../common/vocabulary.ts';
 
 const WORDS: Vocabulary = {
   what: 'pairs of reads under a read lock',
   needed: [['acquire'], ['examine']],
   others: LOCK_FUNCTIONS,
+  results: { examine: (result) => hasNumbers(result, 'before', 'after') },
 };
 const WRITES_SHOWN = 3;
 const GRANTS: readonly string[] = ['acquire', 'renew'];

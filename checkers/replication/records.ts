@@ -10,7 +10,7 @@ import { UsageError } from '../../harness/base/errors.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call, type Operation } from '../../harness/history/operation.ts';
-import { isJsonObject } from '../../harness/base/json.ts';
+import { isJsonObject, type Json } from '../../harness/base/json.ts';
 import { byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { show } from '../../harness/history/words.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -26,9 +26,16 @@ import {
 } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { blame, earlierWords, labelledCalls } from '../common/blame.ts';
-import { examinedBy, type Vocabulary } from '../common/vocabulary.ts';
+import { examinedBy, withUnreadable, type Vocabulary } from '../common/vocabulary.ts';
 
-const WORDS: Vocabulary = { what: 'reads with records', needed: [['read']], excusing: ['append'] };
+/** Any other wrong shape is an error. */
+const RESULTS = { read: (result: Json) => result !== null, append: (result: Json) => result !== null };
+const WORDS: Vocabulary = {
+  what: 'reads with records',
+  needed: [['read']],
+  excusing: ['append'],
+  results: { read: RESULTS.read },
+};
 /** Characters of a record that a sentence or a label shows. */
 const LETTERS_SHOWN = 8;
 
@@ -55,7 +62,7 @@ export const recordAppend: Checker = {
     const missed = files.flatMap((file) => file.missed);
     const unread = files.flatMap((file) => file.unread);
     const checked = `${plural(records, 'acknowledged record')} in ${plural(files.length, 'file')}`;
-    return requireEvidence({
+    const verdict = {
       ...verdictOn(checked, [finding('lost', missed, explain)], { records }),
       examined: {
         judged: records - unread.length,
@@ -64,7 +71,8 @@ export const recordAppend: Checker = {
           unread.length === 0 ? [] : [{ f: 'append', count: unread.length, matters: missed.length === 0 }],
         remedy: 'An "append" must succeed, and a "read" of each file after its last append.',
       },
-    });
+    };
+    return requireEvidence(withUnreadable(verdict, history, RESULTS));
   },
 };
 

@@ -49,6 +49,7 @@ describe('entries that lack a field', () => {
 
 describe('a success without an invocation', () => {
   const CHECKS = {
+    checkLinearizable: (history) => checkers.checkLinearizable(history, register),
     checkSequential: (history) => checkers.checkSequential(history, register),
     checkSessions: (history) => checkers.checkSessions(history),
     durability: (history) => checkers.durability().check(history, { logs: {}, timeoutMs: 60_000 }),

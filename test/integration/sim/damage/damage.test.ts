@@ -146,6 +146,18 @@ const alwaysTrue: Checker = {
   }),
 };
 
+/** Functions whose results a checker skips unless they have their shape. It must then withhold its pass. */
+const SHAPED: Readonly<Record<string, readonly string[]>> = {
+  fencing: ['acquire', 'campaign'],
+  'lost-update': ['update', 'cas-update', 'read'],
+  'reader-isolation': ['examine'],
+  watches: ['watch', 'set'],
+  sessions: ['register', 'list'],
+  'sequential-order': ['create', 'children'],
+  'record-append': ['append', 'read'],
+  'record-integrity': ['read'],
+};
+
 const namesOf = (all: readonly Damaged[]): string[] => all.map(({ name }) => name);
 
 describe('the checkers of stock workloads', () => {
@@ -195,6 +207,19 @@ describe('the checkers of stock workloads', () => {
       it('should pass no damaged run', async () => {
         assert.deepEqual(await misjudged(checkers, damaged), []);
       });
+
+      for (const checker of checkers.filter(({ name }) => name in SHAPED)) {
+        it(`should not pass ${checker.name} if one result is nil`, async () => {
+          const results = SHAPED[checker.name].flatMap(
+            (f) => run.history.find((entry) => entry.type === 'ok' && entry.f === f) ?? [],
+          );
+          assert.notDeepEqual(results, []);
+          for (const entry of results) {
+            const history = run.history.with(entry.index, { ...entry, value: null });
+            assert.notEqual(await verdictOf([checker], { ...run, history }), true, entry.f);
+          }
+        });
+      }
 
       it('should be told from a checker that always says true', async () => {
         const all = await damagedRuns([alwaysTrue], run, shorter);

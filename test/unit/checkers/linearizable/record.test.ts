@@ -52,8 +52,8 @@ describe('recordCalls', () => {
     assert.equal(open.columns.result[0], ABSENT);
   });
 
-  it('should ignore a completion without an invocation', () => {
-    const stray = history([3, 'ok', 'read', 1], ...alone(0, 'read', null, 2));
+  it('should ignore a failure without an invocation', () => {
+    const stray = history([3, 'fail', 'read'], ...alone(0, 'read', null, 2));
     assert.deepEqual(told(recordCalls(stray)), [[0, 1, 2, 'read', null, 2]]);
   });
 
