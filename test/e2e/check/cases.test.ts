@@ -1,4 +1,4 @@
-/** Small histories on which `splitbrain check` once gave a wrong verdict, each beside the option or file that is right. */
+/** Small histories on which `splitbrain check` is easily wrong, each with its right exit code and its reason. */
 import { testCases } from '../../support/e2e/cases.ts';
 import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
