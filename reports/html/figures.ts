@@ -7,6 +7,7 @@ import { formatCount } from '../../harness/base/words.ts';
 import { cut, seconds } from '../words.ts';
 import { lanesPicture } from './lanes.ts';
 import { markup, scrolling, type Child, type Markup } from './markup.ts';
+import { findMemberCall, linkTo } from './viewer/links.ts';
 
 /** The most members that a ring shows side by side. Longer rings, and all rings on a phone, are drawn vertically. */
 const RING_ACROSS_MAX = 4;
@@ -34,18 +35,20 @@ function pictureOf(figure: Figure, story: Story, record: RunRecord): Markup {
     case 'lanes':
       return lanesPicture(figure, story, record);
     case 'ring':
-      return ring(figure);
+      return ring(figure, story);
     case 'table':
       return table(figure, record);
   }
 }
 
 /** The members in a row with arrows between them. The last arrow leads back to the first member. */
-function ring({ members }: RingFigure): Markup {
+function ring({ members }: RingFigure, { scene }: Story): Markup {
   const parts = members.map(({ name, lines, arrow, reason }, place) => {
     const next = (place + 1) % members.length;
+    const call = findMemberCall(name, scene);
     return markup`
-      <div class="member"><b>${name}</b>${lines.map((line) => markup`<code>${cut(line, TEXT_MAX)}</code>`)}</div>
+      <div class="member"${call && linkTo({ operation: call.invoke.index })}>
+        <b>${name}</b>${lines.map((line) => markup`<code>${cut(line, TEXT_MAX)}</code>`)}</div>
       <div class="arrow ${next === 0 ? 'back' : 'on'}">
         <b>${name} before ${members[next].name} (${arrow})</b>${cut(reason, TEXT_MAX)}</div>`;
   });

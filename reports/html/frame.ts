@@ -9,6 +9,8 @@ interface PageParts {
   /** The controls at the end of the top line. */
   readonly controls?: Child;
   readonly banner?: Child;
+  /** Stands between the banner and the main part as a child of the body, so that it can stay in view. */
+  readonly navigation?: Child;
   readonly main: Child;
   readonly footer?: string;
   /** Rules that are added to the report's style sheet. */
@@ -22,7 +24,7 @@ interface PageParts {
 }
 
 export function framedPage(parts: PageParts): string {
-  const { title, about, controls, banner, main, footer, style = '', script } = parts;
+  const { title, about, controls, banner, navigation, main, footer, style = '', script } = parts;
   const sheet = styleSheet(parts.extraRules) + style;
   const scripts = script === undefined ? '' : `script-src ${hashOf(script.code)}; `;
   const server = parts.served === true ? "connect-src 'self'; form-action 'self'; " : '';
@@ -41,7 +43,7 @@ export function framedPage(parts: PageParts): string {
   <div class="top"><span><span class="brand">splitbrain</span> · ${about}</span>${controls}</div>
   ${banner}
 </header>
-<main>${main}</main>
+${navigation}<main>${main}</main>
 <footer>${footer}</footer>
 ${script === undefined ? '' : markup`${script.data}\n<script>${trusted(script.code)}</script>`}
 </body>

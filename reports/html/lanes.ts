@@ -13,6 +13,8 @@ import { momentsIn, periodOf, timeOf, type Period } from '../scene.ts';
 import type { Story } from '../story.ts';
 import { cut, seconds } from '../words.ts';
 import { markup, scrolling, type Markup } from './markup.ts';
+import { faultName } from './page/fault-rows.ts';
+import { findCall, linkTo, type Link } from './viewer/links.ts';
 
 const BARS_MAX = 48;
 /** The style sheet has a class for each line of the grid, because the page's policy forbids style attributes. */
@@ -33,6 +35,8 @@ interface Bar {
   readonly to: number;
   readonly label: string;
   readonly look: NonNullable<Mark['look']> | 'done' | 'struck';
+  /** What a click selects. Default: the bar's period. */
+  readonly link?: Link | undefined;
 }
 
 interface Row {
@@ -81,16 +85,19 @@ function rowsOf(
   const marked = new Set<FaultRecord>();
   const rows = lanes.map((lane) => {
     const { name, node, marks } = lane;
-    const bars = marks.map((mark) => barOf(mark, record));
+    const bars = marks.map((mark): Bar => {
+      const call = findCall(mark, scene);
+      return { ...barOf(mark, record), link: call && { operation: call.invoke.index } };
+    });
     if (node === undefined || lanes.find((first) => first.node === node) !== lane) return { name, bars };
     const own = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_A_LANE);
     for (const fault of own) marked.add(fault);
-    const crashes = own.map((fault) => faultBar(fault, readEffect(fault).state, period));
+    const crashes = own.map((fault) => faultBar(fault, `${node} ${readEffect(fault).state}`, period, record));
     const earlier = loggedCrash(node, [period[0], own.at(0)?.start ?? period[1]], record);
     return { name, bars: [...bars, ...earlier, ...crashes] };
   });
   const others = suspects.filter((fault) => !marked.has(fault) && narrowToHeld(fault).start <= period[1]);
-  const bars = others.map((fault) => faultBar(fault, faultClause(fault, scene.nodes), period));
+  const bars = others.map((fault) => faultBar(fault, faultClause(fault, scene.nodes), period, record));
   return bars.length === 0 ? rows : [...rows, { name: bars.length === 1 ? 'fault' : 'faults', bars }];
 }
 
@@ -101,7 +108,7 @@ function loggedCrash(node: string, [from, to]: Period, record: RunRecord): Bar[]
   for (const entry of log) {
     const [label, time] = [CRASH_EVENTS.get(entry.event), timeOf({ logged: entry.time }, record)];
     if (label !== undefined && entry !== boot && time >= from && time <= to)
-      return [{ from: time, to: time, label, look: 'struck' }];
+      return [{ from: time, to: time, label: `${node} ${label}`, look: 'struck' }];
   }
   return [];
 }
@@ -113,14 +120,17 @@ function barOf({ from, to = from, label, look }: Mark, record: RunRecord): Bar {
   return { from: time(from), to: end, label, look: look ?? 'done' };
 }
 
-function faultBar(fault: FaultRecord, words: string | undefined, [from, to]: Period): Bar {
-  const { start, end = Infinity, family, kind } = narrowToHeld(fault);
-  const label = words !== undefined && words.length <= FAULT_LABEL_MAX ? words : `${family}: ${kind}`;
+function faultBar(fault: FaultRecord, words: string, [from, to]: Period, { results }: RunRecord): Bar {
+  const { start, end = Infinity, nodes } = narrowToHeld(fault);
+  const namesNode = nodes.length === 0 || nodes.some((node) => words.includes(node));
+  const label = namesNode && words.length <= FAULT_LABEL_MAX ? words : faultName(fault);
+  const place = results.faults.indexOf(fault);
   return {
     from: start < from && end > from ? -Infinity : start,
     to: end > to ? Infinity : end,
     label,
     look: 'struck',
+    link: place === -1 ? undefined : { fault: place },
   };
 }
 
@@ -134,7 +144,8 @@ function shape(bar: Bar, axis: Axis): Markup {
     Number.isFinite(to) && `until ${seconds(to)}`,
   ];
   const when = from === to ? `at ${seconds(from)}` : ends.filter(Boolean).join(' ');
-  return markup`<span class="${['mark', look, ...form].join(' ')} ${axis.place(bar)}" title="${when}"
+  const link = bar.link ?? { from, to: Number.isFinite(to) ? to : from, words: cut(label, LABEL_MAX) };
+  return markup`<span class="${['mark', look, ...form].join(' ')} ${axis.place(bar)}"${linkTo(link)} title="${when}"
     >${look === 'wrong' ? '✗ ' : ''}${cut(label, LABEL_MAX)}<span class="visually-hidden"> ${when}</span></span>`;
 }
 

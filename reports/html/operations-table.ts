@@ -8,6 +8,7 @@ import type { Json } from '../../harness/base/json.ts';
 import type { Scene } from '../scene.ts';
 import { seconds } from '../words.ts';
 import { markup, numberCells, scrolling, tableHead, type Child, type Markup } from './markup.ts';
+import { findCulprits, linkTo } from './viewer/links.ts';
 
 /** Rows of the visible table. A second, collapsed table has up to `ROWS_MAX`; results.json has all operations. */
 const ROWS_SHOWN = 12;
@@ -28,30 +29,35 @@ export function failedCalls(history: History): Call[] {
   return failed;
 }
 
-export function operationsTable(scene: Scene, failures: readonly Call[]): Child {
+export function operationsTable(scene: Scene, failures: readonly Call[], clients: number): Child {
   const { calls: named } = scene;
   if (named.length === 0) return undefined;
   const beside = failedMeanwhile(scene, failures);
   const all = [...named, ...beside].sort((left, right) => left.invoke.index - right.invoke.index);
   const failed = beside.length === 0 ? '' : ', and operations on the same key that failed meanwhile';
-  if (all.length <= ROWS_SHOWN) return table(`The operations to look at${failed}, by start time`, all, scene);
+  if (all.length <= ROWS_SHOWN)
+    return table(`The operations to look at${failed}, by start time`, all, scene, clients);
   // The last operations matter most: they contradict the earlier ones.
   const last = named.slice(-ROWS_SHOWN);
   const part = last.length < named.length ? `last ${last.length} of the ${named.length} ` : '';
   const first = all.length > ROWS_MAX ? `, the first ${ROWS_MAX}` : '';
   return markup`
-    ${table(`The ${part}operations to look at, by start time`, last, scene)}
+    ${table(`The ${part}operations to look at, by start time`, last, scene, clients)}
     <details>
       <summary>All ${all.length} operations${failed}</summary>
-      ${table(`By start time${first}`, all.slice(0, ROWS_MAX), scene)}
+      ${table(`By start time${first}`, all.slice(0, ROWS_MAX), scene, clients)}
     </details>`;
 }
 
-function table(caption: string, calls: readonly Call[], { culprit, labels }: Scene): Markup {
+function table(caption: string, calls: readonly Call[], scene: Scene, clients: number): Markup {
+  const culprits = findCulprits(scene);
+  const rows = calls.map((call) =>
+    operationRow(call, culprits.includes(call), scene.labels?.[call.invoke.index], clients),
+  );
   const content = markup`<table class="operations">
     <caption><span>${caption}</span></caption>
-    ${tableHead('Function', 'Key', 'Result', 'Process', 'Node', '#Began', '#Ended')}
-    <tbody>${calls.map((call) => operationRow(call, call === culprit, labels?.[call.invoke.index]))}</tbody></table>`;
+    ${tableHead('Function', 'Key', 'Result', 'Client', 'Node', '#Began', '#Ended')}
+    <tbody>${rows}</tbody></table>`;
   return scrolling('Table of operations', content);
 }
 
@@ -94,13 +100,15 @@ function repeated(value: Json): Child {
   return markup` <span class="hint">more than once: ${again.slice(0, REPEATED_MAX).join(', ')}${more}</span>`;
 }
 
-function operationRow(call: Call, isCulprit: boolean, label: string | undefined): Markup {
+function operationRow(call: Call, isCulprit: boolean, label: string | undefined, clients: number): Markup {
   const { invoke, completion } = call;
+  const client =
+    typeof invoke.process === 'number' && clients > 0 ? invoke.process % clients : invoke.process;
   const key = invoke.key === undefined ? '' : markup`<code>${showKey(invoke.key)}</code>`;
-  return markup`<tr class="${isCulprit ? 'culprit' : ''}">
+  return markup`<tr class="${isCulprit ? 'culprit' : ''}"${linkTo({ operation: invoke.index })}>
     <td class="wide">${isCulprit ? '✗ ' : ''}${invoke.f} ${code(invoke.value)}</td><td>${key}</td>
     <td class="wide">${completion?.type ?? 'info'} ${resultOf(call)}${label && markup` <strong>${label}</strong>`}</td>
-    <td>${invoke.process}</td><td>${nodeOf(call)}</td>
+    <td>${client}</td><td>${nodeOf(call)}</td>
     ${numberCells(seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time))}</tr>`;
 }
 

@@ -5,6 +5,8 @@ import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import type { LogEntry } from '../../harness/history/checker.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
+import type { Leadership } from '../../harness/store/results.ts';
+import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { narrowToHeld } from '../../harness/store/fault-record.ts';
 import { buildScene } from '../scene.ts';
 import { groupProblems } from '../story.ts';
@@ -39,6 +41,8 @@ function collectData(record: RunRecord, lines: readonly LogLine[], trace?: Trace
   const { plan, results, history } = record;
   return {
     concurrency: plan.concurrency,
+    nodes: plan.nodes,
+    leaders: results.leaders ?? findLoggedLeaders(lines),
     history: packHistory(history),
     faults: results.faults.map(narrowToHeld),
     problems: groupProblems(results).flatMap(({ problems, decides }, place): MarkedWindow[] => {
@@ -47,7 +51,7 @@ function collectData(record: RunRecord, lines: readonly LogLine[], trace?: Trace
     }),
     walks: walksOf(record),
     logs: packLogs(lines),
-    ...(trace === undefined ? {} : { trace: traceData(trace, plan.nodes) }),
+    ...(trace === undefined ? {} : { trace: traceData(trace) }),
   };
 }
 
@@ -66,8 +70,14 @@ export function walksOf({ results, history }: RunRecord): WalkData[] {
   });
 }
 
-function traceData({ items, from, to }: TracePart, nodes: readonly string[]): TraceData {
-  return { nodes, from, to, items: packTrace(items) };
+function traceData({ items, from, to, omitted }: TracePart): TraceData {
+  return { from, to, isWhole: omitted === 0, items: packTrace(items) };
+}
+
+function findLoggedLeaders(lines: readonly LogLine[]): Leadership[] {
+  return lines.flatMap(({ event, node, ms }) =>
+    event === 'became-leader' ? { node, time: ms * NANOS_PER_MS } : [],
+  );
 }
 
 /** The lines of all nodes in order of time, and the number of lines left out. */

@@ -1,12 +1,12 @@
 /**
  * The section "What failed and why": a card for each group of equal problems, with its explanation, figures and
- * operations. The first card leaves out what the first screen shows.
+ * operations. Only the first card is unfolded, and it leaves out what the first screen shows.
  */
 import { UNCAUGHT_KIND } from '../../harness/history/external/background.ts';
 import type { Call } from '../../harness/history/operation.ts';
 import { showKey } from '../../harness/history/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { periodOf, buildScene, timesOf, type Scene } from '../scene.ts';
+import { buildScene, type Scene } from '../scene.ts';
 import { countProblems, problemSentence } from '../../harness/history/problem-kind.ts';
 import { buildGroupStory, groupProblems, buildStory, type Story } from '../story.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -14,23 +14,25 @@ import { codeFrame } from './code-frame.ts';
 import { drawFigure } from './figures.ts';
 import { markup, section, type Child, type Markup } from './markup.ts';
 import { failedCalls, operationsTable } from './operations-table.ts';
-import { showButton, verdictClass } from './sections.ts';
+import { verdictClass } from './sections.ts';
+import { linkToProblem, showButton } from './viewer/links.ts';
 
 const CARDS_MAX = 20;
 const EXPLANATION_MAX = 200;
 const ALSO_MAX = 20;
 
-export function problemsSection(record: RunRecord): Markup {
+export function problemsSection(record: RunRecord): Markup | undefined {
   const groups = groupProblems(record.results);
-  const failures = groups.length === 0 ? [] : failedCalls(record.history);
+  if (groups.length === 0) return undefined;
+  const failures = failedCalls(record.history);
   const cards = groups
     .slice(0, CARDS_MAX)
     .map((group, place) => card(buildGroupStory(group, record), place + 1, failures, record));
   const rest = groups.length - cards.length;
   const content = markup`
-    ${groups.length === 0 ? markup`<p>No check found a problem.</p>` : cards}
+    ${cards}
     ${rest > 0 ? markup`<p>results.json has ${plural(rest, 'more kind')} of problem.</p>` : undefined}`;
-  return section('problems', 'What failed and why', content);
+  return section('problems', record.results.valid === true ? 'Findings' : 'What failed and why', content);
 }
 
 function card(story: Story, number: number, failures: readonly Call[], record: RunRecord): Markup {
@@ -44,15 +46,14 @@ function card(story: Story, number: number, failures: readonly Call[], record: R
     problem.explanation,
     summary,
   ]).slice(1);
-  const table = operationsTable(scene, failures);
+  const table = operationsTable(scene, failures, record.plan.concurrency);
   const isStack = problem.kind === UNCAUGHT_KIND;
   const paragraph = isStack ? markup`<pre>${problem.explanation}</pre>` : markup`<p>${explanation}</p>`;
   // A long explanation lists the operations, which the table shows more clearly.
   const isFolded = table !== undefined && explanation.length > EXPLANATION_MAX;
   return markup`
-    <article class="problem ${group.decides ? verdictClass(group.valid) : 'is-aside'}"
-      aria-labelledby="problem-${number}">
-      <h3 id="problem-${number}">${number}. ${problem.title}</h3>
+    <details class="problem ${group.decides ? verdictClass(group.valid) : 'is-aside'}"${number === 1 ? ' open' : ''}>
+      <summary><h3 id="problem-${number}">${number}. ${problem.title}</h3></summary>
       ${isTold ? '' : markup`<p><strong>${sentence}</strong> ${cause.join(' ')}</p>`}
       ${scene.figures.slice(isTold ? 1 : 0).map((figure) => drawFigure(figure, story, record))}
       ${isTold ? '' : codeFrame(problem.place)}
@@ -61,7 +62,7 @@ function card(story: Story, number: number, failures: readonly Call[], record: R
       <p class="hint">Found by ${group.foundBy}${aside}. ${outcome}</p>
       ${storyActions(story, number)}
       ${isTold ? '' : alsoSeen(story, record)}
-    </article>`;
+    </details>`;
 }
 
 /** Each text without the sentences of the texts before it. A checker may give one sentence in all its fields. */
@@ -78,7 +79,7 @@ function withoutRepeats(texts: readonly (string | undefined)[]): string[] {
 /** What was expected, and the buttons that lead to the proof. `number` counts the groups from 1. */
 export function storyActions({ problem, scene, mismatch }: Story, number: number): Markup {
   const walk = markup`<button type="button" data-walk="${number}">Walk the linearization</button>`;
-  const buttons = markup`${timelineButton(scene, ` problem ${number}`)}
+  const buttons = markup`${timelineButton(scene, problem.title, ` problem ${number}`)}
     ${problem.linearization === undefined ? '' : walk}`;
   return markup`<div class="actions">${mismatch === undefined ? '' : markup`<strong>${mismatch}</strong>`}
     ${buttons}</div>`;
@@ -90,18 +91,14 @@ export function alsoSeen({ also, group }: Story, record: RunRecord): Child {
   const items = group.problems.slice(1, 1 + ALSO_MAX).map((problem) => {
     const scene = buildScene(problem, record);
     const key = scene.key === undefined ? '' : `Key ${showKey(scene.key)}: `;
-    return markup`<li>${key}${problemSentence(problem)} ${timelineButton(scene, '')}</li>`;
+    return markup`<li>${key}${problemSentence(problem)} ${timelineButton(scene, problem.title, '')}</li>`;
   });
   const rest = countProblems(group.problems) - 1 - items.length;
   const more = rest === 0 ? '' : markup`<li>And ${plural(rest, 'more problem')} of this kind.</li>`;
   return markup`<details class="also"><summary>${also}</summary><ul>${items}${more}</ul></details>`;
 }
 
-function timelineButton({ calls, period }: Scene, hidden: string): Child {
-  const window = periodOf(timesOf(calls)) ?? period;
-  if (window === undefined) return undefined;
-  const [from, to] = window;
-  const margin = Math.max((to - from) * 0.15, 2e6);
-  const operations = calls.map(({ invoke }) => invoke.index);
-  return showButton(from - margin, to + margin, 'Show on the timeline', hidden, operations);
+function timelineButton(scene: Scene, title: string, hidden: string): Child {
+  const link = linkToProblem(scene, title);
+  return link && showButton(link, 'Show on the timeline', hidden);
 }

@@ -1,6 +1,6 @@
 /**
  * report.html: a single file that needs only a browser. Words and tables are static HTML. A script (page/) draws the
- * pictures from a compressed payload; both are inside the file.
+ * pictures from a compressed payload, and shows one tab at a time; both are inside the file.
  *
  * The page's security policy allows exactly this script and this style, by hash, and no connections. So the page works
  * offline, and text from a target can never run as code.
@@ -13,9 +13,9 @@ import { verdictWords } from '../words.ts';
 import { decisionsSection } from './decisions-section.ts';
 import { PAGES, firstScreen } from './first-screen.ts';
 import { framedPage } from './frame.ts';
-import { logsSection, timelineSection } from './live-sections.ts';
+import { chartsSection, walkSection } from './live-sections.ts';
 import { LIVE_STYLE } from './styles/live-style.ts';
-import { markup, trusted, type Markup } from './markup.ts';
+import { markup, trusted, type Child, type Markup } from './markup.ts';
 import { PAYLOAD_ID } from './page/data.ts';
 import { encodePayload, logLines } from './payload.ts';
 import { problemsSection } from './problems.ts';
@@ -24,18 +24,19 @@ import {
   checksSection,
   claimsSection,
   faultsSection,
-  guide,
+  guideSection,
   planSection,
   testedSection,
 } from './sections.ts';
 import { smallRunSection } from './small-run.ts';
 import { STORY_STYLE } from './styles/story-style.ts';
-import { traceSection } from './trace-section.ts';
+import { VIEWER_STYLE } from './styles/viewer-style.ts';
+import { viewerSection } from './viewer/viewer.ts';
 import { tracePart } from './trace-part.ts';
 import { toShownRecord } from '../shown-record.ts';
 import { selectOriginalRun, selectToldRun } from '../shrunk-run.ts';
 
-/** A section that the caller adds to the page, after the problems. */
+/** A section that the caller adds to the page. It gets a tab after that of the problems. */
 export interface ExtraSection {
   /** The id of the section's element. */
   readonly id: string;
@@ -64,19 +65,8 @@ export function htmlWith(extras: readonly ExtraSection[]): Reporter {
 /** The page without extra sections. harness/stock/html-report.ts has the page that commands write. */
 export const html = htmlWith([]);
 
-/** The sections after the problems and the extra sections. */
-const SECTIONS: readonly (readonly [id: string, title: string])[] = [
-  ['timeline', 'Timeline'],
-  ['charts', 'Latency and throughput'],
-  ['decisions', 'How commands were decided'],
-  ['messages', 'Messages'],
-  ['faults', 'Faults'],
-  ['logs', 'Logs'],
-  ['checks', 'Checks'],
-  ['tested', 'What was tested'],
-  ['claims', 'Claims'],
-  ['plan', 'Settings'],
-];
+/** A tab without content is left out. `id` is that of its first section. */
+type Tab = readonly [id: string, title: string, content: Child];
 
 function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string {
   const search = readSearch(record);
@@ -85,40 +75,34 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
   const { lines, omitted } = logLines(record);
   const trace = tracePart(record);
   const decisions = decisionsIn(record.logs);
-  const added = extras.map((extra) => extra.render(record));
-  const missing = new Set([
-    ...(trace === undefined ? ['messages'] : []),
-    ...(decisions === undefined ? ['decisions'] : []),
-  ]);
-  const small = smallRunSection(record);
-  const sections = [
-    ...(small === undefined ? [] : [['small-run', 'The deciding event']]),
-    ['problems', 'What failed'],
-    ...extras.filter((_, place) => added[place] !== undefined).map(({ id, title }) => [id, title]),
-    ...SECTIONS.filter(([id]) => !missing.has(id)),
+  const all: Tab[] = [
+    ['viewer', 'Timeline', viewerSection(record, { shown: lines.length, omitted }, trace)],
+    ['problems', results.valid === true ? 'Findings' : 'What failed', problemsSection(record)],
+    ['small-run', 'The deciding event', smallRunSection(record)],
+    ['walk', 'Linearization', walkSection(record)],
+    ...extras.map((extra): Tab => [extra.id, extra.title, extra.render(record)]),
+    ['faults', 'Faults', faultsSection(record)],
+    ['charts', 'Latency', chartsSection(record)],
+    ['decisions', 'Decisions', decisions && decisionsSection(decisions, record)],
+    ['checks', 'Checks and claims', [checksSection(record), claimsSection(record)]],
+    ['tested', 'What was tested', [testedSection(record), planSection(record)]],
+    ['guide', 'Help', guideSection()],
   ];
-  const links = sections.map(([id, title]) => markup`<li><a href="#${id}">${title}</a></li>`);
-  const main = markup`
-  <section aria-label="Guide">${guide()}</section>
-  ${small}
-  ${problemsSection(record)}
-  ${added}
-  ${timelineSection(record)}
-  ${decisions === undefined ? '' : decisionsSection(decisions, record)}
-  ${trace === undefined ? '' : traceSection(trace)}
-  ${faultsSection(record)}
-  ${logsSection(lines.length, omitted)}
-  ${checksSection(record)}
-  <div class="columns">${testedSection(record)}${claimsSection(record)}</div>
-  ${planSection(record)}`;
+  const tabs = all.filter(([, , content]) => content !== undefined);
+  const links = tabs.map(([id, title]) => markup`<li><a href="#${id}">${title}</a></li>`);
+  const main = tabs.map(
+    ([, title, content]) =>
+      markup`<div class="tab" tabindex="0" role="group" aria-label="${title}">${content}</div>`,
+  );
   const payload = trusted(encodePayload(record, lines, trace));
   return framedPage({
     title: `${verdictWords(results.valid).word}: ${plan.targetName}, ${plan.workload}, seed ${plan.seed}`,
     about: `run ${plan.runId}`,
     controls: markup`<button type="button" id="theme">Dark colours</button>`,
-    banner: markup`${firstScreen(record)}<nav aria-label="On this page"><ul>${links}</ul></nav>`,
+    banner: firstScreen(record),
+    navigation: markup`<nav id="tabs" aria-label="Parts of this report"><ul>${links}</ul></nav>`,
     main,
-    style: STORY_STYLE + LIVE_STYLE,
+    style: STORY_STYLE + LIVE_STYLE + VIEWER_STYLE,
     extraRules: extras.map(({ rules }) => rules).join(''),
     footer: `Made by splitbrain ${plan.versions.splitbrain} from the files in the run's directory. Works offline.`,
     script: {

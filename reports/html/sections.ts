@@ -25,6 +25,7 @@ import {
   verdictWords,
 } from '../words.ts';
 import { markup, numberCells, scrollingTable, section, type Markup } from './markup.ts';
+import { linkTo, showButton } from './viewer/links.ts';
 
 const DETAILS_MAX = 20_000;
 
@@ -70,7 +71,8 @@ function requestedWords({ nemesis, intervalMs }: RunRecord['plan']): string {
   return `${nemesis}, ${when}`;
 }
 
-export function claimsSection({ plan, results }: RunRecord): Markup {
+export function claimsSection({ plan, results }: RunRecord): Markup | undefined {
+  if (results.claims.length === 0) return undefined;
   const rows = claimsInOrder(results).map((claim) => {
     const { word, decides, note } = claimWords(claim);
     const { property, checker, valid } = claim;
@@ -80,7 +82,7 @@ export function claimsSection({ plan, results }: RunRecord): Markup {
   const table = scrollingTable('Table of claims', ['Verdict', 'Claim', 'Checked by', 'Note'], rows);
   const content = markup`
     <p class="hint">A violated claim fails the run, unless the claim does not apply under the injected faults.</p>
-    ${rows.length === 0 ? markup`<p>No claim was tested in this run.</p>` : table}`;
+    ${table}`;
   return section('claims', `What ${plan.targetName} claims`, content);
 }
 
@@ -108,47 +110,33 @@ function detailsText(details: JsonObject): string {
   return text.length <= DETAILS_MAX ? text : `${text.slice(0, DETAILS_MAX)}\n… results.json has the rest.`;
 }
 
-export function faultsSection({ results }: RunRecord): Markup {
+export function faultsSection({ results }: RunRecord): Markup | undefined {
+  if (results.faults.length === 0) return undefined;
   const table = scrollingTable(
     'Table of faults',
     ['Fault', 'What was done', 'How', '#From', '#To', 'Seen by a probe', 'Healed', ''],
-    results.faults.map((fault) => faultRow(narrowToHeld(fault), results.durationNs)),
+    results.faults.map(narrowToHeld).map(faultRow),
     'A fault counts only if a probe saw its effect. It is masked if other faults had stopped every node that ' +
       'could have seen it. A fault that is neither seen nor masked makes the verdict unknown.',
   );
-  const content = results.faults.length === 0 ? markup`<p>No fault was injected.</p>` : table;
-  return section('faults', 'Faults', content);
+  return section('faults', 'Faults', table);
 }
 
-function faultRow(fault: FaultRecord, durationNs: number): Markup {
-  const end = fault.end ?? Math.max(durationNs, fault.start);
-  const margin = Math.max((end - fault.start) * 0.2, 1e6);
+function faultRow(fault: FaultRecord, place: number): Markup {
+  const link = linkTo({ fault: place });
   const { done, how } = faultWords(fault);
   const hidden = ` ${fault.family} at ${seconds(fault.start)} on the timeline`;
-  return markup`<tr>
+  return markup`<tr${link}>
     <th scope="row">${fault.family}: ${fault.kind}</th><td class="wide">${done}</td><td>${how}</td>
     ${numberCells(seconds(fault.start), fault.end === undefined ? 'never' : seconds(fault.end))}
     ${answer(SIGHT[confirmationWords(fault)], fault.evidence)}${answer(fault.healed ? 'Yes' : 'No', fault.healEvidence)}
-    <td>${showButton(fault.start - margin, end + margin, 'Show', hidden)}</td></tr>`;
+    <td>${showButton(link, 'Show', hidden)}</td></tr>`;
 }
 
 const SIGHT = { yes: 'Yes', no: 'No', masked: 'Masked' } as const;
 
 function answer(word: string, evidence: string): Markup {
   return markup`<td><strong>${word}</strong>: ${evidence}</td>`;
-}
-
-/** A button that shows a period, and these operations, on the timeline. Only screen readers get the `hidden` words. */
-export function showButton(
-  from: number,
-  to: number,
-  words: string,
-  hidden: string,
-  operations?: readonly number[],
-): Markup {
-  const marked = operations === undefined ? '' : markup` data-operations="${operations.join(',')}"`;
-  const label = markup`${words}<span class="visually-hidden">${hidden}</span>`;
-  return markup`<button type="button" data-from="${from}" data-to="${to}"${marked}>${label}</button>`;
 }
 
 export function planSection({ plan }: RunRecord): Markup {
@@ -166,23 +154,26 @@ function repeatWords(runtime: string): string {
         'But nodes and network behave differently each time, so it may take several runs to see the error again.';
 }
 
-export function guide(): Markup {
-  return markup`
-    <details id="guide"><summary>How to read this report</summary>
+export function guideSection(): Markup {
+  const content = markup`
       <p>The test ran a cluster of nodes. Several <strong>clients</strong> used it at the same time, each with one
       operation at a time. Meanwhile a <strong>nemesis</strong> injected faults: it cut the network, and it killed or
       froze nodes. The test recorded the start, the end and the outcome of every operation. <strong>ok</strong> means
       that it happened, and <strong>fail</strong> that it certainly did not. <strong>info</strong> means unknown, for
       example because no response came. The operation may still take effect later, so the timeline draws it with an open
-      end. Its <strong>process</strong> ends, and the client continues with a new one (of ten clients, client 3 is
-      process 3, then 13, then 23).</p>
+      end. The files of the run give a client a new process number after each unknown outcome: of ten clients, client 3
+      has the numbers 3, 13, 23 and so on.</p>
       <p>Afterwards, <strong>checks</strong> searched this record for outcomes that a correct system cannot produce. A
       system may be unavailable, but its responses must not contradict each other. <strong>Linearizable</strong> means
       that the operations can be put in one order, in which each takes effect at a moment between its start and its
       end.</p>
+      <p>The <strong>culprit</strong> is the operation whose result is impossible. It is red and has a ✗. Select any
+      operation, fault or message to see that moment: the state of each node, the logs, and the line of code if it is
+      known.</p>
       <p><strong>PASS</strong> means that this run found no violated claim. It does not prove that there is none.
       <strong>FAIL</strong> means that it found one. <strong>UNKNOWN</strong> means that the run is inconclusive. Do not
-      treat it as a pass.</p></details>`;
+      treat it as a pass.</p>`;
+  return section('guide', 'How to read this report', content);
 }
 
 /** A small label for a verdict. It is grey if the verdict does not decide the run; the text beside it says so too. */

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { html } from '../../harness/stock/html-report.ts';
-import { openPage } from './browser.ts';
+import { frame, openPage } from './browser.ts';
 
 /** Gives a suite the function that opens a record's page. `finish` fails after an error or another request. */
 export function useReportPages(browser: () => Browser) {
@@ -33,6 +33,12 @@ export function useReportPages(browser: () => Browser) {
     };
     return { page, finish };
   };
+}
+
+/** Clicks the link of the navigation that leads to this section. */
+export async function openTab(page: Page, id: string): Promise<void> {
+  await page.click(`#tabs [href="#${id}"]`);
+  await frame(page);
 }
 
 export async function pictureOf(page: Page, canvas = '#timeline-canvas'): Promise<string> {

@@ -35,7 +35,7 @@ export function watchPrinting(changed: () => void): void {
   window.addEventListener('beforeprint', () => {
     const { theme } = dataset;
     const folded = document.querySelectorAll<HTMLDetailsElement>(
-      'details:not([open], #trace-list, :has(> pre))',
+      'details:not([open], #trace-list, .options, :not(.problem):has(> pre))',
     );
     const restore = (): void => {
       for (const details of folded) details.open = false;

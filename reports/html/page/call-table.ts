@@ -39,6 +39,7 @@ export class CallTable {
   readonly completed: readonly number[];
   readonly #entries: Entries;
   readonly #pairs: Pairs;
+  readonly #laneByProcess: ReadonlyMap<ProcessId, number>;
 
   constructor(entries: Entries, concurrency: number) {
     this.#entries = entries;
@@ -58,6 +59,7 @@ export class CallTable {
     }
     this.completed = completed.sort((a, b) => this.ends[a] - this.ends[b]);
     const lanes = this.#assignLanes(processes, concurrency);
+    this.#laneByProcess = new Map(processes.map(({ id }, owner) => [id, lanes[owner]]));
     this.lanes = owners.map((owner) => lanes[owner]);
     this.laneCount = lanes.reduce((count, lane) => Math.max(count, lane + 1), concurrency);
   }
@@ -73,6 +75,11 @@ export class CallTable {
       end: this.ends[row],
       lane: this.lanes[row],
     };
+  }
+
+  /** The number of the client that has this process. */
+  laneOf(process: ProcessId): number {
+    return this.#laneByProcess.get(process) ?? NONE;
   }
 
   /** Reads one field of the invocations, by row. */

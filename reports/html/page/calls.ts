@@ -93,7 +93,9 @@ export function callWords({ invoke, completion, outcome }: PlacedCall): string {
 }
 
 function short(value: Operation['value']): string {
-  return shortened(typeof value === 'string' ? value : show(value), 60);
+  // A label has no room for the noise of binary fractions, as in 0.30000000000000004. The details have all digits.
+  const round = (digits: string): string => String(Number(Number(digits).toPrecision(12)));
+  return shortened(typeof value === 'string' ? value : show(value).replaceAll(/\d+\.\d{13,}/g, round), 60);
 }
 
 /** Cuts a text to a length. Its last `tail` characters stay. */

@@ -1,7 +1,6 @@
 /**
- * The charts of latency and throughput for the period that the timeline shows. uPlot draws them with the timeline's
- * margins, so a moment has the same position in all three. Buckets begin at round times, so the lines do not shimmer
- * while the view moves.
+ * The charts of latency and throughput, which uPlot draws. They show the same period, at first the whole run. Buckets
+ * begin at round times, so the lines do not shimmer while the view moves.
  */
 import { getOrInsert } from '../../../harness/base/collections.ts';
 import uPlot from 'uplot';
@@ -18,6 +17,7 @@ import {
   FONT,
   MARGIN_LEFT,
   MARGIN_RIGHT,
+  redraws,
   Surface,
   TICK_ROOM,
   type ColourName,
@@ -32,6 +32,12 @@ const KNOWN_BUCKETS_MAX = 10_000;
 const DOTS_MAX = 2000;
 /** The latency chart shows powers of ten of nanoseconds, from 100 µs on. */
 const POWER_MIN = 5;
+
+const NO_CALLS: Completed = {
+  ends: new Float64Array(),
+  latencies: new Float64Array(),
+  outcomes: new Uint8Array(),
+};
 
 interface Line {
   readonly name: string;
@@ -66,7 +72,7 @@ const THROUGHPUT: ChartKind = {
   id: 'throughput-chart',
   lines: OUTCOMES.map((name) => ({ name, colour: name, dash: name === 'fail' ? [6, 3] : [] })),
   scale: { range: (_, __, most) => [0, Math.max(1, most) * 1.05] },
-  axis: { values: (_, ticks) => ticks.map((rate) => `${rate}/s`) },
+  axis: { values: (_, ticks) => ticks.map((rate) => `${Number(rate.toPrecision(6))}/s`) },
   values: ({ rates }) => OUTCOMES.map((outcome) => rates[outcome]),
 };
 
@@ -74,27 +80,32 @@ const THROUGHPUT: ChartKind = {
 export class Charts {
   readonly #view: TimeView;
   readonly #run: Pick<PageData, 'faults' | 'problems'>;
-  readonly #redraws: readonly (() => void)[];
+  readonly #frame = element('charts', HTMLElement);
+  readonly #schedule = redraws(this.#frame, () => this.draw());
+  /** Undefined until the charts are first visible. */
+  #redraws: readonly (() => void)[] | undefined;
   readonly #readout = element('readout', HTMLElement);
   readonly #hint = this.#readout.textContent;
-  #completed: Completed;
+  #completed: Completed = NO_CALLS;
   /** Cache of buckets by period. Panning reuses most of them, and sorting latencies is most of a frame's work. */
   readonly #known = new Map<string, Bucket>();
   #buckets: readonly Bucket[] = [];
 
-  constructor(view: TimeView, run: Pick<PageData, 'faults' | 'problems'>, completed: Completed) {
-    this.#completed = completed;
+  constructor(view: TimeView, run: Pick<PageData, 'faults' | 'problems'>) {
     this.#view = view;
     this.#run = run;
-    this.#redraws = [LATENCY, THROUGHPUT].map((kind) => this.#create(kind));
+    view.onChange(this.#schedule);
   }
 
   setCalls(completed: Completed): void {
     this.#completed = completed;
     this.#known.clear();
+    this.#schedule();
   }
 
   draw(): void {
+    if (this.#frame.clientWidth === 0) return;
+    this.#redraws ??= [LATENCY, THROUGHPUT].map((kind) => this.#create(kind));
     const length = niceStep(this.#view.span / BUCKETS_MAX);
     const from = Math.floor(this.#view.from / length) * length;
     const count = Math.ceil((this.#view.to - from) / length);

@@ -2,7 +2,7 @@
  * The data that the page's script draws. The static part of the page (verdict, problems, tables) does not need it.
  */
 import type { Linearization } from '../../../harness/history/figure.ts';
-import type { FaultRecord } from '../../../harness/store/results.ts';
+import type { FaultRecord, Leadership } from '../../../harness/store/results.ts';
 import type { HistoryColumns, LogColumns, TraceColumns } from './columns.ts';
 
 /** The period of the first problem of a group. Times in nanoseconds since the start of the test. */
@@ -25,16 +25,20 @@ export interface WalkData extends Linearization {
 
 /** A trace, or the part of it that fits into a page. */
 export interface TraceData {
-  readonly nodes: readonly string[];
   /** The period that the items cover. Items from before `from` tell the nodes' states at that time. */
   readonly from: number;
   readonly to: number;
+  /** Whether nothing was left out, so that the nodes' states are also known outside that period. */
+  readonly isWhole: boolean;
   readonly items: TraceColumns;
 }
 
 export interface PageData {
   /** Number of client threads. Processes with the same number modulo this value share a lane. */
   readonly concurrency: number;
+  readonly nodes: readonly string[];
+  /** In order of time. Empty if no node is known to have led. */
+  readonly leaders: readonly Leadership[];
   readonly history: HistoryColumns;
   readonly faults: readonly FaultRecord[];
   readonly problems: readonly MarkedWindow[];

@@ -22,11 +22,11 @@ export function make<Name extends keyof HTMLElementTagNameMap>(
   return made;
 }
 
-/** Scrolls to a section, and further if its picture would be cut off. The picture gets the keyboard focus. */
-export function goTo(section: HTMLElement, picture: HTMLElement): void {
-  section.scrollIntoView();
-  picture.scrollIntoView({ block: 'nearest' });
-  picture.focus({ preventScroll: true });
+/** Scrolls the frame, and not the page, so that its child is in the middle, unless the child is visible already. */
+export function scrollWithin(frame: HTMLElement, { offsetTop, offsetHeight }: HTMLElement): void {
+  const { scrollTop, clientHeight } = frame;
+  if (offsetTop < scrollTop || offsetTop + offsetHeight > scrollTop + clientHeight)
+    frame.scrollTop = offsetTop - clientHeight / 2;
 }
 
 export type Fact = readonly [name: string, value: string | undefined];

@@ -3,11 +3,26 @@
  * several rows.
  */
 import type { FaultRecord } from '../../../harness/store/results.ts';
+import { readEffect } from '../../../harness/store/fault-record.ts';
 import { shortened } from './calls.ts';
-import { MARGIN_LEFT, type Surface } from './surface.ts';
+import { MARGIN_LEFT, type ColourName, type Point, type Surface } from './surface.ts';
 
 /** Height of a row, in pixels. */
 export const FAULT_ROW = 18;
+
+/** `kill n2`, `partition n5 | n1 n2`. */
+export function faultName(fault: FaultRecord): string {
+  return `${fault.family} ${nameVictims(fault).at(0) ?? fault.kind}`;
+}
+
+/** The nodes that the fault affects, in full and then in fewer words. Empty if it has no nodes. */
+function nameVictims(fault: FaultRecord): string[] {
+  const { sides = [], links } = readEffect(fault);
+  const groups = sides.toSorted((a, b) => a.length - b.length).map((side) => side.toSorted().join(' '));
+  if (groups.length > 1) return [groups.join(' | '), groups[0]];
+  const nodes = fault.nodes.toSorted().join(' ');
+  return [links?.join(' ') ?? '', nodes].filter((words) => words !== '');
+}
 
 /** Sorts the faults into rows in which no two faults overlap. */
 export function faultRows(faults: readonly FaultRecord[]): FaultRecord[][] {
@@ -25,22 +40,65 @@ export function faultRows(faults: readonly FaultRecord[]): FaultRecord[][] {
 }
 
 /** Draws the first row at `top`. A fault that no probe confirmed is faint, and its words say so. */
-export function drawFaultRows(surface: Surface, rows: readonly FaultRecord[][], top: number): void {
+export function drawFaultRows(
+  surface: Surface,
+  rows: readonly FaultRecord[][],
+  top: number,
+  selected: FaultRecord | undefined,
+): void {
   const { context, view } = surface;
+  const right = MARGIN_LEFT + surface.plotWidth;
   rows.forEach((row, place) => {
-    const y = top + place * FAULT_ROW + 2;
-    for (const fault of row) {
-      if (fault.start > view.to || (fault.end ?? Infinity) < view.from) continue;
+    const [y, height] = [top + place * FAULT_ROW + 2, FAULT_ROW - 4];
+    const inView = row.filter(({ start, end = Infinity }) => start <= view.to && end >= view.from);
+    let free = MARGIN_LEFT;
+    inView.forEach((fault, rank) => {
       const from = Math.max(MARGIN_LEFT, surface.x(fault.start));
-      const width = Math.max(2, surface.x(fault.end ?? view.max) - from);
+      const to = Math.max(from + 2, Math.min(right, surface.x(fault.end ?? view.max)));
       context.globalAlpha = fault.confirmed ? 1 : 0.4;
-      surface.fill('fault', from, y, width, FAULT_ROW - 4);
+      surface.fill('fault', from, y, to - from, height);
       context.globalAlpha = 1;
-      const unseen = fault.masked === true ? 'masked' : 'not confirmed';
-      const words = fault.confirmed ? fault.kind : `${fault.kind} (${unseen})`;
-      fitWords(surface, words, from + 4, y + (FAULT_ROW - 4) / 2, width - 8);
-    }
+      if (fault === selected) surface.outline('focus', 2, from - 1, y - 1, to - from + 2, height + 2);
+      const next = rank + 1 < inView.length ? surface.x(inView[rank + 1].start) : right;
+      free = labelFault(surface, fault, { free, from, to, next }, y + height / 2);
+    });
   });
+}
+
+/**
+ * Writes the longest name that fits inside the bar, after it or before it. The shortest names only the nodes, because
+ * the margin has the family. `free` and `next` bound the room around the bar. Returns where the room is free again.
+ */
+function labelFault(
+  surface: Surface,
+  fault: FaultRecord,
+  { free, from, to, next }: Readonly<Record<'free' | 'from' | 'to' | 'next', number>>,
+  y: number,
+): number {
+  const doubt = fault.confirmed ? '' : ` (${fault.masked === true ? 'masked' : 'not confirmed'})`;
+  const victims = nameVictims(fault);
+  const names = [faultName(fault) + doubt, ...victims.map((nodes) => `${fault.family} ${nodes}`), ...victims];
+  for (const words of names) {
+    const width = surface.context.measureText(words).width + 6;
+    const isInside = width <= to - from;
+    const x = isInside ? from : [to, from - width].find((left) => free <= left && left + width <= next);
+    if (x === undefined) continue;
+    surface.write(isInside ? (fault.confirmed ? 'label' : 'text') : 'fault', words, x + 3, y + 0.5);
+    return Math.max(to, x + width);
+  }
+  fitWords(surface, victims.at(-1) ?? fault.kind, from + 2, y, to - from - 4);
+  return to;
+}
+
+/** The fault whose bar is at this point, or within a few pixels of it. */
+export function faultAt(
+  surface: Surface,
+  rows: readonly FaultRecord[][],
+  top: number,
+  { x, y }: Point,
+): FaultRecord | undefined {
+  const row = y < top || x < MARGIN_LEFT ? undefined : rows.at(Math.floor((y - top) / FAULT_ROW));
+  return row?.find(({ start, end = Infinity }) => surface.x(start) - 3 <= x && x <= surface.x(end) + 3);
 }
 
 export function labelFaultRows(surface: Surface, rows: readonly FaultRecord[][], top: number): void {
@@ -50,8 +108,15 @@ export function labelFaultRows(surface: Surface, rows: readonly FaultRecord[][],
 }
 
 /** Writes text on a coloured box and cuts it to the room. Writes nothing if there is too little room. */
-export function fitWords(surface: Surface, text: string, x: number, y: number, room: number): void {
+export function fitWords(
+  surface: Surface,
+  text: string,
+  x: number,
+  y: number,
+  room: number,
+  name: ColourName = 'label',
+): void {
   const fitting = Math.floor(room / 6.2);
   if (fitting < 3) return;
-  surface.write('label', shortened(text, fitting), x, y + 0.5, room);
+  surface.write(name, shortened(text, fitting), x, y + 0.5, room);
 }

@@ -17,10 +17,10 @@ export class Filters {
   readonly #boxes = OUTCOMES.map((outcome) => element(`outcome-${outcome}`, HTMLInputElement));
   readonly #chosenF: () => string | undefined;
   readonly #table: CallTable;
-  readonly #apply: () => void;
+  #apply: (() => void) | undefined;
 
-  /** Fills the filters from the calls. After each change of a filter, calls `changed`. */
-  constructor(table: CallTable, changed: (isShown: RowFilter) => void) {
+  /** Fills the filters from the calls. */
+  constructor(table: CallTable) {
     this.#table = table;
     const [keys, functions] = [new Set<Json>(), new Set<string>()];
     const [keyAt, fAt] = [table.invoked('key'), table.invoked('f')];
@@ -35,6 +35,9 @@ export class Filters {
     );
     element('filter-keys', HTMLDataListElement).append(...[...keys].map((key) => new Option(keyWords(key))));
     this.#chosenF = fillSelect(this.#f, [...functions].sort());
+  }
+
+  onChange(changed: (isShown: RowFilter) => void): void {
     this.#apply = () => changed(this.#filter());
     for (const control of [this.#lane, this.#key, this.#f, ...this.#boxes])
       control.addEventListener('input', this.#apply);
@@ -46,7 +49,7 @@ export class Filters {
     if (calls.every(({ row }) => isShown(row))) return;
     for (const control of [this.#lane, this.#key, this.#f]) control.value = '';
     for (const box of this.#boxes) box.checked = true;
-    this.#apply();
+    this.#apply?.();
   }
 
   #filter(): RowFilter {

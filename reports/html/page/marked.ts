@@ -4,8 +4,8 @@
  */
 import type { PlacedCall } from './call-table.ts';
 
-/** Rows shrink if there are many, so that about 60 clients fit on a screen. */
-const LANE_HEIGHT = { max: 24, min: 7, shared: 420 } as const;
+/** Rows shrink if there are many, so that about 45 clients fit into the viewer. */
+const LANE_HEIGHT = { max: 24, min: 7, shared: 320 } as const;
 /** Total height in pixels that is reserved for the unmarked rows. */
 const OTHERS_HEIGHT_MIN = 60;
 /** Minimum width of a marked call, with the gap to the next one. */
@@ -22,13 +22,19 @@ export function periodAround(calls: readonly PlacedCall[]): [from: number, to: n
 }
 
 /** The height of each row. While calls are marked, all rows together fit on a screen. */
-export function laneHeights(count: number, marked: readonly PlacedCall[]): number[] {
+export function laneHeights(
+  count: number,
+  marked: readonly PlacedCall[],
+  idle: ReadonlySet<number> = new Set(),
+): number[] {
   const { max, min, shared } = LANE_HEIGHT;
   const tall = new Set(marked.map(({ lane }) => lane));
   const tallHeight = Math.min(max, (shared - OTHERS_HEIGHT_MIN) / tall.size);
-  const rest = Math.min(max, (shared - tall.size * tallHeight) / (count - tall.size));
+  const rest = Math.min(max, (shared - tall.size * tallHeight) / (count - idle.size - tall.size));
   const otherHeight = tall.size === 0 ? Math.max(min, rest) : rest;
-  return Array.from({ length: count }, (_, lane) => (tall.has(lane) ? tallHeight : otherHeight));
+  return Array.from({ length: count }, (_, lane) =>
+    idle.has(lane) ? 0 : tall.has(lane) ? tallHeight : otherHeight,
+  );
 }
 
 interface Extent {

@@ -8,7 +8,7 @@ import type { Completed } from './stats.ts';
 import { colour, drawWindows, MARGIN_LEFT, Surface } from './surface.ts';
 import { TimeView } from './view.ts';
 
-const HEIGHT = 44;
+const HEIGHT = 24;
 const BARS = 300;
 
 export class Overview {
@@ -44,7 +44,7 @@ export class Overview {
       const width = surface.plotWidth / BARS;
       context.fillStyle = colour('ok');
       this.#bars.forEach((count, place) => {
-        const height = (count / most) * (HEIGHT - 8);
+        const height = (count / most) * (HEIGHT - 4);
         context.fillRect(MARGIN_LEFT + place * width, HEIGHT - height, width + 0.5, height);
       });
       const [from, to] = [surface.x(this.#view.from), surface.x(this.#view.to)];

@@ -32,6 +32,7 @@ export type ColourName =
   | 'fault-band'
   | 'panel'
   | 'focus'
+  | 'accent'
   | 'label';
 
 export interface Point {
@@ -136,10 +137,11 @@ export class Surface {
 }
 
 /**
- * Returns a function that calls `draw` at the next frame, once for all calls before it. Also draws when the canvas gets
- * another width.
+ * Returns a function that calls `draw` at the next frame, once for all calls before it. Also draws when the picture gets
+ * another width, as it does when its tab opens.
  */
-export function redraws(surface: Surface, draw: () => void): () => void {
+export function redraws(picture: HTMLElement, draw: () => void): () => void {
+  let width = picture.clientWidth;
   let scheduled = false;
   const schedule = (): void => {
     if (scheduled) return;
@@ -150,8 +152,9 @@ export function redraws(surface: Surface, draw: () => void): () => void {
     });
   };
   new ResizeObserver(() => {
-    if (surface.canvas.clientWidth !== surface.width) schedule();
-  }).observe(surface.canvas);
+    if (picture.clientWidth !== width) schedule();
+    width = picture.clientWidth;
+  }).observe(picture);
   return schedule;
 }
 
@@ -167,7 +170,8 @@ export function showTip(
   tip.textContent = words;
   const right = surface.width - tip.offsetWidth - 4;
   tip.style.left = `${Math.max(0, Math.min(place.x + 12, right))}px`;
-  tip.style.top = `${place.y + 16}px`;
+  const fitsBelow = place.y + 16 + tip.offsetHeight <= surface.height;
+  tip.style.top = `${fitsBelow ? place.y + 16 : place.y - 8 - tip.offsetHeight}px`;
 }
 
 const colours = new Map<ColourName, string>();
@@ -198,6 +202,12 @@ export function drawTimeAxis(surface: Surface): void {
   }
 }
 
+/** Draws a line at the selected moment. */
+export function drawMoment(surface: Surface, time: number): void {
+  const x = Math.round(surface.x(time));
+  surface.line({ x1: x, y1: AXIS_HEIGHT, x2: x, y2: surface.height }, 'accent', 2);
+}
+
 /** Shades the periods of the faults and outlines that of the first problem. More outlines would hide the data. */
 export function drawWindows(
   surface: Surface,
@@ -219,13 +229,6 @@ export function drawWindows(
     Math.min(Math.max(0, surface.x(time)), surface.width),
   );
   context.setLineDash([5, 3]);
-  surface.outline(
-    problem.decides ? 'bad' : 'muted',
-    2,
-    left,
-    top + 1,
-    Math.max(3, right - left),
-    bottom - top - 2,
-  );
+  surface.outline('muted', 1, left, top + 1, Math.max(3, right - left), bottom - top - 2);
   context.setLineDash([]);
 }

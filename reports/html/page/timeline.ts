@@ -8,11 +8,21 @@ import { OUTCOMES, type Outcome, type PlacedCall } from './call-table.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import { callAt, callWords, type Lane } from './calls.ts';
 import type { MarkedWindow } from './data.ts';
-import { drawFaultRows, FAULT_ROW, faultRows, fitWords, labelFaultRows } from './fault-rows.ts';
+import { drawFaultRows, FAULT_ROW, faultAt, faultRows, fitWords, labelFaultRows } from './fault-rows.ts';
 import { laneHeights, spreadOut } from './marked.ts';
 import { keepWorst, runsOf } from './pixels.ts';
-import { AXIS_HEIGHT, colour, drawTimeAxis, drawWindows, MARGIN_LEFT, Surface } from './surface.ts';
+import {
+  AXIS_HEIGHT,
+  colour,
+  drawMoment,
+  drawTimeAxis,
+  drawWindows,
+  MARGIN_LEFT,
+  Surface,
+  type ColourName,
+} from './surface.ts';
 import type { TimeView } from './view.ts';
+import type { Selection } from './viewer/selection.ts';
 
 const PROBLEM_ROW = 16;
 /** Boxes below this width are merged by pixel. */
@@ -20,7 +30,7 @@ const NARROW_WIDTH = 3;
 /** Height of a failed operation's box, as a share of a normal box. */
 const FAIL_HEIGHT = 0.7;
 /** Opacity of the other operations while those of a problem are marked. */
-const FAINT = 0.22;
+const FAINT = 0.3;
 /** Boxes of at least this width have a label. */
 const WORDS_WIDTH_MIN = 44;
 const WORDS_HEIGHT = 13;
@@ -37,6 +47,7 @@ interface Area {
 
 interface Box extends Area {
   readonly call: PlacedCall;
+  readonly ink: ColourName;
 }
 
 export interface TimelineContent {
@@ -45,13 +56,17 @@ export interface TimelineContent {
   readonly problems: readonly MarkedWindow[];
   /** Calls of the problem that the reader looks at, in order of time. They get a ring, and the others fade. */
   readonly marked: readonly PlacedCall[];
-  readonly selected: PlacedCall | undefined;
+  /** The marked calls whose results are impossible. Nothing else is red. */
+  readonly culprits: readonly PlacedCall[];
+  readonly selection?: Selection | undefined;
 }
 
 export class Timeline {
   readonly surface: Surface;
   readonly #view: TimeView;
   readonly #faultRows: readonly FaultRecord[][];
+  /** The clients without any operation, of which a shrunk run has many. They get no row. */
+  readonly #idleLanes: ReadonlySet<number>;
   #content: TimelineContent;
   /** The top of each lane, and then the bottom of the last one. */
   #tops: readonly number[] = [];
@@ -63,6 +78,7 @@ export class Timeline {
     this.#view = view;
     this.#content = content;
     this.#faultRows = faultRows(content.faults);
+    this.#idleLanes = new Set(content.lanes.flatMap(({ number, rows }) => (rows.length === 0 ? number : [])));
   }
 
   /** Takes effect at the next `draw`. */
@@ -79,17 +95,28 @@ export class Timeline {
     return marked?.call ?? callAt(this.#content.lanes[place], this.surface.timeAt(x), tolerance);
   }
 
+  hitFault(x: number, y: number): FaultRecord | undefined {
+    return faultAt(this.surface, this.#faultRows, this.#faultsTop, { x, y });
+  }
+
+  get #faultsTop(): number {
+    return AXIS_HEIGHT + (this.#content.problems.length > 0 ? PROBLEM_ROW : 0);
+  }
+
   draw(): void {
     const { surface } = this;
-    const { lanes, faults, problems, marked } = this.#content;
-    const faultsTop = AXIS_HEIGHT + (problems.length > 0 ? PROBLEM_ROW : 0);
+    const { lanes, faults, problems, marked, selection } = this.#content;
+    const faultsTop = this.#faultsTop;
     let bottom = faultsTop + this.#faultRows.length * FAULT_ROW + 4;
-    this.#tops = [0, ...laneHeights(lanes.length, marked)].map((height) => (bottom += height));
+    this.#tops = [0, ...laneHeights(lanes.length, marked, this.#idleLanes)].map(
+      (height) => (bottom += height),
+    );
     surface.begin(Math.ceil(bottom + 4));
     surface.clipped(() => {
       drawWindows(surface, faults, marked.length > 0 ? [] : problems, faultsTop);
       drawTimeAxis(surface);
-      drawFaultRows(surface, this.#faultRows, faultsTop);
+      if (selection !== undefined) drawMoment(surface, selection.at);
+      drawFaultRows(surface, this.#faultRows, faultsTop, selection?.fault);
       this.#drawProblems(problems);
       surface.context.globalAlpha = marked.length > 0 ? FAINT : 1;
       for (const lane of lanes) this.#drawLane(lane);
@@ -111,7 +138,7 @@ export class Timeline {
       const x = Math.min(start, MARGIN_LEFT + plotWidth - width);
       if (taken.some((other) => x <= other.x + other.width && other.x <= x + width)) continue;
       taken.push({ x, width });
-      context.fillStyle = colour(decides ? 'bad' : 'muted');
+      context.fillStyle = colour(decides ? 'text' : 'muted');
       context.fillRect(start, AXIS_HEIGHT + PROBLEM_ROW - 2, this.surface.x(to) - start, 2);
       context.fillRect(x, AXIS_HEIGHT, width, PROBLEM_ROW);
       this.surface.write('panel', String(number), x + 5, AXIS_HEIGHT + PROBLEM_ROW / 2);
@@ -133,7 +160,8 @@ export class Timeline {
         const outcome = OUTCOMES[table.outcomes[row]];
         const area = this.#areaOf({ lane: number, outcome }, MARGIN_LEFT + from, MARGIN_LEFT + to - 1);
         this.#fill(area, outcome);
-        if (this.#content.marked.length === 0) this.#writeInside(area, () => callWords(table.at(row)));
+        const ink = this.#content.marked.length === 0 ? 'label' : 'text';
+        this.#writeInside(area, () => callWords(table.at(row)), ink);
       }
     }
     const runs = [...runsOf(pixels)];
@@ -159,9 +187,9 @@ export class Timeline {
     return { x: Math.round(from), y, width: Math.max(1, Math.round(to) - Math.round(from)), height };
   }
 
-  #fill({ x, y, width, height }: Area, outcome: Outcome): void {
+  #fill({ x, y, width, height }: Area, outcome: Outcome, ink: ColourName = outcome): void {
     const { context } = this.surface;
-    context.fillStyle = colour(outcome);
+    context.fillStyle = colour(ink);
     context.fillRect(x, y, width, height);
     if (outcome !== 'info') return;
     // An open end, because the call may still take effect later.
@@ -172,26 +200,36 @@ export class Timeline {
     context.fill();
   }
 
-  #writeInside({ x, y, width, height }: Area, words: () => string): void {
+  #writeInside({ x, y, width, height }: Area, words: () => string, ink?: ColourName): void {
     if (width < WORDS_WIDTH_MIN || height < WORDS_HEIGHT - 2) return;
-    fitWords(this.surface, words(), x + 4, y + height / 2, width - 8);
+    const { context } = this.surface;
+    const { globalAlpha } = context;
+    context.globalAlpha = 1;
+    const room = Math.min(width, MARGIN_LEFT + this.surface.plotWidth - x) - 8;
+    fitWords(this.surface, words(), x + 4, y + height / 2, room, ink);
+    context.globalAlpha = globalAlpha;
   }
 
   /** Draws the marked calls and the selection on top of the lanes. All rings come first, so that none covers a call. */
   #drawMarked(): void {
     const { surface } = this;
-    const { lanes, marked, selected } = this.#content;
+    const { lanes, marked, culprits, selection } = this.#content;
+    const selected = selection?.call;
     const inView = marked.filter(({ start, end }) => start <= this.#view.to && this.#view.from <= end);
     this.#marked = lanes.map(({ number }) => {
       const calls = inView.filter(({ lane }) => lane === number);
       const extents = calls.map(({ start, end }) => ({ from: surface.x(start), to: surface.x(end) }));
       return spreadOut(extents, MARGIN_LEFT + RING, MARGIN_LEFT + surface.plotWidth).map(
-        ({ from, to }, place) => ({ call: calls[place], ...this.#areaOf(calls[place], from, to - RING) }),
+        ({ from, to }, place) => ({
+          call: calls[place],
+          ink: culprits.includes(calls[place]) ? 'bad' : calls[place].outcome,
+          ...this.#areaOf(calls[place], from, to - RING),
+        }),
       );
     });
     const boxes = this.#marked.flat();
-    for (const box of boxes) this.#drawRing(box, 'bad');
-    for (const box of boxes) this.#fill(box, box.call.outcome);
+    for (const box of boxes) this.#drawRing(box, box.ink === 'bad' ? 'bad' : 'muted');
+    for (const box of boxes) this.#fill(box, box.call.outcome, box.ink);
     for (const row of this.#marked) this.#labelMarked(row);
     // A canvas has no elements to inspect. Browser tests compare this list with its pixels.
     Object.assign(surface.canvas, { markedBoxes: boxes });
@@ -208,7 +246,7 @@ export class Timeline {
     const { context, plotWidth } = this.surface;
     let free = MARGIN_LEFT;
     row.forEach((box, place) => {
-      const words = callWords(box.call);
+      const words = `${box.ink === 'bad' ? '✗ ' : ''}${callWords(box.call)}`;
       const needed = context.measureText(words).width + 16;
       const next = row.at(place + 1)?.x ?? MARGIN_LEFT + plotWidth;
       const x = [box.x + box.width, box.x - needed].find((left) => free <= left && left + needed <= next);
@@ -217,13 +255,13 @@ export class Timeline {
         this.#writeInside(box, () => words);
       else {
         context.clearRect(x + 6, box.y, needed - 12, box.height);
-        this.surface.write('text', words, x + 8, box.y + box.height / 2);
+        this.surface.write(box.ink === 'bad' ? 'bad' : 'text', words, x + 8, box.y + box.height / 2);
         free = Math.max(free, x + needed);
       }
     });
   }
 
-  #drawRing({ x, y, width, height }: Area, name: 'bad' | 'focus'): void {
+  #drawRing({ x, y, width, height }: Area, name: ColourName): void {
     this.surface.outline(name, RING, x - RING / 2, y - RING / 2, width + RING, height + RING);
   }
 
@@ -233,7 +271,7 @@ export class Timeline {
     const taken: number[] = [];
     for (const lane of [...marked, ...this.#content.lanes.keys()]) {
       const y = (this.#tops[lane] + this.#tops[lane + 1]) / 2 - 1;
-      if (taken.some((other) => Math.abs(other - y) < WORDS_HEIGHT)) continue;
+      if (this.#idleLanes.has(lane) || taken.some((other) => Math.abs(other - y) < WORDS_HEIGHT)) continue;
       taken.push(y);
       this.surface.marginLabel(`client ${lane}`, y, marked.has(lane) ? 'text' : 'muted');
     }

@@ -1,6 +1,6 @@
 /**
- * The period that a picture shows. The timeline and the charts share one view, so that points above each other belong
- * to the same time. Times in nanoseconds since the start of the test.
+ * The period that a picture shows. The two charts share one view, so that points above each other belong to the
+ * same time. Times in nanoseconds since the start of the test.
  */
 
 /** The shortest period that can be shown: a microsecond. */
@@ -98,6 +98,10 @@ export function niceStep(least: number): number {
 /** `12.3 s`, with as many decimals as matter in a period of `span` nanoseconds. */
 export function formatMoment(time: number, span: number): string {
   const decimals = Math.min(6, Math.max(0, Math.ceil(-Math.log10(span / 1e9 / 20))));
+  return formatSeconds(time, decimals);
+}
+
+export function formatSeconds(time: number, decimals = 3): string {
   return `${(time / 1e9).toFixed(decimals)} s`;
 }
 

@@ -15,10 +15,7 @@ ${uplotFile('dist/uPlot.min.css')}
 .chart { overflow: hidden; margin: 6px 0; border-radius: 4px; touch-action: pan-y; }
 .chart canvas { margin: 0; }
 .controls label, .controls select { max-width: 100%; min-width: 0; }
-#timeline-canvas, #walk-picture { scroll-margin: 12px; }
 #walk-title, .chosen, .tip { overflow-wrap: anywhere; }
-#log-lines td:nth-child(2) { white-space: nowrap; }
-#log-lines td:nth-child(4) { min-width: 9em; overflow-wrap: anywhere; }
 
 #walk .controls { gap: 8px; }
 #walk-step { margin-bottom: 10px; }
@@ -47,18 +44,12 @@ ${uplotFile('dist/uPlot.min.css')}
 
 @media (max-width: 640px) {
   .keyboard-help { display: none; }
-  #logs tr { display: flex; flex-wrap: wrap; border-top: 1px solid var(--line); }
-  #logs td { border: 0; padding-block: 2px; }
-  #logs td.wide { flex-basis: 100%; color: var(--muted); }
 }
 @media print {
-  .keyboard-help, #readout, #details:not(:has(dl)), #diagram-details:not(:has(dl)), .legend input { display: none; }
-  .controls.legend { display: flex; }
-  .legend, #walk-picture { print-color-adjust: exact; }
+  .keyboard-help, #readout { display: none; }
+  #walk-picture { print-color-adjust: exact; }
   #walk-picture { max-height: none; overflow: hidden; }
   #walk, #timeline, #messages { break-inside: avoid; }
   .chart { break-inside: avoid; break-before: avoid; }
-  .scroll.tall { height: auto; overflow: visible; }
-  .tall button.link { display: inline; color: inherit; text-decoration: none; }
 }
 `;

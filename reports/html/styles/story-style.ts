@@ -77,7 +77,7 @@ ${GRID_LINES}
 
 .ring { position: relative; display: flex; flex-direction: column; padding-left: 24px; overflow-wrap: anywhere; }
 .ring b, .ring code { display: block; } .arrow b { color: var(--bad); }
-.member { border: 2px solid var(--ok); border-radius: 8px; padding: 6px 10px; background: var(--page); }
+.member { border: 2px solid var(--bad); border-radius: 8px; padding: 6px 10px; background: var(--page); }
 .arrow { position: relative; margin-left: 20px; padding: 8px 12px 12px; border: 0 solid var(--bad);
   border-left-width: 2px; }
 .ring::before { content: ''; position: absolute; inset: 18px auto 0 0; width: 46px; box-sizing: border-box;

@@ -6,11 +6,11 @@
 /** Custom properties that differ between the themes. */
 const LIGHT = `
   --page: #f5f6f8; --panel: #ffffff; --text: #1b1f24; --muted: #5b6470; --line: #dde1e6; --label: #ffffff;
-  --ok: #0b6fae; --fail: #7d8794; --info: #b86b00; --bad: #c2340a; --good: #08734d; --doubt: #8a5a00;
+  --ok: #0b6fae; --fail: #7d8794; --info: #b86b00; --bad: #c4161c; --good: #08734d; --doubt: #8a5a00;
   --fault: #77529e; --fault-band: rgba(119, 82, 158, 0.10); --focus: #111827; --accent: #0b5cad;`;
 const DARK = `
   --page: #14171c; --panel: #1c2027; --text: #e8eaee; --muted: #a2abb8; --line: #343b46; --label: #10141a;
-  --ok: #56b4e9; --fail: #8f99a8; --info: #f0a732; --bad: #ff7a4d; --good: #4cc79a; --doubt: #f0a732;
+  --ok: #56b4e9; --fail: #8f99a8; --info: #f0a732; --bad: #ff7b7b; --good: #4cc79a; --doubt: #f0a732;
   --fault: #c3a1e6; --fault-band: rgba(195, 161, 230, 0.13); --focus: #ffffff; --accent: #78bdf2;`;
 
 /**
@@ -56,7 +56,7 @@ section { min-width: 0; }
 dl.facts { display: grid; grid-template-columns: max-content 1fr; gap: 3px 16px; margin: 0; }
 dl.facts dt { color: var(--muted); } dl.facts dd { margin: 0; overflow-wrap: anywhere; }
 .scroll { position: relative; overflow-x: auto; }
-.scroll.tall { height: 480px; overflow-y: auto; } .tall thead th { position: sticky; top: 0;
+.scroll.tall { height: 240px; overflow-y: auto; } .tall thead th { position: sticky; top: 0;
     background: var(--panel); }
 table { border-collapse: collapse; width: 100%; font-size: 14px; }
 caption { text-align: left; color: var(--muted); padding: 2px 0 6px; }
@@ -82,12 +82,11 @@ input[type=search] { min-width: 220px; } input[type=number] { width: 100px; }
 .swatch { display: inline-block; width: 22px; height: 13px; border-radius: 2px; }
 .swatch.ok { background: var(--ok); } .swatch.fail { background: linear-gradient(transparent 30%, var(--fail) 30%); }
 .swatch.info { background: var(--info); clip-path: polygon(0 0, 75% 0, 100% 50%, 75% 100%, 0 100%); }
-.swatch.fault { background: var(--fault); } .swatch.problem-mark { border: 2px dashed var(--bad); }
+.swatch.fault { background: var(--fault); }
 .swatch.leads { background: var(--good); height: 6px; } .swatch.struck { background: var(--fault-band);
     border: 1px solid var(--line); }
-.key .lost { color: var(--bad); } .key .asked { color: var(--info); } .key .timer { color: var(--doubt); }
+.key .lost { color: var(--fault); } .key .asked { color: var(--info); } .key .timer { color: var(--doubt); }
     .key .small { color: var(--muted); font-size: 10px; }
-.chosen pre { max-height: 320px; }
 .canvas-frame { position: relative; }
 canvas { display: block; width: 100%; margin: 6px 0; border-radius: 4px; touch-action: pan-y; }
 #overview-canvas { cursor: crosshair; } #timeline-canvas, #diagram-canvas { cursor: grab; }
@@ -118,7 +117,7 @@ ${extraRules}#readout { min-height: 24px; font-size: 14px; color: var(--muted); 
 pre { overflow: auto; background: var(--page); border: 1px solid var(--line); border-radius: 6px;
     padding: 10px 12px; margin: 6px 0; white-space: pre-wrap; overflow-wrap: anywhere; }
 .level-warn td:nth-child(3) { color: var(--doubt); font-weight: 700; }
-    .level-error td:nth-child(3) { color: var(--bad); font-weight: 700; }
+    .level-error td:nth-child(n + 3):not(.wide) { color: var(--doubt); font-weight: 700; }
 details > summary { cursor: pointer; color: var(--accent); font-size: 14px; }
 kbd { font: 12px ui-monospace, monospace; border: 1px solid var(--muted); border-radius: 4px; padding: 0 5px; }
 .alert { border-left: 5px solid var(--bad); padding: 8px 12px; } [hidden] { display: none; }

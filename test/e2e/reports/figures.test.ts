@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { frame, useBrowser } from '../../support/browser.ts';
-import { useReportPages } from '../../support/report-pages.ts';
+import { openTab, useReportPages } from '../../support/report-pages.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 
 const LAST = '<last>&';
@@ -31,6 +31,7 @@ describe('figures in a browser', () => {
     const problems = [{ title: 'Wrong', explanation: '', figures }];
     const checks = [{ checker: 'own', valid: false, summary: '', problems, tookMs: 0 }];
     ({ page, finish } = await open({ ...record, results: { ...record.results, checks } }));
+    await openTab(page, 'problems');
   });
 
   it('should save each shape whole, as an SVG that needs no page', async () => {

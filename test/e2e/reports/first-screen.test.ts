@@ -143,7 +143,10 @@ describe('first screen in a browser', () => {
         for (const [place, { problems }] of groupProblems(run.record.results).entries()) {
           const { operations = [] } = problems[0];
           if (operations.length === 0) continue;
-          await page.locator('#problems article').nth(place).locator('.actions [data-operations]').click();
+          await page.click('#tabs [href="#problems"]');
+          const card = page.locator('#problems .problem').nth(place);
+          await card.evaluate((details) => (details.open = true));
+          await card.locator('.actions [data-operations]').click();
           assert.deepEqual(await hiddenOperations(page, operations), [], problems[0].title);
         }
       });

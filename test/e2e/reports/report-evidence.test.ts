@@ -3,10 +3,9 @@ import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import type { Problem } from '../../../harness/history/checker.ts';
 import type { RunRecord } from '../../../harness/store/reporter.ts';
-import { MARGIN_LEFT, MARGIN_RIGHT } from '../../../reports/html/page/surface.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
 import { frame, hiddenOperations, press, useBrowser } from '../../support/browser.ts';
-import { pictureOf, useReportPages } from '../../support/report-pages.ts';
+import { openTab, pictureOf, useReportPages } from '../../support/report-pages.ts';
 import { longRecord } from '../../support/run-record.ts';
 import { sampleTrace } from '../../support/sample-trace.ts';
 
@@ -63,10 +62,11 @@ describe('evidence on the report page', () => {
     const { page, finish } = await open(record, 'dark');
     await page.setViewportSize(PHONE);
     await page.uncheck('#outcome-fail');
+    await page.click('#timeline-options > summary');
     await page.fill('#filter-key', 'y');
     await page.click(SHOW);
     assert.deepEqual(await hiddenOperations(page, [...named, 4]), [4], 'only the other call is faded');
-    assert.equal(await page.evaluate('document.activeElement.id'), 'timeline-canvas');
+    assert.equal(await page.evaluate('document.activeElement.id'), 'step-list');
     assert.equal(await page.inputValue('#filter-key'), '');
     assert(await page.isChecked('#outcome-fail'));
     await page.fill('#filter-key', 'x');
@@ -79,8 +79,8 @@ describe('evidence on the report page', () => {
     const { record, named } = awkwardRun();
     const { page, finish } = await open(record);
     const ways = [
-      () => press(page, '+'),
-      () => page.evaluate('scrollTo(0, 0)'),
+      () => page.press('#timeline-canvas', '+').then(() => press(page, 'ArrowLeft')),
+      () => openTab(page, 'faults'),
       () => page.evaluate("document.getElementById('timeline-canvas').getContext('2d').reset()"),
     ];
     for (const hide of ways) {
@@ -127,18 +127,19 @@ describe('evidence on the report page', () => {
     assert((await page.locator('.walk-point').count()) < 60, 'only the steps nearby are drawn');
     await page.click('#walk-last');
     assert.equal(await said(), impossible);
+    await openTab(page, 'problems');
+    await page.click('#problem-2');
     await page.click('button[data-walk="2"]');
     assert.match(await said(), /^Step 1 is impossible.* before <empty>/);
     await finish();
   });
 
-  it('should move charts and timeline together, and read out the charts', async () => {
+  it('should move both charts together, and read them out', async () => {
     const { page, finish } = await open(longRecord(500));
+    await openTab(page, 'charts');
     const pictures = () =>
       Promise.all(
-        ['#timeline-canvas', '#latency-chart canvas', '#throughput-chart canvas'].map((canvas) =>
-          pictureOf(page, canvas),
-        ),
+        ['#latency-chart canvas', '#throughput-chart canvas'].map((canvas) => pictureOf(page, canvas)),
       );
     const drag = async (): Promise<void> => {
       await page.hover('#throughput-chart');
@@ -153,13 +154,6 @@ describe('evidence on the report page', () => {
       await frame(page);
       assert((await pictures()).every((picture, place) => picture !== before[place]));
     }
-    const [timeline, plot] = await Promise.all(
-      ['#timeline-canvas', '#latency-chart .u-over'].map((part) => page.locator(part).boundingBox()),
-    );
-    assert.deepEqual(
-      [plot.x - timeline.x, timeline.width - plot.width],
-      [MARGIN_LEFT, MARGIN_LEFT + MARGIN_RIGHT],
-    );
     assert.match(await page.content(), /uPlot[^]*Leon Sorokin[^]*Permission is hereby granted/);
     await finish();
   });

@@ -10,7 +10,7 @@ import { junit } from '../../../reports/junit.ts';
 import { frame, openPage, press, useBrowser } from '../../support/browser.ts';
 import { decisionEntries } from '../../support/decisions.ts';
 import { jobEvents, oneTask, SECOND_COMMIT } from '../../support/targets/job-events.ts';
-import { pictureOf, useReportPages } from '../../support/report-pages.ts';
+import { openTab, pictureOf, useReportPages } from '../../support/report-pages.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 import { sampleTrace } from '../../support/sample-trace.ts';
 
@@ -22,6 +22,7 @@ describe('report page in a browser', () => {
     const logs = { n1: jobEvents('a', oneTask(...SECOND_COMMIT)) };
     const { page, finish } = await open({ ...sampleRecord({ valid: true, operations: 100 }), logs });
     await page.setViewportSize({ width: 390, height: 800 });
+    await openTab(page, 'jobs');
     const bars = await page.locator('#jobs .lanes .twice rect').all();
     assert.equal(bars.length, 2);
     for (const bar of bars) {
@@ -39,6 +40,7 @@ describe('report page in a browser', () => {
     assert.match(await verdict.innerText(), /FAIL/);
     assert.match(await verdict.locator('h1').innerText(), /Stale read of key/);
     assert(await differsFromBlank(page, '#timeline-canvas'));
+    await openTab(page, 'charts');
     assert(await differsFromBlank(page, '#latency-chart canvas'));
     assert(await differsFromBlank(page, '#throughput-chart canvas'));
     await finish();
@@ -55,20 +57,21 @@ describe('report page in a browser', () => {
     assert.notEqual(await pictureOf(page), zoomed);
     await press(page, '0');
     assert.equal(await pictureOf(page), whole, '0 shows the whole run again');
-    assert.match(await page.innerText('#details'), /press n/);
+    assert.match(await page.innerText('#details'), /Select a step/);
     await press(page, 'n');
     const first = await page.innerText('#details');
-    assert.match(first, /Outcome\s+(ok|fail|info): /);
+    assert.match(first, /client \d.* · (ok|fail|info): /);
     await press(page, 'n');
     assert.notEqual(await page.innerText('#details'), first);
     await press(page, 'Escape');
-    assert.match(await page.innerText('#details'), /press n/);
+    assert.match(await page.innerText('#details'), /Select a step/);
     await finish();
   });
 
   it('should filter the timeline and the logs', async () => {
     const { page, finish } = await open(sampleRecord({ valid: true }));
     const all = await pictureOf(page);
+    await page.click('#timeline-options > summary');
     await page.selectOption('#filter-f', { label: 'write' });
     await frame(page);
     assert.notEqual(await pictureOf(page), all);
@@ -102,6 +105,7 @@ describe('report page in a browser', () => {
     const fills: unknown[] = [];
     for (const colours of ['light', 'dark'] as const) {
       const { page, finish } = await open(told, colours);
+      await openTab(page, 'decisions');
       const bar = page.locator('#decisions .bar').first();
       const words = bar.locator('.more');
       assert.equal(await words.isVisible(), false);
@@ -132,25 +136,24 @@ describe('report page in a browser', () => {
 
   it('should show the messages of a traced run around its first problem, by keys', async () => {
     const { page, finish } = await open(traced(5000));
-    const details = (): Promise<string> => page.innerText('#diagram-details');
+    const details = (): Promise<string> => page.innerText('#details');
     assert(await differsFromBlank(page, '#diagram-canvas'));
     const shown = Number.parseInt((await page.innerText('#diagram-count')).replaceAll(',', ''));
-    assert(shown > 10 && shown < 1000, `${shown} of 5000 on show`);
+    assert(shown > 0 && shown < 100, `${shown} of 5000 on show`);
     await page.focus('#diagram-canvas');
     const first = await pictureOf(page, '#diagram-canvas');
-    assert.match(await details(), /press n/);
     await press(page, 'n');
     const chosen = await details();
-    assert.match(chosen, /(Sent|When)\s+1\d\.\d{6} s/);
+    assert.match(chosen, /at 1\d\.\d{6} s/);
     await press(page, 'n');
     assert.notEqual(await details(), chosen);
     await press(page, 'ArrowDown');
     assert.match(await details(), /n4/, 'the leader n3 is above n4');
     await press(page, 'Escape');
-    assert.equal(await pictureOf(page, '#diagram-canvas'), first);
+    assert.match(await details(), /Select a step/);
     await press(page, '0');
     assert.match(await page.innerText('#diagram-count'), /events in view; zoom in/);
-    await page.click('#diagram-first');
+    await page.click('#show-failure');
     await frame(page);
     assert.equal(await pictureOf(page, '#diagram-canvas'), first);
     await finish();
@@ -158,6 +161,8 @@ describe('report page in a browser', () => {
 
   it('should filter messages, list them as text, and show the selected one in full', async () => {
     const { page, finish } = await open(traced(5000), 'dark');
+    for (let times = 0; times < 4; times++) await page.click('#diagram-out');
+    await page.click('#diagram-options > summary');
     await page.click('#trace-list > summary');
     await page.waitForSelector('#trace-lines tr');
     const rows = (): Promise<string[]> => page.locator('#trace-lines tr td:nth-child(2)').allInnerTexts();
@@ -175,7 +180,7 @@ describe('report page in a browser', () => {
     await page.check('#kind-message');
     await frame(page);
     await page.click('#trace-lines button >> nth=0');
-    assert.match(await page.innerText('#diagram-details pre'), /"type": "append-reply",\n\s+"term": 4/);
+    assert.match(await page.innerText('#moment-more pre'), /"type": "append-reply",\n\s+"term": 4/);
     await finish();
   });
 
@@ -188,7 +193,7 @@ describe('report page in a browser', () => {
     await frame(page);
     assert.notEqual(await page.innerText('#diagram-count'), whole);
     const before = await pictureOf(page);
-    await page.click('#diagram-first');
+    await page.click('#diagram-options > summary');
     await page.click('#diagram-lead');
     await frame(page);
     assert.notEqual(await pictureOf(page), before);
@@ -209,13 +214,10 @@ describe('report page in a browser', () => {
     const trace: TraceEntry[] = [{ time: 5, what: 'send', id: 0, from: 'n1', to: 'n2', message }];
     const { page, finish } = await open({ ...record, history, trace });
     assert.match(await page.title(), /^PASS/);
-    for (const [canvas, details] of [
-      ['#timeline-canvas', '#details'],
-      ['#diagram-canvas', '#diagram-details'],
-    ] as const) {
+    for (const canvas of ['#timeline-canvas', '#diagram-canvas']) {
       await page.focus(canvas);
       await press(page, 'n');
-      assert((await page.innerText(details)).includes(evil), details);
+      assert((await page.innerText('#moment-facts')).includes(evil), canvas);
     }
     await finish();
   });

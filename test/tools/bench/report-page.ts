@@ -77,7 +77,6 @@ async function measurePage(
   const openMs: number[] = [];
   const frameMs: number[] = [];
   for (let time = 0; time < OPENED; time++) {
-    // Tall enough for the overview, the timeline and both charts.
     const page = await browser.newPage({ viewport: { width: 1440, height: 1300 } });
     const begun = performance.now();
     await page.goto(pathToFileURL(path).href);

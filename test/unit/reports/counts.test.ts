@@ -54,7 +54,7 @@ describe('evidence in a story', () => {
     };
     const problems = [{ title: 'First', explanation: '' }, problem];
     const card = problemsSection(run({ summary: sentence, problems }))
-      .html.split('<article')
+      .html.split('<details class="problem')
       .at(-1);
     assert.deepEqual(card.match(/sold twice|one owner/g), ['sold twice', 'one owner']);
   });

@@ -260,7 +260,7 @@ describe('figures', () => {
     const page = drawn({ shape: 'lanes', lanes }, [fault('kill', 'n1 killed', 2, 3)]);
     assert.deepEqual(barsIn(page), [
       'committed: done event from-2 to-3',
-      'killed: struck from-4 to-5',
+      'n1 killed: struck from-4 to-5',
       'aborted: done open from-6 to-7',
     ]);
     assert.match(page, /own clocks/);
@@ -274,7 +274,7 @@ describe('figures', () => {
     });
     const pageWith = (...times) =>
       firstScreen({ ...record, logs: { n1: times.map((time) => ({ time, event: 'started' })) } }).html;
-    assert.match(pageWith(1500, 2500), /at 1\.500 s"\s*>restarted/);
+    assert.match(pageWith(1500, 2500), /at 1\.500 s"\s*>n1 restarted/);
     assert.doesNotMatch(pageWith(1500), /restarted/);
   });
 

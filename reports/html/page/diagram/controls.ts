@@ -2,11 +2,9 @@
  * Connects the message diagram with its controls: filters, selection, keys and buttons. The diagram has its own period,
  * not the timeline's, because messages take milliseconds where operations take seconds.
  */
-import type { FaultRecord } from '../../../../harness/store/results.ts';
-import { unpackTrace } from '../columns.ts';
-import type { MarkedWindow, TraceData } from '../data.ts';
+import type { PageData, TraceData } from '../data.ts';
 import { ARROWS_MAX, Diagram } from './diagram.ts';
-import { element, facts, fillSelect, make } from '../dom.ts';
+import { element, fillSelect } from '../dom.ts';
 import { listenToKeys, listenToPointer } from '../input.ts';
 import { spansOf } from './node-spans.ts';
 import { redraws, showTip, type Point } from '../surface.ts';
@@ -21,72 +19,94 @@ import {
   type TraceKind,
 } from './trace-items.ts';
 import { TraceList } from './trace-list.ts';
-import { itemFacts, itemWords, traceTip } from './trace-words.ts';
+import { traceTip } from './trace-words.ts';
 import { TimeView } from '../view.ts';
+import { faultSelection, itemSelection, periodSelection, type Selection } from '../viewer/selection.ts';
 
-/** Number of items in view when the page opens. */
-const FIRST_LOOK = { least: 100, most: 250 } as const;
+/** Number of items in view around a selection. With more, few arrows have room for a label. */
+const IN_VIEW = { least: 20, most: 70 } as const;
+const CONTEXT_NS = 20e6;
 
 export class DiagramControls {
-  readonly #data: TraceData;
+  readonly #nodes: readonly string[];
   readonly #all: TraceItems;
   readonly #view: TimeView;
   readonly #diagram: Diagram;
   readonly #list: TraceList;
   readonly #tip = element('diagram-tip', HTMLElement);
-  readonly #problem: MarkedWindow | undefined;
+  readonly #choose: (selection: Selection | undefined) => void;
   /** The items that pass the filters. */
   #items: TraceItems;
-  #selected: TraceItem | undefined;
+  #selection: Selection | undefined;
+  /** What the reader has clicked in the diagram. The picture stays where it is for that. */
+  #clicked: Selection | undefined;
   /** Draws again at the next frame. */
   readonly #schedule: () => void;
 
-  constructor(data: TraceData, faults: readonly FaultRecord[], problems: readonly MarkedWindow[]) {
-    const all = unpackTrace(data.items);
-    this.#data = data;
+  /** `choose` asks the viewer to change its selection. */
+  constructor(
+    { nodes, faults }: PageData,
+    { from, to }: TraceData,
+    all: readonly TraceItem[],
+    choose: (selection: Selection | undefined) => void,
+  ) {
+    this.#nodes = nodes;
+    this.#choose = choose;
     this.#all = new TraceItems(all);
     this.#items = this.#all;
-    this.#view = new TimeView(data.to + 1, data.from);
-    this.#problem = problems[0];
-    this.#diagram = new Diagram(element('diagram-canvas', HTMLCanvasElement), this.#view, {
-      nodes: data.nodes,
-      faults,
-      problems,
-      spans: spansOf(all, data.nodes, data.to),
-      items: [],
-      selected: undefined,
-    });
-    this.#list = new TraceList((item) => this.#select(item));
-    this.#schedule = redraws(this.#diagram.surface, () => this.draw());
+    this.#view = new TimeView(to + 1, from);
+    const content = { nodes, faults, spans: spansOf(all, nodes, to), items: [] };
+    this.#diagram = new Diagram(element('diagram-canvas', HTMLCanvasElement), this.#view, content);
+    this.#list = new TraceList((item) => choose(itemSelection(item)));
+    this.#schedule = redraws(this.#diagram.surface.canvas, () => this.draw());
   }
 
   /** `timeline` is the view of the timeline, for the buttons that go from one to the other. */
   start(timeline: TimeView): void {
-    this.#firstLook();
-    this.#select(undefined);
-    this.draw();
+    this.#showAround(stretchFrom(this.#all, Math.max(0, this.#view.min), IN_VIEW.most));
     this.#view.onChange(this.#schedule);
     this.#listenToFilters();
     this.#listenToButtons(timeline);
     const { surface } = this.#diagram;
     listenToPointer(surface, {
       hover: (place) => this.#hover(place),
-      click: ({ x, y }) => this.#select(this.#diagram.hit(x, y)),
+      click: (place) => {
+        this.#clicked = this.#hit(place);
+        this.#choose(this.#clicked);
+      },
     });
     listenToKeys(surface.canvas, this.#view, {
       step: (direction, where) => this.#step(direction, where),
-      clear: () => this.#select(undefined),
+      clear: () => this.#choose(undefined),
     });
   }
 
-  /** Shows this period, as far as the trace covers it. */
-  show(from: number, to: number): void {
-    this.#view.show(from, to);
+  /** Follows the viewer's selection. The period of an operation ends with its response, which the messages led to. */
+  select(selection: Selection | undefined): void {
+    this.#selection = selection;
+    this.#view.anchor = selection?.at;
+    this.#schedule();
+    if (selection === undefined || selection === this.#clicked) return;
+    const { from, at, call, item } = selection;
+    const { span } = this.#view;
+    if (item !== undefined) {
+      if (at < this.#view.from || at > this.#view.to) this.#view.show(at - span / 2, at + span / 2);
+      return;
+    }
+    // Events long before the selection would squeeze its own into a few pixels.
+    const earliest = from - Math.max(at - from, CONTEXT_NS);
+    const [first] = stretchTo(this.#items, [from, at], IN_VIEW);
+    // A fault and a call without a response matter by what follows them.
+    const looksAhead = selection.fault !== undefined || call?.outcome === 'info';
+    this.#showAround([
+      Math.max(first, earliest),
+      looksAhead ? stretchFrom(this.#items, at, IN_VIEW.most)[1] : at,
+    ]);
   }
 
   draw(): void {
     const items = this.#items.during(this.#view.from, this.#view.to);
-    this.#diagram.set({ items, selected: this.#selected });
+    this.#diagram.set({ items, selection: this.#selection });
     this.#diagram.draw();
     this.#list.show(items);
     const many = this.#diagram.crowded
@@ -96,49 +116,33 @@ export class DiagramControls {
       `${items.length.toLocaleString('en-US')} events in view${many}`;
   }
 
-  /** Shows the first problem and the items before it, or the beginning of the run if there is no problem. */
-  #firstLook(): void {
-    const { from } = this.#data;
-    const problem = this.#problem;
-    // The period ends with the wrong answer, because its cause lies before it.
-    const [first, last] =
-      problem === undefined
-        ? stretchFrom(this.#all, Math.max(0, from), FIRST_LOOK.most)
-        : stretchTo(this.#all, [problem.from, problem.to], FIRST_LOOK);
+  #showAround([first, last]: readonly [number, number]): void {
     const margin = Math.max(1e6, (last - first) * 0.1);
-    this.show(first - margin, last + margin);
+    this.#view.show(first - margin, last + margin);
   }
 
-  #select(item: TraceItem | undefined): void {
-    this.#selected = item;
-    this.#view.anchor = item?.time ?? this.#problem?.to;
-    const place = element('diagram-details', HTMLElement);
-    if (item === undefined) place.replaceChildren('Click an arrow, or press n, to read the message.');
-    else {
-      const content = item.content === null ? '' : make('pre', {}, JSON.stringify(item.content, null, 2));
-      place.replaceChildren(make('strong', {}, itemWords(item)), facts(itemFacts(item)), content);
-      const { from, to, span } = this.#view;
-      if (item.time < from || item.time > to) this.show(item.time - span / 2, item.time + span / 2);
-    }
-    this.#schedule();
+  #hit({ x, y }: Point): Selection {
+    const [item, fault] = [this.#diagram.hit(x, y), this.#diagram.hitFault(x, y)];
+    if (item !== undefined) return itemSelection(item);
+    return fault ? faultSelection(fault) : periodSelection('This moment', this.#diagram.surface.timeAt(x));
   }
 
   #step(direction: 1 | -1, where: 'time' | 'lane'): void {
     const { all } = this.#items;
-    const selected = this.#selected;
+    const selected = this.#selection?.item;
     if (selected === undefined) {
       const { from, to } = this.#view;
       const first = this.#items.during(from, to).find(({ time }) => time >= from);
-      if (first !== undefined) this.#select(first);
+      if (first !== undefined) this.#choose(itemSelection(first));
       return;
     }
-    const { nodes } = this.#data;
+    const nodes = this.#nodes;
     const node = nodes[nodes.indexOf(selected.node) + direction];
     const next =
       where === 'time'
         ? all[all.indexOf(selected) + direction]
         : all.find((item) => item.node === node && item.time >= selected.time);
-    if (next !== undefined) this.#select(next);
+    if (next !== undefined) this.#choose(itemSelection(next));
   }
 
   #hover(place: Point | undefined): void {
@@ -150,7 +154,7 @@ export class DiagramControls {
     const node = element('trace-node', HTMLSelectElement);
     const type = element('trace-type', HTMLSelectElement);
     const text = element('trace-text', HTMLInputElement);
-    const chosenNode = fillSelect(node, this.#data.nodes);
+    const chosenNode = fillSelect(node, this.#nodes);
     const types = [...new Set(this.#all.all.map((item) => item.type))].sort();
     const chosenType = fillSelect(type, types);
     const boxes = (Object.keys(TRACE_KINDS) as TraceKind[]).map((kind) => ({
@@ -175,12 +179,8 @@ export class DiagramControls {
     const actions: Readonly<Record<string, () => void>> = {
       'diagram-in': () => this.#view.zoom(0.5),
       'diagram-out': () => this.#view.zoom(2),
-      'diagram-first': () => this.#firstLook(),
-      'diagram-follow': () => this.show(timeline.from, timeline.to),
-      'diagram-lead': () => {
-        timeline.show(this.#view.from, this.#view.to);
-        element('timeline', HTMLElement).scrollIntoView();
-      },
+      'diagram-follow': () => this.#view.show(timeline.from, timeline.to),
+      'diagram-lead': () => timeline.show(this.#view.from, this.#view.to),
     };
     for (const [id, action] of Object.entries(actions))
       element(id, HTMLButtonElement).addEventListener('click', action);

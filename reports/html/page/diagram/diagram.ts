@@ -7,26 +7,27 @@
  */
 import { getOrInsert } from '../../../../harness/base/collections.ts';
 import type { FaultRecord } from '../../../../harness/store/results.ts';
-import type { MarkedWindow } from '../data.ts';
-import { drawFaultRows, FAULT_ROW, faultRows, labelFaultRows } from '../fault-rows.ts';
+import { drawFaultRows, FAULT_ROW, faultAt, faultRows, labelFaultRows } from '../fault-rows.ts';
 import { isLeading, type NodeSpans, type Span } from './node-spans.ts';
 import {
   AXIS_HEIGHT,
   colour,
+  drawMoment,
   drawTimeAxis,
-  drawWindows,
   MARGIN_LEFT,
   Surface,
   type Segment,
 } from '../surface.ts';
 import { isLost, type TraceItem } from './trace-items.ts';
 import type { TimeView } from '../view.ts';
+import type { Selection } from '../viewer/selection.ts';
+import { Labels } from './labels.ts';
 
 /** Lanes shrink if there are many nodes. */
-const LANE_HEIGHT = { max: 64, min: 34, shared: 460 } as const;
+const LANE_HEIGHT = { max: 56, min: 36, shared: 180 } as const;
 /** With more items than this in view, the diagram draws histograms. */
 export const ARROWS_MAX = 1500;
-/** Up to this many items, there is room for words and for lines to the clients. */
+/** Up to this many items, there is room for lines to the clients. */
 const WORDS_MAX = 120;
 /** The pointer hits items within this many pixels. */
 const REACH = 8;
@@ -38,11 +39,10 @@ const COLUMN = 4;
 export interface DiagramContent {
   readonly nodes: readonly string[];
   readonly faults: readonly FaultRecord[];
-  readonly problems: readonly MarkedWindow[];
   readonly spans: ReadonlyMap<string, NodeSpans>;
   /** The items in view that pass the filters, in order of time. */
   readonly items: readonly TraceItem[];
-  readonly selected: TraceItem | undefined;
+  readonly selection?: Selection | undefined;
 }
 
 export class Diagram {
@@ -86,28 +86,34 @@ export class Diagram {
     return best;
   }
 
+  hitFault(x: number, y: number): FaultRecord | undefined {
+    return faultAt(this.surface, this.#faultRows, AXIS_HEIGHT, { x, y });
+  }
+
   draw(): void {
-    const { nodes, problems, faults, items, selected } = this.#content;
+    const { nodes, faults, items, selection } = this.#content;
+    const labels = new Labels(this.surface);
     this.#laneHeight = Math.max(
       LANE_HEIGHT.min,
       Math.min(LANE_HEIGHT.max, LANE_HEIGHT.shared / nodes.length),
     );
     const lanesTop = AXIS_HEIGHT + this.#faultRows.length * FAULT_ROW;
-    this.#clientsY = lanesTop + 16;
+    this.#clientsY = lanesTop + 18;
     const height = Math.ceil(this.#laneY(nodes.length - 1) + this.#laneHeight / 2 + 4);
     const { surface } = this;
     surface.begin(height);
     surface.clipped(() => {
       this.#drawStruck(faults);
       drawTimeAxis(surface);
-      drawFaultRows(surface, this.#faultRows, AXIS_HEIGHT);
+      if (selection !== undefined) drawMoment(surface, selection.at);
+      drawFaultRows(surface, this.#faultRows, AXIS_HEIGHT, selection?.fault);
       surface.line({ x1: 0, y1: this.#clientsY, x2: surface.width, y2: this.#clientsY }, 'line', 1);
       for (const node of nodes) this.#drawLane(node);
       if (this.crowded) this.#drawCrowd(items);
       else this.#drawItems(items);
-      for (const node of nodes) this.#drawRoleWords(node);
-      drawWindows(surface, [], problems, AXIS_HEIGHT);
-      if (selected !== undefined) this.#drawSelected(selected);
+      if (selection?.item !== undefined) this.#drawSelected(selection.item, labels);
+      for (const node of nodes) this.#labelRoles(node, labels);
+      if (!this.crowded) for (const item of items) if (item !== selection?.item) this.#label(item, labels);
     });
     surface.marginLabel('clients', this.#clientsY, 'muted');
     for (const node of nodes) surface.marginLabel(node, this.#laneY(this.#place(node)), 'text');
@@ -168,15 +174,24 @@ export class Diagram {
   }
 
   /** Writes the role that a node reports above the start of its span. */
-  #drawRoleWords(node: string): void {
+  #labelRoles(node: string, labels: Labels): void {
     const { context } = this.surface;
-    const y = this.#laneY(this.#place(node)) - 20;
+    const y = this.#laneY(this.#place(node)) - 11;
     for (const span of this.#content.spans.get(node)?.roles ?? []) {
       const { from, to } = this.#visible(span);
       const words = span.epoch === undefined ? span.what : `${span.what} ${span.epoch}`;
-      if (context.measureText(words).width + 8 > to - from) continue;
-      this.surface.write(isLeading(span) ? 'good' : 'muted', words, from + 4, y);
+      const { width } = context.measureText(words);
+      if (width + 8 > to - from) continue;
+      labels.write(words, isLeading(span) ? 'good' : 'muted', [{ x: from + 4 + width / 2, y }]);
     }
+  }
+
+  /** Names a message on its arrow, and a client's request on the clients' line. */
+  #label(item: TraceItem, labels: Labels): void {
+    const segment = this.#segment(item);
+    if (item.kind === 'request') labels.write(item.type, 'doubt', [{ x: segment.x1, y: this.#clientsY - 9 }]);
+    else if (isLost(item)) labels.writeAlong(`${item.type}: ${item.fate}`, 'fault', segment);
+    else if (item.kind === 'message') labels.writeAlong(item.type, 'text', segment);
   }
 
   #drawAway(span: Span, y: number): void {
@@ -209,8 +224,8 @@ export class Diagram {
     const segment = this.#segment(item);
     const lost = isLost(item);
     this.surface.context.globalAlpha = roomy || lost ? 0.9 : 0.55;
-    this.surface.line(segment, lost ? 'bad' : 'ok', 1.2, item.fate === undefined ? [4, 3] : []);
-    if (lost) this.#cross(segment.x2, segment.y2, roomy ? (item.fate ?? '') : '');
+    this.surface.line(segment, lost ? 'fault' : 'ok', 1.2, item.fate === undefined ? [4, 3] : []);
+    if (lost) this.#cross(segment.x2, segment.y2);
     else if (item.fate !== undefined) this.#head(segment);
     this.surface.context.globalAlpha = 1;
   }
@@ -227,7 +242,7 @@ export class Diagram {
         return;
       case 'disk': {
         const failed = typeof content === 'object' && content !== null && 'error' in content;
-        this.surface.fill(failed ? 'bad' : 'muted', x - 1, y - 3, 2, failed ? 9 : 6);
+        this.surface.fill(failed ? 'fault' : 'muted', x - 1, y - 3, 2, failed ? 9 : 6);
         return;
       }
       case 'timer':
@@ -256,19 +271,19 @@ export class Diagram {
       const x = MARGIN_LEFT + column * COLUMN;
       const y = this.#laneY(place);
       this.surface.fill('ok', x, y - sent * scale, COLUMN - 1, sent * scale);
-      this.surface.fill('bad', x, y, COLUMN - 1, Math.max(lost > 0 ? 2 : 0, lost * scale));
+      this.surface.fill('fault', x, y, COLUMN - 1, Math.max(lost > 0 ? 2 : 0, lost * scale));
     }
   }
 
-  #drawSelected(item: TraceItem): void {
+  #drawSelected(item: TraceItem, labels: Labels): void {
     const segment = this.#segment(item);
     if (item.to === undefined) {
       this.surface.outline('focus', 2.5, segment.x1 - 7, segment.y1 - 7, 14, 14);
-      return;
+    } else {
+      this.surface.line(segment, 'focus', 3, item.fate === undefined ? [4, 3] : []);
+      if (item.fate !== undefined && !isLost(item)) this.#head(segment, 9, 'focus');
     }
-    this.surface.line(segment, 'focus', 3, item.fate === undefined ? [4, 3] : []);
-    if (isLost(item)) this.#cross(segment.x2, segment.y2, item.fate ?? '');
-    else if (item.fate !== undefined) this.#head(segment, 9, 'focus');
+    this.#label(item, labels);
   }
 
   #head({ x1, y1, x2, y2 }: Segment, size = 6, name: 'ok' | 'focus' = 'ok'): void {
@@ -282,11 +297,10 @@ export class Diagram {
     context.fill();
   }
 
-  #cross(x: number, y: number, words: string): void {
+  #cross(x: number, y: number): void {
     const size = 4;
-    this.surface.line({ x1: x - size, y1: y - size, x2: x + size, y2: y + size }, 'bad', 2);
-    this.surface.line({ x1: x - size, y1: y + size, x2: x + size, y2: y - size }, 'bad', 2);
-    this.surface.write('bad', words, x + 7, y);
+    this.surface.line({ x1: x - size, y1: y - size, x2: x + size, y2: y + size }, 'fault', 2);
+    this.surface.line({ x1: x - size, y1: y + size, x2: x + size, y2: y - size }, 'fault', 2);
   }
 
   /** Points down for a request and up for an answer. An answer other than success is hollow. */

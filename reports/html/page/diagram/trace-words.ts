@@ -2,7 +2,7 @@
  * Describes items of a trace in words, for the tooltip, the list and the full view.
  */
 import { isJsonObject, type Json } from '../../../../harness/base/json.ts';
-import { DELIVERED, TRACE_KINDS, type TraceItem } from './trace-items.ts';
+import { DELIVERED, type TraceItem } from './trace-items.ts';
 import { formatNanos } from '../view.ts';
 
 /** Most characters of `contentWords`. */
@@ -63,15 +63,4 @@ export function traceTip(item: TraceItem): string {
   return [itemWords(item), fateWords(item), item.content === null ? '' : contentWords(item.content)]
     .filter((part) => part !== '')
     .join(' · ');
-}
-
-export function itemFacts(item: TraceItem): [name: string, value: string][] {
-  const { kind, time, end } = item;
-  const fate = fateWords(item);
-  return [
-    ['What', TRACE_KINDS[kind]],
-    [kind === 'message' ? 'Sent' : 'When', `${(time / 1e9).toFixed(6)} s`],
-    ...(end === undefined ? [] : ([['Ended', `${(end / 1e9).toFixed(6)} s`]] as [string, string][])),
-    ...(fate === '' ? [] : ([['Outcome', fate]] as [string, string][])),
-  ];
 }

@@ -5,6 +5,7 @@
  * is drawn smaller, and one that is much too wide says so.
  */
 import { make } from '../dom.ts';
+import { redraws } from '../surface.ts';
 import { svgOf } from './svg.ts';
 
 /** Below this scale, labels are hard to read. */
@@ -26,7 +27,7 @@ export function equipFigures(): void {
     const adjust = (): void => {
       further.hidden = fit(frame);
     };
-    window.addEventListener('resize', adjust);
+    redraws(figure, adjust);
     adjust();
   }
 }

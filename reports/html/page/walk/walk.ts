@@ -2,10 +2,13 @@
  * Walks through a linearization by keys, buttons and clicks. The walk begins at the impossible step. Only the steps
  * around the current one are drawn, so the picture has the same size for an order of any length.
  */
+import type { Call } from '../../../../harness/history/operation.ts';
 import { callWords, nodeOf, showKey } from '../../../../harness/history/words.ts';
 import type { CallTable } from '../call-table.ts';
 import type { WalkData } from '../data.ts';
-import { element, facts, goTo, make } from '../dom.ts';
+import { element, facts, make } from '../dom.ts';
+import { goTo } from '../tabs.ts';
+import { formatSeconds } from '../view.ts';
 import { onKeys } from '../input.ts';
 import { walkPicture } from './picture.ts';
 import { Steps, type Step } from './steps.ts';
@@ -28,6 +31,7 @@ class Walk {
   readonly #picture = element('walk-picture', HTMLElement);
   readonly #number = element('walk-number', HTMLInputElement);
   readonly #calls: CallTable;
+  readonly #clientOf = ({ invoke }: Call): number => this.#calls.laneOf(invoke.process);
   #steps: Steps;
   #current = 0;
   /** The step for which the picture was drawn. */
@@ -75,12 +79,12 @@ class Walk {
       this.#middle = current;
       const [from, to] = [Math.max(0, current - REACH), Math.min(steps.count, current + REACH + 1)];
       const near = Array.from({ length: to - from }, (_, place) => steps.at(from + place));
-      this.#picture.replaceChildren(walkPicture(near, steps.othersDuring(near)));
+      this.#picture.replaceChildren(walkPicture(near, steps.othersDuring(near), this.#clientOf));
     }
     for (const part of this.#picture.querySelectorAll<HTMLElement>('[data-step]'))
       part.classList.toggle('walk-current', Number(part.dataset.step) === current);
     this.#number.value = String(current + 1);
-    element('walk-step', HTMLElement).replaceChildren(...describe(steps.at(current), steps));
+    element('walk-step', HTMLElement).replaceChildren(...describe(steps.at(current), steps, this.#clientOf));
     this.centre();
   }
 
@@ -115,7 +119,11 @@ class Walk {
 }
 
 /** The impossible steps are alternatives, so they all have the number after the last possible step. */
-function describe({ number, call, possible, before, after }: Step, steps: Steps): HTMLElement[] {
+function describe(
+  { number, call, possible, before, after }: Step,
+  steps: Steps,
+  clientOf: (call: Call) => number,
+): HTMLElement[] {
   const candidates = steps.count - steps.possible;
   const [position, last] = [number + 1, steps.possible + Math.min(1, candidates)].map((count) =>
     count.toLocaleString('en-US'),
@@ -123,7 +131,6 @@ function describe({ number, call, possible, before, after }: Step, steps: Steps)
   const choice = candidates > 1 ? ` (candidate ${number - steps.possible + 1} of ${candidates})` : '';
   const title = possible ? `Step ${position} of ${last}` : `Step ${last} is impossible${choice}`;
   const node = nodeOf(call);
-  const { process, time } = call.invoke;
   return [
     make('strong', { className: possible ? '' : 'walk-stuck' }, `${title}: ${callWords(call)}`),
     facts([
@@ -131,7 +138,7 @@ function describe({ number, call, possible, before, after }: Step, steps: Steps)
       [possible ? 'State after' : 'Why it is impossible', after],
       [
         'Called',
-        `by process ${process}${node === undefined ? '' : ` on ${node}`} at ${(time / 1e9).toFixed(3)} s`,
+        `by client ${clientOf(call)}${node === undefined ? '' : ` on ${node}`} at ${formatSeconds(call.invoke.time)}`,
       ],
     ]),
   ];

@@ -85,14 +85,14 @@ describe('report.html', () => {
     assert.match(page, /3\. Unavailable for 1\.4 s/);
     assert.equal(
       page.split('data-operations=').length - 1 - scriptMentions(page),
-      3,
-      'one is on the first screen',
+      4,
+      'one is on the first screen, and one in the viewer',
     );
     const passed = await html.render({
       ...sampleRecord({ valid: true }),
       results: { ...sampleRecord({ valid: true }).results, checks: [] },
     });
-    assert.match(passed, /No check found a problem/);
+    assert.doesNotMatch(passed, /id="problems"|href="#problems"|id="show-failure"/);
   });
 
   it('should mark problems on the timeline by their numbers on the page, if they have a place there', async () => {
@@ -130,7 +130,7 @@ describe('report.html', () => {
       const problem = { title: 'Odd', explanation: '', operations: history.map(({ index }) => index) };
       const checks = [{ ...check, problems: [problem] }];
       const page = await html.render({ ...record, history, results: { ...record.results, checks } });
-      return page.slice(page.indexOf('<section id="problems"'), page.indexOf('<section id="timeline"'));
+      return page.slice(page.indexOf('<section id="problems"'), page.indexOf('<section id="faults"'));
     };
     const many = await pageWith(30);
     const [shown = '', unfolded = ''] = many.split('<details>');
@@ -180,10 +180,7 @@ describe('report.html', () => {
     const problem = { title: 'Odd', explanation: '', operations: [2, 5], window: [2000, 5000] as const };
     const checks = [{ ...check, problems: [problem] }];
     const page = await html.render({ ...record, history, results: { ...record.results, checks } });
-    const problems = page.slice(
-      page.indexOf('<section id="problems"'),
-      page.indexOf('<section id="timeline"'),
-    );
+    const problems = page.slice(page.indexOf('<section id="problems"'), page.indexOf('<section id="faults"'));
     const shown = ['too-early', 'read', 'meanwhile', 'elsewhere', 'too-late'].filter((f) =>
       problems.includes(`>${f} </td>`),
     );

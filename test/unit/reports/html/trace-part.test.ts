@@ -139,7 +139,7 @@ describe('the part of a trace on the page', () => {
 
   it('should be a section of the page, and of no other', async () => {
     const [traced, plain] = [await html.render(passed([send(1, 0)])), await html.render(calm)];
-    for (const mark of ['<section id="messages"', 'href="#messages"', 'id="kind-message"']) {
+    for (const mark of ['<section id="messages"', 'id="kind-message"']) {
       assert.ok(traced.includes(mark), mark);
       assert.ok(!plain.includes(mark), mark);
     }

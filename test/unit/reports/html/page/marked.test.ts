@@ -29,8 +29,12 @@ describe('marked calls', () => {
   it('should get tall rows among many clients', () => {
     const heights = laneHeights(1000, [{ lane: 3 }, { lane: 999 }]);
     assert.deepEqual([heights[3], heights[999]], [24, 24]);
-    assert.equal(Math.round(heights.reduce((sum, height) => sum + height)), 420);
+    assert.equal(Math.round(heights.reduce((sum, height) => sum + height)), 320);
     assert.equal(laneHeights(1000, [])[3], 7);
+  });
+
+  it('should leave no room to clients without operations', () => {
+    assert.deepEqual(laneHeights(3, [{ lane: 2 }], new Set([1])), [24, 0, 24]);
   });
 
   it('should not stretch the period to the end of the run for a call that never returned', () => {

@@ -2,34 +2,36 @@
  * The frame of the message diagram: controls, legend, and a list with the same content in words. The page's script
  * draws the diagram and fills the list.
  */
-import { plural } from '../../harness/base/words.ts';
-import { canvas, markup, section, tableHead, type Markup } from './markup.ts';
-import { TRACE_KINDS } from './page/diagram/trace-items.ts';
-import type { TracePart } from './trace-part.ts';
+import { plural } from '../../../harness/base/words.ts';
+import { canvas, markup, tableHead, type Markup } from '../markup.ts';
+import { TRACE_KINDS } from '../page/diagram/trace-items.ts';
+import type { TracePart } from '../trace-part.ts';
 
 export function traceSection({ items, omitted }: TracePart): Markup {
   const left =
     omitted === 0
       ? ''
       : ` Not shown: ${plural(omitted, 'event')} far from the first problem. See trace.jsonl for all.`;
-  const label = 'Messages between the nodes over time; the list below has the same data';
-  const content = markup`
-    <p class="hint" id="diagram-help">${plural(items.length, 'event')}.${left} Each row is a node, and each arrow is a
-      message from its sender to its receiver. Click an arrow to read the message.
-      <span class="keyboard-help">Press <kbd>n</kbd> or
-      <kbd>p</kbd> for the next or previous event, <kbd>↑</kbd> or <kbd>↓</kbd> for another node's, and <kbd>Esc</kbd>
-      to clear the selection. To move, drag or press <kbd>←</kbd> or <kbd>→</kbd>. To zoom, press <kbd>+</kbd> or
-      <kbd>−</kbd>, or turn the wheel (after a click, or with Ctrl). <kbd>0</kbd> shows everything.</span></p>
-    ${legend()}
-    ${controls()}
-    <p id="diagram-count" class="hint" role="status"></p>
+  const label = 'Messages between the nodes over time; the list has the same data';
+  return markup`<section id="messages" aria-labelledby="messages-title">
+    <div class="bar-line"><h2 id="messages-title">Messages</h2>
+      <span id="diagram-count" class="hint" role="status"></span>
+      <button type="button" id="diagram-in">Zoom in</button>
+      <button type="button" id="diagram-out">Zoom out</button>
+      <button type="button" id="diagram-follow">Same period as the timeline</button>
+      <details class="options" id="diagram-options"><summary>Legend, filters and list</summary>
+        ${legend()}
+        ${controls()}
+        <p class="hint" id="diagram-help">${plural(items.length, 'event')}.${left} Each row is a node, and each arrow is
+          a message from its sender to its receiver. Click an arrow to read the message. Zoom in to see more labels.
+          <span class="keyboard-help">The keys are those of the timeline.</span></p>
+        ${list()}
+      </details>
+    </div>
     <div class="canvas-frame">
       ${canvas('diagram-canvas', label, 'diagram-help')}
       <div id="diagram-tip" class="tip" hidden></div>
-    </div>
-    <div id="diagram-details" class="chosen" role="status" aria-live="polite" aria-label="Selected event"></div>
-    ${list()}`;
-  return section('messages', 'Messages between the nodes', content);
+    </div></section>`;
 }
 
 function legend(): Markup {
@@ -60,10 +62,6 @@ function controls(): Markup {
       <label>Node <select id="trace-node"><option value="">all</option></select></label>
       <label>Type <select id="trace-type"><option value="">all</option></select></label>
       <label>Text <input type="search" id="trace-text" placeholder="type or field"></label>
-      <button type="button" id="diagram-in">Zoom in</button>
-      <button type="button" id="diagram-out">Zoom out</button>
-      <button type="button" id="diagram-first">First problem</button>
-      <button type="button" id="diagram-follow">Same period as the timeline</button>
       <button type="button" id="diagram-lead">Show on the timeline</button>
     </div>`;
 }

@@ -1,0 +1,86 @@
+/** Describes the selected operation, fault or message in full, with the faults that were active meanwhile. */
+import type { Json } from '../../../../harness/base/json.ts';
+import { nodeOf, withRoundedMs } from '../../../../harness/history/words.ts';
+import type { FaultRecord } from '../../../../harness/store/results.ts';
+import type { PlacedCall } from '../call-table.ts';
+import { callWords, OUTCOME_WORDS } from '../calls.ts';
+import { fateWords } from '../diagram/trace-words.ts';
+import { facts, make, type Fact } from '../dom.ts';
+import { formatNanos, formatSeconds } from '../view.ts';
+import type { Selection } from './selection.ts';
+
+const HINT = 'Select a step, or click in a picture, to see that moment.';
+
+/** The heading and one line of the main facts. `listDetails` has the rest, which follows the nodes' states. */
+export function summarize(selection: Selection | undefined, isCulprit: boolean): HTMLElement[] {
+  if (selection === undefined) return [make('p', { className: 'hint' }, HINT)];
+  const { title, call, fault, item } = selection;
+  const node = call && nodeOf(call);
+  const parts = [
+    call && `client ${call.lane}${node === undefined ? '' : ` on ${node}`}`,
+    periodWords(selection),
+    call && OUTCOME_WORDS[call.outcome],
+    fault?.description,
+    item && fateWords(item),
+  ];
+  return [
+    make('h2', { className: isCulprit ? 'culprit' : '' }, `${isCulprit ? '✗ ' : ''}${title}`),
+    make('p', {}, parts.filter(Boolean).join(' · ')),
+  ];
+}
+
+function periodWords({ from, to, call, item }: Selection): string {
+  if (to === Infinity || (call !== undefined && call.completion === undefined))
+    return `from ${formatSeconds(from)}, without an end`;
+  if (from === to) return `at ${formatSeconds(from, 6)}`;
+  // The fate of a message says how long it took.
+  if (item !== undefined) return `sent at ${formatSeconds(from, 6)}`;
+  return `${formatSeconds(from)} to ${formatSeconds(to)} (${formatNanos(to - from)})`;
+}
+
+export function listDetails(selection: Selection, faults: readonly FaultRecord[]): HTMLElement[] {
+  const { from, to, call, fault, item } = selection;
+  const active = faults.filter((other) => other.start <= to && from <= (other.end ?? Infinity));
+  const words = active.flatMap((other) => (other === fault ? [] : `${other.family}: ${other.description}`));
+  const content = item?.content ?? null;
+  return [
+    facts([
+      [
+        fault ? 'Other faults' : 'Active faults',
+        faults.length === 0 ? undefined : words.join('; ') || 'none',
+      ],
+      ...(call === undefined ? [] : callFacts(call)),
+      ...(fault === undefined ? [] : faultFacts(fault)),
+    ]),
+    ...(content === null ? [] : [make('pre', {}, JSON.stringify(content, null, 2))]),
+  ];
+}
+
+function callFacts({ invoke, completion, outcome }: PlacedCall): Fact[] {
+  const text = (value: Json | undefined): string | undefined =>
+    value === undefined || typeof value === 'string' ? value : JSON.stringify(value);
+  const error = text(completion?.error);
+  return [
+    ['Key', text(invoke.key)],
+    ['Argument', text(invoke.value ?? undefined)],
+    ['Result', outcome === 'ok' ? text(completion?.value ?? 'nil') : undefined],
+    ['Error', error && withRoundedMs(error)],
+    [
+      'In the history',
+      completion === undefined ? `entry ${invoke.index}` : `entries ${invoke.index} and ${completion.index}`,
+    ],
+  ];
+}
+
+function faultFacts({ family, kind, trigger, confirmed, masked, evidence }: FaultRecord): Fact[] {
+  return [
+    ['Fault', `${family}: ${kind}`],
+    ['Trigger', trigger],
+    ['Seen by a probe', `${confirmed ? 'yes' : masked === true ? 'masked' : 'no'}: ${evidence}`],
+  ];
+}
+
+export function tipWords(call: PlacedCall): string {
+  const { outcome, start, end, lane } = call;
+  return `${callWords(call)} · ${outcome} · ${formatNanos(end - start)} · client ${lane}`;
+}

@@ -1,0 +1,117 @@
+/**
+ * The logs of all nodes in one table, ordered by time. It has the lines around the selected moment, and marks those of
+ * the selected period. It is an HTML table, so readers can search it, copy from it and use a screen reader.
+ */
+import { firstIndexWhere } from '../../../../harness/base/searching.ts';
+import type { LogLine } from '../columns.ts';
+import { element, fillSelect, make } from '../dom.ts';
+import { formatSeconds } from '../view.ts';
+import { includesTime, periodSelection, type Selection } from './selection.ts';
+
+const PAGE_LINES = 100;
+/** The share of the table's height above the selected moment. What led to the moment matters more than what followed. */
+const BEFORE_SHARE = 0.7;
+const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
+
+export class LogTable {
+  readonly #all: readonly LogLine[];
+  readonly #choose: (line: Selection) => void;
+  readonly #frame = element('log-frame', HTMLElement);
+  readonly #body = element('log-lines', HTMLTableSectionElement);
+  readonly #earlier = element('log-earlier', HTMLButtonElement);
+  readonly #later = element('log-later', HTMLButtonElement);
+  /** The lines that pass the filters. */
+  #lines: readonly LogLine[] = [];
+  #selection: Selection | undefined;
+  /** The position in `#lines` of the table's first line. */
+  #first = 0;
+
+  /** `all` must be in order of time. A click on a line's time calls `choose`. */
+  constructor(all: readonly LogLine[], choose: (line: Selection) => void) {
+    this.#all = all;
+    this.#choose = choose;
+    const node = element('log-node', HTMLSelectElement);
+    const level = element('log-level', HTMLSelectElement);
+    const text = element('log-text', HTMLInputElement);
+    const chosenNode = fillSelect(node, [...new Set(all.map((line) => line.node))].sort());
+    const filter = (): void => this.#filter(chosenNode(), level.selectedIndex, text.value.toLowerCase());
+    for (const control of [node, level, text]) {
+      control.addEventListener('input', () => {
+        filter();
+        this.show(this.#selection);
+      });
+    }
+    this.#earlier.addEventListener('click', () => this.#turn(-1));
+    this.#later.addEventListener('click', () => this.#turn(1));
+    filter();
+  }
+
+  show(selection: Selection | undefined): void {
+    this.#selection = selection;
+    this.#draw(this.#findMoment() - PAGE_LINES * BEFORE_SHARE);
+    const now = this.#body.querySelector<HTMLElement>('.now');
+    const frame = this.#frame;
+    const top = now && now.getBoundingClientRect().top - frame.getBoundingClientRect().top + frame.scrollTop;
+    frame.scrollTop = top === null ? 0 : top - frame.clientHeight * BEFORE_SHARE;
+  }
+
+  #filter(node: string | undefined, level: number, text: string): void {
+    this.#lines = this.#all.filter(
+      (line) =>
+        (node === undefined || line.node === node) &&
+        LEVELS.indexOf(line.level) >= level &&
+        (text === '' || `${line.event} ${line.fields}`.toLowerCase().includes(text)),
+    );
+    const [found, all] = [this.#lines, this.#all].map(({ length }) => length.toLocaleString('en-US'));
+    element('log-count', HTMLElement).textContent = `${found} of ${all} lines`;
+  }
+
+  /** The position of the first line after the selected moment, or -1 without a selection. */
+  #findMoment(): number {
+    if (this.#selection === undefined) return -1;
+    const untilThen = { ...this.#selection, from: -Infinity, to: this.#selection.at };
+    return firstIndexWhere(
+      0,
+      this.#lines.length,
+      (place) => !includesTime(untilThen, this.#lines[place].ms * 1e6),
+    );
+  }
+
+  #turn(direction: 1 | -1): void {
+    this.#draw(this.#first + direction * PAGE_LINES);
+    this.#frame.scrollTop = direction === 1 ? 0 : this.#frame.scrollHeight;
+    this.#frame.focus();
+  }
+
+  #draw(first: number): void {
+    this.#first = Math.max(0, first);
+    const rows = this.#lines.slice(this.#first, this.#first + PAGE_LINES).map((line) => this.#row(line));
+    const moment = this.#findMoment() - this.#first;
+    if (this.#selection !== undefined && moment >= 0 && moment <= rows.length) {
+      const { at, title } = this.#selection;
+      const cell = Object.assign(make('td', {}, `▶ ${formatSeconds(at)}: ${title}`), { colSpan: 5 });
+      rows.splice(moment, 0, make('tr', { className: 'now' }, cell));
+    }
+    this.#body.replaceChildren(...rows);
+    this.#earlier.hidden = this.#first === 0;
+    this.#later.hidden = this.#first + PAGE_LINES >= this.#lines.length;
+  }
+
+  #row({ ms, node, level, event, fields }: LogLine): HTMLTableRowElement {
+    const time = make('button', { className: 'link', title: 'Show this moment' }, (ms / 1000).toFixed(3));
+    time.addEventListener('click', () => {
+      this.#choose(periodSelection(`${node} logged ${event}`, ms * 1e6));
+      this.#frame.focus();
+    });
+    const isDuring = this.#selection !== undefined && includesTime(this.#selection, ms * 1e6);
+    return make(
+      'tr',
+      { className: `level-${level}${isDuring ? ' during' : ''}` },
+      make('td', { className: 'number' }, time),
+      make('td', {}, node),
+      make('td', {}, level),
+      make('td', {}, event),
+      make('td', { className: 'wide' }, fields),
+    );
+  }
+}

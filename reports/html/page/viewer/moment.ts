@@ -1,0 +1,69 @@
+/** The panel below the pictures. For the selection it shows its details, the nodes' states, their logs and the code. */
+import { unpackLogs } from '../columns.ts';
+import type { PageData } from '../data.ts';
+import type { TraceItem } from '../diagram/trace-items.ts';
+import { element, make } from '../dom.ts';
+import { formatSeconds } from '../view.ts';
+import { listDetails, summarize } from './details.ts';
+import { LogTable } from './logs.ts';
+import { NodeStates } from './node-states.ts';
+import { includesTime, periodSelection, type Selection } from './selection.ts';
+
+export class MomentPanel {
+  readonly #data: PageData;
+  readonly #nodes: NodeStates;
+  readonly #logs: LogTable;
+  /** The elements of ../../viewer/events.ts. Those with content have a code frame. */
+  readonly #events = [...document.querySelectorAll<HTMLElement>('.run-event')];
+
+  constructor(data: PageData, items: readonly TraceItem[], choose: (selection: Selection) => void) {
+    this.#data = data;
+    this.#nodes = new NodeStates(data, items);
+    this.#logs = new LogTable(unpackLogs(data.logs), choose);
+  }
+
+  /** The events that belong in the list of steps. */
+  listSteps(): Selection[] {
+    return this.#events.flatMap(({ dataset: { step, words = '', time } }) =>
+      step === undefined ? [] : periodSelection(words, Number(time)),
+    );
+  }
+
+  findCode(selection: Selection): HTMLElement[] {
+    return this.#events.filter(
+      (event) => event.hasChildNodes() && includesTime(selection, Number(event.dataset.time)),
+    );
+  }
+
+  show(selection: Selection | undefined, isCulprit: boolean): void {
+    const parts = selection && [
+      ...this.#drawNodes(selection.at),
+      ...listDetails(selection, this.#data.faults),
+    ];
+    element('details', HTMLElement).replaceChildren(...summarize(selection, isCulprit));
+    element('moment-more', HTMLElement).replaceChildren(...(parts ?? []));
+    const code = selection === undefined ? [] : this.findCode(selection);
+    for (const event of this.#events) event.hidden = !code.includes(event);
+    element('code', HTMLElement).hidden = code.length === 0;
+    this.#logs.show(selection);
+  }
+
+  #drawNodes(time: number): HTMLElement[] {
+    const rows = this.#nodes
+      .at(time)
+      .map(({ node, condition, isImpaired, role, leads, status }) =>
+        make(
+          'tr',
+          {},
+          Object.assign(make('th', {}, node), { scope: 'row' }),
+          make('td', { className: isImpaired ? 'impaired' : '' }, condition),
+          make('td', { className: leads ? 'leads' : '' }, role),
+          make('td', { className: 'status', title: status }, status),
+        ),
+      );
+    const caption = make('caption', {}, `Nodes at ${formatSeconds(time)}`);
+    return rows.length === 0
+      ? []
+      : [make('table', { className: 'nodes' }, caption, make('tbody', {}, ...rows))];
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * What the reader has selected: an operation, a fault, an event of the trace, or just a period. Every part of the
+ * viewer shows the same selection, and most parts need only its times.
+ */
+import type { FaultRecord } from '../../../../harness/store/results.ts';
+import type { PlacedCall } from '../call-table.ts';
+import { callWords } from '../calls.ts';
+import type { TraceItem } from '../diagram/trace-items.ts';
+import { itemWords } from '../diagram/trace-words.ts';
+import { faultName } from '../fault-rows.ts';
+
+/** Times are in nanoseconds since the start of the test. */
+export interface Selection {
+  readonly title: string;
+  readonly from: number;
+  readonly to: number;
+  /** The moment for which the viewer shows the nodes' states, and to which it scrolls the logs. */
+  readonly at: number;
+  readonly call?: PlacedCall;
+  readonly fault?: FaultRecord;
+  readonly item?: TraceItem;
+}
+
+/** The moment of a call is its response. Without a response, the state in which the call began says more. */
+export function callSelection(call: PlacedCall): Selection {
+  const { start, end, outcome } = call;
+  return { title: callWords(call), from: start, to: end, at: outcome === 'info' ? start : end, call };
+}
+
+export function faultSelection(fault: FaultRecord): Selection {
+  return { title: faultName(fault), from: fault.start, to: fault.end ?? Infinity, at: fault.start, fault };
+}
+
+export function itemSelection(item: TraceItem): Selection {
+  const { time, end = time } = item;
+  return { title: itemWords(item), from: time, to: end, at: end, item };
+}
+
+export function periodSelection(title: string, from: number, to: number = from): Selection {
+  return { title, from, to, at: to };
+}
+
+/** Times from logs have lost their last digits, so a moment counts as inside if it is this close. */
+const TOLERANCE_NS = 1000;
+
+export function includesTime({ from, to }: Selection, time: number): boolean {
+  return from - TOLERANCE_NS <= time && time <= to + TOLERANCE_NS;
+}

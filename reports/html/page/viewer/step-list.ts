@@ -1,0 +1,160 @@
+/**
+ * The run's steps in order of time: operations, faults, and the events of ../../viewer/events.ts. A run can have a
+ * million steps. So the list has elements only for those near the selection and for the problem's operations, and one
+ * line stands for each stretch between them.
+ */
+import { firstIndexWhere } from '../../../../harness/base/searching.ts';
+import { nodeOf } from '../../../../harness/history/words.ts';
+import type { CallTable } from '../call-table.ts';
+import type { RowFilter } from '../calls.ts';
+import { element, make, scrollWithin } from '../dom.ts';
+import { onKeys } from '../input.ts';
+import { callSelection, type Selection } from './selection.ts';
+
+/** The list has this many steps before and after the one for which it was drawn. */
+const REACH = 60;
+const MARKED_MAX = 50;
+const PAGE_STEPS = 10;
+
+/** What the viewer knows about a step beyond its selection. */
+export interface StepLook {
+  readonly isMarked: boolean;
+  readonly isCulprit: boolean;
+  readonly hasCode: boolean;
+}
+
+interface StepHandlers {
+  choose(step: Selection): void;
+  lookOf(step: Selection): StepLook;
+}
+
+export class StepList {
+  readonly frame = element('step-list', HTMLElement);
+  readonly #calls: CallTable;
+  /** The steps that are not operations, in order of time. */
+  readonly #others: readonly Selection[];
+  readonly #handlers: StepHandlers;
+  /** For each step its row in the table of calls, or `~place` for a place in `#others`. */
+  #order = new Int32Array();
+  #markedRows: readonly number[] = [];
+  #selection: Selection | undefined;
+  /** The position for which the list was drawn. */
+  #middle = Infinity;
+
+  constructor(calls: CallTable, others: readonly Selection[], handlers: StepHandlers) {
+    this.#calls = calls;
+    this.#others = others.toSorted((a, b) => a.from - b.from);
+    this.#handlers = handlers;
+    this.filter(() => true);
+    const by = (distance: number) => () => this.#move(distance);
+    onKeys(this.frame, {
+      ArrowUp: by(-1),
+      ArrowDown: by(1),
+      PageUp: by(-PAGE_STEPS),
+      PageDown: by(PAGE_STEPS),
+      Home: by(-Infinity),
+      End: by(Infinity),
+    });
+  }
+
+  filter(isShown: RowFilter): void {
+    const { length, starts } = this.#calls;
+    const order = new Int32Array(length + this.#others.length);
+    let [count, other] = [0, 0];
+    for (let row = 0; row <= length; row++) {
+      const time = row < length ? starts[row] : Infinity;
+      while (other < this.#others.length && this.#others[other].from <= time) order[count++] = ~other++;
+      if (row < length && isShown(row)) order[count++] = row;
+    }
+    this.#order = order.subarray(0, count);
+    this.mark(this.#markedRows);
+  }
+
+  /** Keeps these calls in the list, however far they are from the selection. Takes effect at the next `show`. */
+  mark(rows: readonly number[]): void {
+    this.#markedRows = rows.slice(-MARKED_MAX);
+    this.#middle = Infinity;
+  }
+
+  show(selection: Selection | undefined): void {
+    this.#selection = selection;
+    const { position, isListed } = this.#locate();
+    if (Math.abs(position - this.#middle) > REACH / 2) this.#draw(position);
+    const id = `step-${position}`;
+    for (const line of this.frame.children) line.ariaSelected = String(isListed && line.id === id);
+    if (isListed) this.frame.setAttribute('aria-activedescendant', id);
+    else this.frame.removeAttribute('aria-activedescendant');
+    const line = document.getElementById(id);
+    if (line !== null) scrollWithin(this.frame, line);
+  }
+
+  /** The position of the selection. If it is not a step, that of the first step after it. */
+  #locate(): { position: number; isListed: boolean } {
+    const selection = this.#selection;
+    if (selection === undefined) return { position: 0, isListed: false };
+    const other = this.#others.findIndex(
+      ({ fault, title, at }) => fault === selection.fault && title === selection.title && at === selection.at,
+    );
+    const code = selection.call?.row ?? (other === -1 ? undefined : ~other);
+    const position = code === undefined ? -1 : this.#order.indexOf(code);
+    if (position !== -1) return { position, isListed: true };
+    const isLater = (place: number): boolean => this.#stepAt(place).from > selection.at;
+    return { position: firstIndexWhere(0, this.#order.length, isLater), isListed: false };
+  }
+
+  #move(distance: number): void {
+    if (this.#order.length === 0) return;
+    const { position, isListed } = this.#locate();
+    const wanted = position + distance - (isListed || distance < 0 ? 0 : 1);
+    this.#handlers.choose(this.#stepAt(Math.min(Math.max(0, wanted), this.#order.length - 1)));
+  }
+
+  #stepAt(position: number): Selection {
+    const code = this.#order[position];
+    return code < 0 ? this.#others[~code] : callSelection(this.#calls.at(code));
+  }
+
+  #draw(middle: number): void {
+    this.#middle = middle;
+    const count = this.#order.length;
+    const near = Array.from({ length: 2 * REACH + 1 }, (_, place) => middle - REACH + place);
+    const marked = this.#markedRows.map((row) => this.#order.indexOf(row));
+    const positions = [...new Set([...near, ...marked])].filter(
+      (position) => position >= 0 && position < count,
+    );
+    const lines: HTMLElement[] = [];
+    let next = 0;
+    for (const position of [...positions.sort((a, b) => a - b), count]) {
+      const words = `… ${(position - next).toLocaleString('en-US')} more`;
+      // A click on a gap selects its step that is nearest to the selection.
+      if (position > next) lines.push(this.#option(next > middle ? next : position - 1, 'gap', words));
+      if (position < count) lines.push(this.#line(position));
+      next = position + 1;
+    }
+    this.frame.replaceChildren(...lines);
+    this.frame.hidden = count === 0;
+  }
+
+  #line(position: number): HTMLElement {
+    const step = this.#stepAt(position);
+    const { call, fault, title, from } = step;
+    const { isMarked, isCulprit, hasCode } = this.#handlers.lookOf(step);
+    const kind = call?.outcome ?? (fault === undefined ? 'event' : 'fault');
+    const who = call && [`client ${call.lane}`, nodeOf(call)].filter(Boolean).join(' · ');
+    const outcome = call === undefined || call.outcome === 'ok' ? '' : `${call.outcome}: `;
+    const line = this.#option(
+      position,
+      `step-${kind}${isMarked ? ' marked' : ''}${isCulprit ? ' culprit' : ''}`,
+      make('small', {}, (from / 1e9).toFixed(3)),
+      make('span', { title }, `${isCulprit ? '✗ ' : ''}${outcome}${title}`),
+      make('small', {}, who ?? (hasCode ? '</>' : '')),
+    );
+    return Object.assign(line, { id: `step-${position}` });
+  }
+
+  #option(position: number, className: string, ...children: readonly (Node | string)[]): HTMLElement {
+    const option = Object.assign(make('div', { className }, ...children), { role: 'option' });
+    option.addEventListener('click', () => this.#handlers.choose(this.#stepAt(position)));
+    return option;
+  }
+}

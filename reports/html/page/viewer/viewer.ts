@@ -1,0 +1,213 @@
+/**
+ * The viewer. It holds the one selection that the timeline, the list of steps, the message diagram, the panel of the
+ * moment and the page's figures and tables all show. Any of them can change it, and only through `#select`.
+ */
+import type { FaultRecord } from '../../../../harness/store/results.ts';
+import type { CallTable, PlacedCall } from '../call-table.ts';
+import { toLanes, type Lane, type RowFilter } from '../calls.ts';
+import { unpackTrace } from '../columns.ts';
+import type { PageData } from '../data.ts';
+import { DiagramControls } from '../diagram/controls.ts';
+import { element } from '../dom.ts';
+import { faultName } from '../fault-rows.ts';
+import { Filters } from '../filters.ts';
+import { listenToKeys, listenToPointer, stepFrom } from '../input.ts';
+import { periodAround } from '../marked.ts';
+import { Overview } from '../overview.ts';
+import { byCompletion, type Completed } from '../stats.ts';
+import { redraws, showTip, type Point } from '../surface.ts';
+import { goTo } from '../tabs.ts';
+import { Timeline } from '../timeline.ts';
+import { TimeView } from '../view.ts';
+import { tipWords } from './details.ts';
+import { MomentPanel } from './moment.ts';
+import { callSelection, faultSelection, periodSelection, type Selection } from './selection.ts';
+import { StepList } from './step-list.ts';
+
+/** The elements to which ../../viewer/links.ts has given something to select. */
+const LINKS = '[data-operation], [data-fault], [data-from]';
+/** A period without operations is shown with this share of the run around it, at least. */
+const CONTEXT_SHARE = 0.05;
+
+export class Viewer {
+  readonly view: TimeView;
+  readonly #calls: CallTable;
+  readonly #faults: readonly FaultRecord[];
+  readonly #timeline: Timeline;
+  readonly #overview: Overview;
+  readonly #filters: Filters;
+  readonly #steps: StepList;
+  readonly #moment: MomentPanel;
+  /** Undefined if the run was not traced. */
+  readonly #trace: DiagramControls | undefined;
+  readonly #schedule: () => void;
+  #lanes: readonly Lane[];
+  #selection: Selection | undefined;
+  /** The operations of the problem that the reader looks at, and what is red: operations, or else its moment. */
+  #marked: readonly PlacedCall[] = [];
+  #culprits: readonly Selection[] = [];
+
+  constructor(data: PageData, calls: CallTable) {
+    const { faults, problems } = data;
+    const select = (selection: Selection | undefined): void => this.#select(selection);
+    const items = data.trace === undefined ? [] : unpackTrace(data.trace.items);
+    this.#calls = calls;
+    this.#faults = faults;
+    this.#lanes = toLanes(calls);
+    const ends = [...faults.map(({ start, end }) => end ?? start), ...problems.map(({ to }) => to)];
+    // One nanosecond more, so that the view includes the last event.
+    this.view = new TimeView(ends.reduce((latest, end) => Math.max(latest, end), calls.last) + 1);
+    const content = { lanes: this.#lanes, faults, problems, marked: [], culprits: [] };
+    this.#timeline = new Timeline(element('timeline-canvas', HTMLCanvasElement), this.view, content);
+    this.#overview = new Overview(element('overview-canvas', HTMLCanvasElement), this.view, data);
+    this.#trace = data.trace && new DiagramControls(data, data.trace, items, select);
+    this.#moment = new MomentPanel(data, items, select);
+    this.#steps = new StepList(calls, [...faults.map(faultSelection), ...this.#moment.listSteps()], {
+      choose: select,
+      lookOf: (step) => ({
+        isMarked: this.#marked.some(({ row }) => row === step.call?.row),
+        isCulprit: this.#isCulprit(step),
+        hasCode: step.fault === undefined && this.#moment.findCode(step).length > 0,
+      }),
+    });
+    this.#schedule = redraws(this.#timeline.surface.canvas, () => this.#drawTimeline());
+    this.#filters = new Filters(calls);
+  }
+
+  /** Opens at the failure, if there is one. `filtered` gets the calls that pass the filters, now and at each change. */
+  start(filtered: (completed: Completed) => void): void {
+    const count = (isShown?: RowFilter): void => {
+      const completed = byCompletion(this.#calls, isShown);
+      this.#overview.setCalls(completed);
+      filtered(completed);
+    };
+    count();
+    this.#filters.onChange((isShown) => {
+      this.#lanes = toLanes(this.#calls, isShown);
+      this.#timeline.set({ lanes: this.#lanes });
+      this.#steps.filter(isShown);
+      count(isShown);
+      this.#showSelection();
+    });
+    this.view.onChange(this.#schedule);
+    this.#trace?.start(this.view);
+    this.#listenToTimeline();
+    this.#listenToPage();
+    const failure = document.getElementById('show-failure');
+    if (failure === null) this.#select(undefined);
+    else this.#follow(failure.dataset);
+    this.draw();
+    // A hidden list cannot scroll, so the lists go to the selection again when the viewer appears.
+    new ResizeObserver(() => this.#showSelection()).observe(element('viewer', HTMLElement));
+  }
+
+  draw(): void {
+    this.#drawTimeline();
+    this.#trace?.draw();
+  }
+
+  #drawTimeline(): void {
+    this.#timeline.draw();
+    this.#overview.draw();
+  }
+
+  #isCulprit({ call, title, at }: Selection): boolean {
+    return this.#culprits.some((culprit) =>
+      call === undefined ? culprit.title === title && culprit.at === at : culprit.call?.row === call.row,
+    );
+  }
+
+  #select(selection: Selection | undefined): void {
+    const { view } = this;
+    this.#selection = selection;
+    view.anchor = selection?.at;
+    if (selection !== undefined && (selection.to < view.from || selection.from > view.to))
+      view.show(selection.at - view.span / 2, selection.at + view.span / 2);
+    this.#trace?.select(selection);
+    this.#showSelection();
+  }
+
+  #showSelection(): void {
+    const selection = this.#selection;
+    this.#timeline.set({ selection });
+    this.#moment.show(selection, selection !== undefined && this.#isCulprit(selection));
+    this.#steps.show(selection);
+    const { call, fault } = selection ?? {};
+    for (const link of document.querySelectorAll<HTMLElement>('[data-operation], [data-fault]')) {
+      const { operation, fault: place } = link.dataset;
+      const isSelected =
+        operation === undefined
+          ? this.#faults[Number(place)] === fault
+          : Number(operation) === call?.invoke.index;
+      link.classList.toggle('selected', isSelected);
+    }
+    this.#schedule();
+  }
+
+  /** Selects what an element's data attributes name, and fits the timeline to it. */
+  #follow({ operation, fault, operations, culprits = '', from, to, words = '' }: DOMStringMap): void {
+    const findCalls = (indices = ''): PlacedCall[] =>
+      indices === '' ? [] : this.#calls.named(new Set(indices.split(',').map(Number)));
+    const calls = findCalls(operations ?? operation);
+    const blamed = calls.filter(({ invoke }) => culprits.split(',').includes(String(invoke.index)));
+    const call = blamed.at(-1) ?? calls.at(-1);
+    let selection =
+      call === undefined ? periodSelection(words, Number(from), Number(to)) : callSelection(call);
+    if (fault !== undefined) selection = faultSelection(this.#faults[Number(fault)]);
+    if (operations !== undefined) {
+      this.#marked = calls;
+      this.#culprits = call === undefined ? [selection] : blamed.map(callSelection);
+      this.#timeline.set({ marked: calls, culprits: blamed });
+      this.#steps.mark(calls.map(({ row }) => row));
+    }
+    this.#filters.reveal(calls);
+    if (operations !== undefined && calls.length > 0) this.view.show(...periodAround(calls));
+    else if (operations !== undefined || selection.from < this.view.from || selection.to > this.view.to) {
+      const end = Math.min(selection.to, this.view.max);
+      const margin = Math.max((end - selection.from) / 5, this.view.max * CONTEXT_SHARE);
+      this.view.show(selection.from - margin, end + margin);
+    }
+    this.#select(selection);
+  }
+
+  #listenToPage(): void {
+    const zooms: Readonly<Record<string, () => void>> = {
+      'zoom-in': () => this.view.zoom(0.5),
+      'zoom-out': () => this.view.zoom(2),
+      'zoom-all': () => this.view.reset(),
+    };
+    for (const [id, zoom] of Object.entries(zooms))
+      element(id, HTMLButtonElement).addEventListener('click', zoom);
+    document.addEventListener('click', ({ target }) => {
+      const link = target instanceof Element ? target.closest<HTMLElement>(LINKS) : null;
+      // A reader who has marked text in a row wants to copy it.
+      if (link === null || (link.tagName !== 'BUTTON' && getSelection()?.type === 'Range')) return;
+      goTo(element('viewer', HTMLElement), this.#steps.frame);
+      element('pictures', HTMLElement).scrollTop = 0;
+      this.#follow(link.dataset);
+    });
+  }
+
+  #listenToTimeline(): void {
+    const { surface } = this.#timeline;
+    const tip = element('tip', HTMLElement);
+    const hit = ({ x, y }: Point): Selection | undefined => {
+      const [call, fault] = [this.#timeline.hit(x, y), this.#timeline.hitFault(x, y)];
+      return call === undefined ? fault && faultSelection(fault) : callSelection(call);
+    };
+    listenToPointer(surface, {
+      hover: (place) => {
+        const { call, fault } = (place && hit(place)) ?? {};
+        showTip(tip, surface, place, call === undefined ? fault && faultName(fault) : tipWords(call));
+      },
+      click: (place) => this.#select(hit(place) ?? periodSelection('This moment', surface.timeAt(place.x))),
+    });
+    listenToKeys(surface.canvas, this.view, {
+      step: (direction, where) => {
+        const next = stepFrom(this.#lanes, this.#selection?.call, this.view, direction, where);
+        if (next !== undefined) this.#select(callSelection(next));
+      },
+      clear: () => this.#select(undefined),
+    });
+  }
+}

@@ -1,0 +1,50 @@
+/**
+ * The moments of a run that are neither operations nor faults, and those whose line of code is known: where a check
+ * noticed a problem, and the events that decided the failure. Each is a hidden element with its code frame. The script
+ * shows those of the selected period, and lists the ones that have a `data-step` among the steps.
+ */
+import type { CodePlace } from '../../../harness/history/code-place.ts';
+import type { RunRecord } from '../../../harness/store/reporter.ts';
+import { describeEvent } from '../../certain.ts';
+import { buildScene } from '../../scene.ts';
+import { groupProblems, type Story } from '../../story.ts';
+import { seconds } from '../../words.ts';
+import { codeFrame } from '../code-frame.ts';
+import { markup, type Markup } from '../markup.ts';
+
+const PROBLEMS_MAX = 20;
+
+export interface RunEvent {
+  readonly time: number;
+  readonly words: string;
+  readonly place: CodePlace | undefined;
+  /** False if an operation stands for the event in the list of steps. */
+  readonly isStep: boolean;
+}
+
+/** The most telling events come first, because the viewer shows their code in this order. */
+export function listEvents(record: RunRecord, story: Story | undefined): RunEvent[] {
+  const problems = groupProblems(record.results)
+    .filter(({ decides }) => decides)
+    .flatMap((group) => group.problems.filter(({ place }, rank) => rank === 0 || place !== undefined));
+  const noticed = problems.slice(0, PROBLEMS_MAX).flatMap((problem): RunEvent[] => {
+    const { period, calls } = buildScene(problem, record);
+    const { title, place } = problem;
+    return period === undefined ? [] : [{ time: period[1], words: title, place, isStep: calls.length === 0 }];
+  });
+  const certain = story?.run.history === record.history ? story.diagnosis?.certain : undefined;
+  const handled = certain === undefined ? [] : [certain.event, ...certain.earlier.toReversed()];
+  const deciding = handled.map((event) => ({
+    time: event.time,
+    words: describeEvent(event),
+    place: event.code.at(0),
+    isStep: true,
+  }));
+  return [...noticed, ...deciding];
+}
+
+export function drawEvent({ time, words, place, isStep }: RunEvent): Markup {
+  const code = place && markup`<p>At ${seconds(time)}: ${words}</p>${codeFrame(place)}`;
+  const step = isStep ? markup` data-step` : '';
+  return markup`<div class="run-event" data-time="${time}" data-words="${words}"${step} hidden>${code}</div>`;
+}
