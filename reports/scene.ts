@@ -3,12 +3,14 @@
  * name only operations. So each part has a default, and every problem gets a picture and a cause.
  */
 import type { Problem } from '../harness/history/checker.ts';
-import { callMark, processLanes, type Figure, type Moment } from '../harness/history/figure.ts';
+import { callMark, momentsIn, processLanes, type Figure, type Moment } from '../harness/history/figure.ts';
 import { callsAt, type Call } from '../harness/history/operation.ts';
 import { callWords, nodeOf } from '../harness/history/words.ts';
 import { canonical, type Json } from '../harness/base/json.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { NANOS_PER_MS } from '../harness/base/time.ts';
+
+export { momentsIn };
 
 /** Nanoseconds since the start of the test. */
 export type Period = readonly [from: number, to: number];
@@ -67,21 +69,6 @@ export function labelCall(call: Call, labels: Problem['labels']): string {
 export function timeOf(moment: Moment, { plan, results }: Pick<Run, 'plan' | 'results'>): number {
   if (typeof moment === 'number') return moment;
   return (moment.logged - (results.startedMs ?? Date.parse(plan.started))) * NANOS_PER_MS;
-}
-
-export function momentsIn(figure: Figure): Moment[] {
-  switch (figure.shape) {
-    case 'lanes':
-      return figure.lanes
-        .flatMap(({ marks }) => marks)
-        .flatMap(({ from, to }) => (to === undefined || to === 'open' ? [from] : [from, to]));
-    case 'table':
-      return figure.rows
-        .flat()
-        .flatMap((cell) => (typeof cell === 'object' && 'at' in cell ? [cell.at] : []));
-    case 'ring':
-      return [];
-  }
 }
 
 export function timesOf(calls: readonly Call[]): number[] {

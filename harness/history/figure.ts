@@ -99,3 +99,18 @@ export function processLanes(calls: readonly Call[], markOf: (call: Call) => Mar
     marks: own.map((call) => markOf(call)),
   }));
 }
+
+export function momentsIn(figure: Figure): Moment[] {
+  switch (figure.shape) {
+    case 'lanes':
+      return figure.lanes
+        .flatMap(({ marks }) => marks)
+        .flatMap(({ from, to }) => (to === undefined || to === 'open' ? [from] : [from, to]));
+    case 'table':
+      return figure.rows
+        .flat()
+        .flatMap((cell) => (typeof cell === 'object' && 'at' in cell ? [cell.at] : []));
+    case 'ring':
+      return [];
+  }
+}

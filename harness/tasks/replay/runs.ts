@@ -5,7 +5,8 @@
 import { HarnessError } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { CHECK_MS, recordedOf } from '../../explore/evaluate/evaluate.ts';
+import { CHECK_MS } from '../../explore/evaluate/evaluate.ts';
+import { recordedOf } from '../../explore/evaluate/recorded.ts';
 import { type Diagnosis, type RunResults, findDecidingCheck } from '../../store/results.ts';
 import { judge, simulate } from '../../explore/evaluate/simulate.ts';
 import type { WrittenRun } from '../../run/write-run.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { recordedOf } from '../../../harness/explore/evaluate/evaluate.ts';
+import { recordedOf } from '../../../harness/explore/evaluate/recorded.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
 import { compareHistories, readStoredRun } from '../../../harness/explore/replay.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Reply } from '../../../../../harness/cluster/cluster.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
 import { judge, simulate, type SimulatedRun } from '../../../../../harness/explore/evaluate/simulate.ts';
-import { timedOf } from '../../../../../harness/explore/evaluate/evaluate.ts';
+import { timedOf } from '../../../../../harness/explore/evaluate/recorded.ts';
 import { formatLine } from '../../../../../harness/history/formats/jsonl.ts';
 import type { JsonObject } from '../../../../../harness/base/json.ts';
 import { scheduleGenerator, type ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
