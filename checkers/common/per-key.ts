@@ -44,7 +44,7 @@ function together(verdicts: readonly KeyVerdict[]): Verdict {
   const examined = verdicts.flatMap(([, verdict]) => verdict.examined ?? []);
   return {
     valid,
-    ...(examined.length > 0 && { examined: sumOf(examined) }),
+    ...(examined.length > 0 && { examined: sumOf(examined, valid === false) }),
     summary: summaryOf(verdicts, bad),
     problems: firstProblems(
       bad.flatMap(([key, { problems }]) => problems.map((problem) => atKey(key, problem))),
@@ -57,7 +57,8 @@ function together(verdicts: readonly KeyVerdict[]): Verdict {
   };
 }
 
-function sumOf(all: readonly Examined[]): Examined {
+/** Keys are independent, so nothing that was left out on one key undoes a violation on another. */
+function sumOf(all: readonly Examined[], isViolated: boolean): Examined {
   const byFunction = Map.groupBy(
     all.flatMap(({ leftOut = [] }) => leftOut),
     ({ f }) => f,
@@ -65,7 +66,7 @@ function sumOf(all: readonly Examined[]): Examined {
   const leftOut = [...byFunction].map(([f, parts]) => ({
     f,
     count: parts.reduce((sum, part) => sum + part.count, 0),
-    matters: parts.some(({ matters }) => matters),
+    matters: !isViolated && parts.some(({ matters }) => matters),
   }));
   return {
     // Take the remedy from a key whose left-out operations matter, if there is one.

@@ -7,6 +7,8 @@
  * a read shows it at all. In Jepsen's tests, keys form groups, and a read takes a whole group. This check does not need
  * groups: each read puts the keys that it shows before those that it lacks, and a cycle in this order is a fork. So it
  * also finds forks that only three or more reads show together. It takes linear time.
+ *
+ * A transaction that also writes counts as a read of the keys that it does not write.
  */
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Problem, Verdict } from '../../harness/history/checker.ts';

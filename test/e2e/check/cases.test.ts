@@ -60,5 +60,10 @@ describe('splitbrain check', () => {
       exit: 1,
       says: /G2-item/,
     },
+    'should find a read of half a transaction': {
+      command: 'check wrong-arrow.jsonl --consistency strict-serializable --linearizable-keys',
+      exit: 1,
+      says: /NOT strict-serializable/,
+    },
   });
 });

@@ -196,6 +196,9 @@ describe('a read of nil', () => {
     const lost = [...onKey('a', REGISTER), ...onKey('b', damage(REGISTER, null))];
     assert.equal(await judge(lost, { ...ZERO, onlyKey: 'a' }), true);
     assert.equal(await judge(lost, { ...ZERO, onlyKey: 'b' }), 'unknown');
+    const counters = (sum) => [...onKey('a', damage(COUNTER, sum)), ...onKey('b', damage(COUNTER, null))];
+    assert.equal(await judge(counters(3), { checker: 'counter' }), 'unknown');
+    assert.equal(await judge(counters(4), { checker: 'counter' }), false);
   });
 
   it('should not hide another violation, or end its session', async () => {
