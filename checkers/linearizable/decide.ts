@@ -5,10 +5,13 @@
  *
  * A time slice is a number of steps and not of milliseconds, so the same search decides every time. If operations
  * crashed, relaxed searches take part as well. A relaxed search does the same as an exact one until the first crashed
- * operation begins, so it starts only there.
+ * operation begins, so it starts only there. If the model is additive, a search for such models goes first.
  */
 import { getOrInsert } from '../../harness/base/collections.ts';
 import { guarded } from '../models/guard.ts';
+import { Bounds } from './additive/bounds.ts';
+import { readLedger } from './additive/ledger.ts';
+import { AdditiveSearch } from './additive/search.ts';
 import { type Calls, NEVER } from './calls.ts';
 import { BreadthFirst } from './frontier/breadth-first.ts';
 import { DepthFirst } from './frontier/depth-first.ts';
@@ -54,7 +57,7 @@ export interface NoVerdict {
  * Reductions that are switched off when calls are optional. They assume that a completed call took effect and that its
  * answer is known.
  */
-export const FOR_OPTIONAL: ReadonlySet<Reduction> = new Set(['look-ahead', 'commuting']);
+export const FOR_OPTIONAL: ReadonlySet<Reduction> = new Set(['look-ahead', 'commuting', 'additive']);
 
 /** Decides whether calls on one object are linearizable. */
 export class Decider {
@@ -116,8 +119,10 @@ function askMonitors(calls: Calls, { model, init }: StartedModel): MonitorFound 
 
 interface Contender {
   readonly make: () => Search;
-  /** This search would repeat the work of the search `of` up to `position`, so it waits until `of` gets there. */
-  readonly from?: { readonly position: number; readonly of: Contender };
+  /** Whether the search can do work that the searches so far have not done already. Default: always. */
+  readonly isDue?: (searches: ReadonlyMap<Contender, Search>) => boolean;
+  /** Its time slices are this many times longer. Default 1. */
+  readonly weight?: number;
 }
 
 /** The searches that an algorithm runs. A search is built only when it gets its first time slice. */
@@ -127,8 +132,9 @@ function contenders(calls: Calls, machine: StateMachine, { algorithm, without }:
     const exact = { make: () => new Kind(calls, machine, { relaxed: false, without }) };
     if (!isRelaxed) return [exact];
     const Relaxed = Kind === BreadthFirst && !without.has('refinement') ? Refining : Kind;
-    const from = { position: returnsBeforeCrashes(calls), of: exact };
-    return [{ make: () => new Relaxed(calls, machine, { relaxed: true, without }), from }, exact];
+    const from = returnsBeforeCrashes(calls);
+    const isDue: Contender['isDue'] = (searches) => (searches.get(exact)?.position ?? 0) >= from;
+    return [{ make: () => new Relaxed(calls, machine, { relaxed: true, without }), isDue }, exact];
   };
   switch (algorithm) {
     case 'wgl':
@@ -138,8 +144,36 @@ function contenders(calls: Calls, machine: StateMachine, { algorithm, without }:
     case 'stream':
       return passes(BreadthFirst);
     default:
-      return [...passes(DepthFirst), ...passes(BreadthFirst)];
+      return [...additiveContenders(calls, machine, without), ...passes(DepthFirst), ...passes(BreadthFirst)];
   }
+}
+
+/** Where the additive search applies, the four general ones seldom finish first. So it gets most of the time. */
+const ADDITIVE_WEIGHT = 16;
+
+/** The searches for an additive model. Without crashed calls, the general searches are fast enough. */
+function additiveContenders(
+  calls: Calls,
+  machine: StateMachine,
+  without: ReadonlySet<Reduction>,
+): Contender[] {
+  const { model } = machine;
+  const applies =
+    model.additive !== undefined && model.foresee === undefined && calls.completed < calls.length;
+  const ledger = applies ? readLedger(calls, machine) : undefined;
+  if (ledger === undefined) return [];
+  const bounds = without.has('bounds') ? [] : [{ make: () => new Bounds(ledger) }];
+  if (without.has('additive')) return bounds;
+  let exact: AdditiveSearch | undefined;
+  return [
+    ...bounds,
+    { make: () => (exact = new AdditiveSearch(ledger, machine, false)), weight: ADDITIVE_WEIGHT },
+    {
+      make: () => new AdditiveSearch(ledger, machine, true),
+      isDue: () => exact?.hasRefused === true,
+      weight: ADDITIVE_WEIGHT / 2,
+    },
+  ];
 }
 
 /** Number of calls that return before the first crashed call begins. There must be one. */
@@ -176,12 +210,13 @@ function race(makers: readonly Contender[], machine: StateMachine, limits: Decid
     return limits.remainingMs() < 0 ? 'deadline' : undefined;
   };
   for (let slice = makers.length === 1 ? Infinity : FIRST_SLICE; ; slice *= SLICE_GROWTH) {
-    for (const contender of running.filter((each) => isDue(each, searches))) {
+    for (const contender of running.filter((each) => each.isDue?.(searches) ?? true)) {
       const search = getOrInsert(searches, contender, () => contender.make());
       if (limits.verdictOnly === true && search.isDoomed === true && limitPassed() === undefined)
         return found(search, 'not-linearizable');
       const [start, from] = [machine.stepsTaken, search.position];
-      const end = (): number => start + slice + STEPS_A_RETURN * Math.max(0, search.position - from);
+      const steps = slice * (contender.weight ?? 1);
+      const end = (): number => start + steps + STEPS_A_RETURN * Math.max(0, search.position - from);
       let limit: Limit | undefined;
       const decision = search.advance(
         () => (limit = limitPassed()) !== undefined || machine.stepsTaken > end(),
@@ -194,11 +229,6 @@ function race(makers: readonly Contender[], machine: StateMachine, limits: Decid
       if (running.length === 0) return found(search, decision);
     }
   }
-}
-
-/** Whether a search can do work that another search has not done already. */
-function isDue({ from }: Contender, searches: ReadonlyMap<Contender, Search>): boolean {
-  return from === undefined || (searches.get(from.of)?.position ?? 0) >= from.position;
 }
 
 /** The search that got furthest, or the first of them in a tie. Its findings are reported if no search decides. */

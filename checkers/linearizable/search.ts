@@ -11,7 +11,7 @@ export const algorithms = ['auto', 'monitor', 'frontier', 'stream', 'wgl'] as co
 export type Algorithm = (typeof algorithms)[number];
 
 /**
- * Ways in which the frontier search avoids work and stays exact. Tests switch them off one by one: the fuzz test
+ * Ways in which the searches avoid work and stay exact. Tests switch them off one by one: the fuzz test
  * compares the verdicts with and without each.
  *
  * - `silent`: crashed operations that change nothing are left out.
@@ -25,6 +25,8 @@ export type Algorithm = (typeof algorithms)[number];
  * - `commuting`: of two orders with the same effect, only one is tried.
  * - `look-ahead`: a value that is written once is not overwritten before all its readers have read it, and the
  *   calls that later calls need are tried first.
+ * - `bounds`: with `auto`, a read of an additive model fails at once if no crashed operations can make up its result.
+ * - `additive`: with `auto`, the differences between reads tell which crashed operations of such a model took effect.
  */
 export const REDUCTIONS = [
   'silent',
@@ -37,6 +39,8 @@ export const REDUCTIONS = [
   'refinement',
   'commuting',
   'look-ahead',
+  'bounds',
+  'additive',
 ] as const;
 
 export type Reduction = (typeof REDUCTIONS)[number];

@@ -2,7 +2,7 @@
  * A bank: transfers between accounts, and reads of all balances at once. No account may become negative. A transfer
  * that the bank refuses for this reason completes `fail`, and failed operations carry no information.
  */
-import { compare, isDecimal, minus, plus, type Decimal } from '../../harness/base/decimal.ts';
+import { compare, isDecimal, minus, negate, plus, type Decimal } from '../../harness/base/decimal.ts';
 import { UsageError } from '../../harness/base/errors.ts';
 import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
@@ -86,6 +86,11 @@ export const bank = defineModel<Balances>({
     // Two transfers from one account need the sum of both amounts in either order, so they commute. But a transfer into
     // an account may provide the money for a transfer out of it.
     return one.to !== other.from && other.to !== one.from;
+  },
+  additive(operation) {
+    if (operation.f === 'read') return { finds: operation.result };
+    const { from, to, amount } = transferOf(operation);
+    return { adds: from === to ? {} : { [from]: negate(amount), [to]: amount }, floor: 0 };
   },
   describe(operation) {
     if (operation.f === 'read') return `read → ${show(operation.result)}`;

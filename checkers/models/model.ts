@@ -64,6 +64,22 @@ export interface CellAccess {
   readonly leaves?: Json;
 }
 
+/**
+ * An operation on an object whose state is a number, or an object or a list of numbers. `adds` and `finds` have the
+ * shape of the state. An operation with neither changes nothing.
+ */
+export interface AdditiveAccess {
+  /**
+   * What an update adds whenever it is allowed. It may leave out numbers that stay the same. An update whose result is
+   * unknown may also add nothing.
+   */
+  readonly adds?: Json | undefined;
+  /** The update is refused if it would take a number below this. Default: no such limit is known. */
+  readonly floor?: number;
+  /** The whole state, as a read found it. The read is allowed in no other state, and changes nothing. */
+  readonly finds?: Json | undefined;
+}
+
 /** A sequential specification. `State` may be any immutable type. Without `key` it must be JSON. */
 export interface Model<State = unknown> {
   /** The name for `--model`. */
@@ -119,6 +135,12 @@ export interface Model<State = unknown> {
    * and readers of each value. Default: not described.
    */
   cell?(operation: ModelOperation): CellAccess | undefined;
+  /**
+   * For an object such as a counter or a bank: what an update adds, or what a read found. Undefined for an operation
+   * that cannot be described in this way. If all can, the checker computes from the reads which crashed updates took
+   * effect, instead of trying every subset. Default: not described.
+   */
+  additive?(operation: ModelOperation): AdditiveAccess | undefined;
   /**
    * Derives a `Foresight` from all operations of a history. Without it, a search may follow a wrong path up to the next
    * read that contradicts it. Default: all states are admitted.

@@ -158,8 +158,8 @@ function prepare(calls: Calls, machine: StateMachine, lookAhead: boolean): Prepa
   return prepared;
 }
 
-/** Invocations and returns in order of time. */
-function eventsOf({ columns: { invoked, returned }, length, completed }: Calls): Int32Array {
+/** In order of time: a call's number for its invocation, and the bitwise complement for its return. */
+export function eventsOf({ columns: { invoked, returned }, length, completed }: Calls): Int32Array {
   const byReturn = orderBy(returned);
   const events = new Int32Array(length + completed);
   for (let at = 0, call = 0; at < events.length; at++) {

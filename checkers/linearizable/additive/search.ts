@@ -1,0 +1,205 @@
+/**
+ * A search for additive models, such as counters and banks. There, each subset of the crashed calls leads to another
+ * state, so a general search meets exponentially many states at every return. This search goes from read to read
+ * instead, and computes which updates explain the difference between them (bridges.ts).
+ *
+ * The problem contains subset sum, so the order of the work decides how long it takes. The search does the cheapest
+ * task first. Tasks further on in the history are cheaper. A task is dearer if it spends crashed calls, if it looks
+ * harder for bridges than before, or if the search was at the same place already with other crashed calls. So it runs
+ * ahead while few crashed calls explain each read, and the longer it is stuck, the further back it tries alternatives.
+ * No task is dropped, so an empty queue proves that there is no order.
+ *
+ * That proof assumes that updates are allowed in every state. It is void once the model has refused a bridge, such as
+ * one with an overdraft. Only a relaxed search, which does not ask the model, can then prove that there is no order.
+ */
+import { getOrInsert } from '../../../harness/base/collections.ts';
+import { lowerBound } from '../../../harness/base/searching.ts';
+import type { Calls } from '../calls.ts';
+import { throttled, type Decision, type Search } from '../search.ts';
+import { ILLEGAL, type StateMachine } from '../state-machine.ts';
+import { arrange, type Arranged } from './arrange.ts';
+import { Bridges, NO_READ, type Bridge, type Stop } from './bridges.ts';
+import type { Ledger } from './ledger.ts';
+import type { Effort } from './subset-sum.ts';
+
+/**
+ * Prices, in calls of progress. If the crashed calls of a history cost more than its progress earns, the search stays
+ * at the beginning. So a crashed call is cheap.
+ */
+const CRASHED_PRICE = 2;
+const ATTEMPT_PRICE = 3;
+const REVISIT_PRICE = 4;
+
+/** Each call of a bridge takes two frames of the stack. */
+const CRASHED_MAX = 1024;
+/** The cost of crossing a bridge, in steps. */
+const CROSSING_STEPS = 5;
+/** Approximate bytes of a node without its counts of crashed calls, and of a task. */
+const NODE_BYTES = 600;
+const TASK_BYTES = 250;
+
+/** A stop that the search has reached, with the calls that led there from the parent. */
+interface Node {
+  readonly stop: Stop;
+  readonly arranged: Arranged;
+  readonly parent: Node | undefined;
+  /** The price of the path: that of its crashed calls, minus the number of its completed calls. */
+  readonly price: number;
+  /** Number of earlier nodes that differ only in their crashed calls. */
+  readonly revisits: number;
+  /** Number of times that the search has looked for bridges from here. */
+  attempts: number;
+  isExhausted: boolean;
+  /** Set once the model has refused a bridge from here. */
+  withDetours: boolean;
+}
+
+/** To cross the bridge from the node. Without a bridge: to look for more bridges. */
+interface Task {
+  readonly node: Node;
+  readonly bridge: Bridge | undefined;
+}
+
+function newNode(stop: Stop, arranged: Arranged, parent?: Node, price = 0, revisits = 0): Node {
+  return { stop, arranged, parent, price, revisits, attempts: 0, isExhausted: false, withDetours: false };
+}
+
+/** The limit on crashed calls grows by one at first. Then it doubles, because an outage leaves hundreds of them. */
+function planEffort({ attempts, withDetours }: Node): Effort {
+  const crashed = attempts <= 4 ? attempts : Math.min(CRASHED_MAX, 2 ** (attempts - 2));
+  return { crashed, tries: 200 * 3 ** attempts, solutions: 4 * 2 ** attempts, withDetours };
+}
+
+function priceBridge({ moment, chosen, crashed }: Bridge): number {
+  return CRASHED_PRICE * crashed - (moment.dueCount + chosen.length - crashed + 1);
+}
+
+export class AdditiveSearch implements Search {
+  readonly name: string;
+  readonly failedAt = undefined;
+  configurations = 0;
+  /** Whether the model has refused a bridge. */
+  hasRefused = false;
+  readonly #calls: Calls;
+  readonly #machine: StateMachine;
+  readonly #isRelaxed: boolean;
+  readonly #bridges: Bridges;
+  readonly #returns: Int32Array;
+  /** For each result and set of placed calls, the crashed calls that each node there has used. */
+  readonly #reached = new Map<string, Int32Array[]>();
+  /** The tasks by price. Among equal ones, the latest is next. */
+  readonly #queue: (Task[] | undefined)[];
+  #cheapest = 0;
+  #tasks = 0;
+  #furthest: Node;
+
+  /** @param isRelaxed true: every update is allowed in every state, so an order proves nothing */
+  constructor(ledger: Ledger, machine: StateMachine, isRelaxed: boolean) {
+    this.name = isRelaxed ? 'additive (refusals relaxed)' : 'additive';
+    this.#calls = ledger.calls;
+    this.#machine = machine;
+    this.#isRelaxed = isRelaxed;
+    this.#bridges = new Bridges(ledger);
+    this.#returns = ledger.calls.columns.returned.toSorted();
+    this.#queue = new Array<Task[] | undefined>(ledger.calls.length + 2);
+    this.#furthest = newNode(this.#bridges.start, { order: [], state: machine.initial });
+    this.#schedule(this.#furthest, undefined);
+  }
+
+  get position(): number {
+    return lowerBound(this.#returns, this.#bridges.latestReturn);
+  }
+
+  get bytes(): number {
+    return (
+      this.configurations * (NODE_BYTES + this.#furthest.stop.used.byteLength) + this.#tasks * TASK_BYTES
+    );
+  }
+
+  longest(): readonly number[] {
+    const orders: (readonly number[])[] = [];
+    for (let node: Node | undefined = this.#furthest; node !== undefined; node = node.parent)
+      orders.push(node.arranged.order);
+    return orders.reverse().flat();
+  }
+
+  advance(paused: () => boolean): Decision | undefined {
+    const isPaused = throttled(this.#machine, paused);
+    let isInterrupted = false;
+    const spend = (steps: number): boolean => {
+      this.#machine.stepsTaken += steps;
+      return !(isInterrupted ||= isPaused());
+    };
+    while (this.#tasks > 0) {
+      if (!spend(1)) return undefined;
+      const { node, bridge } = this.#takeTask();
+      if (bridge === undefined) {
+        const effort = planEffort(node);
+        node.isExhausted = this.#bridges.find(node.stop, effort, spend, (found) =>
+          this.#schedule(node, found),
+        );
+        if (spend(0)) node.attempts++;
+        if (!node.isExhausted) this.#schedule(node, undefined);
+      } else if (this.#cross(node, bridge) && bridge.read === NO_READ) {
+        return this.#isRelaxed ? 'undecided' : 'linearizable';
+      }
+    }
+    return this.hasRefused ? 'undecided' : 'not-linearizable';
+  }
+
+  #schedule(node: Node, bridge: Bridge | undefined): void {
+    const own = bridge === undefined ? ATTEMPT_PRICE * node.attempts ** 2 : priceBridge(bridge);
+    // The number of calls keeps the index above zero.
+    const index = this.#calls.length + 1 + node.price + REVISIT_PRICE * node.revisits + own;
+    (this.#queue[index] ??= []).push({ node, bridge });
+    this.#cheapest = this.#tasks++ === 0 ? index : Math.min(this.#cheapest, index);
+  }
+
+  #takeTask(): Task {
+    this.#tasks--;
+    for (; ; this.#cheapest++) {
+      const task = this.#queue[this.#cheapest]?.pop();
+      if (task !== undefined) return task;
+    }
+  }
+
+  /** Adds the node at the end of the bridge. False if the model refuses the bridge, or another node is as good. */
+  #cross(from: Node, bridge: Bridge): boolean {
+    const stop = this.#bridges.cross(from.stop, bridge);
+    const { found, invoked, open, used } = stop;
+    const rivals = getOrInsert(this.#reached, `${found.id} ${invoked} ${open.join()}`, () => []);
+    this.#machine.stepsTaken += CROSSING_STEPS + rivals.length;
+    const isLast = bridge.read === NO_READ;
+    if (!isLast && rivals.some((rival) => isWithin(rival, used))) return false;
+    const arranged = this.#isRelaxed ? from.arranged : this.#arrange(from, bridge);
+    if (arranged === undefined) {
+      this.hasRefused = true;
+      if (from.isExhausted && !from.withDetours) this.#schedule(from, undefined);
+      from.withDetours = true;
+      return false;
+    }
+    const node = newNode(stop, arranged, from, from.price + priceBridge(bridge), rivals.length);
+    rivals.push(used);
+    this.configurations++;
+    if (isLast || invoked - open.length > this.#furthest.stop.invoked - this.#furthest.stop.open.length)
+      this.#furthest = node;
+    this.#schedule(node, undefined);
+    return true;
+  }
+
+  #arrange(from: Node, { moment, chosen, read }: Bridge): Arranged | undefined {
+    const machine = this.#machine;
+    const updates = [...moment.due.slice(0, moment.dueCount), ...chosen];
+    const arranged = arrange(this.#calls, machine, from.arranged.state, updates);
+    if (arranged === undefined || read === NO_READ) return arranged;
+    const state = machine.step(arranged.state, machine.classesOf(this.#calls)[read]);
+    return state === ILLEGAL ? undefined : { order: [...arranged.order, read], state };
+  }
+}
+
+/** Whether no count is higher than the other one of its kind. */
+function isWithin(counts: Int32Array, others: Int32Array): boolean {
+  if (counts === others) return true;
+  for (let kind = 0; kind < counts.length; kind++) if (counts[kind] > others[kind]) return false;
+  return true;
+}

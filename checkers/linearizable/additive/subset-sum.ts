@@ -1,0 +1,178 @@
+/**
+ * Finds the sets of updates whose amounts add up to a given difference. Open calls cost nothing, because they must take
+ * effect anyway, and the number of crashed calls is limited.
+ *
+ * The search picks a number that is still too low or too high, and tries each update that moves it in the right
+ * direction, since every solution has such an update. An update that was tried is barred from the later branches, so
+ * each set comes up once. Equal updates are counted and not told apart.
+ */
+
+/** The available updates with the same amounts. */
+export interface Supply {
+  readonly values: readonly number[];
+  /** Number of open calls. They are used first: a crashed call can stand in for them later, but not the reverse. */
+  readonly open: number;
+  readonly crashed: number;
+}
+
+export interface Effort {
+  /** Largest number of crashed calls in a set. */
+  readonly crashed: number;
+  /** Largest numbers of partial sets to try, and of solutions to report. */
+  readonly tries: number;
+  readonly solutions: number;
+  /** Whether solutions are extended by further updates whose sum is zero. */
+  readonly withDetours: boolean;
+}
+
+/** Counts steps of work. Returns false if the work must stop. */
+export type Spend = (steps: number) => boolean;
+
+/** With at least this many crashed calls left to choose, sorting the branches pays. */
+const SORTED_FROM = 3;
+
+export class SubsetSum {
+  readonly #supplies: readonly Supply[];
+  readonly #effort: Effort;
+  readonly #spend: Spend;
+  /** For each supply, the number of its calls in the current set, and whether more are barred. */
+  readonly #taken: number[];
+  readonly #isBarred: boolean[];
+  /** The sums of the available amounts. Index 2n has the increases of number n, and 2n + 1 its decreases. */
+  readonly #openRoom: number[];
+  readonly #crashedRoom: number[];
+  /** The largest amount of a crashed call, and the largest count of numbers that such a call changes. */
+  #largest = 0;
+  #width = 0;
+  #missing: number[] = [];
+  #report: (taken: readonly number[], crashed: number) => void = () => {};
+  #triesLeft = 0;
+  #solutionsLeft = 0;
+  #isComplete = true;
+
+  constructor(supplies: readonly Supply[], numbers: number, effort: Effort, spend: Spend) {
+    this.#supplies = supplies;
+    this.#effort = effort;
+    this.#spend = spend;
+    this.#taken = supplies.map(() => 0);
+    this.#isBarred = supplies.map(() => false);
+    this.#openRoom = new Array<number>(2 * numbers).fill(0);
+    this.#crashedRoom = new Array<number>(2 * numbers).fill(0);
+    for (const { values, open, crashed } of supplies) {
+      this.#addRoom(values, open, crashed);
+      if (crashed === 0) continue;
+      let width = 0;
+      for (let place = 0; place < numbers; place++) {
+        if (values[place] !== 0) width++;
+        this.#largest = Math.max(this.#largest, Math.abs(values[place]));
+      }
+      this.#width = Math.max(this.#width, width);
+    }
+  }
+
+  /**
+   * Reports each solution as the number of calls from each supply, and the number of crashed calls among them. Returns
+   * false if the effort may have left some out.
+   */
+  solve(difference: number[], report: (taken: readonly number[], crashed: number) => void): boolean {
+    this.#missing = difference;
+    this.#report = report;
+    this.#triesLeft = this.#effort.tries;
+    this.#solutionsLeft = this.#effort.solutions;
+    this.#isComplete = true;
+    this.#extend(this.#effort.crashed);
+    return this.#isComplete;
+  }
+
+  /** @param left the number of further crashed calls that the set may get */
+  #extend(left: number): void {
+    const missing = this.#missing;
+    let chosen = -1;
+    let needed = 0;
+    for (let place = 0; place < missing.length; place++) {
+      if (missing[place] === 0) continue;
+      const side = missing[place] > 0 ? 2 * place : 2 * place + 1;
+      const beyondOpen = Math.abs(missing[place]) - this.#openRoom[side];
+      if (beyondOpen > this.#crashedRoom[side]) return;
+      if (beyondOpen > 0) needed += Math.ceil(beyondOpen / this.#largest);
+      if (chosen === -1 || Math.abs(missing[place]) > Math.abs(missing[chosen])) chosen = place;
+    }
+    if (needed > left * this.#width) {
+      this.#isComplete = false;
+      return;
+    }
+    if (chosen === -1) {
+      this.#solutionsLeft--;
+      this.#report(this.#taken, this.#effort.crashed - left);
+      if (!this.#effort.withDetours) return;
+    }
+    this.#tryEach(this.#listBranches(chosen, left), left);
+  }
+
+  /** The supplies that move the chosen number in the right direction, or all if it is -1. The best come first. */
+  #listBranches(chosen: number, left: number): number[] {
+    const supplies = this.#supplies;
+    const branches: number[] = [];
+    for (let index = 0; index < supplies.length; index++) {
+      const { values, open, crashed } = supplies[index];
+      if (chosen !== -1 && values[chosen] * this.#missing[chosen] <= 0) continue;
+      if (this.#isBarred[index] || this.#taken[index] === open + crashed) continue;
+      if (left > 0 || this.#taken[index] < open) branches.push(index);
+      else this.#isComplete = false;
+    }
+    if (left < SORTED_FROM) return branches;
+    const rated = branches.map((index) => ({ index, distance: this.#distanceAfter(index) }));
+    return rated.sort((a, b) => a.distance - b.distance).map(({ index }) => index);
+  }
+
+  #distanceAfter(index: number): number {
+    const { values, open } = this.#supplies[index];
+    let distance = this.#taken[index] < open ? -this.#largest : 0;
+    for (let place = 0; place < this.#missing.length; place++)
+      distance += Math.abs(this.#missing[place] - values[place]);
+    return distance;
+  }
+
+  #tryEach(branches: readonly number[], left: number): void {
+    let tried = 0;
+    for (; tried < branches.length; tried++) {
+      if (this.#triesLeft-- <= 0 || this.#solutionsLeft <= 0 || !this.#spend(1)) {
+        this.#isComplete = false;
+        break;
+      }
+      const index = branches[tried];
+      const isOpen = this.#taken[index] < this.#supplies[index].open;
+      this.#take(index, isOpen, 1);
+      this.#extend(isOpen ? left : left - 1);
+      this.#take(index, isOpen, -1);
+      this.#bar(index, true);
+    }
+    while (tried > 0) this.#bar(branches[--tried], false);
+  }
+
+  /** Adds a call to the set, or takes it back if `count` is -1. */
+  #take(index: number, isOpen: boolean, count: number): void {
+    const { values } = this.#supplies[index];
+    this.#taken[index] += count;
+    for (let place = 0; place < this.#missing.length; place++) this.#missing[place] -= count * values[place];
+    this.#addRoom(values, isOpen ? -count : 0, isOpen ? 0 : -count);
+  }
+
+  #bar(index: number, isBarred: boolean): void {
+    const { values, open, crashed } = this.#supplies[index];
+    const openLeft = Math.max(0, open - this.#taken[index]);
+    const crashedLeft = open + crashed - this.#taken[index] - openLeft;
+    const sign = isBarred ? -1 : 1;
+    this.#isBarred[index] = isBarred;
+    this.#addRoom(values, sign * openLeft, sign * crashedLeft);
+  }
+
+  #addRoom(values: readonly number[], open: number, crashed: number): void {
+    for (let place = 0; place < values.length; place++) {
+      if (values[place] === 0) continue;
+      const side = values[place] > 0 ? 2 * place : 2 * place + 1;
+      this.#openRoom[side] += open * Math.abs(values[place]);
+      this.#crashedRoom[side] += crashed * Math.abs(values[place]);
+    }
+  }
+}
