@@ -55,7 +55,7 @@ const SHOWN_MAX = 3;
 /** Only monitors may have no verdict, because their conditions need not hold. */
 const MAY_DECLINE: readonly string[] = ['monitor'];
 /** Algorithms with reductions that can be switched off. */
-const REDUCED: readonly string[] = ['frontier', 'stream'];
+const REDUCED: readonly string[] = ['auto', 'frontier', 'stream'];
 
 /** Returns a tally for each algorithm. */
 export async function compare(batch: Batch): Promise<Tally[]> {

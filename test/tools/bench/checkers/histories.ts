@@ -6,6 +6,7 @@
  * returns; its client continues as another process.
  */
 import type { History, Operation } from '../../../../harness/history/operation.ts';
+import { addTo } from '../../../../harness/base/collections.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import { createRandom, type Random } from '../../../../harness/base/random.ts';
 
@@ -29,6 +30,16 @@ export interface Subject {
   readonly misbehave?: () => boolean;
 }
 
+export interface Timeouts {
+  /** The chance that an operation times out, among those that `crashes` selects. */
+  readonly chance: number;
+  /** One of these is picked for each: it takes effect at once, some operations later, or never. */
+  readonly fates: readonly ('at once' | 'late' | 'never')[];
+}
+
+/** A late operation takes effect at most this many entries after its timeout. */
+const LATE_ENTRIES_MAX = 200;
+
 export interface HistoryShape {
   readonly operations: number;
   readonly clients: number;
@@ -38,6 +49,8 @@ export interface HistoryShape {
   /** Number of crashed operations, spread over the first half. `crashes` selects those that may crash. Default 0. */
   readonly crashed?: number;
   readonly crashes?: (request: Request) => boolean;
+  /** Operations that time out anywhere in the history, unlike those of `crashed`. Default: none. */
+  readonly timeouts?: Timeouts;
   /** Place of the wrong answer, as a share of the history. Default: no wrong answer. */
   readonly wrongAt?: number;
 }
@@ -55,6 +68,8 @@ class Play {
   readonly #random: Random;
   readonly #open: (Open | undefined)[];
   readonly #processes: number[];
+  /** The late operations, by the number of entries before their effect. */
+  readonly #late = new Map<number, Request[]>();
   #entries = 0;
   #crashesLeft: number;
   #wrong: boolean;
@@ -95,9 +110,20 @@ class Play {
   }
 
   #happen(client: number, open: Open): void {
+    if (this.#timesOut(open.request)) return this.#crash(client);
     const crashes = this.#mayCrash(open.request);
     if (!crashes || this.#random.chance(0.5)) open.result = this.#subject.apply(open.request);
     if (crashes) this.#crash(client);
+  }
+
+  /** Decides whether the operation times out, and if so, when it takes effect. */
+  #timesOut(request: Request): boolean {
+    const { timeouts, crashes = () => true } = this.#shape;
+    if (timeouts === undefined || !crashes(request) || !this.#random.chance(timeouts.chance)) return false;
+    const fate = this.#random.pick(timeouts.fates);
+    if (fate === 'at once') this.#subject.apply(request);
+    if (fate === 'late') addTo(this.#late, this.#entries + this.#random.int(LATE_ENTRIES_MAX), request);
+    return true;
   }
 
   #answer(client: number, request: Request, result: Json): void {
@@ -135,6 +161,7 @@ class Play {
 
   #record(client: number, type: Operation['type'], { f, key }: Request, value: Json): void {
     const index = this.#entries++;
+    for (const late of this.#late.get(index) ?? []) this.#subject.apply(late);
     const process = this.#processes[client];
     const entry = { index, time: index * 1000, process, type, f, value };
     this.#take(key === undefined ? entry : { ...entry, key });

@@ -8,15 +8,21 @@
  *
  * Porcupine reaches the time limit on many of these histories, which takes long and needs gigabytes. So it is stopped
  * once it has clearly lost. With PORCUPINE_WAIT=1 it always gets the whole limit.
+ *
+ * `linearizable-timeouts` has banks and counters in which 5% or 20% of the operations timed out; SEED picks others.
+ * Ours should be at least as fast, without an allowance. Each history gets two rows: the whole `command`, and the bare
+ * `check` without start-up and reading, ours in a warm process. The driver must print the milliseconds of its check.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Benchmark, Measurement } from '../benchmark.ts';
 import { writeHistory } from './check-file.ts';
-import type { Load } from './check-load.ts';
+import { measureCheck, type Load } from './check-load.ts';
 import { type CommandRun, packagedCommand, runCommand, runInTurns } from './commands.ts';
 import { longLoads } from './linearizable-generated.ts';
+import { PLACES } from './loads.ts';
+import { makeTimeoutLoad, sumKinds } from './sums.ts';
 
 const LIMIT_S = 10;
 const ALLOWANCE_MS = 200;
@@ -24,10 +30,16 @@ const ALLOWANCE_MS = 200;
 const CLOSE_MS = 100;
 const ROUNDS = 3;
 const TIMED_OUT = 124;
+const TIMEOUT_SHAPES = [
+  { operations: 200, clients: 5 },
+  { operations: 2000, clients: 10 },
+];
+/** With timeouts, Porcupine is stopped this long after our command would have ended. */
+const LEAD_S = 1;
 
-/** Our run and, if there is a driver, Porcupine's. */
-function runBoth({ model, init }: Load, path: string): readonly CommandRun[] {
-  const { PORCUPINE = '', PORCUPINE_WAIT } = process.env;
+/** Our command and, if there is a driver, Porcupine's. */
+function commandsFor({ model, init }: Load, path: string): { ours: string[]; theirs?: string[] } {
+  const { PORCUPINE = '' } = process.env;
   const initial = init === undefined ? [] : [JSON.stringify(init)];
   const ours = [
     ...packagedCommand(),
@@ -37,9 +49,15 @@ function runBoth({ model, init }: Load, path: string): readonly CommandRun[] {
     model,
     ...initial.map((text) => `--init=${text}`),
   ];
+  return PORCUPINE === '' ? { ours } : { ours, theirs: [PORCUPINE, path, model, ...initial] };
+}
+
+/** Our run and, if there is a driver, Porcupine's. */
+function runBoth(load: Load, path: string): readonly CommandRun[] {
+  const { PORCUPINE_WAIT } = process.env;
+  const { ours, theirs } = commandsFor(load, path);
   const own = runCommand(ours, LIMIT_S);
-  if (PORCUPINE === '') return [own];
-  const theirs = [PORCUPINE, path, model, ...initial];
+  if (theirs === undefined) return [own];
   const lostS = Math.min(LIMIT_S, (own.ms + ALLOWANCE_MS) / 1000);
   const peer = runCommand(theirs, PORCUPINE_WAIT === '1' ? LIMIT_S : lostS);
   const isClose = own.code !== TIMED_OUT && own.ms > peer.ms + CLOSE_MS;
@@ -70,18 +88,65 @@ function compare(load: Load, path: string): Measurement {
   };
 }
 
-export const porcupine: Benchmark = {
-  name: 'linearizable-porcupine',
-  async *run() {
-    const directory = await mkdtemp(join(tmpdir(), 'splitbrain-bench-'));
-    const path = join(directory, 'history.jsonl');
-    try {
-      for (const load of longLoads()) {
-        await writeHistory(path, (take) => load.history.forEach(take));
-        yield compare(load, path);
+function* timeoutLoads(): Iterable<Load> {
+  const { SEED: seed = '1' } = process.env;
+  for (const kind of sumKinds) {
+    for (const percent of [5, 20]) {
+      for (const shape of TIMEOUT_SHAPES) {
+        for (const place of PLACES.slice(0, 2))
+          yield makeTimeoutLoad(kind, { ...shape, percent, place, seed });
       }
-    } finally {
-      await rm(directory, { recursive: true });
     }
-  },
-};
+  }
+}
+
+async function compareTwice(load: Load, path: string): Promise<readonly Measurement[]> {
+  const expected = load.valid ? 0 : 1;
+  const { ours, theirs } = commandsFor(load, path);
+  const check = { ...(await measureCheck(load)), name: `${load.name}: check` };
+  const { ms, cpuMs, code } = runCommand(ours, LIMIT_S);
+  const wrong = code === expected ? undefined : `exit code ${code}`;
+  const command = {
+    name: `${load.name}: command`,
+    operations: check.operations,
+    ms,
+    values: { cpuMs },
+    wrong,
+  };
+  if (theirs === undefined) return [check, command];
+  const peer = runCommand(theirs, ms / 1000 + LEAD_S);
+  return [check, command].map((own) => {
+    if (peer.code === TIMED_OUT)
+      return { ...own, outcome: `Porcupine stopped after ${peer.ms.toFixed(0)} ms` };
+    if (peer.code !== expected) return { ...own, wrong: `Porcupine's exit code is ${peer.code}` };
+    const goalMs = own === check ? Number(peer.stdout) : peer.ms;
+    return { ...own, outcome: `Porcupine ${goalMs.toFixed(1)} ms`, goalMs };
+  });
+}
+
+/** @param measure gets each load and the path of its file */
+function onFiles(
+  name: string,
+  loads: () => Iterable<Load>,
+  measure: (load: Load, path: string) => readonly Measurement[] | Promise<readonly Measurement[]>,
+): Benchmark {
+  return {
+    name,
+    async *run() {
+      const directory = await mkdtemp(join(tmpdir(), 'splitbrain-bench-'));
+      const path = join(directory, 'history.jsonl');
+      try {
+        for (const load of loads()) {
+          await writeHistory(path, (take) => load.history.forEach(take));
+          yield* await measure(load, path);
+        }
+      } finally {
+        await rm(directory, { recursive: true });
+      }
+    },
+  };
+}
+
+export const porcupine = onFiles('linearizable-porcupine', longLoads, (load, path) => [compare(load, path)]);
+
+export const timeouts = onFiles('linearizable-timeouts', timeoutLoads, compareTwice);

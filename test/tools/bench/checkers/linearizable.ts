@@ -5,7 +5,7 @@ import { explanations } from './linearizable-explain.ts';
 import { files } from './linearizable-files.ts';
 import { casRegisters, collections, crashes, registers, stores } from './linearizable-generated.ts';
 import { growth } from './linearizable-growth.ts';
-import { porcupine } from './linearizable-porcupine.ts';
+import { porcupine, timeouts } from './linearizable-porcupine.ts';
 
 /** In the order of their runs. */
 export const linearizable: readonly Benchmark[] = [
@@ -19,4 +19,5 @@ export const linearizable: readonly Benchmark[] = [
   corpus,
   explanations,
   porcupine,
+  timeouts,
 ];
