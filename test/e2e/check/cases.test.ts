@@ -1,4 +1,5 @@
 /** Small histories on which `splitbrain check` is easily wrong, each with its right exit code and its reason. */
+import assert from 'node:assert/strict';
 import { testCases } from '../../support/e2e/cases.ts';
 import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
@@ -64,6 +65,12 @@ describe('splitbrain check', () => {
       command: 'check wrong-arrow.jsonl --consistency strict-serializable --linearizable-keys',
       exit: 1,
       says: /NOT strict-serializable/,
+    },
+    'should not list a claim that a suite saw violated as not tested': {
+      command: 'suite not-tested.config.ts --seed 1 --jobs 1',
+      exit: 1,
+      says: /fencing: write with an old fencing token/,
+      check: (output) => assert.doesNotMatch(output, /Not tested.*fencing tokens/i),
     },
   });
 });
