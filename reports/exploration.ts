@@ -14,6 +14,7 @@ import {
   wrapCommand,
   type TerminalOptions,
 } from './terminal/layout.ts';
+import { NOT_COVERED, limitLines, listUnusualNotes } from './terminal/limits.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
 import { type AssertionCount, assertionWords } from '../harness/explore/coverage/tally.ts';
 import type { PairCoverage } from '../harness/explore/pairs.ts';
@@ -143,14 +144,19 @@ export function explorationLine(
 /** The terminal summary of a search. Has no line break at its end. */
 export function explorationSummary(
   report: ExplorationReport,
-  options: Pick<TerminalOptions, 'colour' | 'width'>,
+  options: Pick<TerminalOptions, 'colour' | 'width' | 'brief'>,
 ): string {
   const room = roomIn(options);
+  const head = [
+    ...headLines(report.valid, wrap(headWords(report), room, LINES_MAX.summary), options.colour),
+    ...labelled('Searched', wrap(searchedWords(report), room, LINES_MAX.summary)),
+  ];
+  if (options.brief === true && report.valid === true)
+    return [...head, ...passLines(report, room)].join('\n');
   const { findings = [], findingsPage, keepGoing } = report;
   const hasFailed = report.found.length > 0 || findings.length > 0;
   const linesWith = (failures: readonly string[]): string[] => [
-    ...headLines(report.valid, wrap(headWords(report), room, LINES_MAX.summary), options.colour),
-    ...labelled('Searched', wrap(searchedWords(report), room, LINES_MAX.summary)),
+    ...head,
     ...(report.valid === true
       ? [...claimLines(report, room), ...familyLines(report, room), ...pairLines(report, room)]
       : []),
@@ -168,6 +174,30 @@ export function explorationSummary(
   const failures =
     findings.length > 0 ? listFindings(findings, linesMax, room) : listFailures(report.found, linesMax, room);
   return linesWith(failures).join('\n');
+}
+
+/** A pass without `--verbose`: what was tested, what the user has asked for, and one line for its limits. */
+function passLines(report: ExplorationReport, room: number): string[] {
+  const { claims = [], assertions = [], notJudged, notes, pairs, real, coverage } = report;
+  const { leftOut = real?.leftOut ?? [] } = report;
+  const tested = claims.filter(({ runs }) => runs > 0).map(({ property }) => `"${property}"`);
+  const limits = {
+    claims: claims.filter(({ runs }) => runs === 0).map(({ property }) => property),
+    faults: real?.unconfirmed,
+    lacksDataLoss: leftOut.length > 0,
+    pairs: pairs === undefined ? 0 : pairs.all - pairs.tested,
+    assertions: assertions.filter(({ runs }) => runs === 0).length,
+    unknownRuns: notJudged.reduce((sum, { runs }) => sum + runs, 0),
+    notes,
+  };
+  return [
+    ...labelled('Tested', wrap(tested.join(', '), room, LINES_MAX.summary)),
+    ...labelled('Faults', wrap(real?.confirmed.join(', ') ?? '', room, LINES_MAX.summary)),
+    ...labelled('Known', wrap(knownWords(report), room, LINES_MAX.reason)),
+    ...labelled('Note', noteLines(listUnusualNotes(notes), room, LINES_MAX.notes)),
+    ...(coverage === undefined ? [] : coverageLines(coverage, room, false)),
+    ...labelled(NOT_COVERED, limitLines(limits, room)),
+  ];
 }
 
 function headWords(report: ExplorationReport): string {

@@ -29,6 +29,8 @@ export const VARIANT = 'no-dedup';
  * does not spoil a first look.
  */
 const BROKEN_LIMIT = '40s';
+/** Real clusters test the claim of progress only on request. The correct Raft needs a small part of this time. */
+const PROGRESS_LIMIT = '20s';
 const HOW_IT_SHOWS = [
   'Clients that get no response send their request again. A correct Raft notices that and acts once. This one acts',
   'twice, so a number that was appended once is in its list twice. A payment would have been made twice.',
@@ -81,12 +83,14 @@ async function runBoth(asked: DemoOptions, watch: Watch, mayFallBack: boolean): 
       '',
     ].join('\n'),
   );
-  const correct = await runAndPrint(base, watch).catch((error: unknown) => {
+  const runCorrect = (): Promise<WrittenRun | undefined> =>
+    runAndPrint({ ...base, progressLimit: PROGRESS_LIMIT }, watch);
+  const correct = await runCorrect().catch((error: unknown) => {
     // Docker may answer and still be unusable: the image may be missing, or the ports unreachable.
     if (!mayFallBack || !(error instanceof HarnessError) || watch.signal.aborted) throw error;
     base = { ...asked, runtime: 'process' };
     print(`Not running on ${asked.runtime}: ${error.message}\nRunning on process instead.\n`);
-    return runAndPrint(base, watch);
+    return runCorrect();
   });
   if (correct === undefined) return EXIT.unknown;
   const passed = correct.record.results.valid === true;

@@ -126,7 +126,7 @@ async function explore(
           })),
         );
       watch.observer.end();
-      print(json ? report : explorationSummary(report, terminalStyle()));
+      print(json ? report : explorationSummary(report, { ...terminalStyle(), brief: !options.verbose }));
       process.exitCode = toExitCode([report.valid], harnessFailed);
     },
   );

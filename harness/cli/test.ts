@@ -91,7 +91,8 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
     const series = await runSeries(test, settings, watch);
     const { verdicts, harnessFailed, error } = series;
     if (error) process.stderr.write(`splitbrain: ${error.message}\n`);
-    if (!json && verdicts.includes(true) && !watch.signal.aborted)
+    // A single run is not expected to reach every rare state.
+    if (verbose && !json && verdicts.includes(true) && !watch.signal.aborted)
       printUnreached(await findUnreached(test, series));
     if (!json && count > 1) printTotal(verdicts, count);
     process.exitCode = toExitCode(verdicts, harnessFailed, watch.signal);

@@ -2,6 +2,7 @@
 import { isJsonObject } from '../../harness/base/json.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
+import type { Validity } from '../../harness/history/checker.ts';
 import { placeLines } from '../../harness/history/code-place.ts';
 import { judgedWords } from '../../harness/history/examined.ts';
 import { ASSERTIONS } from '../../harness/history/assertions.ts';
@@ -28,6 +29,7 @@ import {
 } from '../words.ts';
 import { describeStatusChange } from '../certain.ts';
 import { formatProofTable } from '../proof-table.ts';
+import { NOT_COVERED, limitLines, listUnusualNotes } from './limits.ts';
 import { noteLines, paint, plain, wrap } from './layout.ts';
 
 /** A part of the summary that can be shortened. */
@@ -53,10 +55,30 @@ const SIGNS = { true: '✓', false: '✗', unknown: '?' } as const;
 /** Columns for a claim's verdict. */
 const CLAIM_WIDTH = 11;
 
-/** A failure shows one violation and its proof. Other runs show the evidence for each claim. */
-export function listBriefParts({ record, failure, run, room, colour }: Subject): Part[] {
-  const { plan, results } = record;
-  const hasPassed = results.valid === true;
+/** A pass says what held under which faults, and has one line for its limits. */
+function listPassParts({ record: { plan, results }, room, colour }: Subject): Part[] {
+  const text = textParts(room);
+  const { claims, notes } = results;
+  const limits = {
+    claims: claims.filter((claim) => !claimWords(claim).decides).map(({ property }) => property),
+    faults: listMissingFaults(results),
+    notes,
+  };
+  return [
+    text('', plan.mistake === undefined ? '' : BUG_NOT_FOUND, 2, 2),
+    { label: 'Claims', lines: (most) => evidenceLines(results, room, most, colour), size: [CLAIMS_MAX, 2] },
+    text('Latency', latencyWords(results), 2, 1),
+    text('Faults', summarizeFaults(results), 3, 2),
+    notesPart({ ...results, notes: listUnusualNotes(notes) }, room),
+    { label: NOT_COVERED, lines: () => limitLines(limits, room), size: [2, 2] },
+  ];
+}
+
+/** A failure shows one violation and its proof. An unknown run shows why, and the evidence for each claim. */
+export function listBriefParts(subject: Subject): Part[] {
+  const { record, failure, run, room, colour } = subject;
+  const { results } = record;
+  if (results.valid === true) return listPassParts(subject);
   const text = textParts(room);
   if (failure !== undefined)
     return [
@@ -68,21 +90,18 @@ export function listBriefParts({ record, failure, run, room, colour }: Subject):
       text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(failure.run), 3, 1),
       text('Also', describeOtherViolations(failure), 2, 1),
       text('Run', run, 2, 0),
-      text('NOT TESTED', listOpenClaims(results, 'NOT TESTED').brief, 3, 3),
       notesPart(results, room),
     ];
-  // The summary of an ordinary pass would only repeat the claims.
-  const passWords = plan.mistake === undefined ? '' : BUG_NOT_FOUND;
   return [
-    text('', hasPassed ? passWords : results.summary, 6, 2),
+    text('', results.summary, 6, 2),
     {
       label: 'Problem',
-      lines: (most) => (hasPassed ? [] : problemLines(record, '', room, most)),
+      lines: (most) => problemLines(record, '', room, most),
       size: [4, 2],
     },
     { label: 'Claims', lines: (most) => evidenceLines(results, room, most, colour), size: [12, 2] },
     ...openClaimsParts(results, room),
-    text('Errors', hasPassed ? '' : frequentErrors(results), 2, 1),
+    text('Errors', frequentErrors(results), 2, 1),
     text('Latency', latencyWords(results), 2, 1),
     text('Faults', summarizeFaults(results), 3, 2),
     notesPart(results, room),
@@ -154,19 +173,26 @@ function evidenceLines(results: RunResults, room: number, linesMax: number, colo
       ? results.checks.map(({ checker, valid }) => ({ property: checker, checker, valid }))
       : claimsInOrder(results).filter((claim) => claimWords(claim).decides);
   if (claims.length === 0) return ['none tested'];
+  const signed = (valid: Validity, words: string, most: number): string[] =>
+    wrap(words, room - 2, most).map(
+      (line, place) => `${place === 0 ? paint(SIGNS[`${valid}`], valid, colour) : ' '} ${line}`,
+    );
   const rows = claims.map(({ property, checker, valid }) => {
     const examined = results.checks.find((check) => check.checker === checker)?.examined;
     const evidence = valid === 'unknown' ? ': unknown' : examined ? `: checked ${judgedWords(examined)}` : '';
-    const sign = paint(SIGNS[`${valid}`], valid, colour);
-    return wrap(property + evidence, room - 2, 2).map((line, place) => `${place === 0 ? sign : ' '} ${line}`);
+    return signed(valid, property + evidence, 2);
   });
   if (rows.flat().length <= linesMax) return rows.flat();
-  // If space is short, the evidence is dropped before the names.
-  return wrap(
-    claims.map(({ property, valid }) => `${SIGNS[`${valid}`]} ${property}`).join('; '),
-    room,
-    linesMax,
-  );
+  // If space is short, only the first claim keeps its evidence, and the others share a row for each verdict.
+  const [first] = rows;
+  const others = [...Map.groupBy(claims.slice(1), ({ valid }) => valid)];
+  const linesEach = Math.max(1, Math.floor((linesMax - first.length) / others.length));
+  return [
+    ...first,
+    ...others.flatMap(([valid, alike]) =>
+      signed(valid, alike.map(({ property }) => property).join('; '), linesEach),
+    ),
+  ];
 }
 
 /** The code frame. If it belongs to another problem than the one that is told, that problem's sentence comes first. */
@@ -240,27 +266,35 @@ function faultWords(results: RunResults): string {
     return `${family} ${injected}, ${confirmed} confirmed${hidden}`;
   });
   const changes = describeLeaderChanges(countLeaderChanges(results));
-  return [...counts, ...changes, ...describeMissingFaults(results)].join('; ');
+  const missing = listMissingFaults(results);
+  return [
+    ...counts,
+    ...changes,
+    ...(missing.length === 0 ? [] : [`never occurred: ${missing.join(', ')}`]),
+  ].join('; ');
 }
 
 function summarizeFaults(results: RunResults): string {
   const { faults, counts } = results;
-  const types = [...faultsByFamily(faults).keys()].join(', ');
-  const confirmed = faults.filter((fault) => fault.confirmed).length;
+  const confirmed = faults.filter((fault) => fault.confirmed);
+  const types = (some: RunResults['faults']): string => [...faultsByFamily(some).keys()].join(', ');
+  // A fault that should have been confirmed and was not has kept the run from passing.
+  const tally =
+    results.valid === true && confirmed.length > 0
+      ? `${confirmed.length} confirmed (${types(confirmed)})`
+      : `${faults.length} injected (${types(faults)}), ${confirmed.length} confirmed`;
   const { ok, all } = totalsOf(counts);
   return [
-    faults.length === 0 ? 'none injected' : `${faults.length} injected (${types}), ${confirmed} confirmed`,
+    faults.length === 0 ? 'none injected' : tally,
     ...describeLeaderChanges(countLeaderChanges(results)),
-    ...describeMissingFaults(results),
     `${formatCount(ok)} of ${plural(all, 'operation')} succeeded`,
   ].join('; ');
 }
 
 /** A pass does not need every default fault, so it names the planned kinds that it lacks. */
-function describeMissingFaults(results: RunResults): string[] {
+function listMissingFaults(results: RunResults): string[] {
   const missed = results.valid === true ? Object.keys(results.shown?.obstacles ?? {}) : [];
-  const absent = missed.flatMap((requirement) => /^fault (.+:[^@]+)$/.exec(requirement)?.[1] ?? []);
-  return absent.length === 0 ? [] : [`never occurred: ${absent.join(', ')}`];
+  return missed.flatMap((requirement) => /^fault (.+:[^@]+)$/.exec(requirement)?.[1] ?? []);
 }
 
 /** The first problem, even if it does not count for the verdict. */

@@ -22,7 +22,7 @@ import {
 import { type Part, listBriefParts, listDetailedParts } from './parts.ts';
 
 const SCREEN_LINES = 24;
-/** With the progress lines, a log has at most 18 lines for a pass and 25 for a failure. */
+/** With the progress lines, a log has at most 18 lines for a pass, even with many notes, and 25 for a failure. */
 const BRIEF_LINES = { pass: 16, other: 23 };
 /** The order in which parts are shortened when the screen is full. */
 const SHORTENED_FIRST = [

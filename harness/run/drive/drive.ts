@@ -464,7 +464,8 @@ class Drive {
     await this.#interpret(final, this.#finalPhase.timeoutMs);
     const { entries = [] } = this.#cluster.system ?? {};
     const gaps = await this.#finalPhase.readEveryReplica(entries, readAt);
-    if (!this.#clientsStopped.aborted) for (const gap of gaps) this.#request.observer.phase(gap);
+    // A follower need not serve reads, and the checkers have those of the other nodes.
+    if (!this.#clientsStopped.aborted) for (const gap of gaps) this.#request.observer.phase(gap, 'routine');
   }
 
   async #interpret(generator: Generator, timeoutMs?: number): Promise<void> {

@@ -38,6 +38,12 @@ describe('splitbrain demo', () => {
     assert.match(readFileSync(broken, 'utf8'), /<span class="word">FAIL<\/span>/);
   });
 
+  it('should test every claim of the correct Raft that its workload can test', () => {
+    const { claims } = JSON.parse(readFileSync(join(dirname(pages['correct']), 'results.json'), 'utf8'));
+    const untested = claims.filter((claim) => claim.untested).map((claim) => claim.checker);
+    assert.deepEqual(untested, ['handover']);
+  });
+
   it('should print results to standard output and progress to standard error', () => {
     assert.doesNotMatch(demo.stdout, /^·/m);
     assert.match(demo.stderr, /^· starting n1 n2 n3 n4 n5 on process$/m);

@@ -19,8 +19,11 @@ describe('the default output', () => {
     return text;
   }
 
-  it('should show a pass with many claims in 18 lines', async () => {
-    assert.match(await run('test dynamo-kv --seed 3', 0, 18), /^PASS .*: checked \d+.*^NOT TESTED /ms);
+  it('should show a pass with many claims in 10 lines', async () => {
+    assert.match(
+      await run('test dynamo-kv --seed 3', 0, 10),
+      /^PASS .*: checked \d+.*^Not covered \d claims/ms,
+    );
   });
 
   it('should show one violation and its operations in 25 lines', async () => {

@@ -1,6 +1,7 @@
 /** The summary that a test prints without --verbose. */
 import assert from 'node:assert/strict';
 import { pairCalls } from '../../../../harness/history/operation.ts';
+import { NO_INNER_RACES } from '../../../../harness/run/checks/notes.ts';
 import { formatProofTable } from '../../../../reports/proof-table.ts';
 import { terminalSummary } from '../../../../reports/terminal/summary.ts';
 import { sampleRecord } from '../../../support/run-record.ts';
@@ -26,7 +27,7 @@ describe('brief summary', () => {
     assert.match(summarize(true, { claims: [held], checks }), /^Claims +✓ durable: checked 119 writes$/m);
   });
 
-  it('should stay short with many claims, and still name what was not tested', () => {
+  it('should stay short with many claims, and name what was not tested unless the run has failed', () => {
     const changes = {
       claims: [...Array.from({ length: 30 }, () => held), untested],
       notes: ['long '.repeat(99)],
@@ -34,8 +35,28 @@ describe('brief summary', () => {
     for (const valid of [true, false, 'unknown']) {
       const text = summarize(valid, changes);
       assert.ok(text.split('\n').length <= (valid === true ? 16 : 23), text);
-      assert.match(text, /^NOT TESTED +"fair"/m);
+      assert.equal(text.includes('"fair"'), valid !== false, text);
     }
+  });
+
+  it('should give the limits of a pass one line, and none if it has no limits', () => {
+    const shown = { met: [], obstacles: { 'fault kill:leader': 'skipped' } };
+    const limitsOf = (changes) => summarize(true, changes).match(/^Not covered .*(?=\nReport)/m)?.[0];
+    assert.equal(limitsOf({ claims: [held] }), undefined);
+    assert.equal(
+      limitsOf({ claims: [held, untested], shown }),
+      'Not covered the claim "fair"; the fault kill:leader (see --verbose)',
+    );
+    const unclaimed = { ...held, property: 'long '.repeat(20), claimed: 'no' };
+    assert.equal(
+      limitsOf({ claims: [held, untested, unclaimed], shown, notes: [NO_INNER_RACES] }),
+      'Not covered 2 claims; 1 fault type; races inside a statement (see --verbose)',
+    );
+  });
+
+  it('should still show the unusual notes of a pass', () => {
+    const text = summarize(true, { notes: [NO_INNER_RACES, 'The supervisor restarted n1 1 time.'] });
+    assert.match(text, /^Note +The supervisor restarted n1 1 time\.\nNot covered /m);
   });
 
   it('should keep the impossible operation in a shortened table, and count the omitted ones', () => {

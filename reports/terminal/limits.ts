@@ -1,0 +1,57 @@
+/**
+ * What a pass does not cover, as one line for tests, searches and suites. Nearly every pass has such limits, so they
+ * must not look like warnings, and must not be hidden either. `--verbose` prints each of them with its reason.
+ */
+import { formatList, plural } from '../../harness/base/words.ts';
+import { NO_INNER_RACES } from '../../harness/run/checks/notes.ts';
+import { wrap } from './layout.ts';
+
+/** The label of the line. */
+export const NOT_COVERED = 'Not covered';
+
+interface Limits {
+  /** The claims whose verdict is missing, or does not count. */
+  readonly claims: readonly string[];
+  readonly faults?: readonly string[] | undefined;
+  /** Whether a search had no power loss, or no damaged disks. */
+  readonly lacksDataLoss?: boolean;
+  /** Pairs of workload and fault. */
+  readonly pairs?: number;
+  readonly assertions?: number;
+  readonly unknownRuns?: number;
+  readonly notes?: readonly string[] | undefined;
+}
+
+/** The notes that `limitLines` does not stand for, because they are about something unusual. */
+export function listUnusualNotes(notes: readonly string[] = []): string[] {
+  return notes.filter((note) => note !== NO_INNER_RACES);
+}
+
+/** Empty if the pass has no limits. Claims and faults are named if the line has room, and otherwise counted. */
+export function limitLines(limits: Limits, room: number): string[] {
+  const { claims, faults = [], pairs = 0, assertions = 0, unknownRuns = 0, notes = [] } = limits;
+  const count = (number: number, noun: string, nouns?: string): string[] =>
+    number === 0 ? [] : [plural(number, noun, nouns)];
+  const name = (noun: string, names: readonly string[]): string[] =>
+    names.length === 0 ? [] : [`the ${noun}${names.length === 1 ? '' : 's'} ${formatList(names)}`];
+  const namedClaims = name(
+    'claim',
+    claims.map((claim) => `"${claim}"`),
+  );
+  const countedFaults = count(faults.length, 'fault type');
+  const others = [
+    ...(limits.lacksDataLoss === true ? ['faults that lose data'] : []),
+    ...count(pairs, 'pair of workload and fault', 'pairs of workload and fault'),
+    ...count(assertions, 'assertion'),
+    ...count(unknownRuns, 'unknown run'),
+    ...(notes.includes(NO_INNER_RACES) ? ['races inside a statement'] : []),
+  ];
+  if (claims.length + faults.length + others.length === 0) return [];
+  const [named, partlyNamed, counted] = [
+    [...namedClaims, ...name('fault', faults)],
+    [...namedClaims, ...countedFaults],
+    [...count(claims.length, 'claim'), ...countedFaults],
+  ].map((items) => `${[...items, ...others].join('; ')} (see --verbose)`);
+  const words = [named, partlyNamed].find(({ length }) => length <= room) ?? counted;
+  return wrap(words, room, Infinity);
+}
