@@ -11,7 +11,7 @@ import { type Place, requireConfig } from '../suite/config-shape.ts';
 import type { EntryOptions, KnownFailure } from '../suite/config.ts';
 import type { EntryVerdict, Gate } from '../suite/gate.ts';
 import { judgeSuite } from '../suite/judge.ts';
-import { placedGate } from '../suite/places.ts';
+import { Catalogue } from '../tasks/pages/catalogue.ts';
 import { WHOLE } from '../suite/shards.ts';
 import { prepareOutDirectory } from '../plan/values.ts';
 import { terminalObserver } from '../tasks/common/terminal.ts';
@@ -99,8 +99,9 @@ async function runAndJudge(
     for (const entry of gate.entries) check?.(entry);
     return gate;
   }
+  const told = await new Catalogue(store).tellGate(gate);
   // Test runners would show an AssertionError with an empty diff.
-  throw new Error(gateSummary(placedGate(gate, store), { colour: false, width: 100 }));
+  throw new Error(gateSummary(told, { colour: false, width: 100, brief: true }));
 }
 
 /**

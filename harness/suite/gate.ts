@@ -47,8 +47,19 @@ export interface EntryVerdict {
   readonly command?: string | undefined;
 }
 
+/** A failed run in words. Only a stored run has more than the sentence. */
+export interface Telling {
+  /** `raft violated its claim "linearizable".` */
+  readonly claim?: string | undefined;
+  readonly sentence: string;
+  readonly cause?: readonly string[] | undefined;
+  /** The sentence about the event after which nearly all reruns fail. */
+  readonly event?: string | undefined;
+  readonly place?: CodePlace | undefined;
+}
+
 /** The runs of one target that failed in the same way, in all entries and shards. */
-export interface GateFinding {
+export interface GateFinding extends Telling {
   readonly targetName: string;
   readonly variant?: string | undefined;
   /** Checker, kind of problem, and for some kinds a message or a place in brackets. */
@@ -71,9 +82,7 @@ export interface GateFinding {
   readonly entries: readonly string[];
   /** Present if a search for races has found it. `seed` then names the part of the pairs: `2/3`. */
   readonly isRaces?: true;
-  /** This field and the following ones describe the run with the smallest repro. */
-  readonly sentence: string;
-  readonly place?: CodePlace | undefined;
+  /** This field, the following ones and those of `Telling` describe the run with the smallest repro. */
   readonly seed: string;
   /** Relative to the store. */
   readonly directory?: string | undefined;
@@ -97,6 +106,10 @@ export interface Gate {
   readonly problems: readonly string[];
   /** Remarks that change no verdict. */
   readonly notes: readonly string[];
+  /** The claims that no entry of their target and variant has tested. */
+  readonly untested: readonly string[];
+  /** A sentence for each program with assertions that no run has reached. */
+  readonly unreached: readonly string[];
   /** In words: the runs, the time that they took, and the runs that did not fit into the budget. */
   readonly effort: string;
   /** The commit, and where the seeds came from. */

@@ -10,7 +10,7 @@ import { capitalized, formatCount, plural } from '../base/words.ts';
 import { type FailedRuns, commandFor } from './findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
-import { namedWords } from './reach.ts';
+import { listUntestedClaims, namedWords } from './reach.ts';
 import { REGRESSION_REMEDY, regressionPreconditions } from '../explore/regression/regression.ts';
 import { NoteTally } from '../run/checks/notes.ts';
 import { ANY_FAULT, COMPLETE_RUN, Checklist, describeMissing } from '../run/checks/requirements.ts';
@@ -60,22 +60,13 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
     runs: { passed: count(true), failed: count(false), unknown: count('unknown'), noTime },
     ...(leaderChanges.length > 0 && { leaderChanges: sum(leaderChanges) }),
     ...(unreachedFaults.length > 0 && { unreachedFaults }),
-    untested: listUntestedClaims(evidence),
+    untested: entry.kind === 'test' ? listUntestedClaims(entry.claims, runs) : [],
     ...(notes.length > 0 && { notes }),
     succeeded: Object.fromEntries(succeeded),
     ...(entry.assertions && { assertions: evidence.assertions }),
     ms: sum(runs.map(({ ms }) => ms)),
     seeds: [...new Set(blocking.map(({ seed }) => seed))],
   };
-}
-
-/** The claims that have a verdict in no run. An older journal does not say which claims a failed run has tested. */
-function listUntestedClaims({ entry, runs }: EntryEvidence): string[] {
-  const judged = runs.filter(({ valid }) => valid !== 'unknown');
-  if (entry.kind !== 'test' || judged.length === 0 || judged.some(({ tested }) => tested === undefined))
-    return [];
-  const tested = new Set(judged.flatMap((run) => run.tested));
-  return entry.claims.filter((_, at) => !tested.has(at));
 }
 
 /** A search has about a hundred kinds of faults. So a family that no run has reached is named once, and comes first. */

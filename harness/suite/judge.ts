@@ -12,7 +12,7 @@ import { type FailedRuns, findingsOf, groupFailures } from './findings.ts';
 import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';
 import type { Header } from './journal.ts';
 import { judgeEntry } from './judge-entry.ts';
-import { assertionsOf, unreachedNotes } from './reach.ts';
+import { assertionsOf, listNeverTested, unreachedNotes } from './reach.ts';
 import { readFinding } from './split-runs.ts';
 import { isNamed } from '../history/findings/finding.ts';
 
@@ -22,7 +22,7 @@ const FAULTS_NAMED_MAX = 5;
 /** @param store where the runs of the journals are */
 export function judgeSuite(joined: Joined, store: string, { shard }: Expected = {}): Gate {
   const header = joined.own.at(-1)?.header;
-  const { entries, findings, notes } =
+  const { entries, findings, notes, untested, unreached } =
     header === undefined ? NOTHING : judgeOwn(joined, header, store, shard);
   const { problems } = joined;
   const verdicts = entries.map(({ state }) => ENTRY_STATES[state].valid);
@@ -37,19 +37,21 @@ export function judgeSuite(joined: Joined, store: string, { shard }: Expected = 
     findings,
     problems,
     notes: [...joined.notes, ...notes],
+    untested,
+    unreached,
     effort: effortOf(entries, joined),
     ...originOf(joined),
   };
 }
 
-const NOTHING = { entries: [], findings: [], notes: [] };
+const NOTHING = { entries: [], findings: [], notes: [], untested: [], unreached: [] };
 
 function judgeOwn(
   { own, whole, runs: all }: Joined,
   header: Header,
   store: string,
   shard: number | undefined,
-): Pick<Gate, 'entries' | 'findings' | 'notes'> {
+): Pick<Gate, keyof typeof NOTHING> {
   const runs = all.map(({ run }) => run);
   const lines = own.flatMap((journal) => journal.lines.filter(({ line }) => line !== 'run'));
   const groups = groupFailures(header, runs, lines);
@@ -79,12 +81,9 @@ function judgeOwn(
   return {
     entries,
     findings: findingsOf(header, groups, lines, store),
-    notes: [
-      ...(header.warnings ?? []),
-      ...(header.leftOut === 0 ? [] : [leftOut]),
-      ...gone,
-      ...unreachedNotes(header, assertions),
-    ],
+    notes: [...(header.warnings ?? []), ...(header.leftOut === 0 ? [] : [leftOut]), ...gone],
+    untested: listNeverTested(header, runs),
+    unreached: unreachedNotes(header, assertions),
   };
 }
 

@@ -1,6 +1,7 @@
 /**
- * What the runs of a suite have reached. Assertions add up over all entries of one target and variant, whatever their
- * runtimes, seeds and shards: a state that only real clusters reach meets the requirement of a simulated entry too.
+ * What the runs of a suite have reached. Claims and assertions add up over all entries of one target and variant,
+ * whatever their runtimes, seeds and shards: a state that only real clusters reach meets the requirement of a simulated
+ * entry too.
  */
 import { plural } from '../base/words.ts';
 import {
@@ -10,7 +11,7 @@ import {
   assertionWords,
   joinCoverage,
 } from '../explore/coverage/tally.ts';
-import type { Header, RunLine } from './journal.ts';
+import type { Header, JournalEntry, RunLine } from './journal.ts';
 
 const NAMED_MAX = 5;
 
@@ -18,9 +19,32 @@ function tallyOf(runs: readonly RunLine[]): Tally {
   return runs.reduce((tally, run) => tally.see(run), new Tally());
 }
 
+function nameProgram({ target, variant }: JournalEntry): string {
+  return JSON.stringify([target, variant]);
+}
+
+/** The claims that have a verdict in no run. An older journal does not say which claims a failed run has tested. */
+export function listUntestedClaims(claims: readonly string[], runs: readonly RunLine[]): string[] {
+  const judged = runs.filter(({ valid }) => valid !== 'unknown');
+  if (judged.length === 0 || judged.some(({ tested }) => tested === undefined)) return [];
+  const tested = new Set(judged.flatMap((run) => run.tested));
+  return claims.filter((_, at) => !tested.has(at));
+}
+
+/** The same for the whole suite, in which one entry may test what another leaves out. */
+export function listNeverTested({ entries }: Header, runs: readonly RunLine[]): string[] {
+  const tests = runs.filter(({ entry }) => entries[entry].kind === 'test' && entries[entry].isRaces !== true);
+  const programs = Map.groupBy(tests, ({ entry }) => nameProgram(entries[entry]));
+  return [
+    ...new Set(
+      [...programs.values()].flatMap((own) => listUntestedClaims(entries[own[0].entry].claims, own)),
+    ),
+  ];
+}
+
 /** For each entry, the assertions of its program. The entries of one program share one list. */
 export function assertionsOf({ entries }: Header, runs: readonly RunLine[]): (readonly AssertionCount[])[] {
-  const programs = entries.map(({ target, variant }) => JSON.stringify([target, variant]));
+  const programs = entries.map(nameProgram);
   const runsOf = Map.groupBy(runs, ({ entry }) => programs[entry]);
   const counts = new Map<string, AssertionCount[]>();
   for (const [program, own] of Map.groupBy(entries, (_, place) => programs[place])) {

@@ -52,6 +52,7 @@ function caseOf(entry: EntryVerdict, own: readonly GateFinding[]): TestCase {
   const told = own.map((finding) => [
     findingTitle(finding),
     ...findingLines(finding),
+    finding.event,
     ...placeLines(finding.place),
     finding.report,
     finding.command,
@@ -59,6 +60,9 @@ function caseOf(entry: EntryVerdict, own: readonly GateFinding[]): TestCase {
   const text = [[entryWords(entry), command], ...told]
     .map((lines) => lines.filter(Boolean).join('\n'))
     .join('\n\n');
+  // Many services show only the message.
+  const sentence = own.find(({ blocks }) => blocks)?.sentence;
+  const message = [...new Set([`${word}:`, entry.words, sentence ?? ''])].join(' ').trimEnd();
   const kind = valid === 'unknown' ? 'error' : valid ? 'skipped' : 'failure';
-  return { ...about, place: own.at(0)?.place, outcome: { kind, message: `${word}: ${entry.words}`, text } };
+  return { ...about, place: own.at(0)?.place, outcome: { kind, message, text } };
 }

@@ -10,6 +10,8 @@ import {
   roomIn,
   wrap,
 } from '../terminal/layout.ts';
+import { NOT_COVERED, limitLines, listUnusualNotes } from '../terminal/limits.ts';
+import { assertionWords } from '../../harness/explore/coverage/tally.ts';
 import { sum } from '../../harness/base/collections.ts';
 import { plural, printable } from '../../harness/base/words.ts';
 import { describeFollowers, describeNeeds, describeSize, listCauses } from '../findings/finding.ts';
@@ -36,7 +38,7 @@ const LABELS: Readonly<Record<GateFinding['status'], string>> = {
 
 export function gateSummary(
   gate: Gate,
-  options: Pick<TerminalOptions, 'colour' | 'width'> & { readonly page?: string | undefined },
+  options: Pick<TerminalOptions, 'colour' | 'width' | 'brief'> & { readonly page?: string | undefined },
 ): string {
   const room = roomIn(options);
   const told = (label: string, text: string, linesMax = 4): string[] =>
@@ -44,10 +46,10 @@ export function gateSummary(
   const findings = listCauses(gate).filter(({ status }) => status !== 'caught');
   // A failed entry is left out here, because its findings are printed.
   const red = gate.entries.filter(({ state }) => ENTRY_STATES[state].valid !== true && state !== 'failed');
-  const open = gate.entries.filter(({ untested }) => untested.length > 0);
-  const untested = open.map(
-    ({ name, untested }) => `${untested.map((claim) => `"${claim}"`).join(', ')} in ${name}`,
-  );
+  const { brief = false } = options;
+  const notes = brief ? gate.notes : [...gate.notes, ...gate.unreached];
+  const entryNotes = listEntryNotes(gate, brief);
+  const hasMissedFailover = gate.entries.some(({ leaderChanges }) => leaderChanges === 0);
   const linesWith = (failures: readonly string[]): string[] => [
     ...headLines(gate.valid, wrap(gate.headline, room, 6), options.colour),
     ...some(gate.problems, ITEMS_MAX, 'problem', (problem) => told('Shards', problem)),
@@ -56,14 +58,14 @@ export function gateSummary(
       ...told(ENTRY_STATES[state].word, `${name}: ${words}`),
       ...whole([command]),
     ]),
-    ...some(gate.notes, ITEMS_MAX, 'note', (note) => told('Note', note, 3)),
+    ...some(notes, ITEMS_MAX, 'note', (note) => told('Note', note, 3)),
     ...labelled(
       'Note',
-      noteLines(listEntryNotes(gate), room, findings.length > 0 ? NOTE_LINES.least : NOTE_LINES.most),
+      noteLines(entryNotes, room, findings.length > 0 ? NOTE_LINES.least : NOTE_LINES.most),
     ),
-    ...(open.length === 0 ? [] : told('Not tested', untested.join('; '), 2)),
+    ...(brief ? passLimitLines(gate, room) : told('Not tested', describeUntested(gate), 6)),
     ...told('Runs', gate.effort, 3),
-    ...told('Failovers', describeFailovers(gate), 3),
+    ...told('Failovers', brief && !hasMissedFailover ? '' : describeFailovers(gate), 3),
     ...told('Seeds', gate.origin, 2),
     ...(options.page === undefined ? [] : labelled('Report', [printable(options.page)])),
   ];
@@ -103,6 +105,25 @@ function toListItem(finding: GateFinding): ListItem {
   return { label: LABELS[status], name, sentence, facts: facts.filter(Boolean), path: report };
 }
 
+/** A suite that has not passed leaves the screen to its reasons. */
+function passLimitLines({ valid, entries, untested }: Gate, room: number): string[] {
+  if (valid !== true) return [];
+  const unreached = entries.flatMap(({ assertions = [] }) => assertions.filter(({ runs }) => runs === 0));
+  const limits = {
+    claims: untested,
+    assertions: new Set(unreached.map(assertionWords)).size,
+    notes: entries.flatMap(({ notes = [] }) => notes),
+  };
+  return labelled(NOT_COVERED, limitLines(limits, room));
+}
+
+function describeUntested({ entries }: Gate): string {
+  return entries
+    .filter(({ untested }) => untested.length > 0)
+    .map(({ name, untested }) => `${untested.map((claim) => `"${claim}"`).join(', ')} in ${name}`)
+    .join('; ');
+}
+
 /** The sum over all entries must not hide an entry whose leader never changed. */
 function describeFailovers({ entries }: Gate): string {
   const counts = entries.flatMap(({ leaderChanges }) => leaderChanges ?? []);
@@ -113,8 +134,10 @@ function describeFailovers({ entries }: Gate): string {
 }
 
 /** A note that several entries have is told once. */
-function listEntryNotes({ entries }: Gate): string[] {
-  const all = entries.flatMap(({ name, notes = [] }) => notes.map((note) => ({ name, note })));
+function listEntryNotes({ entries }: Gate, brief: boolean): string[] {
+  const all = entries.flatMap(({ name, notes = [] }) =>
+    (brief ? listUnusualNotes(notes) : notes).map((note) => ({ name, note })),
+  );
   return [...Map.groupBy(all, ({ note }) => note)].map(([note, [{ name }, ...others]]) => {
     if (others.length + 1 === entries.length) return note;
     return `${note} (${name}${others.length === 0 ? '' : `, and ${others.length} more`})`;

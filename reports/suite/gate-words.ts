@@ -12,12 +12,13 @@ export function findingTitle({ targetName, variant, failure, name = failure, run
 
 /** The lines of a finding that may be wrapped: all but its paths and its command. */
 export function findingLines(finding: GateFinding): string[] {
-  const { sentence, also, note, shrunk, seed, isRaces, faults } = finding;
+  const { claim, sentence, cause = [], also, note, shrunk, seed, isRaces, faults } = finding;
   const sizes = Object.entries(shrunk ?? {}).map(([what, count]) => plural(count, what.slice(0, -1)));
+  // The cause of a shrunk run begins with its size.
+  const size = sizes.length === 0 || cause.length > 0 ? '' : `, shrunk to ${sizes.join(', ')}`;
   return [
-    isRaces
-      ? sentence
-      : `${sentence} Seed ${seed}${sizes.length === 0 ? '' : `, shrunk to ${sizes.join(', ')}`}.`,
+    ...(claim === undefined ? [] : [claim]),
+    ...(isRaces ? [sentence] : [sentence, [`Seed ${seed}${size}.`, ...cause].join(' ')]),
     ...describeFollowers(finding),
     ...(faults === undefined ? [] : [`${capitalized(describeNeeds(faults))}.`]),
     ...(also.length === 0 ? [] : [`The same runs also show: ${also.join('; ')}.`]),
@@ -25,15 +26,18 @@ export function findingLines(finding: GateFinding): string[] {
   ];
 }
 
-/** The reason for the entry's state, with what it had no time for, its untested claims and its notes. */
 export function entryWords(entry: EntryVerdict): string {
-  const { words, leaderChanges, untested, runs, unreachedFaults, notes = [] } = entry;
+  return [entry.words, ...listEntryRemarks(entry)].join(' ');
+}
+
+/** What the entry had no time for, its untested claims and its notes. */
+export function listEntryRemarks(entry: EntryVerdict): string[] {
+  const { leaderChanges, untested, runs, unreachedFaults, notes = [] } = entry;
   return [
-    words,
     ...describeLeaderChanges(leaderChanges).map((changes) => `${capitalized(changes)}.`),
     ...(runs.noTime === 0 ? [] : [`The time budget was too short for ${plural(runs.noTime, 'run')}.`]),
     ...(unreachedFaults === undefined ? [] : [`Faults not reached: ${formatList(unreachedFaults)}.`]),
     ...(untested.length === 0 ? [] : [`Not tested: ${untested.map((claim) => `"${claim}"`).join(', ')}.`]),
     ...notes,
-  ].join(' ');
+  ];
 }

@@ -1,9 +1,10 @@
 /**
- * The suite page: distinct failures, the table of targets by families of faults, and the runs. Failures and table are
- * static HTML. The runs travel as data, because a store may have thousands; page/ lists and filters them.
+ * The suite page. What makes the suite red comes first, and what needs no attention is folded. The table of targets by
+ * families of faults and the runs follow. The runs travel as data, because a store may have thousands; page/ lists and
+ * filters them. The rest is static HTML.
  */
 import { placeWords } from '../../harness/history/code-place.ts';
-import { ENTRY_STATES } from '../../harness/suite/gate.ts';
+import { ENTRY_STATES, type Gate } from '../../harness/suite/gate.ts';
 import {
   markup,
   section,
@@ -12,10 +13,11 @@ import {
   tableHead,
   trusted,
   scrollingTable,
+  type Child,
   type Markup,
 } from '../html/markup.ts';
 import { plural } from '../../harness/base/words.ts';
-import { entryWords } from './gate-words.ts';
+import { listEntryRemarks } from './gate-words.ts';
 import {
   NOT_TESTED,
   SIGNS,
@@ -30,7 +32,7 @@ import {
   under,
   type SuiteRun,
 } from './runs.ts';
-import { headlineOf, originWords, reproWords, type Suite } from './suite.ts';
+import { headlineOf, originWords, reproWords, splitFamilies, type Suite } from './suite.ts';
 import { banner, factList, type View } from './view.ts';
 
 export function suiteView(suite: Suite, served: boolean): View {
@@ -41,10 +43,10 @@ export function suiteView(suite: Suite, served: boolean): View {
     title: 'all runs',
     regions: {
       verdict: banner(state, counts, found),
-      ...(suite.gate === undefined ? {} : { entries: entriesSection(suite.gate) }),
+      failures: failuresSection(suite, served),
+      ...(suite.gate === undefined ? {} : { entries: entriesSection(suite.gate, suite, served) }),
       running: runningSection(served ? suite.runs.filter((run) => run.state === 'running') : []),
       filters: filterForm(suite),
-      failures: failuresSection(suite, served),
       matrix: matrixSection(suite, served),
       runs: runsSection(served),
       data: markup`<script type="application/json" id="suite-data">${data}</script>`,
@@ -52,29 +54,44 @@ export function suiteView(suite: Suite, served: boolean): View {
   };
 }
 
-/** Entries that need no attention are folded away, so that the failures stay near the top. */
-function entriesSection({ entries, problems, notes }: NonNullable<Suite['gate']>): Markup {
+function fold(summary: string, content: Child): Markup {
+  return markup`<details><summary>${summary}</summary>${content}</details>`;
+}
+
+function foldNotes(notes: readonly string[]): Child {
+  const items = notes.map((note) => markup`<li>${note}</li>`);
+  return notes.length === 0 ? '' : fold(plural(notes.length, 'note'), markup`<ul class="hint">${items}</ul>`);
+}
+
+function entriesSection(
+  { entries, problems, notes, unreached }: Gate,
+  { failures }: Suite,
+  served: boolean,
+): Markup {
   const table = (label: string, own: typeof entries): Markup => {
     const rows = own.map((entry) => {
       const { word, valid } = ENTRY_STATES[entry.state];
       const style = valid === 'unknown' ? 'unknown' : valid ? 'pass' : 'fail';
       const command = entry.command === undefined ? '' : markup`<pre>${entry.command}</pre>`;
       return markup`<tr><td><span class="badge is-${style}">${word}</span></td><th scope="row">${entry.name}</th>
-        <td>${entryWords(entry)}${command}</td></tr>`;
+        <td>${entry.words}${command}${foldNotes(listEntryRemarks(entry))}</td></tr>`;
     });
     return scrollingTable(label, ['Verdict', 'Entry', 'Why'], rows);
   };
-  const fine = entries.filter(
-    (entry) => entry.state === 'caught' || (entry.state === 'passed' && !entry.notes),
-  );
+  const fine = entries.filter(({ state }) => state === 'caught' || state === 'passed');
   const others = entries.filter((entry) => !fine.includes(entry));
-  const folded = markup`<details ${others.length === 0 ? 'open' : ''}><summary>${fine.length} as expected</summary>
-    ${table('Entries with the expected result', fine)}</details>`;
+  const fineTable = fine.length === 0 ? '' : table('Entries with the expected result', fine);
+  const excused = failures
+    .filter(({ isExcused }) => isExcused)
+    .map((failure) => failureItem(failure, served));
   return section('entries', 'Entries', [
     problems.map((problem) => markup`<p class="alert">${problem}</p>`),
-    notes.map((note) => markup`<p class="hint">${note}</p>`),
     others.length === 0 ? '' : table('Entries that need attention', others),
-    fine.length === 0 ? '' : folded,
+    others.length === 0 || fine.length === 0
+      ? fineTable
+      : fold(`${plural(fine.length, 'entry', 'entries')} as expected`, fineTable),
+    excused.length === 0 ? '' : fold(plural(excused.length, 'expected or tolerated failure'), excused),
+    foldNotes([...notes, ...unreached]),
   ]);
 }
 
@@ -87,7 +104,8 @@ function runningSection(runs: readonly SuiteRun[]): Markup {
   return section('running', 'Running now', lines);
 }
 
-function filterForm({ runs, families }: Suite): Markup {
+function filterForm(suite: Suite): Markup {
+  const { runs } = suite;
   const choice = (label: string, name: string, values: readonly (string | undefined)[]): Markup => {
     const options = [...new Set(values)]
       .filter((value) => value !== undefined)
@@ -97,21 +115,34 @@ function filterForm({ runs, families }: Suite): Markup {
   const field = (label: string, name: 'target' | 'state' | 'failure' | 'runtime' | 'commit'): Markup =>
     choice(label, name, runs.map((run) => run[name]).sort());
   return markup`<div id="filters" class="controls" role="search">
-    ${field('Target', 'target')}${choice('Fault', 'family', families)}${field('Verdict', 'state')}
+    ${field('Target', 'target')}${choice('Fault', 'family', splitFamilies(suite).tested)}${field('Verdict', 'state')}
     ${field('Failure', 'failure')}${field('Runtime', 'runtime')}${field('Commit', 'commit')}
     <label>Text <input type="search" name="text"></label><a href="?" id="clear" hidden>Clear filters</a></div>`;
 }
 
-function failuresSection({ failures }: Suite, served: boolean): Markup {
+function failuresSection(suite: Suite, served: boolean): Markup {
+  const failures = suite.failures.filter(({ isExcused }) => !isExcused);
   if (failures.length === 0) return markup``;
   const content = markup`<p class="hint" id="failures-shown"></p>
     ${failures.map((failure) => failureItem(failure, served))}
     <button type="button" id="more-failures" hidden>Show all failures</button>`;
-  return section('failures', 'Distinct failures', content);
+  return section('failures', 'Failures', content);
 }
 
 function failureItem(failure: Suite['failures'][number], served: boolean): Markup {
-  const { name, count, first, example, isNew, novelty, sentence, cause, command } = failure;
+  const {
+    name,
+    count,
+    first,
+    example,
+    isNew,
+    novelty,
+    claim,
+    sentence,
+    cause = [],
+    event,
+    command,
+  } = failure;
   const filter = new URLSearchParams({ target: first.target, failure: name }).toString();
   const file = markup`<a href="${fileLink(example.path, 'repro.json', served)}">repro.json</a>`;
   const place = example.repro && [example.repro.stored ? file : 'in the report', ': '];
@@ -128,10 +159,13 @@ function failureItem(failure: Suite['failures'][number], served: boolean): Marku
     <p class="hint">${isNew ? markup`<span class="badge is-fail">NEW</span>` : ''}
       <strong>${first.target}</strong>${first.mistake === undefined ? '' : ' (wrong on purpose)'} · ${name}</p>
     <h3><a href="${reportLink(example, served)}">${sentence}</a></h3>
-    <p>${cause.join(' ')}</p>${failure.followers?.map((line) => markup`<p>${line}</p>`)}</div>${facts}</article>`;
+    <p>${[claim, ...cause, event].filter(Boolean).join(' ')}</p>
+    ${failure.followers?.map((line) => markup`<p>${line}</p>`)}</div>${facts}</article>`;
 }
 
-function matrixSection({ runs, families }: Suite, served: boolean): Markup {
+function matrixSection(suite: Suite, served: boolean): Markup {
+  const { runs } = suite;
+  const { tested: families, untested } = splitFamilies(suite);
   const cell = (row: readonly SuiteRun[], family?: string): Markup => {
     const own = under(family, row);
     const attributes = Object.entries(cellAttributes(own, family, new URLSearchParams(), served));
@@ -145,6 +179,7 @@ function matrixSection({ runs, families }: Suite, served: boolean): Markup {
   const heads = families.map((family) => markup`<th data-family="${family}"><span>${family}</span></th>`);
   const table = markup`<table><thead><tr><th>Target / variant</th><th><span>all runs</span></th>${heads}</tr></thead>
     <tbody>${rows}</tbody></table>`;
+  const absent = markup`<p class="hint">${untested.join(', ')}</p>`;
   const key = (state: string, sign: string, words: string): Markup =>
     markup`<span><span class="cell is-${state}">${sign}</span> ${words}</span>`;
   const content = markup`
@@ -153,7 +188,8 @@ function matrixSection({ runs, families }: Suite, served: boolean): Markup {
     <div class="controls">${key('fail', SIGNS.fail, 'failed')}${key('unknown', SIGNS.unknown, 'unknown')}
       ${key('pass', SIGNS.pass, 'passed')}${key('running', SIGNS.running, 'running')}
       ${key('untested', NOT_TESTED, 'not tested')}</div>
-    ${scrolling('Runs of each target under each fault type', table)}`;
+    ${scrolling('Runs of each target under each fault type', table)}
+    ${untested.length === 0 ? '' : fold(`${plural(untested.length, 'fault type')} that no run had`, absent)}`;
   return section('matrix', 'Targets and faults', content);
 }
 

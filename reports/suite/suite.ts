@@ -5,8 +5,8 @@
  */
 import { describeFollowers, describeNeeds, listCauses } from '../findings/finding.ts';
 import { describeRecipe } from '../recipe.ts';
-import type { CodePlace } from '../../harness/history/code-place.ts';
 import { PROGRESS } from '../../harness/history/progress.ts';
+import { findHeadline } from '../../harness/store/headline.ts';
 import type { RunRepro } from '../../harness/store/reporter.ts';
 import {
   confirmedFamilies,
@@ -14,9 +14,9 @@ import {
   type RunResults,
   type TestPlan,
 } from '../../harness/store/results.ts';
-import type { Gate } from '../../harness/suite/gate.ts';
+import type { Gate, Telling } from '../../harness/suite/gate.ts';
 import { plural } from '../../harness/base/words.ts';
-import { NO_FAULTS, byTarget, countOf, describeSeed, tallyOf, type SuiteRun } from './runs.ts';
+import { NO_FAULTS, byTarget, countOf, describeSeed, tallyOf, under, type SuiteRun } from './runs.ts';
 
 /** A run with the facts that only the list of failures needs. */
 export interface ListedRun extends SuiteRun {
@@ -25,12 +25,6 @@ export interface ListedRun extends SuiteRun {
   readonly mistake?: string | undefined;
   /** `stored` is true if the run's directory has `repro.json`. Otherwise only the run's report offers the repro. */
   readonly repro?: { readonly shrunk: RunRepro['shrunk']; readonly stored: boolean } | undefined;
-}
-
-export interface Telling {
-  readonly sentence: string;
-  readonly cause: readonly string[];
-  readonly place?: CodePlace | undefined;
 }
 
 export interface DistinctFailure {
@@ -44,6 +38,8 @@ export interface DistinctFailure {
   /** The run with the smallest repro, or else the first. */
   readonly example: ListedRun;
   readonly isNew: boolean;
+  /** Whether the gate expects or tolerates it. */
+  readonly isExcused?: boolean;
   /** The evidence for `isNew`, in words. */
   readonly novelty: string;
   /** The command that repeats the example. */
@@ -54,7 +50,7 @@ export interface Suite {
   /** The newest first. */
   readonly runs: readonly ListedRun[];
   readonly failures: readonly (DistinctFailure & Telling)[];
-  /** The columns of the table. */
+  /** Those that are registered, and those of the runs. */
   readonly families: readonly string[];
   /** Present if the runs are those of one `splitbrain suite` or `merge`. */
   readonly gate?: Gate;
@@ -91,13 +87,20 @@ export function resultFacts(
   const families = isQuiet ? [NO_FAULTS] : confirmedFamilies(results.faults);
   const facts = { families, sentence: results.summary };
   if (results.valid !== false) return { ...facts, state: results.valid === true ? 'pass' : 'unknown' };
-  const { kinds = ['no problem named'], sentence = results.summary } = symptomsOf(results) ?? {};
+  const { kinds = ['no problem named'] } = symptomsOf(results) ?? {};
+  const { sentence = results.summary } = findHeadline(results) ?? {};
   return { ...facts, state: 'fail', sentence, failure: kinds[0] };
 }
 
 /** The registered families, and after them the families that only the runs know. */
 export function familiesOf(runs: readonly SuiteRun[], registered: readonly string[]): string[] {
   return [...new Set([NO_FAULTS, ...registered, ...runs.flatMap(({ families }) => families)])];
+}
+
+/** The table has a column only for the families that some run has had. The others are named below it. */
+export function splitFamilies({ runs, families }: Suite): Record<'tested' | 'untested', string[]> {
+  const tested = families.filter((family) => under(family, runs).length > 0);
+  return { tested, untested: families.filter((family) => family !== NO_FAULTS && !tested.includes(family)) };
 }
 
 /** `runs` come newest first. Other failures are sorted before those of deliberate bugs, and new before old. */
@@ -121,7 +124,7 @@ export function distinctFailures(
 }
 
 /** The failures of a suite, from the findings of its gate. The gate knows which are new, and the smallest repros. */
-export function gateFailures(gate: Gate, runs: readonly ListedRun[]): DistinctFailure[] {
+export function gateFailures(gate: Gate, runs: readonly ListedRun[]): Suite['failures'] {
   return listCauses(gate).flatMap((finding) => {
     const {
       targetName,
@@ -141,7 +144,13 @@ export function gateFailures(gate: Gate, runs: readonly ListedRun[]): DistinctFa
     if (example === undefined) return [];
     const novelty =
       note || (status === 'caught' ? 'no: it is expected' : 'unknown: not rerun on a base commit');
+    const { claim, sentence, cause, event, place } = finding;
     return {
+      claim,
+      sentence,
+      cause,
+      event,
+      place,
       name,
       needs: faults && describeNeeds(faults),
       followers: describeFollowers(finding),
@@ -149,6 +158,7 @@ export function gateFailures(gate: Gate, runs: readonly ListedRun[]): DistinctFa
       first: example,
       example,
       isNew: status === 'new',
+      isExcused: !finding.blocks,
       novelty,
       command,
     };

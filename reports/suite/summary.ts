@@ -1,14 +1,14 @@
 /**
  * The suite as Markdown, for the page of a CI job. That page cannot link into an artefact, so the summary names
- * directories. It is narrow, so families that no run had are named below the table instead of in it.
+ * directories. Like the page, it begins with the failures.
  */
 import { placeWords } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES, type Gate } from '../../harness/suite/gate.ts';
 import { escaped } from '../markdown.ts';
 import { plural } from '../../harness/base/words.ts';
 import { entryWords } from './gate-words.ts';
-import { NOT_TESTED, NO_FAULTS, SIGNS, byTarget, tallyOf, under } from './runs.ts';
-import { headlineOf, originWords, reproWords, type Suite } from './suite.ts';
+import { NOT_TESTED, SIGNS, byTarget, tallyOf, under } from './runs.ts';
+import { headlineOf, originWords, reproWords, splitFamilies, type Suite } from './suite.ts';
 import { SIGNATURE } from './view.ts';
 
 /** How many failures, and how many runs without a verdict, the summary names. */
@@ -25,8 +25,8 @@ export function suiteSummary(suite: Suite): string {
   const blocks = [
     `## ${state.toUpperCase()}: ${suite.gate === undefined ? counts : escaped(counts)}`,
     suite.gate === undefined ? found : escaped(found),
-    ...(suite.gate === undefined ? [] : gateLists(suite.gate)),
     ...list('Distinct failures', suite.failures.map(failureItem)),
+    ...(suite.gate === undefined ? [] : gateLists(suite.gate)),
     ...list('Runs with an unknown verdict', undecided),
     ...matrix(suite),
     SIGNATURE,
@@ -34,13 +34,17 @@ export function suiteSummary(suite: Suite): string {
   return `${blocks.join('\n\n')}\n`;
 }
 
-function gateLists({ problems, entries, notes }: Gate): string[] {
+function gateLists({ problems, entries, notes, unreached }: Gate): string[] {
   const item = (text: string): string => `- ${escaped(text)}`;
   const told = entries.map(
     (entry) =>
       `- **${ENTRY_STATES[entry.state].word}** ${escaped(entry.name)}: ${escaped(entryWords(entry))}`,
   );
-  return [...list('Shards', problems.map(item)), ...list('Notes', notes.map(item)), ...list('Entries', told)];
+  return [
+    ...list('Shards', problems.map(item)),
+    ...list('Entries', told),
+    ...list('Notes', [...notes, ...unreached].map(item)),
+  ];
 }
 
 function list(title: string, items: readonly string[]): string[] {
@@ -51,9 +55,12 @@ function list(title: string, items: readonly string[]): string[] {
 
 function failureItem(failure: Suite['failures'][number]): string {
   const { name, needs, followers = [], count, first, example, novelty, place, command } = failure;
+  const { claim, cause = [], event } = failure;
   const facts = [
+    ...(claim === undefined ? [] : [claim]),
     ...(place === undefined ? [] : [`Code: ${placeWords(place)}`]),
-    ...failure.cause,
+    ...cause,
+    ...(event === undefined ? [] : [event]),
     `${name}, in ${plural(count, 'run')}. First: ${originWords(first)}. New? ${novelty.replace(/\.$/, '')}.`,
     ...followers,
     ...(needs === undefined ? [] : [`Faults: ${needs}`]),
@@ -66,9 +73,9 @@ function failureItem(failure: Suite['failures'][number]): string {
   ].join('\n');
 }
 
-function matrix({ runs, families }: Suite): string[] {
-  const tested = families.filter((family) => under(family, runs).length > 0);
-  const untested = families.filter((family) => family !== NO_FAULTS && !tested.includes(family));
+function matrix(suite: Suite): string[] {
+  const { runs } = suite;
+  const { tested, untested } = splitFamilies(suite);
   const head = ['Target / variant', 'all runs', ...tested.map(escaped)];
   const rows = [...byTarget(runs)].map(([target, own]) => [
     escaped(target),

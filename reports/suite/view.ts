@@ -66,8 +66,9 @@ main .links { flex-wrap: wrap; margin: 0 0 16px; } button.danger { color: var(--
 .failure p, .failure h3 { margin: 0 0 3px; } .failure dl { font-size: 13px; } .failure .badge { min-width: 0; }
 .failure h3 a { color: var(--text); text-decoration-color: var(--muted); text-underline-offset: 3px; }
 #entries :is(pre, td:last-child), .failure code { white-space: pre-wrap; overflow-wrap: anywhere; }
+#view details { margin-top: 6px; } #view details ul { margin: 4px 0; padding-left: 20px; }
 #entries td:last-child { white-space: normal; width: 55%; } #entries .badge { white-space: nowrap; }
-#matrix .scroll { max-height: 85vh; } #matrix table { border-collapse: separate; border-spacing: 0; }
+#matrix .scroll { max-height: 85vh; } #matrix table { width: auto; border-collapse: separate; border-spacing: 0; }
 #matrix :is(th, td) { padding: 2px; vertical-align: middle; text-align: center; }
 #matrix th { position: sticky; background: var(--panel); }
 #matrix thead th { top: 0; z-index: 1; vertical-align: bottom; padding-bottom: 6px; }

@@ -14,6 +14,7 @@ import { type SubmitOptions, submitSuite } from '../../tasks/suite/submit.ts';
 import { type SuiteOptions, prepareSuite, runSuite } from '../../tasks/suite/suite.ts';
 import type { WrittenVerdict } from '../../tasks/suite/verdict.ts';
 import { print } from '../common/print.ts';
+import { verboseOption } from '../common/verbose.ts';
 import { formatPlan } from './list.ts';
 
 const EXIT_CODES = `
@@ -81,6 +82,7 @@ export function suiteCommand(): Command {
     .option('--jobs <number>', 'number of runs to execute in parallel (default: one per CPU core)')
     .option('--out <directory>', 'directory to write results to', 'store')
     .option('--json', 'print one JSON object instead of a summary')
+    .addOption(verboseOption())
     .optionsGroup('Kubernetes options:')
     .option(
       '--kubernetes <context/namespace>',
@@ -103,7 +105,7 @@ export function suiteCommand(): Command {
     .addHelpText('after', SUITE_EXAMPLES)
     .action(async (config: string | undefined, options: SubmitOptions) => {
       if (FOR_KUBERNETES.every((name) => options[name] === undefined)) await runHere(config, options);
-      else printVerdict(await submitSuite(config, options), options.json);
+      else printVerdict(await submitSuite(config, options), options);
     });
 }
 
@@ -115,12 +117,18 @@ async function runHere(config: string | undefined, options: SuiteOptions): Promi
     print(formatPlan(suite, options.json === true));
   } else {
     // One shard of several leaves its annotations to `merge`, or a line would get the same one from each shard.
-    printVerdict(await runSuite(suite, options), options.json, shard.count === 1);
+    printVerdict(await runSuite(suite, options), options, shard.count === 1);
   }
 }
 
-function printVerdict({ gate, page }: WrittenVerdict, json = false, annotates = true): void {
-  print(json ? gate : gateSummary(gate, { ...terminalStyle(), page }));
+type OutputOptions = Pick<SuiteOptions, 'json' | 'verbose'>;
+
+function printVerdict(
+  { gate, page }: WrittenVerdict,
+  { json, verbose }: OutputOptions,
+  annotates = true,
+): void {
+  print(json ? gate : gateSummary(gate, { ...terminalStyle(), page, brief: !verbose }));
   const blocking = listCauses(gate).filter(({ blocks }) => blocks);
   if (annotates) annotate(blocking.map((one) => ({ ...one, title: findingTitle(one) })));
   process.exitCode = gate.exitCode;
@@ -145,9 +153,10 @@ export function mergeCommand(): Command {
     )
     .option('--out <directory>', 'directory to write results to', 'store')
     .option('--json', 'print one JSON object instead of a summary')
+    .addOption(verboseOption())
     .addHelpText('after', MERGE_EXAMPLES)
-    .action(async (directories: string[], options: MergeOptions) => {
-      printVerdict(await mergeShards(directories, options), options.json);
+    .action(async (directories: string[], options: MergeOptions & OutputOptions) => {
+      printVerdict(await mergeShards(directories, options), options);
     });
 }
 

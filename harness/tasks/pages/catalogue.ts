@@ -8,7 +8,6 @@
 import { existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
 import { html } from '../../../reports/html/report.ts';
-import { buildGroupStory, buildStory, describeDecidingEvent, groupProblems } from '../../../reports/story.ts';
 import {
   distinctFailures,
   familiesOf,
@@ -16,15 +15,13 @@ import {
   planFacts,
   resultFacts,
   targetLabel,
-  type DistinctFailure,
   type ListedRun,
   type Suite,
-  type Telling,
 } from '../../../reports/suite/suite.ts';
+import { retellFindings, tellFailure } from '../../../reports/suite/telling.ts';
+import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { RACES } from '../../history/external/races.ts';
-import { attribute, failureName } from '../../history/failure-name.ts';
-import { parseName } from '../../history/findings/key.ts';
+import { defined } from '../../base/json.ts';
 import { readRepro } from '../../run/repro/repro.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { RUN_FILES } from '../../store/directory.ts';
@@ -33,7 +30,7 @@ import { isRunning, loadOutline, loadRun, type LoadedRun } from '../../store/loa
 import { withoutSecrets } from '../../store/secrets.ts';
 import { readPlan } from '../../store/shapes.ts';
 import type { Joined } from '../../suite/attempts.ts';
-import type { Gate } from '../../suite/gate.ts';
+import type { Gate, GateFinding, Telling } from '../../suite/gate.ts';
 import { findJournals, readJournal } from '../../suite/journal.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { placeRuns, unstoredRows } from './unstored.ts';
@@ -54,7 +51,7 @@ export class Catalogue {
   readonly #served: boolean;
   readonly #baseline: Catalogue | undefined;
   readonly #cache = new Map<string, { readonly version: string; readonly run: ListedRun }>();
-  readonly #explanations = new WeakMap<ListedRun, Promise<Telling>>();
+  readonly #tellings = new WeakMap<ListedRun, Promise<Partial<Telling>[]>>();
   #unstored: { readonly version: string; readonly rows: readonly ListedRun[] } | undefined;
 
   /** Throws a UsageError if the store or the baseline is no directory. */
@@ -71,44 +68,50 @@ export class Catalogue {
 
   async suite(progress?: (line: string) => void): Promise<Suite> {
     const runs = this.#runs(progress);
-    return this.#explainFailures(
-      runs,
-      distinctFailures(runs, this.#baseline && this.#baseline.#runs(progress)),
-      progress,
-    );
-  }
-
-  /** Lists only the runs that the gate judged. The store may also have older ones. */
-  async readGateSuite(
-    gate: Gate,
-    { runs: all, own }: Joined,
-    progress?: (line: string) => void,
-  ): Promise<Suite> {
-    const placed = placeRuns(all, own);
-    const stored = placed.flatMap(({ directory, failure, run }, place) => {
-      progress?.(`reading run ${place + 1} of ${placed.length}`);
-      return directory === undefined
-        ? []
-        : { ...this.#run(directory), failure, ...(run.findings && { sentence: run.sentence ?? '' }) };
-    });
-    const runs = [...stored, ...unstoredRows(placed)].sort(newestFirst);
-    return { ...(await this.#explainFailures(runs, gateFailures(gate, runs), progress)), gate };
-  }
-
-  async #explainFailures(
-    runs: readonly ListedRun[],
-    distinct: readonly DistinctFailure[],
-    progress?: (line: string) => void,
-  ): Promise<Suite> {
+    const distinct = distinctFailures(runs, this.#baseline && this.#baseline.#runs(progress));
     const failures = [];
     for (const failure of distinct) {
       progress?.(`explaining failure ${failures.length + 1} of ${distinct.length}`);
-      const explanation = this.#explanations.get(failure.example) ?? this.#explainRun(failure.example);
-      this.#explanations.set(failure.example, explanation);
-      failures.push({ ...failure, ...(await explanation) });
+      const { example, name } = failure;
+      const [telling] = await getOrInsert(this.#tellings, example, () => this.#tell(example, [name]));
+      failures.push({ ...failure, sentence: example.sentence, ...telling });
     }
-    const registered = faults.map(({ name }) => name);
-    return { runs, failures, families: familiesOf(runs, registered) };
+    return { runs, failures, families: listFamilies(runs) };
+  }
+
+  /** Gives the gate's findings the words of their stored runs. That changes no verdict. */
+  async tellGate(gate: Gate, progress?: (line: string) => void): Promise<Gate> {
+    const told = new Map<GateFinding, Partial<Telling>>();
+    for (const [directory, own] of Map.groupBy(gate.findings, (finding) => finding.directory)) {
+      if (directory === undefined) continue;
+      progress?.(`explaining failure ${told.size + 1} of ${gate.findings.length}`);
+      const tellings = await this.#tell(
+        this.#run(directory),
+        own.map(({ failure }) => failure),
+      );
+      for (const [place, finding] of own.entries()) told.set(finding, tellings[place]);
+    }
+    return { ...gate, findings: retellFindings(gate.findings, told) };
+  }
+
+  /**
+   * Lists only the runs that the gate judged. The store may also have older ones.
+   *
+   * @param gate from `tellGate`
+   */
+  readGateSuite(gate: Gate, { runs: all, own }: Joined, progress?: (line: string) => void): Suite {
+    const placed = placeRuns(all, own);
+    const stored = placed.flatMap(({ directory, failure, run }, place) => {
+      progress?.(`reading run ${place + 1} of ${placed.length}`);
+      if (directory === undefined) return [];
+      const told = gate.findings.find(
+        (finding) => finding.directory === directory && (finding.name ?? finding.failure) === failure,
+      );
+      const sentence = told?.sentence ?? (run.findings && run.sentence);
+      return { ...this.#run(directory), failure, ...defined({ sentence }) };
+    });
+    const runs = [...stored, ...unstoredRows(placed)].sort(newestFirst);
+    return { runs, failures: gateFailures(gate, runs), families: listFamilies(runs), gate };
   }
 
   /** Looks the path up in the store's listing, so it is safe to pass a path from a request. */
@@ -173,38 +176,28 @@ export class Catalogue {
     }
   }
 
-  async #explainRun(run: ListedRun): Promise<Telling> {
-    const { sentence, report, path } = run;
-    if (path === '') return { sentence, cause: [] };
-    if (report === RUN_FILES.repro)
-      return {
-        sentence,
-        cause: ['Only the repro.json of this run is stored. Run "splitbrain replay" on it to get a report.'],
-      };
+  /** Tells each of these failures of one run. */
+  async #tell(run: ListedRun, failures: readonly string[]): Promise<Partial<Telling>[]> {
+    const sayOfAll = (why: string): Partial<Telling>[] => failures.map(() => ({ cause: [why] }));
+    if (run.path === '') return failures.map(() => ({}));
+    if (run.report === RUN_FILES.repro)
+      return sayOfAll(
+        'Only the repro.json of this run is stored. Run "splitbrain replay" on it to get a report.',
+      );
     try {
       const record = withoutSecrets(await this.load(run));
-      // A search for races has one story, but each of its findings is a failure of its own.
-      const finding = record.results.checks
-        .flatMap(({ checker, problems }) => (checker === RACES ? problems : []))
-        .find((problem) => failureName(RACES, problem) === run.failure);
-      if (finding !== undefined) return { sentence, cause: [finding.explanation], place: finding.place };
-      // A suite may list the run under another check than its first, such as the one that must catch a variant.
-      const { check } = parseName(run.failure ?? '');
-      const own = groupProblems(record.results).find(({ foundBy }) => foundBy === check);
-      const first = buildStory(record);
-      const story =
-        own === undefined || first?.group.foundBy === check ? first : buildGroupStory(own, record);
-      if (story === undefined) return { sentence, cause: [] };
-      const cause = [...story.cause, ...describeDecidingEvent(story)];
-      return {
-        sentence: attribute(story.sentence, story.group.foundBy, check),
-        cause,
-        place: story.problem.place,
-      };
+      return failures.map((failure) => tellFailure(record, failure));
     } catch (error) {
-      return { sentence, cause: [`The cause of the failure cannot be read: ${messageOf(error)}`] };
+      return sayOfAll(`The cause of the failure cannot be read: ${messageOf(error)}`);
     }
   }
+}
+
+function listFamilies(runs: readonly ListedRun[]): string[] {
+  return familiesOf(
+    runs,
+    faults.map(({ name }) => name),
+  );
 }
 
 function newestFirst(left: ListedRun, right: ListedRun): number {

@@ -108,7 +108,10 @@ class ShardRun {
         'entry',
         'entries',
       );
-      this.#say(`running ${entries}, ${simulators.jobs} at a time, with seed ${this.#plan.header.seed}`);
+      this.#say(
+        `running ${entries}, ${simulators.jobs} at a time, with seed ${this.#plan.header.seed}`,
+        'routine',
+      );
       await Promise.all(Array.from({ length: simulators.jobs }, () => this.#work()));
       watch.observer.end();
       // A triage has better examples, but sets known failures aside.
@@ -257,9 +260,9 @@ class ShardRun {
     }
   }
 
-  #say(line: string): void {
+  #say(line: string, kind?: 'routine'): void {
     const { observer } = this.#context.watch;
-    observer.phase(line);
+    observer.phase(line, kind);
     observer.watch((columns) => this.#liveLine().slice(0, columns));
   }
 

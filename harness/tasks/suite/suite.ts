@@ -26,6 +26,7 @@ export interface SuiteOptions {
   readonly jobs?: string;
   readonly out: string;
   readonly json?: boolean;
+  readonly verbose?: boolean;
 }
 
 export async function loadSource(given: string | undefined): Promise<SuiteSource> {
@@ -78,7 +79,7 @@ export function runSuite(
   clearVerdict(store, options.lastFailed);
   const simulators = new Simulators(jobs);
   return withWatch(
-    { json: options.json, interruption: 'stopping; finished runs are kept' },
+    { json: options.json, brief: !options.verbose, interruption: 'stopping; finished runs are kept' },
     async (watch) => {
       const journal = await runShard(plan, { store, simulators, base, watch }).finally(() =>
         simulators.close(),

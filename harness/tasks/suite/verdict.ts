@@ -13,7 +13,6 @@ import { writeRunJson } from '../../store/directory.ts';
 import type { Expected, Joined } from '../../suite/attempts.ts';
 import { ENTRY_STATES, type Gate } from '../../suite/gate.ts';
 import { judgeSuite } from '../../suite/judge.ts';
-import { placedGate } from '../../suite/places.ts';
 import { coverageOf } from '../../suite/reach.ts';
 import { readDurations } from '../../suite/shards.ts';
 import { Catalogue } from '../pages/catalogue.ts';
@@ -48,7 +47,9 @@ export async function writeVerdict(
   store: string,
   expected: Expected,
 ): Promise<WrittenVerdict> {
-  const judged = placedGate(judgeSuite(joined, store, expected), store);
+  const catalogue = new Catalogue(store);
+  const progress = createProgressPrinter();
+  const judged = await catalogue.tellGate(judgeSuite(joined, store, expected), progress);
   const header = joined.own.at(-1)?.header;
   const runs = joined.runs.map(({ run }) => run);
   const files = header === undefined ? [] : coverageOf(header, runs);
@@ -59,15 +60,16 @@ export async function writeVerdict(
     coverage === undefined ? [] : [`Code coverage: the runs reached ${sharesWords(coverage)}${where}.`];
   const gate = { ...judged, notes: [...reached, ...judged.notes] };
   const data = { madeBy: SIGNATURE, ...gate, coverage };
-  const page = await (async () => {
+  try {
     writeRunJson(store, FILES.gate, data);
     writeRunFile(store, FILES.junit, gateJunit(gate));
     writeRunJson(store, FILES.durations, measureDurations(gate, joined));
-    return fromHere(
-      writePage(store, await new Catalogue(store).readGateSuite(gate, joined, createProgressPrinter())).page,
-    );
-  })().catch((error: unknown) => void process.stderr.write(`note: ${messageOf(error)}\n`));
-  return { gate: data, page };
+    const { page } = writePage(store, catalogue.readGateSuite(gate, joined, progress));
+    return { gate: data, page: fromHere(page) };
+  } catch (error) {
+    process.stderr.write(`note: ${messageOf(error)}\n`);
+    return { gate: data, page: undefined };
+  }
 }
 
 /** The mean time of a run; for a variant, the time until it was caught. */

@@ -81,7 +81,7 @@ export class SuitePage {
   }
 
   #showFailures(targets: ReadonlyMap<string, readonly SuiteRun[]>): void {
-    const items = [...document.querySelectorAll<HTMLElement>('.failure')];
+    const items = [...document.querySelectorAll<HTMLElement>('#failures .failure')];
     if (items.length === 0) return;
     const matching = items.filter(({ dataset }) =>
       targets.get(dataset.target ?? '')?.some(({ failure }) => failure === dataset.failure),
@@ -89,6 +89,7 @@ export class SuitePage {
     const shown = new Set(matching.slice(0, this.#failuresMax));
     for (const item of items) item.hidden = !shown.has(item);
     showCount('failures', shown.size, matching.length);
+    element('failures-shown', HTMLElement).hidden = shown.size === items.length;
   }
 
   /**

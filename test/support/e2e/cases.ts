@@ -35,7 +35,11 @@ export function testCases(folder: string, cases: Readonly<Record<string, Case>>)
     });
 }
 
-function writeProject(folder: string, { config, copies = {}, edits = [] }: Case, project: string): void {
+export function writeProject(
+  folder: string,
+  { config, copies = {}, edits = [] }: Partial<Case>,
+  project: string,
+): void {
   cpSync(join(ROOT, 'test/fixtures/cases', folder), project, { recursive: true });
   symlinkSync(join(ROOT, 'node_modules'), join(project, 'node_modules'));
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }');

@@ -6,6 +6,7 @@ import { listAdded } from '../../../harness/run/repro/added-faults.ts';
 import { writeRepro } from '../../../harness/run/repro/repro.ts';
 import { loadRunRepro } from '../../../harness/run/repro/run-repro.ts';
 import { toScenario } from '../../../harness/run/repro/scenario.ts';
+import { failureName } from '../../../harness/history/failure-name.ts';
 import { joinAttempts } from '../../../harness/suite/attempts.ts';
 import { judgeSuite } from '../../../harness/suite/judge.ts';
 import { Catalogue } from '../../../harness/tasks/pages/catalogue.ts';
@@ -157,14 +158,13 @@ describe('what a report attributes', () => {
 
     it('should show on the suite page the evidence of the check that has caught a variant', async () => {
       const directory = storeRun(store, 1, false, { results: { checks: [crash, STALE] } });
-      const failures = ['crashes: Crash', 'linearizable: stale read'];
+      const failures = [failureName('crashes', problem), failureName(STALE.checker, STALE.problems[0])];
       const tell = async (caughtBy) => {
         const entries = [entryNamed('raft', { kind: 'caught', caughtBy })];
         const joined = joinAttempts([
           journalWith([runLine(1, { valid: false, failures, directory })], 1, 1, { entries }),
         ]);
-        return (await new Catalogue(store).readGateSuite(judgeSuite(joined, store), joined)).failures[0]
-          .sentence;
+        return (await new Catalogue(store).tellGate(judgeSuite(joined, store))).findings[0].sentence;
       };
       assert.equal(await tell('crashes'), 'n1 crashed.');
       assert.match(await tell('linearizable'), /^Stale read/);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { formatAnnotations, createAnnotations } from '../../../harness/tasks/common/annotations.ts';
 import { placeLines } from '../../../harness/history/code-place.ts';
-import { placedGate } from '../../../harness/suite/places.ts';
+import { Catalogue } from '../../../harness/tasks/pages/catalogue.ts';
 import { firstScreen } from '../../../reports/html/first-screen.ts';
 import { pageJson } from '../../../reports/html/markup.ts';
 import { junit } from '../../../reports/junit.ts';
@@ -55,7 +55,7 @@ describe('the place of a problem', () => {
     assert.match(junit.render(recordWith(true)), /name="check: own" .* file="src\/a\.ts" line="10">/);
   });
 
-  it("should reach a suite's finding of the same kind", () => {
+  it("should reach a suite's finding of the same kind", async () => {
     const store = mkdtempSync(join(tmpdir(), 'splitbrain-places-'));
     const directory = storeRun(store, 1, false, { results: recordWith(false).results });
     const findings = [
@@ -63,7 +63,9 @@ describe('the place of a problem', () => {
       { directory, failure: 'own: other' },
       { directory: 'gone' },
     ];
-    const places = placedGate({ findings }, store).findings.map((finding) => finding.place);
+    const places = (await new Catalogue(store).tellGate({ findings })).findings.map(
+      (finding) => finding.place,
+    );
     rmSync(store, { recursive: true });
     assert.deepEqual(places, [place, undefined, undefined]);
   });
