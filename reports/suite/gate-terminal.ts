@@ -112,6 +112,7 @@ function passLimitLines({ valid, entries, untested }: Gate, room: number): strin
   const limits = {
     claims: untested,
     assertions: new Set(unreached.map(assertionWords)).size,
+    unknownRuns: sum(entries.flatMap(({ state, runs }) => (state === 'caught' ? [] : runs.unknown))),
     notes: entries.flatMap(({ notes = [] }) => notes),
   };
   return labelled(NOT_COVERED, limitLines(limits, room));

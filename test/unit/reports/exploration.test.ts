@@ -252,6 +252,23 @@ describe('the summary of a search', () => {
 });
 
 describe('the gaps of a search', () => {
+  it('should give the limits of a brief pass one line, and none if it has no limits', () => {
+    const brief = (report) =>
+      explorationSummary(report, { colour: false, width: 100, brief: true }).split('\n');
+    const claims = [{ property: 'safe', runs: 9 }];
+    assert.equal(brief({ ...CALM, claims }).at(-1), 'Tested      "safe"');
+    const limited = brief({
+      ...CALM,
+      claims: [...claims, { property: 'fair', runs: 0 }],
+      assertions: [{ kind: 'sometimes', name: 'a reset', runs: 0 }],
+      notJudged: [{ runs: 2, seeds: ['1', '2'], reason: 'too thin' }],
+    });
+    assert.deepEqual(limited.slice(-2), [
+      'Tested      "safe"',
+      'Not covered the claim "fair"; 1 assertion; 2 unknown runs (see --verbose)',
+    ]);
+  });
+
   it('should name the pairs that a pass has not reached, and the faults that it left out', () => {
     const real = {
       runtime: 'process',

@@ -6,6 +6,7 @@ import { suiteView } from '../../../../reports/suite/suite-view.ts';
 import { joinAttempts } from '../../../../harness/suite/attempts.ts';
 import { type Journal, readJournal } from '../../../../harness/suite/journal.ts';
 import { judgeSuite } from '../../../../harness/suite/judge.ts';
+import { Catalogue } from '../../../../harness/tasks/pages/catalogue.ts';
 import { entryNamed, journalWith, runLine } from '../../../support/journals.ts';
 import { parseXml } from '../../../support/xml.ts';
 
@@ -124,6 +125,40 @@ describe('the verdict of a suite', () => {
     assert.deepEqual(untestedAfter({ tested: [0] }), ['live']);
     // Journals of 0.3.0 and before do not say what a failed run has tested.
     assert.deepEqual(untestedAfter({ tested: undefined }), []);
+  });
+
+  it('should give a brief pass one line for the claims and assertions that no entry has tested', () => {
+    const assertions = [{ kind: 'sometimes', name: 'a reset' }];
+    const entries = [entryNamed('a', { assertions }), entryNamed('b', { assertions })];
+    const summarize = (tested, brief = true) => {
+      const gate = judge(
+        journalWith([runLine(0, { tested: [0] }), runLine(0, { entry: 1, tested })], 1, 1, { entries }),
+      );
+      return gateSummary(gate, { colour: false, width: 100, brief });
+    };
+    assert.match(
+      summarize([0]),
+      /^PASS .*\nNot covered the claim "live"; 1 assertion \(see --verbose\)\nRuns /,
+    );
+    assert.match(summarize([1]), /^PASS .*\nNot covered 1 assertion \(see --verbose\)\nRuns /);
+    assert.match(summarize([1], false), /"a reset".*\nNot tested +"live" in a; "safe" in b\n/);
+  });
+
+  it('should begin the page with the failures that block, and fold those that are tolerated', () => {
+    const render = (known) => {
+      const joined = joinAttempts([journalWith([runLine(0), runLine(1, FAILED)], 1, 1, { known })]);
+      const suite = new Catalogue(import.meta.dirname).readGateSuite(judgeSuite(joined, 'store'), joined);
+      return suiteView(suite, false).regions;
+    };
+    const failing = render([]);
+    assert.deepEqual(Object.keys(failing).slice(0, 2), ['verdict', 'failures']);
+    assert.match(failing['failures'].html, /<a href="[^"]+">Lost\.<\/a>/);
+    assert.deepEqual(failing['matrix'].html.match(/data-family="[^"]*"/g), ['data-family="kill"']);
+    const tolerated = render([
+      { entries: [0], failures: FAILED.failures, reason: 'old', expires: '2099-01-01' },
+    ]);
+    assert.equal(tolerated['failures'].html, '');
+    assert.match(tolerated['entries'].html, /<details><summary>1 expected or tolerated failure<.*>Lost\.</s);
   });
 
   it('should name the claims that no run has tested', () => {
