@@ -66,6 +66,11 @@ describe('splitbrain check', () => {
       exit: 1,
       says: /NOT strict-serializable/,
     },
+    'should decide a bank with 40 timeouts': {
+      command: 'check bank-40-timeouts.jsonl --model bank --init [1000,1000,1000,1000,1000] --timeout 10m',
+      exit: 0,
+      says: /fit the model bank/,
+    },
     'should not list a claim that a suite saw violated as not tested': {
       command: 'suite not-tested.config.ts --seed 1 --jobs 1',
       exit: 1,
