@@ -29,7 +29,8 @@ export const counter = defineModel<Decimal>({
   key: (sum) => sum,
   pure: ({ f }) => f === 'read',
   commutes: (a, b) => a.f === 'add' && b.f === 'add',
-  additive: ({ f, argument, result }) => (f === 'add' ? { adds: number(argument) } : { finds: result }),
+  additive: ({ f, argument, result }) =>
+    f === 'add' ? { adds: number(argument) } : { finds: result === null ? 0 : result },
   monitors: [counterMonitor],
   describe: ({ f, argument, result }) => (f === 'read' ? `read → ${show(result)}` : `add ${show(argument)}`),
 });

@@ -7,13 +7,10 @@
  * to each number of the state and to their total, which shows money that a bank has lost or created.
  */
 import { sum } from '../../../harness/base/collections.ts';
-import { assert } from '../../common/assert.ts';
+import { ABSENT } from '../calls.ts';
 import { eventsOf } from '../frontier/timeline.ts';
 import type { Decision, Search } from '../search.ts';
 import type { Ledger } from './ledger.ts';
-
-/** Makes one number of a list of amounts. It is linear: the measure of a sum is the sum of the measures. */
-type Measure = (values: readonly number[]) => number;
 
 /** Takes part in a race as a search that needs only one time slice. It records no order. */
 export class Bounds implements Search {
@@ -42,57 +39,70 @@ export class Bounds implements Search {
 
 /** The number of returns before the first read that is out of bounds, or Infinity if there is none. */
 function findOutOfBounds(ledger: Ledger): number {
-  const events = eventsOf(ledger.calls);
-  const { values: initial } = ledger.initial;
+  const { calls, amounts, initial } = ledger;
+  const sweep = new Sweep(ledger);
+  const numbers = new Float64Array(calls.length);
   let first = Infinity;
-  const bound = (measure: Measure, floor: number): void => {
-    const negated: Measure = (values) => -measure(values);
-    first = Math.min(
-      first,
-      findTooLow(ledger, events, measure, floor),
-      findTooLow(ledger, events, negated, -Infinity),
-    );
+  const bound = (measure: (values: readonly number[]) => number, floor: number): void => {
+    const start = measure(initial.values);
+    for (let call = 0; call < numbers.length; call++) numbers[call] = measure(amounts[call].values);
+    first = Math.min(first, sweep.findTooLow(numbers, start, Math.min(start, floor)));
+    for (let call = 0; call < numbers.length; call++) numbers[call] = -numbers[call];
+    first = Math.min(first, sweep.findTooLow(numbers, -start, -Infinity));
   };
-  initial.forEach((value, place) => bound((values) => values[place], Math.min(value, ledger.floor)));
-  if (initial.length > 1) bound(sum, -Infinity);
+  initial.values.forEach((_, place) => bound((values) => values[place], ledger.floor));
+  if (initial.values.length > 1) bound(sum, -Infinity);
   return first;
 }
 
-function findTooLow(ledger: Ledger, events: Int32Array, measure: Measure, floor: number): number {
-  const { calls, amounts, isRead } = ledger;
-  // The sums of the decreases, and of the increases that certainly take effect, among the calls so far.
-  let downInvoked = 0;
-  let downReturned = 0;
-  let upInvoked = 0;
-  let upReturned = 0;
-  // The highest result so far, without the decreases that were over before its read began. The second number also
-  // leaves out the increases that the read may have seen.
-  let highest = measure(ledger.initial.values);
-  let highestWithoutUp = highest;
-  // For each open read, the sums at its invocation.
-  const reads = new Map<number, { readonly least: number; readonly downReturned: number }>();
-  let position = 0;
-  for (let at = 0; at < events.length; at++) {
-    const isReturn = events[at] < 0;
-    const call = isReturn ? ~events[at] : events[at];
-    const amount = measure(amounts[call].values);
-    if (!isRead[call]) {
-      const isCertain = !calls.hasCrashed(call) && !calls.isOptional(call);
-      if (amount < 0 && isReturn) downReturned += amount;
-      else if (amount < 0) downInvoked += amount;
-      else if (isCertain && isReturn) upReturned += amount;
-      else if (isCertain) upInvoked += amount;
-    } else if (!isReturn) {
-      reads.set(call, { least: Math.max(highest, highestWithoutUp + upReturned), downReturned });
-    } else {
-      const begun = reads.get(call);
-      assert(begun !== undefined, 'a read returns after its invocation');
-      reads.delete(call);
-      if (amount < Math.max(floor, begun.least + downInvoked)) return position;
-      highest = Math.max(highest, amount - begun.downReturned);
-      highestWithoutUp = Math.max(highestWithoutUp, amount - begun.downReturned - upInvoked);
-    }
-    if (isReturn) position++;
+class Sweep {
+  readonly #ledger: Ledger;
+  readonly #events: Int32Array;
+  /** For each read, its lower bound and the sum of the decreases that had returned, both as of its invocation. */
+  readonly #least: Float64Array;
+  readonly #downBefore: Float64Array;
+
+  constructor(ledger: Ledger) {
+    this.#ledger = ledger;
+    this.#events = eventsOf(ledger.calls);
+    this.#least = new Float64Array(ledger.calls.length);
+    this.#downBefore = new Float64Array(ledger.calls.length);
   }
-  return Infinity;
+
+  /** @param numbers for each call, what it adds to one number or what it found there */
+  findTooLow(numbers: Float64Array, start: number, floor: number): number {
+    const { calls, isRead } = this.#ledger;
+    const events = this.#events;
+    // The sums of the decreases, and of the increases that certainly take effect, among the calls so far.
+    let downInvoked = 0;
+    let downReturned = 0;
+    let upInvoked = 0;
+    let upReturned = 0;
+    // The highest result so far, without the decreases that were over before its read began. The second number also
+    // leaves out the increases that the read may have seen.
+    let highest = start;
+    let highestWithoutUp = start;
+    let position = 0;
+    for (let at = 0; at < events.length; at++) {
+      const isReturn = events[at] < 0;
+      const call = isReturn ? ~events[at] : events[at];
+      const number = numbers[call];
+      if (isRead[call] && isReturn) {
+        if (number < Math.max(floor, this.#least[call] + downInvoked)) return position;
+        highest = Math.max(highest, number - this.#downBefore[call]);
+        highestWithoutUp = Math.max(highestWithoutUp, number - this.#downBefore[call] - upInvoked);
+      } else if (isRead[call]) {
+        this.#least[call] = Math.max(highest, highestWithoutUp + upReturned);
+        this.#downBefore[call] = downReturned;
+      } else if (number < 0) {
+        if (isReturn) downReturned += number;
+        else downInvoked += number;
+      } else if (calls.columns.result[call] !== ABSENT) {
+        if (isReturn) upReturned += number;
+        else upInvoked += number;
+      }
+      if (isReturn) position++;
+    }
+    return Infinity;
+  }
 }

@@ -15,6 +15,7 @@
 import { getOrInsert } from '../../../harness/base/collections.ts';
 import { lowerBound } from '../../../harness/base/searching.ts';
 import type { Calls } from '../calls.ts';
+import { PriceQueue } from '../price-queue.ts';
 import { throttled, type Decision, type Search } from '../search.ts';
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
 import { arrange, type Arranged } from './arrange.ts';
@@ -87,10 +88,7 @@ export class AdditiveSearch implements Search {
   readonly #returns: Int32Array;
   /** For each result and set of placed calls, the crashed calls that each node there has used. */
   readonly #reached = new Map<string, Int32Array[]>();
-  /** The tasks by price. Among equal ones, the latest is next. */
-  readonly #queue: (Task[] | undefined)[];
-  #cheapest = 0;
-  #tasks = 0;
+  readonly #queue: PriceQueue<Task>;
   #furthest: Node;
 
   /** @param isRelaxed true: every update is allowed in every state, so an order proves nothing */
@@ -101,7 +99,7 @@ export class AdditiveSearch implements Search {
     this.#isRelaxed = isRelaxed;
     this.#bridges = new Bridges(ledger);
     this.#returns = ledger.calls.columns.returned.toSorted();
-    this.#queue = new Array<Task[] | undefined>(ledger.calls.length + 2);
+    this.#queue = new PriceQueue(-ledger.calls.length - 1);
     this.#furthest = newNode(this.#bridges.start, { order: [], state: machine.initial });
     this.#schedule(this.#furthest, undefined);
   }
@@ -112,7 +110,7 @@ export class AdditiveSearch implements Search {
 
   get bytes(): number {
     return (
-      this.configurations * (NODE_BYTES + this.#furthest.stop.used.byteLength) + this.#tasks * TASK_BYTES
+      this.configurations * (NODE_BYTES + this.#furthest.stop.used.byteLength) + this.#queue.size * TASK_BYTES
     );
   }
 
@@ -130,9 +128,10 @@ export class AdditiveSearch implements Search {
       this.#machine.stepsTaken += steps;
       return !(isInterrupted ||= isPaused());
     };
-    while (this.#tasks > 0) {
-      if (!spend(1)) return undefined;
-      const { node, bridge } = this.#takeTask();
+    while (spend(1)) {
+      const task = this.#queue.pop();
+      if (task === undefined) return this.hasRefused ? 'undecided' : 'not-linearizable';
+      const { node, bridge } = task;
       if (bridge === undefined) {
         const effort = planEffort(node);
         node.isExhausted = this.#bridges.find(node.stop, effort, spend, (found) =>
@@ -144,23 +143,12 @@ export class AdditiveSearch implements Search {
         return this.#isRelaxed ? 'undecided' : 'linearizable';
       }
     }
-    return this.hasRefused ? 'undecided' : 'not-linearizable';
+    return undefined;
   }
 
   #schedule(node: Node, bridge: Bridge | undefined): void {
     const own = bridge === undefined ? ATTEMPT_PRICE * node.attempts ** 2 : priceBridge(bridge);
-    // The number of calls keeps the index above zero.
-    const index = this.#calls.length + 1 + node.price + REVISIT_PRICE * node.revisits + own;
-    (this.#queue[index] ??= []).push({ node, bridge });
-    this.#cheapest = this.#tasks++ === 0 ? index : Math.min(this.#cheapest, index);
-  }
-
-  #takeTask(): Task {
-    this.#tasks--;
-    for (; ; this.#cheapest++) {
-      const task = this.#queue[this.#cheapest]?.pop();
-      if (task !== undefined) return task;
-    }
+    this.#queue.push({ node, bridge }, node.price + REVISIT_PRICE * node.revisits + own);
   }
 
   /** Adds the node at the end of the bridge. False if the model refuses the bridge, or another node is as good. */
