@@ -127,9 +127,12 @@ interface Contender {
 
 /** The searches that an algorithm runs. A search is built only when it gets its first time slice. */
 function contenders(calls: Calls, machine: StateMachine, { algorithm, without }: DecideOptions): Contender[] {
-  const isRelaxed = calls.completed < calls.length && !without.has('relaxation');
+  const hasCrashed = calls.completed < calls.length;
+  const isRelaxed = hasCrashed && !without.has('relaxation');
+  // The crashed calls of a register lead to few states, and its look-ahead knows a better order.
+  const thrifty = hasCrashed && machine.model.cell === undefined && !without.has('thrift');
   const passes = (Kind: typeof DepthFirst | typeof BreadthFirst): Contender[] => {
-    const exact = { make: () => new Kind(calls, machine, { relaxed: false, without }) };
+    const exact = { make: () => new Kind(calls, machine, { relaxed: false, thrifty, without }) };
     if (!isRelaxed) return [exact];
     const Relaxed = Kind === BreadthFirst && !without.has('refinement') ? Refining : Kind;
     const from = returnsBeforeCrashes(calls);

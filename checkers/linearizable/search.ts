@@ -25,6 +25,7 @@ export type Algorithm = (typeof algorithms)[number];
  * - `commuting`: of two orders with the same effect, only one is tried.
  * - `look-ahead`: a value that is written once is not overwritten before all its readers have read it, and the
  *   calls that later calls need are tried first.
+ * - `thrift`: unless the object holds one value, orders with few crashed operations are tried first.
  * - `bounds`: with `auto`, a read of an additive model fails at once if no crashed operations can make up its result.
  * - `additive`: with `auto`, the differences between reads tell which crashed operations of such a model took effect.
  */
@@ -39,6 +40,7 @@ export const REDUCTIONS = [
   'refinement',
   'commuting',
   'look-ahead',
+  'thrift',
   'bounds',
   'additive',
 ] as const;

@@ -6,19 +6,41 @@
  * A configuration is a position among the returns, a mask of open calls that took effect, and a state. The mask is
  * only as wide as the peak of concurrency, which makes this search cheaper than a search over sets of calls. A
  * configuration is not entered if another one at the same position dominates it (configuration.ts).
+ *
+ * If crashed calls build on each other, as additions do, each subset of them leads to another state. After one wrong
+ * move, a plain search tries all these subsets before it goes back. A *thrifty* search makes the same moves in another
+ * order: it continues with the configuration that got furthest for the fewest crashed calls.
  */
 import type { Calls } from '../calls.ts';
+import { PriceQueue } from '../price-queue.ts';
 import { throttled, type Decision, type Search } from '../search.ts';
 import type { StateMachine } from '../state-machine.ts';
 import { StepTable, UNASKED } from '../step-table.ts';
 import { Configuration, STRONGER, WEAKER } from './configuration.ts';
 import { ExactAccounts, RelaxedAccounts, type CountingAccounts } from './crashes.ts';
 import { Entries, NO_ENTRY } from './entries.ts';
-import { Moves, NO_SLOT, PASSED_UNSEEN, type Via } from './moves.ts';
+import { crashOf, Moves, NO_SLOT, PASSED_UNSEEN, type Via } from './moves.ts';
 import { hasBit } from './open-calls.ts';
 import { moveOptions, timelineOptions, type FrontierOptions } from './options.ts';
 import { orderOf } from './order.ts';
 import { NO_CALL, Timeline } from './timeline.ts';
+
+/**
+ * A thrifty search goes back this many returns to save one crashed call. With a higher price, it would stay at the
+ * beginning of a history in which a quarter of the calls crashed.
+ */
+const CRASHED_PRICE = 3;
+/** Approximate bytes of a visit. */
+const VISIT_BYTES = 64;
+
+/** An entry, and the number of its next move. */
+interface Visit {
+  readonly entry: number;
+  /** Numbers of all moves that led here, and of the crashed calls among them. */
+  readonly moves: number;
+  readonly crashed: number;
+  next: number;
+}
 
 export class DepthFirst implements Search {
   readonly name: string;
@@ -33,9 +55,9 @@ export class DepthFirst implements Search {
   /** The last entry of each pair of position and state. */
   readonly #lists = new StepTable();
   readonly #dominance: boolean;
-  /** The entries on the path to the current one, and for each the number of its next move. */
-  readonly #path: number[] = [];
-  readonly #tried: number[] = [];
+  readonly #isThrifty: boolean;
+  /** The entries that have moves left. Without thrift, all have the same price, which makes the queue a stack. */
+  readonly #queue: PriceQueue<Visit>;
   #furthest = NO_ENTRY;
   #furthestMoves = 0;
   #decision: Decision | undefined;
@@ -46,13 +68,15 @@ export class DepthFirst implements Search {
     this.#machine = machine;
     this.#options = options;
     this.#dominance = !options.without.has('dominance');
+    this.#isThrifty = options.thrifty === true;
     this.#timeline = new Timeline(calls, machine, timelineOptions(options));
     this.#moves = new Moves(this.#timeline.open, machine, moveOptions(options, machine));
     this.#accounts = options.relaxed ? new RelaxedAccounts(options.scarce) : new ExactAccounts();
     this.#configuration = new Configuration(machine, this.#timeline.open, this.#accounts);
     this.#entries = new Entries(this.#timeline.open.words);
     this.#configuration.enter(this.#timeline.entered);
-    this.#enter(NO_ENTRY, PASSED_UNSEEN);
+    this.#queue = new PriceQueue(this.#isThrifty ? -this.#timeline.returns : 0);
+    this.#enter({ entry: NO_ENTRY, moves: -1, crashed: 0, next: 0 }, PASSED_UNSEEN);
   }
 
   get configurations(): number {
@@ -64,7 +88,7 @@ export class DepthFirst implements Search {
   }
 
   get bytes(): number {
-    return this.#entries.bytes + this.#lists.bytes;
+    return this.#entries.bytes + this.#lists.bytes + VISIT_BYTES * this.#queue.size;
   }
 
   get isDoomed(): boolean {
@@ -89,15 +113,16 @@ export class DepthFirst implements Search {
     const isPaused = throttled(this.#machine, paused);
     while (this.#decision === undefined) {
       if (isPaused()) return undefined;
-      const depth = this.#path.length - 1;
-      if (depth < 0) this.#decision = 'not-linearizable';
-      else this.#moveOn(this.#path[depth], depth);
+      const visit = this.#queue.pop();
+      if (visit === undefined) this.#decision = 'not-linearizable';
+      else this.#moveOn(visit);
     }
     return this.#decision;
   }
 
   /** Makes the entry's next move, or leaves the entry if it has none. */
-  #moveOn(entry: number, depth: number): void {
+  #moveOn(visit: Visit): void {
+    const { entry } = visit;
     const entries = this.#entries;
     const timeline = this.#timeline;
     const configuration = this.#configuration;
@@ -105,20 +130,29 @@ export class DepthFirst implements Search {
     timeline.moveTo(entries.position[entry]);
     configuration.load(entries.words, entry * entries.stride);
     const last = entries.last[entry];
-    for (let move = this.#tried[depth]; move < moves.count; move++) {
+    const first = visit.next;
+    for (let move = first; move < moves.count; move++) {
+      const isDearer = this.#isThrifty && moves.isCrash(move) && !moves.isCrash(first);
+      if (isDearer) return this.#schedule(visit, move);
       const via = moves.make(move, configuration, timeline.slot, last);
       if (via === undefined) continue;
-      this.#tried[depth] = move + 1;
+      this.#schedule(visit, move + 1);
       if (via === PASSED_UNSEEN) this.#pass();
-      this.#enter(entry, via);
+      this.#enter(visit, via);
       return;
     }
-    this.#path.pop();
-    this.#tried.pop();
+  }
+
+  #schedule(visit: Visit, next: number): void {
+    visit.next = next;
+    if (!this.#isThrifty) return this.#queue.push(visit, 0);
+    const crashed = visit.crashed + (this.#moves.isCrash(next) ? 1 : 0);
+    this.#queue.push(visit, CRASHED_PRICE * crashed - this.#timeline.position);
   }
 
   /** Passes all returns of calls that have taken effect, then enters the configuration unless it can be pruned. */
-  #enter(parent: number, via: Via): void {
+  #enter(from: Visit, via: Via): void {
+    const parent = from.entry;
     const timeline = this.#timeline;
     const configuration = this.#configuration;
     const entries = this.#entries;
@@ -135,17 +169,17 @@ export class DepthFirst implements Search {
     const last = independent ? timeline.slotOf(via) : NO_SLOT;
     const entry = entries.add(configuration, { position, parent, via, last });
     entries.linkTo(entry, this.#lists);
-    this.#noteFurthest(entry, position);
+    const moves = from.moves + 1;
+    this.#noteFurthest(entry, position, moves);
     if (position >= timeline.ahead.barrier) this.#decision = 'not-linearizable';
     if (timeline.response === NO_CALL) this.#decision = 'linearizable';
-    this.#path.push(entry);
-    this.#tried.push(0);
+    const crashed = from.crashed + (crashOf(via) >= 0 ? 1 : 0);
+    this.#schedule({ entry, moves, crashed, next: 0 }, 0);
   }
 
   /** An entry is further if it has passed more returns or, with equally many, made more moves. */
-  #noteFurthest(entry: number, position: number): void {
+  #noteFurthest(entry: number, position: number, moves: number): void {
     const furthest = this.#furthest === NO_ENTRY ? -1 : this.position;
-    const moves = this.#path.length;
     if (position < furthest || (position === furthest && moves <= this.#furthestMoves)) return;
     this.#furthest = entry;
     this.#furthestMoves = moves;

@@ -57,6 +57,11 @@ export class Moves {
     return this.#open.rounds * this.#open.count;
   }
 
+  /** Whether this move lets a crashed call take effect. */
+  isCrash(move: number): boolean {
+    return move > this.#tries && move <= this.#tries + this.#open.crashKinds;
+  }
+
   /** The slot of the call that makes this move, or NO_SLOT. */
   slotOf(move: number): number {
     return move > 0 && move <= this.#tries ? this.#open.byReturn[(move - 1) % this.#open.count] : NO_SLOT;

@@ -11,6 +11,8 @@ export interface FrontierOptions {
   readonly relaxed: boolean;
   /** Classes of crashed calls that a relaxed pass counts exactly, by their indices. Default: none. */
   readonly scarce?: readonly number[];
+  /** The depth-first search prefers configurations that have used few crashed calls. Default false. */
+  readonly thrifty?: boolean;
   /** Reductions to switch off. */
   readonly without: ReadonlySet<Reduction>;
 }

@@ -113,7 +113,7 @@ describe('the searches for additive models', () => {
     const steps = 200_000;
     const valid = generate(sumKinds[0], { operations: 200 });
     assert.equal(decide(valid, { steps }).decision, 'linearizable');
-    assert.equal(decide(valid, { steps, without: new Set(['additive']) }).decision, 'steps');
+    assert.equal(decide(valid, { steps, without: new Set(['additive', 'thrift']) }).decision, 'steps');
     const bad = generate(sumKinds[0], { operations: 400, place: BAD_IN_THE_MIDDLE });
     assert.equal(decide(bad, { steps }).decision, 'not-linearizable');
     assert.equal(decide(bad, { steps, without: new Set(['bounds']) }).decision, 'steps');
@@ -164,6 +164,14 @@ describe('the searches for additive models', () => {
       decision: 'not-linearizable',
     });
     assert.equal(decide({ model: models.bank, init: [-1, 3], history: entries }).decision, 'linearizable');
+  });
+
+  it('should count a read of nil as 0, as the counter does', () => {
+    const entries = history(...crashed('add', [1, 2]), ...read(null), ...read(2));
+    assert.deepEqual(decide({ model: models.counter, history: entries }), {
+      by: 'additive',
+      decision: 'linearizable',
+    });
   });
 
   it('should add cents exactly, and leave other numbers to the general searches', () => {
