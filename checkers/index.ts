@@ -77,7 +77,7 @@ export type { OperationEvidence, Progress, Reduction, StuckEvidence } from './li
 export type { LogPattern } from './standard/log-patterns.ts';
 export type { WatchBounds } from './coordination/watches.ts';
 export type { ModelReference, ModelSource } from './models/load.ts';
-export type { CellAccess, Foresight, Model } from './models/model.ts';
+export type { AdditiveAccess, CellAccess, Foresight, Model } from './models/model.ts';
 export type { ModelOperation } from './models/operation.ts';
 export type { OrderReason } from './weaker/saturation.ts';
 export type { OrderConstraint, SequentialOptions, SequentialResult } from './weaker/sequential.ts';
