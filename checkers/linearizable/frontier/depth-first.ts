@@ -132,8 +132,11 @@ export class DepthFirst implements Search {
     const last = entries.last[entry];
     const first = visit.next;
     for (let move = first; move < moves.count; move++) {
-      const isDearer = this.#isThrifty && moves.isCrash(move) && !moves.isCrash(first);
-      if (isDearer) return this.#schedule(visit, move);
+      if (this.#isThrifty && moves.isCrash(move) && !moves.isCrash(first)) {
+        // Crashed calls have a higher price, so other visits may come first.
+        this.#schedule(visit, move);
+        return;
+      }
       const via = moves.make(move, configuration, timeline.slot, last);
       if (via === undefined) continue;
       this.#schedule(visit, move + 1);
@@ -145,9 +148,11 @@ export class DepthFirst implements Search {
 
   #schedule(visit: Visit, next: number): void {
     visit.next = next;
-    if (!this.#isThrifty) return this.#queue.push(visit, 0);
-    const crashed = visit.crashed + (this.#moves.isCrash(next) ? 1 : 0);
-    this.#queue.push(visit, CRASHED_PRICE * crashed - this.#timeline.position);
+    this.#queue.push(visit, this.#isThrifty ? this.#price(visit) : 0);
+  }
+
+  #price({ crashed, next }: Visit): number {
+    return CRASHED_PRICE * (crashed + (this.#moves.isCrash(next) ? 1 : 0)) - this.#timeline.position;
   }
 
   /** Passes all returns of calls that have taken effect, then enters the configuration unless it can be pruned. */
