@@ -58,9 +58,9 @@ function ring({ members }: RingFigure, { scene }: Story): Markup {
 function table({ title, columns, rows }: TableFigure, record: RunRecord): Markup {
   const content = (cell: Cell): Child => {
     if (typeof cell !== 'object') return typeof cell === 'number' ? formatCount(cell) : cut(cell, TEXT_MAX);
-    return 'at' in cell
-      ? markup`<span class="moment">${seconds(timeOf(cell.at, record))}</span>`
-      : markup`<span class="mark wrong">✗ ${content(cell.wrong)}</span>`;
+    if ('wrong' in cell) return markup`<span class="mark wrong">✗ ${content(cell.wrong)}</span>`;
+    const time = timeOf(cell.at, record);
+    return markup`<span class="moment"${linkTo({ from: time, to: time, words: title })}>${seconds(time)}</span>`;
   };
   const head = columns.map((name) => (name === '' ? markup`<td></td>` : markup`<th>${name}</th>`));
   const body = rows.map(

@@ -9,6 +9,8 @@ import { MARGIN_LEFT, type ColourName, type Point, type Surface } from './surfac
 
 /** Height of a row, in pixels. */
 export const FAULT_ROW = 18;
+/** A name beside its bar keeps this distance from the next bar, to which it would otherwise seem to belong. */
+const LABEL_GAP = 12;
 
 /** `kill n2`, `partition n5 | n1 n2`. */
 export function faultName(fault: FaultRecord): string {
@@ -51,7 +53,7 @@ export function drawFaultRows(
   rows.forEach((row, place) => {
     const [y, height] = [top + place * FAULT_ROW + 2, FAULT_ROW - 4];
     const inView = row.filter(({ start, end = Infinity }) => start <= view.to && end >= view.from);
-    let free = MARGIN_LEFT;
+    let free = MARGIN_LEFT - LABEL_GAP;
     inView.forEach((fault, rank) => {
       const from = Math.max(MARGIN_LEFT, surface.x(fault.start));
       const to = Math.max(from + 2, Math.min(right, surface.x(fault.end ?? view.max)));
@@ -59,7 +61,7 @@ export function drawFaultRows(
       surface.fill('fault', from, y, to - from, height);
       context.globalAlpha = 1;
       if (fault === selected) surface.outline('focus', 2, from - 1, y - 1, to - from + 2, height + 2);
-      const next = rank + 1 < inView.length ? surface.x(inView[rank + 1].start) : right;
+      const next = rank + 1 < inView.length ? surface.x(inView[rank + 1].start) : right + LABEL_GAP;
       free = labelFault(surface, fault, { free, from, to, next }, y + height / 2);
     });
   });
@@ -78,10 +80,14 @@ function labelFault(
   const doubt = fault.confirmed ? '' : ` (${fault.masked === true ? 'masked' : 'not confirmed'})`;
   const victims = nameVictims(fault);
   const names = [faultName(fault) + doubt, ...victims.map((nodes) => `${fault.family} ${nodes}`), ...victims];
+  const findRoomBeside = (width: number): number | undefined => {
+    if (to + width + LABEL_GAP <= next) return to;
+    return free + LABEL_GAP <= from - width ? from - width : undefined;
+  };
   for (const words of names) {
     const width = surface.context.measureText(words).width + 6;
     const isInside = width <= to - from;
-    const x = isInside ? from : [to, from - width].find((left) => free <= left && left + width <= next);
+    const x = isInside ? from : findRoomBeside(width);
     if (x === undefined) continue;
     surface.write(isInside ? (fault.confirmed ? 'label' : 'text') : 'fault', words, x + 3, y + 0.5);
     return Math.max(to, x + width);

@@ -88,7 +88,7 @@ export class Surface {
   }
 
   timeAt(x: number): number {
-    return this.view.from + ((x - MARGIN_LEFT) / this.plotWidth) * this.view.span;
+    return this.view.from + (Math.max(0, x - MARGIN_LEFT) / this.plotWidth) * this.view.span;
   }
 
   /** Clips everything that `draw` does to the plot area. */

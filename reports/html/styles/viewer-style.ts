@@ -60,12 +60,13 @@ tr.selected { background: var(--chosen); }
 #log-lines tr { padding: 1px 4px 1px 24px; text-indent: -20px; border-top: 1px solid var(--line); }
 #log-lines td { display: inline; border: 0; padding: 0 7px 0 0; overflow-wrap: anywhere; }
 #log-lines td:is(:nth-child(2), :nth-child(4)) { font-weight: 600; } #log-lines .level-info td:nth-child(3) { display: none; }
-#log-lines td.wide { color: var(--muted); word-break: break-all; } #log-lines button { text-indent: 0; }
+#log-lines td.wide { color: var(--muted); } #log-lines button { text-indent: 0; }
 #log-lines .during { background: var(--chosen); }
 #log-lines .now { border-block: 1px solid var(--accent); color: var(--accent); font-weight: 600; overflow: hidden;
   text-overflow: ellipsis; white-space: nowrap; }
 #code figure { margin: 0 0 10px; } #code figcaption { font-size: 12px; margin-bottom: 2px; }
 #code pre { font-size: 12px; width: auto; white-space: pre-wrap; }
+#code mark { background: var(--chosen); } #code u { text-decoration-color: var(--accent); }
 #code pre > * { padding-left: 10ch; text-indent: -9ch; } #code p { overflow-wrap: anywhere; }
 
 @media screen and (min-width: 900px) {

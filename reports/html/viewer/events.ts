@@ -36,7 +36,7 @@ export function listEvents(record: RunRecord, story: Story | undefined): RunEven
   const handled = certain === undefined ? [] : [certain.event, ...certain.earlier.toReversed()];
   const deciding = handled.map((event) => ({
     time: event.time,
-    words: describeEvent(event),
+    words: `${event === certain?.event ? 'Deciding event: ' : ''}${describeEvent(event)}`,
     place: event.code.at(0),
     isStep: true,
   }));

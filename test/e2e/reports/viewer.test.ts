@@ -169,7 +169,7 @@ describe('viewer in a browser', () => {
     const { page, finish } = await open(tracedRun());
     const texts = await canvasTexts(page);
     for (const label of ['kill n2', 'heartbeat', '✗ read → 9']) assert.ok(texts.includes(label), label);
-    assert.match(await textOf(page, '.nodes'), /n1 up n2 up leader 3 commit 12/);
+    assert.match(await textOf(page, '.nodes'), /n1 up n2 up leader, epoch 3 commit 12/);
     await page.press('#diagram-canvas', 'n');
     assert.equal(await textOf(page, '#details h2'), 'heartbeat n1 → n2');
     assert.equal(await textOf(page, '#log-lines .during td:nth-child(4)'), 'tick-501');

@@ -37,19 +37,14 @@ const PICTURES: Readonly<Record<string, readonly Picture[]>> = {
   'docs/tutorial.md': [{ name: 'likes', from: '#verdict', to: '.first-screen .actions' }],
   'docs/reading-a-report.md': [
     { name: 'failure', from: '#verdict', to: '#cause' },
-    {
-      name: 'timeline',
-      from: '#overview-canvas',
-      to: '#timeline-canvas',
-      prepare: button('Show on the timeline'),
-    },
+    { name: 'timeline', from: '#viewer', to: '#viewer', prepare: button('Show on the timeline') },
     { name: 'walk', from: '#walk-step', to: '#walk-picture', prepare: button('Walk the linearization') },
     {
       name: 'logs',
-      from: '#logs thead',
-      to: '#log-lines tr:nth-child(7)',
+      from: '#logs',
+      to: '#logs',
       prepare: async (report) => {
-        await report.reload();
+        await button('Show on the timeline')(report);
         await report.locator('#log-text').fill('became-');
       },
     },
@@ -93,6 +88,8 @@ async function take(report: Page, { name, from, to, prepare }: Picture): Promise
   await prepare?.(report);
   await report.mouse.move(0, 0);
   await report.evaluate('document.activeElement.blur(); scrollTo({ top: 0, behavior: "instant" })');
+  // The navigation would stay in view, on top of the picture.
+  await report.evaluate("document.getElementById('tabs')?.style.setProperty('position', 'static')");
   await frame(report);
   const [top, bottom] = await Promise.all([from, to].map((part) => report.locator(part).boundingBox()));
   if (top === null || bottom === null) throw new Error(`the report does not show ${from} and ${to}`);

@@ -72,7 +72,7 @@ export class NodeStates {
         node,
         condition: troubles.join(', ') || (isWatched ? 'up' : 'no fault'),
         isImpaired: troubles.length > 0,
-        role: role === undefined ? seen : [role.what, role.epoch].join(' ').trim(),
+        role: role === undefined ? seen : describeRole(role),
         leads: role === undefined ? seen !== '' : isLeading(role),
         status: isTraced && away !== 'down' ? this.#describeStatus(node, time) : '',
       };
@@ -87,6 +87,10 @@ export class NodeStates {
     const { role: _, epoch: __, ...others } = content;
     return contentWords(others);
   }
+}
+
+function describeRole({ what, epoch }: Span): string {
+  return epoch === undefined ? what : `${what}, epoch ${epoch}`;
 }
 
 /** What the fault does to this node. Empty if it leaves the node alone. */

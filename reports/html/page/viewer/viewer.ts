@@ -97,8 +97,9 @@ export class Viewer {
     if (failure === null) this.#select(undefined);
     else this.#follow(failure.dataset);
     this.draw();
-    // A hidden list cannot scroll, so the lists go to the selection again when the viewer appears.
-    new ResizeObserver(() => this.#showSelection()).observe(element('viewer', HTMLElement));
+    // The lists can scroll to the selection only when they have their size: now, and whenever their tab opens.
+    this.#showSelection();
+    redraws(element('viewer', HTMLElement), () => this.#showSelection());
   }
 
   draw(): void {
