@@ -84,7 +84,7 @@ export const TIERS = {
         'integration/docker/{nemesis,pods/operator}',
         'integration/process/{faults,power,servers/file-calls}',
         // The browser, an installation, and the runner of these tests.
-        'e2e/{reports/report-page,project/{groups,package}}',
+        'e2e/{reports/{report-page,viewer},project/{groups,package}}',
       ),
     ],
   },

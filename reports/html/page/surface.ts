@@ -137,8 +137,8 @@ export class Surface {
 }
 
 /**
- * Returns a function that calls `draw` at the next frame, once for all calls before it. Also draws when the picture gets
- * another width, as it does when its tab opens.
+ * Returns a function that calls `draw` at the next frame, once for all calls before it. Also draws when the picture
+ * gets another width, as it does when its tab opens.
  */
 export function redraws(picture: HTMLElement, draw: () => void): () => void {
   let width = picture.clientWidth;

@@ -1,6 +1,6 @@
 /**
- * The style of the tabs and the viewer. On a wide screen, a tab is as tall as the window and scrolls inside, so the page
- * has the same length for every run. On a phone and on paper, the parts follow each other.
+ * The style of the tabs and the viewer. On a wide screen, a tab is as tall as the window and scrolls inside, so the
+ * page has the same length for every run. On a phone and on paper, the parts follow each other.
  */
 export const VIEWER_STYLE = `
 :root { --tabs: 42px; --chosen: color-mix(in srgb, var(--accent) 11%, var(--panel)); }
@@ -25,13 +25,15 @@ tr.selected { background: var(--chosen); }
 #viewer section { border: 0; border-radius: 0; margin: 0; padding: 6px 10px; outline-offset: -3px; }
 #viewer #moment > [hidden] { display: none; }
 #viewer h2 { font-size: 14px; margin: 0; } #viewer :is(.hint, table, summary, .controls) { font-size: 13px; }
-#viewer :is(button, select, input) { font-size: 12px; } #viewer :is(button:not(.link), select, input) { padding: 1px 7px; }
+#viewer :is(button, select, input) { font-size: 12px; }
+#viewer :is(button:not(.link), select, input) { padding: 1px 7px; }
 #viewer canvas { margin: 3px 0 0; } #viewer p { margin: 0 0 4px; max-width: none; }
 #viewer :is(#messages, #steps, #moment, #logs, #code) { border-top: 1px solid var(--line); }
 .bar-line { display: flex; flex-wrap: wrap; gap: 4px 8px; align-items: center; }
 .bar-line > :nth-child(2) { margin-right: auto; } .options[open] { flex-basis: 100%; }
 .bar-line fieldset { display: flex; flex-wrap: wrap; gap: 2px 12px; border: 0; padding: 0 0 0 8px; margin-block: 0; }
-.bar-line label { display: inline-flex; gap: 4px; align-items: center; } .bar-line .swatch { width: 16px; height: 11px; }
+.bar-line label { display: inline-flex; gap: 4px; align-items: center; }
+.bar-line .swatch { width: 16px; height: 11px; }
 .swatch.culprit { background: var(--bad); }
 
 #viewer :is(#steps, #logs) { display: flex; flex-direction: column; gap: 4px; }
@@ -59,7 +61,8 @@ tr.selected { background: var(--chosen); }
 #log-frame :is(table, tbody, tr) { display: block; } #log-frame thead { display: none; }
 #log-lines tr { padding: 1px 4px 1px 24px; text-indent: -20px; border-top: 1px solid var(--line); }
 #log-lines td { display: inline; border: 0; padding: 0 7px 0 0; overflow-wrap: anywhere; }
-#log-lines td:is(:nth-child(2), :nth-child(4)) { font-weight: 600; } #log-lines .level-info td:nth-child(3) { display: none; }
+#log-lines td:is(:nth-child(2), :nth-child(4)) { font-weight: 600; }
+#log-lines .level-info td:nth-child(3) { display: none; }
 #log-lines td.wide { color: var(--muted); } #log-lines button { text-indent: 0; }
 #log-lines .during { background: var(--chosen); }
 #log-lines .now { border-block: 1px solid var(--accent); color: var(--accent); font-weight: 600; overflow: hidden;

@@ -9,7 +9,7 @@ import { formatSeconds } from '../view.ts';
 import { includesTime, periodSelection, type Selection } from './selection.ts';
 
 const PAGE_LINES = 100;
-/** The share of the table's height above the selected moment. What led to the moment matters more than what followed. */
+/** The share of the table's height above the selected moment. What led to it matters more than what followed. */
 const BEFORE_SHARE = 0.7;
 const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
 

@@ -1,7 +1,7 @@
 /**
  * The state of each node at one moment. It says only what is known. A trace tells whether a node ran, and what it said
- * about itself. Without a trace, the confirmed faults and the latest leader are all that the run has recorded, so a node
- * has "no fault" and is not called "up".
+ * about itself. Without a trace, the confirmed faults and the latest leader are all that the run has recorded, so a
+ * node has "no fault" and is not called "up".
  */
 import { isJsonObject } from '../../../../harness/base/json.ts';
 import { firstIndexWhere } from '../../../../harness/base/searching.ts';
