@@ -156,6 +156,33 @@ describe('viewer in a browser', () => {
     await finish();
   });
 
+  it('should make all operations of a cycle red when a member of its figure is selected', async () => {
+    const record = smallRun();
+    const [check] = record.results.checks;
+    const lanes = [100, 900].map((ms) => ({
+      name: `T${ms}`,
+      marks: [{ from: ms * MS, to: (ms + 10) * MS, label: 'write', look: 'wrong' }],
+    }));
+    const members = lanes.map(({ name }) => ({ name, lines: [], arrow: 'ww', reason: '' }));
+    const figures = [
+      { shape: 'ring', title: 'Ring', members },
+      { shape: 'lanes', title: 'Lanes', lanes },
+    ];
+    const problems = [...check.problems, { title: 'Cycle', explanation: '', operations: [0, 6], figures }];
+    const { page, finish } = await open({
+      ...record,
+      results: { ...record.results, checks: [{ ...check, problems }] },
+    });
+    const redSteps = () => textOf(page, '#step-list .culprit small:first-child');
+    assert.equal(await redSteps(), '0.500');
+    await openTab(page, 'problems');
+    await page.click('#problem-2');
+    await page.click('.member >> text=T100');
+    assert.equal(await redSteps(), '0.100 0.900');
+    assert.match(await textOf(page, SELECTED), /^0\.100 /);
+    await finish();
+  });
+
   it('should open at the moment of a problem that has no operation', async () => {
     const { page, finish } = await open(
       smallRun({ operations: [], culprit: undefined, window: [700 * MS, 700 * MS] }),

@@ -185,6 +185,11 @@ export class Viewer {
       if (link === null || (link.tagName !== 'BUTTON' && getSelection()?.type === 'Range')) return;
       goTo(element('viewer', HTMLElement), this.#steps.frame);
       element('pictures', HTMLElement).scrollTop = 0;
+      // What is red in a problem's figure or table must also be red in the viewer.
+      const problem = link
+        .closest('.problem, .first-screen')
+        ?.querySelector<HTMLElement>('.actions [data-operations]');
+      if (problem && link.dataset.operations === undefined) this.#follow(problem.dataset);
       this.#follow(link.dataset);
     });
   }
