@@ -3,6 +3,7 @@
  * Small histories are compared with the oracle, and medium ones with Wing-Gong-Lowe. Long ones must take few steps.
  */
 import assert from 'node:assert/strict';
+import { fileURLToPath } from 'node:url';
 import { checkLinearizable, defineModel, models, type Model } from '../../../../../checkers/index.ts';
 import { Bounds } from '../../../../../checkers/linearizable/additive/bounds.ts';
 import { readLedger } from '../../../../../checkers/linearizable/additive/ledger.ts';
@@ -12,6 +13,7 @@ import { recordCalls } from '../../../../../checkers/linearizable/record.ts';
 import { StateMachine } from '../../../../../checkers/linearizable/state-machine.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
+import { readHistory } from '../../../../../harness/history/formats/read.ts';
 import type { History } from '../../../../../harness/history/operation.ts';
 import { sized } from '../../../../support/size.ts';
 import { PLACES } from '../../../../tools/bench/checkers/loads.ts';
@@ -108,6 +110,13 @@ describe('the searches for additive models', () => {
       assert.deepEqual(decide(bad), { by: 'additive (bounds)', decision: 'not-linearizable' });
     });
   }
+
+  it('should decide a bank in which 40 of 200 operations timed out, in few steps', async () => {
+    const file = new URL('../../../../fixtures/cases/check/bank-40-timeouts.jsonl', import.meta.url);
+    const { history: entries } = await readHistory(fileURLToPath(file));
+    const bank = { model: models.bank, init: [1000, 1000, 1000, 1000, 1000], history: entries };
+    assert.deepEqual(decide(bank, { steps: 50_000 }), { by: 'additive', decision: 'linearizable' });
+  });
 
   it('should be needed for a bank with timeouts, and be switched off by name', () => {
     const steps = 200_000;
