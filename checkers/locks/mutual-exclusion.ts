@@ -25,5 +25,6 @@ import { overlapVerdict } from './overlaps.ts';
 export const mutualExclusion: Checker & Named<'mutual-exclusion'> = {
   name: 'mutual-exclusion',
   prefixClosed: true,
+  needsNoFinal: true,
   check: (history) => overlapVerdict('lock', history, findOverlaps(history, endOfLease)),
 };

@@ -145,6 +145,7 @@ function check(history: History, maxNs: number, mayMiss: boolean): Verdict {
 export function boundedStaleness({ maxStalenessMs, mayMiss = false }: StalenessBound): Checker {
   return {
     name: 'staleness',
+    needsNoFinal: true,
     applies: (history) => history.some(({ type, f }) => type === 'ok' && f === 'read'),
     check: (history) => check(history, maxStalenessMs * NANOS_PER_MS, mayMiss),
   };

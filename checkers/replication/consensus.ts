@@ -135,7 +135,7 @@ function upToConflict(sides: readonly Sighting[][], startedMs: number | undefine
 }
 
 /** Agreement: all clients and nodes learned the same value. */
-function disagreement({ key, sightings }: Instance, startedMs: number | undefined): Sketch[] {
+function disagreement({ key, proposals, sightings }: Instance, startedMs: number | undefined): Sketch[] {
   if (sightings.size < 2) return [];
   const told = [...sightings].map(([value, [first, ...others]]) => {
     const more = others.length === 0 ? '' : ` and ${others.length} more`;
@@ -143,12 +143,14 @@ function disagreement({ key, sightings }: Instance, startedMs: number | undefine
   });
   const sides = [...sightings.values()].slice(0, VALUES_SHOWN).map(witnesses);
   const [[one], [other]] = sides;
+  const proposed = [...sightings.keys()].map((value) => proposals.get(value)?.at(0));
+  const learned = [...sightings.values()].map((all) => all.find(({ call }) => call)?.call);
   const second = learnerOf(one) === learnerOf(other) ? 'also' : `${learnerOf(other)} learned`;
   return [
     {
       title: `Instance ${canonical(key)} decided ${sightings.size} values`,
       explanation: `In instance ${canonical(key)}, ${told.join('; ')}. An instance must decide a single value.`,
-      operations: indicesOf([...sightings.values()].map((all) => all.find(({ call }) => call)?.call)),
+      operations: [...new Set(indicesOf([...proposed, ...learned]))],
       kind: 'several values decided',
       sentence:
         `Instance ${show(key)} may decide only one value, ` +
