@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { attempt, tryReadFile } from '../base/attempt.ts';
+import { NANOS_PER_MS } from '../base/time.ts';
 import type { NodeState } from '../cluster/cluster.ts';
 
 export interface ProcessEntry {
@@ -55,6 +56,12 @@ export function listByPs(only?: number): ProcessEntry[] {
 export function processorMsOf(pid: number): number {
   const [user = 0, system = 0] = statOf(pid)?.slice(11, 13).map(Number) ?? [];
   return (user + system) * TICK_MS;
+}
+
+/** How long the main thread of a process was ready to run, and had no CPU core. 0 on systems without /proc. */
+export function readWaitedMs(pid: number): number {
+  const [, waitedNs = 0] = tryReadFile(`/proc/${pid}/schedstat`).split(' ');
+  return Number(waitedNs) / NANOS_PER_MS;
 }
 
 /** Whether a process or thread is gone, or has begun to exit. Needs /proc. */

@@ -19,6 +19,8 @@ export interface RunRepro {
     readonly faults: readonly string[];
     /** Whether shrinking finished. If so, removing any one of these faults made the failure disappear. */
     readonly finished: boolean;
+    /** Present if shrinking ran out of time or was interrupted, so that a smaller failing run may exist. */
+    readonly stoppedEarly?: true;
     /** The faults that shrinking has added, such as `statements:delay`. */
     readonly added?: readonly string[];
     /** Present if shrinking found no smaller run that fails. */

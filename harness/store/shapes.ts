@@ -136,6 +136,7 @@ export const runFieldShapes = {
   rarePaths: z.number().min(0).max(1).exactOptional(),
   habits: habitsShape.exactOptional(),
   startTrouble: startTroubleShape.exactOptional(),
+  pollsOnce: z.boolean().exactOptional(),
   races: racesShape.exactOptional(),
   recordedIn: z.string().exactOptional(),
 };

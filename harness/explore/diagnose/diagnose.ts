@@ -9,6 +9,7 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/pool.ts';
+import { type Clock, readRealTime } from '../shrink/clock.ts';
 import type { ShrinkOptions } from '../shrink/search.ts';
 import { shrink, type Shrunk } from '../shrink/shrink.ts';
 import { unscheduledOf } from '../shrink/troubles.ts';
@@ -35,8 +36,8 @@ export async function diagnose(
   unlimited: Evaluator,
   options: DiagnoseOptions,
 ): Promise<Diagnosed> {
-  const { budgetMs, signal } = options;
-  const deadline = options.isThorough === true ? Infinity : performance.now() + budgetMs;
+  const { budgetMs, signal, now = readRealTime } = options;
+  const deadline = options.isThorough === true ? Infinity : now() + budgetMs;
   const reserveMs = Math.min(
     RESERVE.mostShare * budgetMs,
     Math.max(RESERVE.leastMs, RESERVE.share * budgetMs),
@@ -50,21 +51,21 @@ export async function diagnose(
   // A run that kills its process has a limit of its own, which must come first.
   const isLimited = !isFatal(failure.kind) && deadline < Infinity;
   const evaluator = isLimited
-    ? limitRuns(unlimited, deadline + Math.max(GRACE.leastMs, GRACE.share * budgetMs))
+    ? limitRuns(unlimited, deadline + Math.max(GRACE.leastMs, GRACE.share * budgetMs), now)
     : unlimited;
   const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...times });
   if (isFatal(failure.kind) || signal?.aborted === true) return shrunk;
-  const isOver = (): boolean => signal?.aborted === true || performance.now() > deadline;
+  const isOver = (): boolean => signal?.aborted === true || now() > deadline;
   const found = await examine(shrunk, evaluator, isOver);
   return { ...shrunk, ...(found && { diagnosis: found }) };
 }
 
 /** A run that does not end by the deadline rejects with a HarnessError, because a part of it proves nothing. */
-function limitRuns(evaluator: Evaluator, deadline: number): Evaluator {
+function limitRuns(evaluator: Evaluator, deadline: number, now: Clock): Evaluator {
   return {
     width: evaluator.width,
     async evaluate(scenario, extras) {
-      const realLimitMs = Math.ceil(deadline - performance.now());
+      const realLimitMs = Math.ceil(deadline - now());
       const outcome = realLimitMs > 0 && (await evaluator.evaluate(scenario, { ...extras, realLimitMs }));
       if (outcome !== false && outcome.wasCutShort !== true) return outcome;
       throw new HarnessError(

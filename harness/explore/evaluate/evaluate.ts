@@ -27,6 +27,7 @@ import type { Sighting } from '../../store/diagnosis.ts';
 import { findDiagnostics } from './diagnostics.ts';
 import { findEarliestCut } from './earliest-cut.ts';
 import type { FuturePlan } from './future.ts';
+import type { Leads } from '../shrink/zoom.ts';
 import type { Witnessed } from './witness.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
@@ -105,6 +106,8 @@ export interface Outcome {
   readonly unrolled?: Scenario;
   /** The scenario with the start times of faults that waited for a trigger, if asked for and there are any. */
   readonly timed?: Scenario;
+  /** Smaller scenarios that the evidence of the failure suggests, if asked for. */
+  readonly leads?: Leads | undefined;
   /** The types of the messages that nodes sent, if asked for. */
   readonly messageTypes?: readonly string[];
   /** Claims and availability, if asked for. */
@@ -121,6 +124,8 @@ export interface Extras {
   readonly unrolled?: boolean;
   readonly timed?: boolean;
   readonly trial?: boolean;
+  /** The checker whose evidence gives `Outcome.leads`, if its failure decides the run. */
+  readonly leads?: string | undefined;
   /** Not together with `features`. */
   readonly messageTypes?: boolean;
   /** Describes the failure for a report, or the event with this turn. Not together with other observers. */
@@ -150,6 +155,8 @@ export interface Evaluator {
   evaluate(scenario: Scenario, extras?: Extras): Promise<Outcome>;
   /** A line about the oldest run in progress, if it takes long. */
   describeSlowRun?(): string | undefined;
+  /** How long the evaluations so far were held up because the machine had no free CPU core, if that is known. */
+  waitedMs?(): number;
   /** Releases everything that was started. Safe to call twice. */
   close(): Promise<void>;
 }
@@ -196,12 +203,15 @@ export function evaluatorHere(
       const judgement = await judge(run, testbed, checkMs);
       const outcome = outcomeOf(run, judgement, extras, observer?.of(run));
       const isLate = outcome.valid === 'unknown' && performance.now() >= endMs;
+      const wantsLeads = extras.leads !== undefined && extras.leads === outcome.failure?.kind;
+      const zoom = wantsLeads && (await import('../shrink/zoom.ts'));
       return {
         ...outcome,
         ...(isLate && { wasCutShort: true }),
         ...(outcome.wasCutShort &&
           outcome.valid === false && { cut: await findEarliestCut(run, judgement, testbed) }),
         ...(sent && { messageTypes: [...sent.types] }),
+        ...(zoom && { leads: await zoom.findLeads(run, judgement, testbed) }),
       };
     },
     close: () => Promise.resolve(),

@@ -10,7 +10,8 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { processorMsOf } from '../../platform/process-table.ts';
+import { processorMsOf, readWaitedMs } from '../../platform/process-table.ts';
+import { sum } from '../../base/collections.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { MIB, OUT_OF_MEMORY, memoryLimit, isOutOfMemory } from '../../base/threads/memory.ts';
@@ -111,6 +112,7 @@ export function poolEvaluator(modules: TestbedModules, options: PoolOptions = {}
       const runs = pool.workers.flatMap(({ current }) => current ?? []).sort((a, b) => a.begunMs - b.begunMs);
       return describeSlowRun(runs.at(0));
     },
+    waitedMs: () => sum([process, ...pool.workers].map(({ pid = 0 }) => readWaitedMs(pid))) / width,
     close: () => pool.close(),
   };
 }
@@ -156,6 +158,7 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
   /** Time for the current scenario once the process has loaded everything. */
   #limitMs = 0;
   current: CurrentRun | undefined;
+  pid: number | undefined;
 
   constructor(settings: ProcessSettings) {
     super();
@@ -189,6 +192,7 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
 
   protected start({ modules }: WorkerRequest): Channel<WorkerRequest> {
     const child = forkWorker(this.#settings);
+    this.pid = child.pid;
     let isLoaded = false;
     /** Says why the process is about to end. */
     let lastMessage: Extract<WorkerResponse, { kind: 'exited' | 'run-away' }> | undefined;

@@ -5,9 +5,11 @@
  */
 import fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Outcome } from '../evaluate/evaluate.ts';
 import { countPorted } from './simplify/faults.ts';
 import { REMOVALS, passes, type Cursor, type Manner, type Rules } from './simplify/index.ts';
 import { isSimpler, isSmallStep, stepsOf } from './size.ts';
+import { scheduleTries } from './zoom.ts';
 
 /** The effort of one round of all passes. */
 interface Round {
@@ -23,38 +25,48 @@ interface Round {
   readonly tidyMax: number;
   /** Whether candidates that remove only a few operations, or a little time, wait for the next round. */
   readonly skipsSmallSteps?: boolean;
+  /** The effort for leads, which come before the passes, in repetitions of the scenario. */
+  readonly leads: number;
 }
 
 const ROUNDS: readonly Round[] = [
-  { partsMax: 16, seeds: { bold: 2, plain: 0, tidy: 0 }, tidyMax: 0 },
-  { partsMax: 16, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 6 },
-  { partsMax: Infinity, seeds: { bold: 12, plain: 0, tidy: 0 }, tidyMax: 6 },
-  { partsMax: Infinity, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 12 },
-  { partsMax: Infinity, seeds: { bold: 40, plain: 12, tidy: 2 }, tidyMax: 30 },
-  { partsMax: Infinity, seeds: { bold: 100, plain: 40, tidy: 12 }, tidyMax: Infinity },
+  { leads: 4, partsMax: 8, seeds: { bold: 0, plain: 0, tidy: 0 }, tidyMax: 0, skipsSmallSteps: true },
+  { leads: 16, partsMax: 16, seeds: { bold: 2, plain: 0, tidy: 0 }, tidyMax: 0 },
+  { leads: 48, partsMax: 16, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 6 },
+  { leads: 0, partsMax: Infinity, seeds: { bold: 12, plain: 0, tidy: 0 }, tidyMax: 6 },
+  { leads: 0, partsMax: Infinity, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 12 },
+  { leads: 0, partsMax: Infinity, seeds: { bold: 40, plain: 12, tidy: 2 }, tidyMax: 30 },
+  { leads: 0, partsMax: Infinity, seeds: { bold: 100, plain: 40, tidy: 12 }, tidyMax: Infinity },
 ];
-/** Where runs are costly, the budget may last for only a few dozen. These go to the steps that remove most. */
-const COSTLY_ROUNDS: readonly Round[] = [
-  { partsMax: 8, seeds: { bold: 0, plain: 0, tidy: 0 }, tidyMax: 0, skipsSmallSteps: true },
-  ...ROUNDS,
-];
+const HASTY_ROUNDS = 2;
 /** The budget for one candidate over all its seeds. A long scenario is tried under fewer seeds. */
 const COST_MAX = { simulatedMs: 200_000, operations: 2000 };
+
+/** A scenario's leads are tried at once if it costs less than this share of the last one whose leads were tried. */
+const FRESH_LEADS = 0.6;
 
 /** Progress of shrinking. fast-check hands it back with the accepted scenario. */
 interface ShrinkPosition {
   readonly round: number;
   readonly pass: number;
   readonly cursor: Cursor;
+  /** The cost of the last scenario whose leads were tried. */
+  readonly followed?: number;
 }
 
 const BEGINNING: ShrinkPosition = { round: 0, pass: 0, cursor: [] };
 
-export interface TestbedRules extends Omit<Rules, 'partsMax'> {
+export interface TestbedRules extends Omit<Rules, 'partsMax' | 'finalOperations'> {
   /** Only where runs are costly: the most other seeds for a candidate. */
   readonly seedsMax?: number;
   /** A list of at most this many operations and faults only loses some of them. Default: it is tidied too. */
   readonly fewSteps?: number;
+  /** The cost of a run whose leads have been tried already. */
+  readonly followed?: number | undefined;
+  /** Whether only the first rounds are made, which try few seeds. */
+  readonly isHasty?: boolean;
+  /** The outcome of the scenario that is being shrunk. Without it, there are no leads. */
+  readonly findOutcome?: () => Outcome;
 }
 
 export type Draw = (seed: number) => Scenario;
@@ -88,17 +100,29 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
   *#simpler(scenario: Scenario, place: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
     const { seedsMax, fewSteps = -1, processes } = this.#rules;
     const isCostly = seedsMax !== undefined;
-    const rounds = isCostly ? COSTLY_ROUNDS : ROUNDS;
+    const outcome = this.#rules.findOutcome?.();
+    const finalOperations = (outcome?.operations ?? 0) - (scenario.operations?.length ?? Infinity);
     const isFew = scenario.operations !== undefined && stepsOf(scenario) <= fewSteps;
-    for (const [round, { partsMax, seeds, tidyMax, skipsSmallSteps }] of rounds.entries()) {
+    const rounds = this.#rules.isHasty === true ? ROUNDS.slice(0, HASTY_ROUNDS) : ROUNDS;
+    let followed = place.followed ?? this.#rules.followed ?? Infinity;
+    for (const [round, { leads, partsMax, seeds, tidyMax, skipsSmallSteps }] of rounds.entries()) {
       if (round < place.round) continue;
+      // After a small step, the leads resemble those that have missed already.
+      if (outcome?.leads && (round > place.round || outcome.leads.cost < FRESH_LEADS * followed)) {
+        followed = outcome.leads.cost;
+        for (const lead of scheduleTries(outcome.leads, round > place.round ? leads : ROUNDS[0].leads)) {
+          if (!this.#goesOn()) return;
+          if (isSimpler(lead, scenario)) yield new fc.Value(lead, { ...BEGINNING, followed });
+        }
+      }
+      const rules = { ...this.#rules, partsMax, finalOperations };
       for (let turn = 0; turn <= passes.length; turn++) {
         const index = (place.pass + turn) % passes.length;
         const [pass, manner] = passes[index];
         if (manner === 'tidy' && stepsOf(scenario) > tidyMax) continue;
         if (isFew && !REMOVALS.includes(pass)) continue;
         const from = turn === 0 && round === place.round ? place.cursor : [];
-        for (const { scenario: candidate, cursor } of pass(scenario, from, { ...this.#rules, partsMax })) {
+        for (const { scenario: candidate, cursor } of pass(scenario, from, rules)) {
           const ported = countPorted(candidate, scenario, processes);
           if (ported < 0 || (ported === 0 && !isSimpler(candidate, scenario))) continue;
           // After a step that only saves a little time, all candidates that have passed would be run again.
@@ -107,7 +131,7 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
           const worth = isCostly ? Math.min(seedsMax, countWorthySeeds(candidate)) : Infinity;
           for (const seed of seedsFor(candidate, Math.min(worth, seeds[manner]))) {
             if (!this.#goesOn()) return;
-            yield new fc.Value({ ...candidate, seed }, { round, pass: index, cursor });
+            yield new fc.Value({ ...candidate, seed }, { round, pass: index, cursor, followed });
           }
         }
       }

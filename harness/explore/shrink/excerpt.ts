@@ -1,12 +1,13 @@
 /**
  * Reads what a problem singles out of its run, and cuts excerpts from that run. In an excerpt, each operation reaches
- * the node that served it, and each fault the nodes that it hit. leads.ts chooses the excerpts.
+ * the node that served it, and each fault the nodes that it hit. leads.ts and zoom.ts choose the excerpts.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { canonical } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import type { Problem } from '../../history/checker.ts';
+import { momentsIn } from '../../history/figure.ts';
 import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import { faultSpans } from '../../history/faults.ts';
@@ -22,6 +23,10 @@ import { MARGIN_MS, lengthOf, mapTimes, paced } from './simplify/times.ts';
 
 /** The most idle time that stays before an excerpt of a cluster. An application has no leader to wait for. */
 const LEAD_IN_MS = 1000;
+/** How long before the evidence its cause is looked for. */
+export const BEFORE_MS = 1000;
+/** The timing of a bold excerpt. */
+export const BOLD = { idleMs: 1000 };
 
 export interface FailedRun {
   /** As it was planned. */
@@ -81,6 +86,24 @@ export function pickProblem(problems: readonly Problem[]): Problem | undefined {
   return closer.sort((a, b) => spread(a) - spread(b)).at(0) ?? first;
 }
 
+/**
+ * The problem from which shrinking starts, with the time of its evidence as its window. A problem in the nodes' logs has
+ * that time only in its figure.
+ *
+ * @param startedMs the wall clock at time 0 of the history
+ */
+export function pickTimedProblem(problems: readonly Problem[], startedMs: number): Problem | undefined {
+  const problem = pickProblem(problems);
+  if (problem === undefined) return undefined;
+  const { window = [], figures = [] } = problem;
+  const times = [...window, ...figures.slice(0, 1).flatMap(momentsIn)]
+    .map((moment) => (typeof moment === 'number' ? moment : (moment.logged - startedMs) * NANOS_PER_MS))
+    .sort((a, b) => a - b);
+  // A figure may extend past the violation.
+  const end = window.at(1) ?? times.at(-1);
+  return end === undefined ? problem : { ...problem, window: [times[0], end] };
+}
+
 export function readClues(run: FailedRun, kind: Kind['name']): Clues {
   const { scenario, history, problem } = run;
   const recorded = asRecorded(scenario, history);
@@ -124,6 +147,10 @@ export function readClues(run: FailedRun, kind: Kind['name']): Clues {
     return [{ ...moved, timeLimitMs: lengthMs + scenario.operationTimeoutMs }];
   };
   return { ...run, recorded, from: times.at(0) ?? 0, to, steps, named, ofKeys, faults, cut };
+}
+
+export function listRecent({ ofKeys, from }: Clues): Step[] {
+  return ofKeys.filter((step) => endOf(step) >= from - BEFORE_MS);
 }
 
 function keyOf({ key = null }: Pick<Problem, 'key'>): string {

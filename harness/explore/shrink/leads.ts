@@ -1,7 +1,8 @@
 /**
  * Where shrinking begins. One repetition of a long run can use up the budget, so shrinking starts from the first *lead*
  * that fails in the same way. A lead is an excerpt of the failed run (excerpt.ts): some of its operations, some of its
- * faults, and a timing. This file has all guesses at those, for every kind of system, and the boldest come first.
+ * faults, and a timing. This file has the guesses for applications and for real clusters, the boldest first. The
+ * simulator can afford many more, which zoom.ts lists.
  */
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
@@ -13,25 +14,24 @@ import type { Kind } from '../../run/kind.ts';
 import { isShortList } from '../../run/repro/recipe.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import {
+  BEFORE_MS,
+  BOLD,
   type Clues,
   type FailedRun,
   type Step,
   endOf,
   findFaultsAround,
+  listRecent,
   msOf,
   readClues,
 } from './excerpt.ts';
 import { withFaults } from './simplify/faults.ts';
 import { sliceRecipe } from './simplify/load.ts';
-import { MARGIN_MS, endedAt, startedAt } from './simplify/times.ts';
+import { MARGIN_MS, endedAt } from './simplify/times.ts';
 import { leavesOf } from './size.ts';
+import { cutAtViolation, scheduleTries, zoomIn } from './zoom.ts';
 
-/** How long before the evidence its cause is looked for: among recorded operations, and among generated ones. */
-const BEFORE_MS = { listed: 1000, generated: 2500 };
-/** Time after the violation, in which its operations end. */
-const AFTER_MS = 100;
-/** The timing of a bold lead, and of a careful one. An election must fit into the second. */
-const BOLD = { idleMs: 1000 };
+/** The timing of a careful lead. An election must fit into it. */
 const CAREFUL = { idleMs: 3000 };
 /** The operations that a lead keeps on each side of one that the checker names: on its keys, and on any key. */
 const NEIGHBOURS = { ofKeys: 4, any: 40 };
@@ -41,10 +41,8 @@ const CULPRITS_MAX = 8;
 const LAG = { gapMs: 150, delayMs: 400 };
 /** The delay of statements outweighs what a cold instance or a new connection costs. */
 const SLOW = { gapMs: 1000, delayMs: 100 };
-/** The operations of a cheap simulated run: a share of the whole run's, within limits. */
-const CHEAP = { share: 0.05, least: 50, most: 300 };
-/** The lengths of a server's short runs. Its elections and timeouts may take seconds. */
-const SERVER = { windowsMs: [4000, 8000, 16_000], operations: 80, seeds: 6 };
+/** The first leads of a simulated run may cost as much as this many repetitions of it. */
+const REPETITIONS = 4;
 const SEEDS = 3;
 
 export function listLeads(run: FailedRun, kind: Kind['name'], runtime: Runtime): Scenario[] {
@@ -54,7 +52,8 @@ export function listLeads(run: FailedRun, kind: Kind['name'], runtime: Runtime):
   const leads = kind === 'application' && !needsLoad ? guessRequests(clues, runtime) : [];
   // A system that was running before gets only the faults that its owner has asked for.
   const mayLag = kind !== 'application' && runtime.name !== 'running' && runtime.abilities.has('delay');
-  if (runtime.simulates) leads.push(...guessSimulated(clues, kind));
+  if (runtime.simulates)
+    leads.push(...scheduleTries(zoomIn(clues, kind), REPETITIONS), cutAtViolation(clues));
   else if (!needsLoad) leads.push(...guessReal(clues, mayLag));
   return [...new Map(leads.map((lead) => [JSON.stringify(lead), lead])).values()];
 }
@@ -116,37 +115,6 @@ function guessTimings(clues: Clues, kept: readonly Step[], culprits: readonly St
   ];
 }
 
-/** The last lead is the run until its violation. It nearly always fails, so the others must not cost much more. */
-function guessSimulated(clues: Clues, kind: Kind['name']): Scenario[] {
-  const { scenario, recorded, named, problem, cut } = clues;
-  const [from, to] = problem.window?.map(msOf) ?? [0, scenario.timeLimitMs];
-  const { operations = [] } = recorded;
-  const endMs = Math.min(scenario.timeLimitMs, Math.ceil(to + AFTER_MS));
-  const cheap = Math.min(CHEAP.most, Math.max(CHEAP.least, Math.ceil(CHEAP.share * operations.length)));
-  const cheapMs = Math.ceil(operations.at(cheap)?.at ?? endMs);
-  const prefix = endedAt(scenario, endMs);
-  // Stalls would prolong a run, and the test of progress would add a fault to it.
-  const { stallMs: _stall, overtimes: _overtimes, ...brief } = { ...prefix, progressLimitMs: 0 };
-  const thin = (sinceMs: number, count: number): Scenario => {
-    const rest = startedAt(brief, Math.max(0, Math.floor(sinceMs)));
-    return { ...rest, rate: Math.min(rest.rate ?? Infinity, Math.ceil((1000 * count) / rest.timeLimitMs)) };
-  };
-  const lists = [named, listRecent(clues)].filter(({ length }) => length <= cheap);
-  const near = [
-    ...lists.flatMap((kept) => cut(kept, undefined, BOLD)).map((lead) => ({ ...lead, progressLimitMs: 0 })),
-    thin(Math.min(from, endMs) - BEFORE_MS.generated, cheap),
-  ];
-  const affordable = endMs <= cheapMs ? 0 : (2 * operations.filter(({ at }) => at < endMs).length) / cheap;
-  const again = reseed(near, SEEDS).filter(({ seed }) => seed !== scenario.seed);
-  const guesses = [...near, ...again, thin(0, cheap)].slice(0, Math.ceil(affordable));
-  // A server's long run costs as much as a dozen short ones, and little can be removed without changing who leads.
-  const isLong = scenario.operations === undefined && operations.length > 2 * SERVER.operations;
-  const windowsMs = kind === 'server' && isLong ? SERVER.windowsMs : [];
-  const short = windowsMs.map((ms) => thin(endMs - ms, SERVER.operations));
-  const calm = withFaults(endedAt(brief, Math.min(cheapMs, endMs)), []);
-  return [calm, ...guesses, ...reseed(short, SERVER.seeds), prefix];
-}
-
 /** Real clusters have no time to remove operations one by one. Shorter recipes replace the long lists of a recipe. */
 function guessReal(clues: Clues, mayLag: boolean): Scenario[] {
   const { scenario, recorded, from, to, steps, named, ofKeys, faults, cut } = clues;
@@ -165,16 +133,16 @@ function guessReal(clues: Clues, mayLag: boolean): Scenario[] {
     ...cut(listRecent(clues), undefined, BOLD),
     ...cut(ofKeys, undefined, CAREFUL),
     ...cut(ofKeys, faults, CAREFUL),
-    endedAt(recorded, Math.min(recorded.timeLimitMs, Math.ceil(to + BEFORE_MS.listed))),
+    endedAt(recorded, Math.min(recorded.timeLimitMs, Math.ceil(to + BEFORE_MS))),
   ];
   if (scenario.operations !== undefined) return lists;
   const near = findFaultsAround(named, faults);
   const times = [from, named.at(-1)?.at ?? to, ...near.flatMap(({ start, end }) => [start, end])];
-  const fromMs = Math.max(0, Math.min(...times) - BEFORE_MS.listed);
+  const fromMs = Math.max(0, Math.min(...times) - BEFORE_MS);
   return [
     ...lists.filter(isShortList),
-    sliceRecipe(withFaults(scenario, near), fromMs, Math.max(...times) + BEFORE_MS.listed),
-    sliceRecipe(scenario, 0, to + BEFORE_MS.listed),
+    sliceRecipe(withFaults(scenario, near), fromMs, Math.max(...times) + BEFORE_MS),
+    sliceRecipe(scenario, 0, to + BEFORE_MS),
   ];
 }
 
@@ -207,10 +175,6 @@ function groupOverlapping(steps: readonly Step[]): Step[][] {
     else groups.push([step]);
   }
   return groups;
-}
-
-function listRecent({ ofKeys, from }: Clues): Step[] {
-  return ofKeys.filter((step) => endOf(step) >= from - BEFORE_MS.listed);
 }
 
 function addNeighbours(named: readonly Step[], steps: readonly Step[], count: number): Step[] {

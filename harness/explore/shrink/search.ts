@@ -6,10 +6,11 @@ import type { Testbed } from '../../run/testbed.ts';
 import { byName } from '../../simulator/late.ts';
 import type { Symptoms } from '../../store/results.ts';
 import type { Evaluator, Extras, Failure, Outcome } from '../evaluate/evaluate.ts';
+import { type Clock, readRealTime } from './clock.ts';
 import { withLate } from './simplify/cluster.ts';
 import { countPorted } from './simplify/faults.ts';
 import type { Processes } from './simplify/pass.ts';
-import { type Evaluated, type Performed, countPerformed, exceeds, stepsOf } from './size.ts';
+import { type Performed, countPerformed, exceeds, stepsOf } from './size.ts';
 import { withoutEach } from './troubles.ts';
 
 /**
@@ -23,10 +24,16 @@ const UNFINISHED_FAULTS_MAX = 3;
 /** Shrinking begins again only within this share of its budget, because the second attempt must finish to count. */
 const RETRY_SHARE = 0.6;
 
-export interface ShrinkProgress {
-  /** The smallest failing scenario so far. */
+/** The passes are quick enough for a scenario with this many operations and faults, so it needs no leads. */
+const FEW_STEPS = 12;
+
+interface Evaluated {
   readonly scenario: Scenario;
   readonly outcome: Outcome;
+}
+
+/** The smallest failing scenario so far. */
+export interface ShrinkProgress extends Evaluated {
   /** Number of scenarios that were evaluated, and of those that were simpler and failed in the same way. */
   readonly tried: number;
   readonly accepted: number;
@@ -35,8 +42,9 @@ export interface ShrinkProgress {
 export interface ShrinkOptions {
   /** Gives the fault families, for simpler replacements of faults, and the target's least nodes and limits. */
   readonly testbed: Pick<Testbed, 'families' | 'target'>;
-  /** Budget in real time. */
   readonly budgetMs: number;
+  /** The clock of the budget. Default: real time. */
+  readonly now?: Clock | undefined;
   /** After this time, shrinking stops as soon as few faults are left. Default: it uses its whole budget. */
   readonly enoughMs?: number;
   /** Further time to try the result without each fault, if the budget runs out. Default: none. */
@@ -76,10 +84,12 @@ export function failsAlike({ valid, failure, symptoms, isKnown }: Outcome, first
   );
 }
 
-function extrasFor({ operations, settings: { late = [] } }: Scenario): Extras {
+function extrasFor(scenario: Scenario, { failure }: FirstFailure): Extras {
+  const isGenerated = scenario.operations === undefined;
   return {
-    recorded: operations === undefined,
-    messageTypes: late.some(({ types }) => !Array.isArray(types)),
+    recorded: isGenerated,
+    messageTypes: (scenario.settings.late ?? []).some(({ types }) => !Array.isArray(types)),
+    leads: isGenerated || stepsOf(scenario) > FEW_STEPS ? failure.kind : undefined,
   };
 }
 
@@ -96,7 +106,8 @@ export class Search {
   limit: Performed = { operations: Infinity, faults: Infinity };
   #withinLimit: Evaluated | undefined;
   #hasSteppedBack = false;
-  readonly #begun = performance.now();
+  readonly now: Clock;
+  readonly #begun: number;
   #tried = 0;
   #accepted = 0;
 
@@ -104,6 +115,8 @@ export class Search {
     this.#evaluator = evaluator;
     this.#first = { failure };
     this.#options = options;
+    this.now = options.now ?? readRealTime;
+    this.#begun = this.now();
     this.#aborted = new Promise((resolve) =>
       options.signal?.addEventListener('abort', () => resolve(undefined), { once: true }),
     );
@@ -123,12 +136,13 @@ export class Search {
   }
 
   get hasTimeToRetry(): boolean {
-    return !this.aborted && performance.now() - this.#begun < RETRY_SHARE * this.#options.budgetMs;
+    return !this.aborted && this.now() - this.#begun < RETRY_SHARE * this.#options.budgetMs;
   }
 
   stops(): boolean {
-    const { enoughMs = Infinity } = this.#options;
-    return this.aborted || (this.hasFewFaults && performance.now() - this.#begun > enoughMs);
+    const { budgetMs, enoughMs = Infinity } = this.#options;
+    const limitMs = this.hasFewFaults ? Math.min(budgetMs, enoughMs) : budgetMs;
+    return this.aborted || this.now() - this.#begun >= limitMs;
   }
 
   get state(): ShrinkProgress {
@@ -152,7 +166,7 @@ export class Search {
 
   /** Runs the first scenario, to learn how it fails. */
   async start(scenario: Scenario): Promise<void> {
-    const outcome = await this.#evaluator.evaluate(scenario, extrasFor(scenario));
+    const outcome = await this.#evaluator.evaluate(scenario, extrasFor(scenario, this.#first));
     const { failure } = this.#first;
     if (!failsAlike(outcome, this.#first))
       throw new Error(
@@ -264,7 +278,7 @@ export class Search {
   /** Takes the first of these that fails in the same way, and returns whether one does. Undefined if time is up. */
   async #takeFirst(scenarios: readonly Scenario[], deadline: number): Promise<boolean | undefined> {
     for (const [place, scenario] of scenarios.entries()) {
-      if (this.aborted || performance.now() >= deadline) return undefined;
+      if (this.aborted || this.now() >= deadline) return undefined;
       for (const next of scenarios.slice(place, place + this.#evaluator.width)) this.begin(next);
       const outcome = await Promise.race([this.#outcomeOf(scenario), this.#aborted]);
       if (outcome === undefined || !failsAlike(outcome, this.#first)) continue;
@@ -293,7 +307,7 @@ export class Search {
 
   #outcomeOf(scenario: Scenario): Promise<Outcome | undefined> {
     return getOrInsert(this.#outcomes, digestOf(scenario), () =>
-      this.#evaluate(scenario, extrasFor(scenario)),
+      this.#evaluate(scenario, extrasFor(scenario, this.#first)),
     );
   }
 

@@ -19,7 +19,7 @@ import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
 import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
 import { Search, type ShrinkOptions, type ShrinkProgress } from './search.ts';
 import { countPorted, portableFaults } from './simplify/faults.ts';
-import { countPerformed, isSmaller } from './size.ts';
+import { countPerformed, estimateCost, isSmaller } from './size.ts';
 import { unscheduledOf } from './troubles.ts';
 
 /** If even the smallest run starts its databases and instances, tidying it would take the time that its cause needs. */
@@ -48,7 +48,10 @@ export function rulesOf({ families, target }: ShrinkOptions['testbed']): Testbed
     ? { families, nodesMin: target.nodesMin ?? 1 }
     : { families: [], nodesMin: Infinity };
   const costly = target.system !== undefined && hasDatabase(target.system) ? COSTLY : WITHOUT_DATABASE;
-  return { ...nodes, ...(isCostly ? costly : { ranges: rangesByWorkload(target) }) };
+  const pollingWorkloads = target.workloads.flatMap(({ name, background }) =>
+    background?.devices ? name : [],
+  );
+  return { ...nodes, pollingWorkloads, ...(isCostly ? costly : { ranges: rangesByWorkload(target) }) };
 }
 
 /**
@@ -62,13 +65,14 @@ export async function shrink(
   options: ShrinkOptions,
 ): Promise<Shrunk> {
   const search = new Search(evaluator, failure, options);
-  const deadline = performance.now() + options.budgetMs;
-  const rules = { ...rulesOf(options.testbed), processes: options.processes };
+  const deadline = search.now() + options.budgetMs;
+  const followed = options.leads && estimateCost(scenario, options.leads.performed.operations);
+  const rules = { ...rulesOf(options.testbed), processes: options.processes, followed };
   if (!(await search.follow(deadline))) await search.start(scenario);
   // A failed start has no operations and no faults to remove, and each try may take a whole `readyTimeoutMs`.
   if (failure.kind === STARTUP) await search.spellOut();
-  const finished = failure.kind === STARTUP || (await reduce(search, deadline, rules));
-  if (finished) await retryWithPortableFaults(search, scenario, deadline, rules);
+  const finished = failure.kind === STARTUP || (await reduce(search, rules));
+  if (finished) await retryWithPortableFaults(search, scenario, rules);
   await search.time();
   search.stepBack();
   const isFew = finished || search.hasFewFaults;
@@ -79,7 +83,7 @@ export async function shrink(
 
 /** The content of `repro.json` after this failure was shrunk. */
 export function reproOf(
-  { scenario, outcome, needsEachFault, isProved, fails }: Shrunk,
+  { scenario, outcome, finished, needsEachFault, isProved, fails }: Shrunk,
   failure: Failure,
   notes: Pick<NonNullable<Repro['shrunk']>, 'recipe' | 'unchanged' | 'added'> = {},
 ): Omit<Repro, 'versions'> {
@@ -95,37 +99,36 @@ export function reproOf(
     nodes: scenario.nodes.length,
     faults: [...named, ...others, ...alone],
     finished: needsEachFault,
+    ...(!finished && { stoppedEarly: true as const }),
     ...notes,
   };
   return { scenario, failure: outcome.failure ?? failure, shrunk, ...(fails && { fails }) };
 }
 
 /** Shrinks the search's scenario as far as the time allows. Returns whether no simpler one fails. */
-async function reduce(search: Search, deadline: number, rules: TestbedRules): Promise<boolean> {
+async function reduce(search: Search, rules: TestbedRules): Promise<boolean> {
   await search.spellOut();
+  // The later rounds try many seeds. They gain most once the final operations can be removed too.
+  let finished = await simplify(search, { ...rules, isHasty: true });
+  if (finished) await search.unroll();
   const wasGenerated = search.isGenerated;
-  let finished = await simplify(search, deadline, rules);
-  if (finished && wasGenerated !== search.isGenerated) finished = await simplify(search, deadline, rules);
-  if (finished && (await search.unroll())) finished = await simplify(search, deadline, rules);
+  finished &&= await simplify(search, rules);
+  if (finished && wasGenerated !== search.isGenerated) finished = await simplify(search, rules);
+  if (finished && (await search.unroll())) finished = await simplify(search, rules);
   await search.end();
-  return search.stepBack() && finished ? reduce(search, deadline, rules) : finished;
+  return search.stepBack() && finished ? reduce(search, rules) : finished;
 }
 
 /**
  * Another kind of fault rarely meets the few operations that are left at the right moment, but often meets one of the
  * whole run. So if the result has faults that processes lack, shrinking begins again without them.
  */
-async function retryWithPortableFaults(
-  search: Search,
-  given: Scenario,
-  deadline: number,
-  rules: TestbedRules,
-): Promise<void> {
+async function retryWithPortableFaults(search: Search, given: Scenario, rules: TestbedRules): Promise<void> {
   const first = search.state;
   for (const { scenario } of portableFaults(given, [], { ...rules, partsMax: 1 })) {
     if (countPorted(scenario, first.scenario, rules.processes) === 0 || !search.hasTimeToRetry) return;
     if (!(await search.fails(scenario))) continue;
-    if (!(await reduce(search, deadline, rules))) search.accept(first);
+    if (!(await reduce(search, rules))) search.accept(first);
     return;
   }
 }
@@ -134,15 +137,11 @@ async function retryWithPortableFaults(
  * Moves to ever simpler failing scenarios, until the end or until generated operations could be written out. Returns
  * false when it was stopped before that.
  */
-async function simplify(search: Search, deadline: number, rules: TestbedRules): Promise<boolean> {
+async function simplify(search: Search, rules: TestbedRules): Promise<boolean> {
   const arbitrary = new Prefetching(search, rules);
   const property = fc.asyncProperty(arbitrary, async (candidate) => !(await search.fails(candidate)));
-  const left = Math.max(1, deadline - performance.now());
-  const { interrupted } = await fc.check(property, {
-    numRuns: 1,
-    plugins: [fc.interruptAfterTimeLimit(left)],
-  });
-  return !interrupted && !search.stops();
+  await fc.check(property, { numRuns: 1 });
+  return !search.stops();
 }
 
 /** Shrinks the search's smallest scenario. The next candidates are evaluated before they are asked for. */
@@ -152,7 +151,7 @@ class Prefetching extends ScenarioArbitrary {
   constructor(search: Search, rules: TestbedRules) {
     const { state, isGenerated } = search;
     const goesOn = (): boolean => !search.stops() && search.isGenerated === isGenerated;
-    super(() => state.scenario, rules, goesOn);
+    super(() => state.scenario, { ...rules, findOutcome: () => search.state.outcome }, goesOn);
     this.#search = search;
   }
 

@@ -9,14 +9,16 @@ import type { FaultPlan } from '../../cluster/fault.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Outcome } from '../evaluate/evaluate.ts';
 
 /** A step that leaves more than this share of the operations and of the time is small. */
 const SMALL_STEP = 0.9;
 
-export interface Evaluated {
+/** What a simulated run costs apart from its operations, in operations: its start and end, and each second. */
+const COST = { run: 30, second: 10 };
+
+interface Evaluated {
   readonly scenario: Scenario;
-  readonly outcome: Outcome;
+  readonly outcome: { readonly operations: number; readonly faults: readonly string[] };
 }
 
 /** What a run has done. A run that stops at its failure does less than its scenario plans. */
@@ -89,6 +91,7 @@ export function sizeOf(scenario: Scenario): readonly number[] {
     // Generated operations count as infinitely many.
     scenario.operations === undefined ? Number.MAX_SAFE_INTEGER : operations.length,
     Number(scenario.progressLimitMs > 0),
+    Number(scenario.pollsOnce !== true),
     Math.ceil(scenario.rate ?? 0),
     scenario.concurrency + sum(operations.map(({ thread }) => thread)),
     sum(choices.map((entries) => 1 + Object.keys(entries).length)),
@@ -101,6 +104,15 @@ export function sizeOf(scenario: Scenario): readonly number[] {
     // 6 is easier to read than 5.7959.
     sum(leavesOf(scenario.settings).map((leaf) => String(leaf).length)),
   ];
+}
+
+/** A rough cost of simulating the scenario. It is not measured, so that shrinking takes the same path on any machine. */
+export function estimateCost(
+  { operations, rate = 0, timeLimitMs }: Scenario,
+  count = operations?.length,
+): number {
+  const seconds = timeLimitMs / 1000;
+  return COST.run + COST.second * seconds + (count ?? rate * seconds);
 }
 
 /** The number of operations and faults that a scenario lists. Generated operations are not listed. */

@@ -453,6 +453,7 @@ class Drive {
         recorder: this.#recorder,
         time: this.#time,
         isSimulated: this.#isSimulated,
+        pollsOnce: this.#request.plan.pollsOnce,
         signal: this.#clientsStopped,
         readAt,
         progress: (line) => this.#request.observer.phase(line, 'routine'),

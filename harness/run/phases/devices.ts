@@ -20,6 +20,7 @@ interface DeviceRun {
   readonly recorder: Pick<Recorder, 'operations'>;
   readonly time: Time;
   readonly isSimulated: boolean;
+  readonly pollsOnce?: boolean | undefined;
   readonly signal: AbortSignal;
   readonly readAt: (node: NodeId, reads: Generator) => Promise<void>;
   readonly progress: (line: string) => void;
@@ -45,7 +46,8 @@ export async function readDevices(devices: Devices, run: DeviceRun): Promise<voi
       if (devices.isSettled(recorder.operations)) return true;
       const leftMs = Math.ceil((endNs - time.now()) / NANOS_PER_MS);
       if (leftMs <= 0) break;
-      await time.sleep(Math.min(pauseMs, leftMs), signal);
+      await time.sleep(run.pollsOnce ? leftMs : Math.min(pauseMs, leftMs), signal);
+      if (run.pollsOnce) break;
     }
     return false;
   };

@@ -82,6 +82,7 @@ const shape = z.looseObject({
       nodes: z.int(),
       faults: z.array(z.string()),
       finished: z.boolean(),
+      stoppedEarly: z.literal(true).exactOptional(),
       added: z.array(z.string()).exactOptional(),
       unchanged: z.literal(true).exactOptional(),
       recipe: z

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
+import { abortOnClock, createPatientClock, readRealTime } from '../../explore/shrink/clock.ts';
 import { CHECK_LIMIT_MS, checkRun, downgradeExpectedErrors } from '../../run/checks/check-run.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -15,8 +16,10 @@ import type { ShrunkFailure } from './shrink.ts';
 import { type FailureContext, type StoredFailure, failedChecks, updateReports } from './store.ts';
 
 interface FollowUpContext extends FailureContext {
-  /** Real time for shrinking. Absent: the failure is not shrunk. */
+  /** Time for shrinking. Absent: the failure is not shrunk. */
   readonly budgetMs?: number | undefined;
+  /** Whether the budget is a default, which a busy machine may stretch. */
+  readonly isPatient?: boolean;
   /** Closes the evaluator after this much shrinking, whatever its runs cost. */
   readonly limitMs?: number;
 }
@@ -89,7 +92,7 @@ async function repeat(
 async function shrinkInTime(
   stored: Omit<StoredFailure, 'file'>,
   reruns: readonly string[][],
-  { budgetMs, limitMs, watch, ...context }: FollowUpContext,
+  { budgetMs, limitMs, isPatient, watch, ...context }: FollowUpContext,
 ): Promise<ShrunkFailure | undefined> {
   if (budgetMs === undefined || watch.signal.aborted) return undefined;
   // An experiment proves nothing if the result changes on its own.
@@ -98,13 +101,15 @@ async function shrinkInTime(
   // Most runs pass, and need not load the shrinkers.
   const { shrinkFailure } = await import('./shrink.ts');
   const runDirectory = stored.record && stored.directory;
-  const limit = limitMs === undefined ? undefined : AbortSignal.timeout(limitMs);
+  const now = isPatient === true ? createPatientClock(context.evaluator) : readRealTime;
+  const limit = limitMs === undefined ? undefined : abortOnClock(limitMs, now);
   limit?.addEventListener('abort', () => void context.evaluator?.close());
   const signal = limit ? AbortSignal.any([watch.signal, limit]) : watch.signal;
   try {
     const shrunk = await shrinkFailure(stored, {
       ...context,
       budgetMs,
+      now,
       watch: { ...watch, signal },
       runDirectory,
     });

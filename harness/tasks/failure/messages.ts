@@ -4,9 +4,10 @@ import { formatCount, plural, printable, printableLines } from '../../base/words
 import { describeScenario } from '../../explore/describe.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { ShrinkProgress } from '../../explore/shrink/search.ts';
-import { countPerformed } from '../../explore/shrink/size.ts';
+import { type Performed, countPerformed } from '../../explore/shrink/size.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
+import type { Repro } from '../../run/repro/repro.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import { describeNeeds } from '../../../reports/cause.ts';
@@ -18,6 +19,14 @@ import {
 } from '../../../reports/certain.ts';
 import { WHY_RECIPE, describeFailureRate, describeRecipe } from '../../../reports/recipe.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
+
+/** A reader can follow a repro of this size step by step. */
+const SMALL = { operations: 10, faults: 4 };
+const STILL_LARGE =
+  'Shrinking found nothing smaller. The failure may need this much, or a run with another seed may shrink further.';
+
+const isLarge = ({ operations, faults }: Performed): boolean =>
+  operations > SMALL.operations || faults > SMALL.faults;
 
 export function formatShrinkProgress(
   state: ShrinkProgress | undefined,
@@ -61,7 +70,9 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
     ...(recipe === undefined ? [] : [WHY_RECIPE]),
     ...(runtime === undefined ? [] : [`${subject} ${describeFailureRate(shrunk.fails)}.`]),
     ...(shrunk.finished
-      ? []
+      ? isLarge(countPerformed(shrunk)) && !unchanged && recipe === undefined
+        ? [STILL_LARGE]
+        : []
       : [`Shrinking stopped early, so a smaller failing run may exist. To continue: ${goOn}`]),
     '',
     printableLines(`${failure.kind}: ${failure.summary}`),
@@ -75,6 +86,33 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
     `To see more: npx splitbrain replay ${quoted(path)}${runtimeFlag(runtime) || ' --trace'}`,
     ...(runtime === undefined ? [`To debug it: npx splitbrain replay ${quoted(path)} --debug`] : []),
   ].join('\n');
+}
+
+/** What `keep` says of a regression that is large, or that may become smaller. `path` names its run. */
+export function formatKeptSize(
+  { scenario, shrunk, runtime }: Omit<Repro, 'versions'>,
+  path: string,
+): string[] {
+  if (scenario.races !== undefined) return [];
+  const operations = shrunk?.operations ?? scenario.operations?.length ?? Infinity;
+  const faults = (shrunk ?? scenario).faults.length;
+  const isSmall = !isLarge({ operations, faults });
+  if (isSmall && shrunk?.stoppedEarly !== true) return [];
+  const load = operations === Infinity ? 'generated operations' : plural(operations, 'operation');
+  const size = `${isSmall ? 'Note' : 'Warning'}: the regression has ${load} and ${plural(faults, 'fault')}.`;
+  if (shrunk?.finished === true) return [`${size} ${STILL_LARGE}`];
+  // Older releases have not recorded whether shrinking stopped early.
+  const why =
+    shrunk === undefined
+      ? 'It was not shrunk.'
+      : shrunk.stoppedEarly
+        ? 'Shrinking stopped early.'
+        : 'A smaller failing run may exist.';
+  return [
+    `${size} ${why} To replace it with a smaller one, delete the file and run:`,
+    `  npx splitbrain shrink ${quoted(fromHere(path))}${runtimeFlag(runtime)} --budget 10m`,
+    `  npx splitbrain keep ${quoted(fromHere(path))}`,
+  ];
 }
 
 function formatDiagnosis(diagnosis: Diagnosis): string[] {

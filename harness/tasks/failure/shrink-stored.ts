@@ -10,6 +10,7 @@ import {
   assertRuntimeSupports,
   defaultReplayRuntime,
 } from '../../explore/replay.ts';
+import { createPatientClock } from '../../explore/shrink/clock.ts';
 import { countPerformed } from '../../explore/shrink/size.ts';
 import { slowDown } from '../../explore/slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
@@ -24,7 +25,7 @@ import { loadRun } from '../../store/load.ts';
 import { type Watch, prepareRuntime } from '../common/cluster-steps.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from './messages.ts';
-import { NotRepeated, type ShrunkFailure, shrinkFailure } from './shrink.ts';
+import { NotRepeated, type ShrunkFailure, loadRepeatedRun, shrinkFailure } from './shrink.ts';
 import { type FailureContext, updateReports } from './store.ts';
 
 export const SHRINK_BUDGET = { simulated: '60s', real: '5m' };
@@ -84,10 +85,11 @@ export async function shrinkStored(
 
 /** Undefined if the failure needs the real clusters on which it was found. */
 function trySimulator(
-  { scenario, runtime = 'sim', path, file, repro, failure: recorded }: StoredRun,
+  stored: StoredRun,
   jobs: number,
   { testbed, watch, options, runDirectory }: Context,
 ): Promise<ShrunkFailure | NotShrunk | undefined> {
+  const { scenario, runtime = 'sim', path, file, repro, failure: recorded } = stored;
   return withEvaluator(poolEvaluator(testbed.modules, { jobs }), undefined, async (evaluator) => {
     watch.observer.phase('repeating the original run', 'routine');
     const outcome = await evaluator.evaluate(scenario);
@@ -110,8 +112,12 @@ function trySimulator(
         : undefined;
     const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.simulated);
     const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, leads, runDirectory };
-    const found = { ...(path === file && repro), scenario, failure };
-    return shrinkFailure(found, { ...context, isThorough: options.budget === undefined });
+    const found = { ...(path === file ? repro : await loadRepeatedRun(stored, outcome)), scenario, failure };
+    const byDefault = options.budget === undefined && {
+      isThorough: true,
+      now: createPatientClock(evaluator),
+    };
+    return shrinkFailure(found, { ...context, ...byDefault });
   });
 }
 

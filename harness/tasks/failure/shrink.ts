@@ -1,12 +1,14 @@
 /** Shrinks a failure to a repro, in the simulator or on real clusters. The simulator also diagnoses it. */
 import assert from 'node:assert/strict';
-import { buildStory } from '../../../reports/story.ts';
+import { isDeepStrictEqual } from 'node:util';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { formatDuration } from '../../base/time.ts';
 import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
+import type { StoredRun } from '../../explore/replay.ts';
+import { pickTimedProblem } from '../../explore/shrink/excerpt.ts';
 import { listLeads } from '../../explore/shrink/leads.ts';
 import { shrinkReal } from '../../explore/shrink/real.ts';
 import { failsAlike, type ShrinkProgress } from '../../explore/shrink/search.ts';
@@ -23,6 +25,7 @@ import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { type Repro, nameSimulator } from '../../run/repro/repro.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import { resolveRuntime } from '../../stock/registry.ts';
+import { loadRun } from '../../store/load.ts';
 import type { Recipe, RunRecord } from '../../store/reporter.ts';
 import { symptomsOf } from '../../store/results.ts';
 import { withProgress } from '../common/cluster-steps.ts';
@@ -33,7 +36,8 @@ import type { FailureContext, FoundFailure } from './store.ts';
 /** The least runs on real clusters in which a failure may show again before shrinking gives up. */
 const RERUNS_MIN = 5;
 
-interface ShrinkContext extends FailureContext, Pick<DiagnoseOptions, 'budgetMs' | 'leads' | 'isThorough'> {
+interface ShrinkContext
+  extends FailureContext, Pick<DiagnoseOptions, 'budgetMs' | 'now' | 'leads' | 'isThorough'> {
   /** The directory of the run whose reports will show the result. The shrunk run is stored in it. */
   readonly runDirectory?: string | undefined;
 }
@@ -88,6 +92,15 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   return { ...shrunk, ...defined({ recipe, diagnosis }), repro, tookMs: performance.now() - begun };
 }
 
+/** The record of a simulated run whose repetition has failed in the same words. It has the statements for the leads. */
+export async function loadRepeatedRun(
+  { path, runtime, results, failure }: StoredRun,
+  repeated: Outcome,
+): Promise<Pick<FoundFailure, 'directory' | 'record'>> {
+  const isSame = results !== undefined && runtime === 'sim' && isDeepStrictEqual(failure, repeated.failure);
+  return isSame ? { directory: path, record: await loadRun(path) } : {};
+}
+
 function countRecorded({ history, results }: RunRecord): Performed {
   return {
     operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
@@ -103,14 +116,19 @@ function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
 
 async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
   assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
-  const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, {
-    leads: await findLeads(found, shrinking.testbed),
-    processes: await findProcesses(found, shrinking.testbed),
-    ...shrinking,
-  });
+  const { leads, processes } = await prepareShrinking(found, shrinking.testbed);
+  const options = { ...shrinking, leads: shrinking.leads ?? leads, processes };
+  const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, options);
   if (shrinking.runDirectory !== undefined && shrunk.diagnosis !== undefined)
     await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking.testbed);
   return shrunk;
+}
+
+export async function prepareShrinking(
+  found: FoundFailure,
+  testbed: Testbed,
+): Promise<Pick<DiagnoseOptions, 'leads' | 'processes'>> {
+  return { leads: await findLeads(found, testbed), processes: await findProcesses(found, testbed) };
 }
 
 /** Undefined if the target cannot run as processes. */
@@ -133,10 +151,11 @@ async function findLeads(
   testbed: Testbed,
 ): Promise<DiagnoseOptions['leads']> {
   if (directory === undefined || record === undefined || isFatal(failure.kind)) return undefined;
-  const story = buildStory(record);
-  const symptoms = symptomsOf(record.results);
-  if (story === undefined || symptoms === undefined) return undefined;
-  const problem = { ...story.problem, ...(story.scene.period && { window: story.scene.period }) };
+  const { results, plan } = record;
+  const { problems = [] } = results.checks.find(({ checker }) => checker === failure.kind) ?? {};
+  const problem = pickTimedProblem(problems, results.startedMs ?? Date.parse(plan.started));
+  const symptoms = symptomsOf(results);
+  if (problem === undefined || symptoms === undefined) return undefined;
   const accesses = await readAccesses(directory, record);
   const run = { scenario, history: record.history, checker: failure.kind, problem, accesses };
   const runtime = await findSimRuntime(testbed, scenario.variant);

@@ -70,6 +70,7 @@ async function followUpFailures(
   const { flags, realRuns, shrinking, runtime } = context;
   const chosen = found.slice(0, found.at(0)?.isCaught ? 1 : STORED_MAX);
   const summaries = [];
+  const isPatient = runtime.simulates === true && flags.shrinkBudget === undefined;
   let leftMs = allMs;
   for (const [index, one] of chosen.entries()) {
     const { seed } = one.scenario;
@@ -77,8 +78,9 @@ async function followUpFailures(
     const stored = await storeFailure({ ...one, directory }, seedDestination(context, seed), context);
     // Later failures get the time that earlier ones did not need.
     const budgetMs = flags.shrink ? Math.min(shrinking.eachMs, leftMs / (chosen.length - index)) : undefined;
-    const failure = await followUp(stored, { ...context, budgetMs });
-    leftMs -= failure.shrunk?.tookMs ?? 0;
+    const failure = await followUp(stored, { ...context, budgetMs, isPatient });
+    // What a busy machine has added to a budget is not taken from the later failures.
+    leftMs -= Math.min(failure.shrunk?.tookMs ?? 0, isPatient ? (budgetMs ?? 0) : Infinity);
     summaries.push({ ...summarizeFailure(failure, runtime), after: one.after, names: one.names });
   }
   return summaries;

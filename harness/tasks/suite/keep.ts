@@ -11,6 +11,7 @@ import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { type StoredRun, readStoredRun } from '../../explore/replay.ts';
 import { type Repro, nameSimulator, reproFor, reproText } from '../../run/repro/repro.ts';
+import { createPatientClock } from '../../explore/shrink/clock.ts';
 import { failsAlike } from '../../explore/shrink/search.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
@@ -21,8 +22,9 @@ import { simRuntime } from '../../simulator/runtime.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
 import { withEvaluator } from '../common/runs.ts';
-import { runtimeFlag } from '../failure/messages.ts';
-import { shrinkFailure } from '../failure/shrink.ts';
+import { formatKeptSize, runtimeFlag } from '../failure/messages.ts';
+import { loadRepeatedRun, shrinkFailure } from '../failure/shrink.ts';
+import { SHRINK_BUDGET } from '../failure/shrink-stored.ts';
 import { digest, regressionsDirectory } from './plan.ts';
 import { loadSource } from './suite.ts';
 import { isPath } from '../../run/load-target.ts';
@@ -33,7 +35,7 @@ export interface KeepOptions {
   readonly config?: string;
   readonly name?: string;
   readonly finding?: string;
-  readonly budget: string;
+  readonly budget?: string;
 }
 
 type Kept = Omit<Repro, 'versions'>;
@@ -43,20 +45,25 @@ const NAME_MAX = 100;
 
 /** Returns what to tell the user. Only a search for races gives several regressions: one for each finding. */
 export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string> {
-  const budgetMs = duration('--budget', options.budget);
+  const budget = {
+    ms: duration('--budget', options.budget ?? SHRINK_BUDGET.simulated),
+    isDefault: options.budget === undefined,
+  };
   if (options.name !== undefined && !/^\w[\w.-]*$/.test(options.name))
     throw new UsageError(`--name: expected letters, digits, ".", "_" and "-", got "${options.name}"`);
   const source = options.config !== undefined || hasConfig() ? await loadSource(options.config) : undefined;
   const directory = regressionsDirectory(source ?? { config: { tests: [] }, home: '.' });
   const stored = await readStoredRun(path);
   const testbed = await loadStoredTestbed(stored);
-  const all = splitRaces(stored, options) ?? [await shrinkIfSimulated(stored, testbed, budgetMs, watch)];
+  const all = splitRaces(stored, options) ?? [await shrinkIfSimulated(stored, testbed, budget, watch)];
   const messages = all.map((kept) => {
     const file = writeRegression(directory, reproFor(directory, kept), testbed.target.name, options.name);
     const commit = `Commit it:\n  git add ${quoted(file)}`;
-    return source === undefined
-      ? `Kept as ${file}. ${commit}\nRepeat it:\n  ${formatReplay(file, kept)}`
-      : `Kept as ${file}. Every suite now runs it first. ${commit}`;
+    const told =
+      source === undefined
+        ? `Kept as ${file}. ${commit}\nRepeat it:\n  ${formatReplay(file, kept)}`
+        : `Kept as ${file}. Every suite now runs it first. ${commit}`;
+    return [told, ...formatKeptSize(kept, stored.path)].join('\n');
   });
   return [...messages, ...(source === undefined ? [suggestConfig(all[0])] : [])].join('\n');
 }
@@ -123,7 +130,7 @@ function splitRaces(stored: StoredRun, options: KeepOptions): Kept[] | undefined
 async function shrinkIfSimulated(
   stored: StoredRun,
   testbed: Testbed,
-  budgetMs: number,
+  budget: { readonly ms: number; readonly isDefault: boolean },
   watch: Watch,
 ): Promise<Kept> {
   const { scenario, failure, repro, runtime } = stored;
@@ -151,8 +158,10 @@ async function shrinkIfSimulated(
     if (given.shrunk?.finished === true) return noteEvidence(given, outcome);
     // A smaller run has other events. If the debugger had one to stop at, it gets one again, even after the budget.
     const isThorough = given.certain !== undefined;
-    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, isThorough };
-    const shrunk = await shrinkFailure({ ...given, failure }, context);
+    const now = budget.isDefault ? createPatientClock(evaluator) : undefined;
+    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs: budget.ms, now, isThorough };
+    const run = given.shrunk === undefined && (await loadRepeatedRun(stored, outcome));
+    const shrunk = await shrinkFailure({ ...given, ...run, failure }, context);
     return noteEvidence(shrunk.repro, shrunk.outcome);
   });
 }

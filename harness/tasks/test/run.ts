@@ -93,7 +93,10 @@ export async function runOnce(
   if (failure === undefined || watch.signal.aborted || scenario.races !== undefined) return run;
   const stored = { ...run, scenario, failure };
   const quick = findKind(testbed.target).isCostly ? QUICK_COSTLY : QUICK;
-  const budget = shrinkMs === undefined && runtime.simulates ? quick : { budgetMs: shrinkMs || undefined };
+  const budget =
+    shrinkMs === undefined && runtime.simulates
+      ? { ...quick, isPatient: true }
+      : { budgetMs: shrinkMs || undefined };
   const context = { testbed, runtime, watch, ...budget };
   if (!runtime.simulates || shrinkMs === false) return followUp(stored, context);
   const jobs = Math.min(availableParallelism(), shrinkMs === undefined ? QUICK.jobs : Infinity);

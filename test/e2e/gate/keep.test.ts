@@ -32,4 +32,15 @@ describe('splitbrain keep', () => {
       assert.ok(scenario.nodes.includes(certain?.node));
     }
   });
+
+  it('should warn of a large regression that it had no time to shrink', async () => {
+    await run('explore lease-lock --variant token-ignored --seeds 5000..5000 --jobs 1 --no-shrink');
+    const { code, stdout } = await run('keep store/latest --name large --budget 1ms');
+    assert.equal(code, 0);
+    assert.match(
+      stdout,
+      /Warning: the regression has \d{3} operations .* stopped early[^]*splitbrain shrink /,
+    );
+    assert.equal(read('regressions/large.json').shrunk.stoppedEarly, true);
+  });
 });

@@ -193,7 +193,7 @@ describe('diagnosis of a simulated failure', () => {
     assert.equal(ends.size, FUTURES);
   });
 
-  it('should try a long run without faults first, and shrink it without repeating it', async () => {
+  it('should shrink a long run from its evidence, without repeating it', async () => {
     const { operations: _operations, ...long } = { ...scenario, rate: 100 };
     const run = await simulate(long, testbed);
     const judged = await judge(run, testbed, 60_000);
@@ -209,7 +209,8 @@ describe('diagnosis of a simulated failure', () => {
     };
     const leads = { scenarios, symptoms: symptomsOf(judged), performed };
     const { outcome } = await shrink(long, FAILURE, evaluator, { testbed, leads, ...ONLY_PROOF });
-    assert.deepEqual([tried[0].faults, outcome.faults], [[], ['n3 killed']]);
+    assert.deepEqual(outcome.faults, ['n3 killed']);
+    assert.ok(tried[0].operations.length < 10);
     assert.ok(tried.every(({ timeLimitMs }) => timeLimitMs < long.timeLimitMs));
   });
 

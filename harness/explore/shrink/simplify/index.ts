@@ -21,9 +21,11 @@ import {
   simplerKinds,
 } from './faults.ts';
 import {
+  fewerFinalClients,
   fewerFunctions,
   fewerKeys,
   fewerOperations,
+  fewerPolls,
   fewerThreads,
   lowerRate,
   oneKey,
@@ -48,6 +50,7 @@ export type Manner = 'bold' | 'plain' | 'tidy';
 export const passes: readonly (readonly [Pass, Manner])[] = [
   [earlierEnd, 'plain'],
   [noProgressPhase, 'bold'],
+  [fewerPolls, 'plain'],
   [calmAtOnce, 'bold'],
   [laterStart, 'bold'],
   [lowerRate, 'plain'],
@@ -61,6 +64,7 @@ export const passes: readonly (readonly [Pass, Manner])[] = [
   [fewerFunctions, 'plain'],
   [fewerThreads, 'plain'],
   [fewerOperations, 'plain'],
+  [fewerFinalClients, 'bold'],
   [smallerLimits, 'plain'],
   [sharedThreads, 'tidy'],
   [fewerChoices, 'tidy'],
@@ -82,5 +86,7 @@ export const REMOVALS: readonly Pass[] = [
   portableFaults,
   fewerFaults,
   fewerOperations,
+  fewerPolls,
+  fewerFinalClients,
   fewerChoices,
 ];

@@ -74,6 +74,33 @@ export const sharedThreads: Pass = function* (scenario) {
   }
 };
 
+/** If there are as many final operations as clients, each client may make its own, and fewer clients make fewer. */
+export const fewerFinalClients: Pass = function* (scenario, _from, { finalOperations = 0 }) {
+  const { operations = [], nodes, concurrency } = scenario;
+  if (finalOperations < concurrency) return;
+  // In the order of their first operations, so that clients that race stay apart.
+  const threads = [...new Set(operations.map(({ thread }) => thread))];
+  // Threads take the nodes in turn, so this numbering keeps each client at its node.
+  const atNodes = threads.map((thread, place) => {
+    const earlier = threads.slice(0, place).filter((other) => (thread - other) % nodes.length === 0);
+    return (thread % nodes.length) + earlier.length * nodes.length;
+  });
+  const packed = [1, 2, threads.length].map((count) => threads.map((_, place) => place % count));
+  for (const numbers of [...packed, atNodes]) {
+    const moved = operations.map((one) => ({ ...one, thread: numbers[threads.indexOf(one.thread)] }));
+    yield {
+      scenario: { ...scenario, concurrency: Math.max(0, ...numbers) + 1, operations: moved },
+      cursor: [],
+    };
+  }
+};
+
+/** Devices that lack an edit are polled until their time is up, which makes dozens of equal reads. */
+export const fewerPolls: Pass = function* (scenario, _from, { pollingWorkloads = [] }) {
+  if (pollingWorkloads.includes(scenario.workload))
+    yield { scenario: { ...scenario, pollsOnce: true }, cursor: [] };
+};
+
 /**
  * Makes the numbers in keys and values small. Different numbers stay different and in order, because checkers tell
  * writes apart by their values.

@@ -34,6 +34,10 @@ export interface Rules {
   readonly ranges?: RangesByWorkload;
   /** The most parts into which a list is split. It is small at first, while runs are long. */
   readonly partsMax: number;
+  /** How many operations the scenario's run has made beyond the listed ones, if that is known. */
+  readonly finalOperations?: number;
+  /** The workloads whose final phase polls devices. */
+  readonly pollingWorkloads?: readonly string[];
 }
 
 /** Offers simpler scenarios, lazily. The caller skips an offer that is not simpler. */

@@ -44,6 +44,13 @@ describe('devices in the simulator', () => {
       exit: 1,
       says: /have 1 more than once/,
     },
+    'should shrink a missing edit to one write, and two reads of each device @full': {
+      command:
+        'explore ./target.ts --variant lost-outbox --runtime sim --jobs 1 --workload convergence --seeds 4..4 ' +
+        '--shrink-budget 10m',
+      exit: 1,
+      says: /Shrunk to 7 (client )?operations/,
+    },
     'should not pass a search that took no device offline @full': {
       command: search('convergence', '1..1'),
       exit: 2,

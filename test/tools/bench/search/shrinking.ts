@@ -1,99 +1,141 @@
 /**
- * Measures how small failures get: `npm run bench -- shrinking`, on two idle cores. The sample is the first and the
- * last variant of every target. Each is searched as `splitbrain explore` does it, and its first failure is shrunk for
- * 60 s at most.
+ * Measures how small simulated failures get, and for how much CPU time: `npm run bench -- shrinking`. The sample is one
+ * broken variant of each primitive, a missing edit among devices, and a write that a long run of a server has lost.
+ * SPLITBRAIN_FAILURES replaces it with other commands, separated by semicolons.
  *
- * Operations are all that clients invoke, the final ones and their retries too. Faults are all that `repro.json` lists.
- * Each result also runs on the correct target, where it must pass as a regression.
+ * Operations are all that clients invoke, the final ones and their retries too. Faults are all that `repro.json` lists,
+ * such as lost messages. Each result also runs on the correct target, where it must pass as a regression.
  */
-import { findTestbed } from '../../../../harness/stock/testbed.ts';
-import { loadSubject } from '../../../../harness/plan/plan.ts';
-import { planSearch } from '../../../../harness/plan/search.ts';
-import type { Evaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { join } from 'node:path';
+import { sum } from '../../../../harness/base/collections.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
-import { Explorer } from '../../../../harness/explore/explore.ts';
 import { runRegression } from '../../../../harness/explore/regression/regression.ts';
-import { reproOf, shrink } from '../../../../harness/explore/shrink/shrink.ts';
-import { drawScenario } from '../../../../harness/explore/swarm.ts';
-import type { Testbed } from '../../../../harness/run/testbed.ts';
-import { targets } from '../../../../targets/index.ts';
-import type { Benchmark, Measurement } from '../benchmark.ts';
+import { readStoredRun } from '../../../../harness/explore/replay.ts';
+import { type Shrunk, reproOf, shrink } from '../../../../harness/explore/shrink/shrink.ts';
+import { listProcesses, processorMsOf } from '../../../../harness/platform/process-table.ts';
+import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
+import { loadRun } from '../../../../harness/store/load.ts';
+import { prepareShrinking } from '../../../../harness/tasks/failure/shrink.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { PROJECT, splitbrain } from '../../mutants/command.ts';
+import { type Benchmark, type Measurement, cpuMs } from '../benchmark.ts';
 
-const GOAL = { operations: 15, faults: 4, share: 0.9 };
-const BUDGET_MS = 60_000;
-const JOBS = 2;
-/** Each search has seeds of its own, because one seed draws the same faults for every target. */
-const SEEDS_EACH = 1000;
+const GOAL = { operations: 10, faults: 4, cpuMs: 60_000 };
+/** The last rounds of shrinking would use up the minute for little gain, so a result within the goal ends it here. */
+const ENOUGH_CPU_MS = 10_000;
+
+/** The first failing seed of a search from the thousand before it. The same seed draws the same faults for any target. */
+const explore = (words: string, seed: number): string => `explore ${words} --jobs 1 --seeds ${seed}..${seed}`;
+
+const FAILURES = [
+  explore('raft --variant no-dedup --workload append', 1000),
+  explore('multi-paxos --variant volatile-promise', 2000),
+  explore('paxos --variant volatile-promise', 3152),
+  explore('fast-paxos --variant majority-fast-quorum', 4001),
+  explore('lease-lock --variant token-ignored', 5000),
+  explore('redlock --variant no-elapsed', 6000),
+  explore('coordination --variant previous-session', 7040),
+  explore('two-phase-commit --variant early-vote', 8008),
+  explore('three-phase-commit --variant lone-time-outs', 9001),
+  explore('saga --variant effect-before-log', 10_001),
+  explore('hash-ring --variant early-switch', 11_003),
+  explore('load-balancer --variant unbounded-loads', 12_000),
+  explore('sharded-kv --variant old-epoch', 13_000),
+  explore('dynamo-kv --variant early-ack', 14_001),
+  explore('abd-register --variant no-write-back', 15_002),
+  explore('cache --variant invalidate-first', 16_000),
+  explore('dfs --variant unchecked-chunk', 17_114),
+  explore('mapreduce --variant both-commit', 18_000),
+  explore('dataflow --variant ignored-stage-attempt', 19_001),
+  explore('scheduler --variant unnumbered-ack', 20_000),
+  explore('test/fixtures/cases/devices/target.ts --variant lost-outbox --workload convergence', 4),
+  'test test/fixtures/external/journal/target.ts --variant no-sync --nemesis power,kill,pause --time-limit 2m ' +
+    '--rate 5 --seed 1',
+];
 
 export const shrinking: Benchmark = {
   name: 'shrinking',
   async *run() {
     const measured: Measurement[] = [];
-    for (const name of Object.keys(targets)) {
-      const testbed = await findTestbed(name);
-      const variants = Object.keys(testbed.target.variants ?? {});
-      for (const variant of new Set([...variants.slice(0, 1), ...variants.slice(-1)])) {
-        const evaluator = poolEvaluator(testbed.modules, { jobs: JOBS });
-        const firstSeed = (measured.length + 1) * SEEDS_EACH;
-        const one = await measure(testbed, variant, firstSeed, evaluator).finally(() => evaluator.close());
-        measured.push(one);
-        yield one;
+    for (const command of process.env['SPLITBRAIN_FAILURES']?.split(';') ?? FAILURES) {
+      const store = temporaryDirectory();
+      const words = command.split(' ').map((word) => (word.endsWith('.ts') ? join(PROJECT, word) : word));
+      try {
+        const flags = ['--runtime', 'sim', '--no-shrink', '--json', '--out', store.path];
+        await splitbrain([...words, ...flags], new AbortController().signal);
+        measured.push(await measure(join(store.path, 'latest')));
+      } finally {
+        store.remove();
       }
+      yield measured[measured.length - 1];
     }
     yield total(measured);
   },
 };
 
-/** Has no `values` if the search finds nothing. */
-async function measure(
-  testbed: Testbed,
-  variant: string,
-  firstSeed: number,
-  evaluator: Evaluator,
-): Promise<Measurement> {
-  const name = `${testbed.target.name} ${variant}`;
-  const { space } = planSearch(await loadSubject(testbed.target.name, {}, 'sim'), { variant });
-  const search = await new Explorer({
-    draw: (seed) => drawScenario(space, seed),
-    evaluator,
-    firstSeed,
-    budgetMs: BUDGET_MS,
-    keepGoing: false,
-    signal: new AbortController().signal,
-  }).run();
-  const found = search.found.at(0);
-  if (found === undefined)
-    return { name, operations: search.runs, ms: search.elapsedMs, outcome: 'NOT FOUND' };
-  const begun = performance.now();
-  const shrunk = await shrink(found.scenario, found.failure, evaluator, { testbed, budgetMs: BUDGET_MS });
-  const ms = performance.now() - begun;
-  const { operations = Infinity, faults = [] } = reproOf(shrunk, found.failure).shrunk ?? {};
-  const { variant: _variant, ...correct } = shrunk.scenario;
-  const notFixed = await runRegression({ ...reproOf(shrunk, found.failure), scenario: correct }, evaluator);
-  const passes = notFixed === undefined;
-  const isMet = passes && operations <= GOAL.operations && faults.length <= GOAL.faults;
-  const listed = shrunk.scenario.operations?.length ?? 'none';
-  return {
-    name: `${name}, seed ${found.scenario.seed}`,
-    operations: shrunk.tried,
-    ms,
-    outcome: `${operations} operations (${listed} listed), ${faults.length} faults${isMet ? '' : ', MISSED'}`,
-    values: { operations, faults: faults.length, met: Number(isMet) },
-    ...(!passes && { wrong: `on the correct target: ${notFixed.why}` }),
-  };
+/** The CPU time from now on, with all that the current child processes have used. */
+function startCpuClock(): () => number {
+  const children = listProcesses().filter(({ parent }) => parent === process.pid);
+  const begunMs = cpuMs();
+  return () => cpuMs() - begunMs + sum(children.map(({ pid }) => processorMsOf(pid)));
+}
+
+async function measure(path: string): Promise<Measurement> {
+  const stored = await readStoredRun(path);
+  const { scenario, failure } = stored;
+  if (failure === undefined) throw new Error(`seed ${scenario.seed} of ${scenario.target} no longer fails`);
+  const testbed = await loadStoredTestbed(stored);
+  const record = await loadRun(stored.path);
+  const evaluator = poolEvaluator(testbed.modules, { jobs: 1 });
+  try {
+    const now = startCpuClock();
+    const stop = new AbortController();
+    const count = (state: Pick<Shrunk, 'scenario' | 'outcome'>): { operations: number; faults: number } => {
+      const { operations, faults } = reproOf({ ...state, isProved: false } as Shrunk, failure).shrunk;
+      return { operations, faults: faults.length };
+    };
+    const isMet = ({ operations, faults }): boolean => operations <= GOAL.operations && faults <= GOAL.faults;
+    let metMs: number | undefined;
+    const prepared = await prepareShrinking({ scenario, failure, directory: stored.path, record }, testbed);
+    const shrunk = await shrink(scenario, failure, evaluator, {
+      ...prepared,
+      testbed,
+      budgetMs: GOAL.cpuMs,
+      now,
+      signal: stop.signal,
+      progress(state) {
+        metMs = isMet(count(state)) ? (metMs ?? now()) : undefined;
+        if (metMs !== undefined && now() > ENOUGH_CPU_MS) stop.abort();
+      },
+    });
+    const ms = now();
+    const size = count(shrunk);
+    const { variant, ...correct } = shrunk.scenario;
+    const notFixed = await runRegression({ ...reproOf(shrunk, failure), scenario: correct }, evaluator);
+    const met = isMet(size) && metMs !== undefined && metMs <= GOAL.cpuMs;
+    const { operations, faults } = prepared.leads?.performed ?? {};
+    return {
+      name: `${testbed.target.name} ${variant}, seed ${scenario.seed}`,
+      operations: shrunk.tried,
+      ms,
+      outcome:
+        `from ${operations} operations and ${faults} faults to ${size.operations} and ${size.faults}, ` +
+        (met ? `within the goal after ${(metMs / 1000).toFixed(1)} s` : 'MISSED'),
+      values: { ...size, met: Number(met), ...(met && { metMs: Math.round(metMs) }) },
+      ...(notFixed && { wrong: `on the correct target: ${notFixed.why}` }),
+    };
+  } finally {
+    await evaluator.close();
+  }
 }
 
 function total(measured: readonly Measurement[]): Measurement {
-  const failures = measured.filter(({ values }) => values !== undefined);
-  const met = failures.filter(({ values }) => values?.['met'] === 1).length;
-  const share = met / failures.length;
+  const met = measured.filter(({ values }) => values?.['met'] === 1).length;
   return {
     name: `at most ${GOAL.operations} operations and ${GOAL.faults} faults`,
-    operations: failures.length,
-    ms: failures.reduce((sum, { ms }) => sum + ms, 0),
-    outcome:
-      `${met} of ${failures.length} failures${share >= GOAL.share ? '' : ', MISSED nine in ten'}; ` +
-      `${measured.length - failures.length} variants not found`,
-    values: { met, failures: failures.length },
+    operations: measured.length,
+    ms: sum(measured.map(({ ms }) => ms)),
+    outcome: `${met} of ${measured.length} failures${met === measured.length ? '' : ', MISSED'}`,
+    values: { met, failures: measured.length },
   };
 }

@@ -275,6 +275,38 @@ describe('shrink', () => {
     assert.equal(finished, false);
   });
 
+  it('should measure the budget on the given clock, and record that it was spent', async () => {
+    const shrinkFor = async (runs) => {
+      const evaluator = new Counting(1);
+      const options = { ...OPTIONS, budgetMs: runs, now: () => evaluator.texts.length };
+      const shrunk = await shrink(madeUp('1'), FAILURE, evaluator, options);
+      return [shrunk.tried <= runs, reproOf(shrunk, FAILURE).shrunk.stoppedEarly];
+    };
+    assert.deepEqual(await shrinkFor(5), [true, true]);
+    assert.deepEqual(await shrinkFor(1e9), [true, undefined]);
+  });
+
+  it('should follow the leads of a run to a failure that no removal reaches', async () => {
+    const given = madeUp('1');
+    const lead = { ...given, operations: given.operations.slice(70, 73), faults: [], timeLimitMs: 7300 };
+    const judge = judgedBy((one) => one === given || (one.seed === '2' && one.timeLimitMs === 7300));
+    const count = async (moved) => {
+      const evaluate = async (scenario, extras) => ({
+        ...(await judge.evaluate(scenario)),
+        ...(extras.leads === FAILURE.kind && { leads: { inPlace: [], moved, cost: 430 } }),
+      });
+      const options = {
+        ...OPTIONS,
+        budgetMs: 300,
+        now: () => tried,
+        progress: (state) => (tried = state.tried),
+      };
+      let tried = 0;
+      return (await shrink(given, FAILURE, { ...judge, evaluate }, options)).scenario.operations.length;
+    };
+    assert.deepEqual([await count([lead]), await count([])], [0, 200]);
+  });
+
   it('should report its progress, which never decreases', async () => {
     const seen: ShrinkProgress[] = [];
     await shrink(madeUp('1'), FAILURE, judgedBy(needed), {

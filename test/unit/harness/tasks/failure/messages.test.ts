@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import {
   formatInterrupted,
+  formatKeptSize,
   formatShrinkProgress,
   formatNothingToShrink,
   shrunkJson,
@@ -48,6 +49,12 @@ describe('the words of splitbrain shrink', () => {
       formatShrunk({ ...SHRUNK, finished: false }, ABOUT),
       /To continue: npx splitbrain shrink '\/runs\/a b\/repro\.json'$/m,
     );
+  });
+
+  it('should say so when it has finished with a large run', () => {
+    const large = { ...SHRUNK, outcome: { ...SHRUNK.outcome, operations: 11 } };
+    assert.match(formatShrunk(large, ABOUT), /found nothing smaller.*another seed/);
+    assert.doesNotMatch(formatShrunk(SHRUNK, ABOUT), /nothing smaller/);
   });
 
   it('should say how often a result fails on real clusters, and offer no test for mocha', () => {
@@ -103,5 +110,40 @@ describe('the words of splitbrain shrink', () => {
 
   it('should say with which command to begin again when it was interrupted', () => {
     assert.match(formatInterrupted('/runs/a b'), /begin again: npx splitbrain shrink '\/runs\/a b'$/);
+  });
+});
+
+describe('the words of splitbrain keep about a regression', () => {
+  const small = { operations: 10, faults: ['kill: n1 killed'], finished: true };
+  const large = { operations: 518, faults: Array(60).fill('kill: n1 killed'), finished: false };
+  const format = (repro) => formatKeptSize({ scenario: SCENARIO, ...repro }, '/run').join('\n');
+
+  it('should be missing if it is small and shrinking has finished, or if it is a race', () => {
+    assert.equal(format({ shrunk: small }), '');
+    assert.equal(format({ scenario: { ...madeUp('1'), races: {} } }), '');
+  });
+
+  it('should give its size and the remedy if shrinking stopped early', () => {
+    assert.match(
+      format({ shrunk: { ...large, stoppedEarly: true } }),
+      /^Warning: .* 518 operations and 60 faults\. Shrinking stopped early.*\n.* shrink \/run --budget 10m\n.* keep \/run$/,
+    );
+    assert.match(
+      format({ shrunk: { ...small, finished: false, stoppedEarly: true } }),
+      /^Note: .* stopped early/,
+    );
+  });
+
+  it('should warn of a large one that was never shrunk, or shrunk by an older release', () => {
+    const real = format({ scenario: madeUp('1'), runtime: 'docker' });
+    assert.match(real, /200 operations .* not shrunk.*\n.* shrink \/run --runtime docker/);
+    assert.match(format({ shrunk: large }), /^Warning: .* may exist/);
+  });
+
+  it('should not advise more time for a large one whose shrinking has finished', () => {
+    assert.match(
+      format({ shrunk: { ...large, finished: true } }),
+      /^Warning: .* nothing smaller.*further\.$/,
+    );
   });
 });

@@ -12,7 +12,9 @@ import {
   simplerKinds,
 } from '../../../../../../harness/explore/shrink/simplify/faults.ts';
 import {
+  fewerFinalClients,
   fewerFunctions,
+  fewerPolls,
   lowerRate,
   oneKey,
   sharedThreads,
@@ -269,5 +271,25 @@ describe('passes over time', () => {
     assert.deepEqual([hundreds?.faults[0]?.start, hundreds?.faults[0]?.end], [100, 300]);
     for (const { faults: all } of offered(rounderTimes, { faults: planned }))
       for (const { start, end } of all) assert.ok(end >= start);
+  });
+});
+
+describe('the passes for final operations', () => {
+  const operations = [9, 6, 4].map((thread, at) => ({ at, thread, f: 'read', value: null }));
+  const scenario = { ...madeUp('1'), operations };
+
+  it('should offer fewer clients only if each client may make a final operation', () => {
+    const offer = (finalOperations) =>
+      [...fewerFinalClients(scenario, [], { finalOperations })].map(
+        ({ scenario: one }) =>
+          `${one.operations.map(({ thread }) => thread).join(' ')} of ${one.concurrency}`,
+      );
+    assert.deepEqual(offer(10), ['0 0 0 of 1', '0 1 0 of 2', '0 1 2 of 3', '4 1 9 of 10']);
+    assert.deepEqual(offer(9), []);
+  });
+
+  it('should stop the polls only of a workload that has devices', () => {
+    const offer = (name) => [...fewerPolls(scenario, [], { pollingWorkloads: [name] })];
+    assert.deepEqual([offer('register')[0].scenario.pollsOnce, offer('convergence')], [true, []]);
   });
 });
