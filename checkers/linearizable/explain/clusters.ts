@@ -38,6 +38,11 @@ export class Clusters {
     return this.#find(this.#values.get(this.#classes[call]) ?? ALL);
   }
 
+  /** Whether the call names no value, as a removal without an answer does. It may have affected any value. */
+  isBlank(call: number): boolean {
+    return this.#values.get(this.#classes[call]) === NONE;
+  }
+
   /** The clusters as lists of calls, without the clusters that cannot be left out. */
   groups(): number[][] {
     const groups = new Map<string, number[]>();

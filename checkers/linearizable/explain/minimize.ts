@@ -127,7 +127,9 @@ export class Minimizer {
     const own = new Set(calls);
     const clusters = new Clusters(this.#calls, this.#machine, [...new Set([...this.#effective, ...calls])]);
     const wanted = new Set(calls.map((call) => clusters.of(call)));
-    const others = this.#effective.filter((call) => !own.has(call) && wanted.has(clusters.of(call)));
+    const others = this.#effective.filter(
+      (call) => !own.has(call) && (wanted.has(clusters.of(call)) || clusters.isBlank(call)),
+    );
     const begun = this.#calls.columns.invoked[calls[0]];
     return { calls, others: this.#selections.essential(others, begun) };
   }
