@@ -57,20 +57,23 @@ function problemsOf(
   if (conflict === null || deltaNs === null) return unwritten;
   const [{ value, lastRead: read }, { value: newer, firstToReturn: seen }] = conflict;
   assert(read !== null && seen !== null, 'a stale result must have a read and a newer write');
-  const age = `${show(newer)} had replaced at least ${overWords(inUnits(deltaNs), inUnits(maxNs))} earlier`;
+  // The value that stands for a delete is not one of the history.
+  const isDelete = callAt(seen.invoked, history).invoke.f === 'delete';
+  const replacement = isDelete ? 'a delete' : show(newer);
+  const age = `${replacement} had replaced at least ${overWords(inUnits(deltaNs), inUnits(maxNs))} earlier`;
   return [
     {
       title: titleOf('Stale read', key),
       explanation:
         `The read at operation ${read.invoked} returned ${show(value)}, though ` +
-        `${show(newer)} had replaced it at least ${inUnits(deltaNs)} before the read began.`,
+        `${replacement} had replaced it at least ${inUnits(deltaNs)} before the read began.`,
       operations: [seen.invoked, read.invoked],
       ...blame(
         'stale read',
         callAt(read.invoked, history),
         `returned ${show(value)}, which ${age}; the limit is ${inUnits(maxNs)}`,
       ),
-      mismatch: { expected: `${show(newer)} or a newer value`, got: show(value) },
+      mismatch: { expected: `${isDelete ? 'nil' : replacement} or a newer value`, got: show(value) },
     },
   ];
 }

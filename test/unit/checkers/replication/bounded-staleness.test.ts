@@ -77,7 +77,9 @@ describe('boundedStaleness', () => {
   it('should reject a value that was deleted too long ago, and accept null', async () => {
     const deleted = [...alone(0, 'write', 1), ...alone(0, 'delete', null), ...read(1, null)];
     assert.equal((await check([...deleted, ...read(1, 1)])).valid, true);
-    assert.equal((await check([...deleted, ...read(1, null), ...read(1, 1)])).valid, false);
+    const { valid, problems } = await check([...deleted, ...read(1, null), ...read(1, 1)]);
+    assert.equal(valid, false);
+    assert.match(problems[0].sentence, /returned 1, which a delete had replaced/);
   });
 
   it('should reject null long after a write, unless a delete may have followed that', async () => {
