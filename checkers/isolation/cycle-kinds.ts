@@ -66,7 +66,10 @@ export function* findCycles(parts: CyclicParts, findings: Findings): Generator<F
         const hasPredicate = graph !== withoutPhantoms;
         for (const component of searched.componentsOf(pattern, order)) {
           const rules = rulesOf(pattern, order);
-          const transaction = searched.part.original[nodeOf(component[0], rules)];
+          // Only transactions have the same number in both graphs.
+          const { original, transactions } = searched.part;
+          const member = component.find((state) => original[nodeOf(state, rules)] < transactions);
+          const transaction = original[nodeOf(member ?? component[0], rules)];
           if (known.has(transaction, cycleName(kind, order, hasPredicate))) continue;
           const cycle = searched.search.in(component, rules, first, rulesOf(rest, order));
           if (cycle === undefined || (cycle.length === 2 && lost.has(pairOf(cycle[0].from, cycle[0].to))))

@@ -12,13 +12,14 @@ import { firstSliceMs, Turns, type Method } from '../common/turns.ts';
 import { concludeFromCausalPast } from './visibility/causal-past.ts';
 import { gather, Ints, inverse, release } from './columns.ts';
 import { sortNodes } from './graph/sorting.ts';
-import { dependencies } from './graph/dependencies.ts';
-import { cycleIn, unfoldedView, updateView, withLikelyOrder, type View } from './graph/views.ts';
+import type { VersionPair } from './graph/assumptions.ts';
+import { hasOrderWithoutCycle } from './graph/view-orders.ts';
+import { cycleIn, unfoldedView, updateView, type View } from './graph/views.ts';
 import { cyclicComponents } from './graph/components.ts';
 import { cyclicPart, wholePart, type Cycle, type CyclicPart } from './graph/cycles.ts';
 import { CyclicParts, SearchedPart } from './graph/cyclic-parts.ts';
 import type { Footprints } from './graph/footprints.ts';
-import { CONCLUDED, edgeOf, RW, withEdges, WR, WW, WW_UNSURE, type Graph } from './graph/graph.ts';
+import { CONCLUDED, edgeOf, RW, withEdges, type Graph } from './graph/graph.ts';
 import { levels, strongerThan, weakerThan, type KnownOrder, type Level, type Scale } from './levels.ts';
 import { rulesOf, type PathPattern } from './graph/rules.ts';
 import { allowsNoSingleMiss } from './version-orders/single-misses.ts';
@@ -51,6 +52,7 @@ export interface Case {
   readonly transactions: Transactions;
   readonly footprints: Footprints;
   readonly graph: Graph;
+  readonly assumed: readonly VersionPair[];
   /** Whether the graph has no anti-dependencies, so that it serves only the weak levels. */
   readonly lacksMisses: boolean;
   readonly areLists: boolean;
@@ -168,12 +170,8 @@ export class Judge {
     const searched = this.known.of(order);
     const component = searched.componentsOf(pattern, order).at(0);
     if (component === undefined) return true;
-    for (const first of [RW, WR, WW, WW_UNSURE]) {
-      const cycle = searched.search.in(component, rulesOf(pattern, order), first);
-      if (cycle === undefined) continue;
-      this.evidence.set(level, { cycle });
-      break;
-    }
+    const cycle = searched.anyCycleIn(component, rulesOf(pattern, order));
+    if (cycle !== undefined) this.evidence.set(level, { cycle });
     return false;
   }
 
@@ -219,15 +217,10 @@ export class Judge {
     return (sliceMs) => allowsNoSingleMiss(problem, sliceMs);
   }
 
-  /** Whether the view has no forbidden cycle. `unknown` if it has one only in the likely order of the versions. */
+  /** Whether the view has no forbidden cycle in some order of the versions. */
   #fits(level: Level, view: View, order: KnownOrder): Validity {
     const known = this.#judge(level, cycleIn(view, this.#case, order));
-    if (known !== true || !this.#isOpen) return known;
-    const { transactions } = this.#case;
-    const edges = view === updateView ? updateView(this.#case) : this.#case.graph;
-    const footprints = withLikelyOrder(this.#case, edges, order);
-    const graph = dependencies(transactions, footprints, {}, false);
-    return cycleIn(view, { transactions, footprints, graph }, order) === undefined || 'unknown';
+    return known !== true || !this.#isOpen ? known : hasOrderWithoutCycle(view, this.#case, order);
   }
 
   #judge(level: Level, cycle: Cycle | 'unknown' | undefined): Validity {

@@ -5,6 +5,7 @@ import { isCycle } from './anomalies.ts';
 import { isOrder, kindOf, ONWARD, type Graph } from './graph/graph.ts';
 import { weakerThan } from './levels.ts';
 import type { Question } from './question.ts';
+import type { ObjectKind } from './recorder.ts';
 import type { Anomaly, Violation } from './report.ts';
 import { ABORTED, NEVER, READ, READ_OWN, type Transactions } from './versions/transactions.ts';
 
@@ -15,6 +16,7 @@ export const lacksEvidence = (why: string | null): boolean => why?.endsWith(NOTH
 
 interface Judged {
   readonly transactions: Transactions;
+  readonly kind: ObjectKind;
   readonly examined: Examined;
   readonly graph: Graph;
   readonly question: Question;
@@ -43,7 +45,11 @@ export function doubtOf(judged: Judged): string | null {
   const [doubt, ...others] = judged.transactions.doubts;
   if (judged.transactions.doubts.length > 0 && !judged.isProved) {
     const more = others.length === 0 ? '' : `, and ${formatCount(others.length)} more cases`;
-    return `${doubt}, so it is unknown which write each read saw${more}; write each value to its key only once`;
+    const remedy =
+      judged.kind === 'closed-predicate'
+        ? 'change each key only once after `init`, to a new value'
+        : 'write each value to its key only once';
+    return `${doubt}, so it is unknown which write each read saw${more}; ${remedy}`;
   }
   const missing = missingIn(judged);
   if (missing !== undefined) return `${missing}, ${NOTHING_TO_JUDGE}`;

@@ -20,12 +20,11 @@ import { doubtOf, examinedIn } from './doubts.ts';
 import { Explainer } from './explain.ts';
 import { Footprints } from './graph/footprints.ts';
 import { levels, strongestOf, TIMED, TIMELESS, weakestOf, type Level } from './levels.ts';
-import { Phantoms } from './phantoms.ts';
 import { StepRecorder, TransactionRecorder, type ObjectKind, type Recorded } from './recorder.ts';
 import { questionOf } from './question.ts';
 import { AnomalyReport, type Anomaly, type Violation } from './report.ts';
 import { decideRepeated } from './repeated-values/index.ts';
-import { decideQuestion, findingsOf, levelsOf } from './scope.ts';
+import { allowPhantoms, decideQuestion, findingsOf, levelsOf } from './scope.ts';
 import { summaryOf } from './summary.ts';
 import type { ContentOptions } from './versions/transactions.ts';
 
@@ -115,16 +114,16 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   const areLists = kind === 'list-append';
   const remainingMs = (): number => timeoutMs - (performance.now() - begun);
   const inquiry = { transactions, footprints, scale, question, kind, assume, othersMs, remainingMs };
-  const { judge, graph, lost } = decideQuestion(inquiry);
-  const phantoms = new Phantoms(transactions, footprints, judge.known);
-  const lenient = phantoms.allow(judge.verdicts, scale);
+  const decision = decideQuestion(inquiry);
+  const { judge, graph, lost, assumed } = decision;
+  const withoutPhantoms = allowPhantoms(inquiry, decision);
+  const lenient = judge.verdicts;
   const init = kind === 'rw-register' ? (options.init ?? null) : null;
   const decided =
     transactions.doubts.length === 0 ? lenient : decideRepeated(recorded, inquiry, init, lenient);
   const report = new AnomalyReport(
-    new Explainer(transactions, footprints, contents, areLists),
+    new Explainer({ transactions, footprints, contents, areLists, assumed }),
     question.order,
-    phantoms,
   );
   for (const found of findingsOf(inquiry)) report.addFindings(found);
   const isAnswered =
@@ -135,7 +134,7 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
     asked: question.order,
     isWanted: (level) => !isAnswered && judge.verdicts.get(scale.nameOf(level) ?? level) !== true,
     lost,
-    withoutPhantoms: phantoms.others,
+    withoutPhantoms,
   });
   for (const found of cycles) report.addCycle(found, found.cycle);
   const verdicts = Object.fromEntries(
@@ -154,7 +153,7 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
   const why =
     valid === false
       ? null
-      : doubtOf({ transactions, examined, graph, question, anomalies, violated, isProved });
+      : doubtOf({ transactions, kind, examined, graph, question, anomalies, violated, isProved });
   const outcome = {
     valid: why === null ? valid : 'unknown',
     why:
@@ -188,6 +187,6 @@ export function judgeTransactions(recorded: Recorded, options: IsolationOptions)
 function limitOf(remainingMs: number, undecided: readonly Level[]): string {
   if (remainingMs <= 0) return TIMED_OUT;
   return undecided.some((level) => level === 'monotonic-view' || level === 'update-serializable')
-    ? 'the likely order of the writes does not prove the isolation level, and other orders were not tried'
+    ? 'the likely order of the writes does not prove the isolation level, and there are too many others to try'
     : 'the search would take too long or too much memory';
 }

@@ -1,5 +1,6 @@
 /** Lost updates: two transactions read the same version of a key, and both replaced it. */
 import { show } from '../../harness/history/words.ts';
+import { groupBy } from './columns.ts';
 import type { Footprints } from './graph/footprints.ts';
 import type { Level } from './levels.ts';
 import { nameOfKey } from './versions/read-findings.ts';
@@ -15,8 +16,8 @@ interface LostUpdate {
 }
 
 const NONE = -1;
-/** The transaction has not read the key, or has already written it. */
-const UNREAD = -1;
+/** The transaction has already written the key. */
+const WRITTEN = -2;
 
 /** Adds the lost updates to the findings. Returns the pairs of transactions involved, as `pairOf` encodes them. */
 export function findLostUpdates(transactions: Transactions, footprints: Footprints): ReadonlySet<string> {
@@ -39,29 +40,40 @@ export function pairOf(one: number, other: number): string {
 /** Calls `report` for each transaction that replaced a version after another one had done so. */
 function forEachLost(
   transactions: Transactions,
-  { versions }: Footprints,
+  { versions, keyOf }: Footprints,
   report: (lost: LostUpdate) => void,
 ): void {
   const { steps, keys } = transactions;
+  const { seen, readStep, foundBy } = versions;
   const seenAt = new Int32Array(steps.key.length).fill(NONE);
-  for (let read = 0; read < versions.seen.length; read++)
-    seenAt[versions.readStep[read]] = versions.seen[read];
+  for (let read = 0; read < seen.length; read++) seenAt[readStep[read]] = seen[read];
+  const readsAt = foundBy && groupBy(readStep, steps.key.length);
   /** For each version, the first transaction that replaced it. */
   const replaced = new Int32Array(versions.writer.length).fill(NONE);
   /** For each key, the last transaction that used it, and the version that this transaction read before writing. */
   const user = new Int32Array(keys.size).fill(NONE);
   const latest = new Int32Array(keys.size);
+  const noteRead = (reader: number, key: number, version: number): void => {
+    if (user[key] !== reader || latest[key] !== WRITTEN) latest[key] = version;
+    user[key] = reader;
+  };
   for (let step = 0; step < steps.key.length; step++) {
-    const [key, writer] = [steps.key.at(step), steps.transaction.at(step)];
-    const isFirst = user[key] !== writer;
-    user[key] = writer;
-    if (steps.f.at(step) === READ) latest[key] = isFirst || latest[key] !== UNREAD ? seenAt[step] : UNREAD;
-    else if (isFirst) latest[key] = UNREAD;
-    else if (steps.f.at(step) === WRITE && latest[key] !== UNREAD && transactions.tookEffect(writer)) {
-      const version = latest[key];
-      latest[key] = UNREAD;
-      if (replaced[version] === NONE) replaced[version] = writer;
-      else report({ key, version, writers: [replaced[version], writer] });
+    const key = steps.key.at(step);
+    const by = steps.transaction.at(step);
+    const found = foundBy?.(step);
+    if (found !== undefined && readsAt !== undefined) {
+      // A predicate read has read the keys that it returned.
+      for (const returned of found.keys()) noteRead(by, returned, NONE);
+      for (const read of readsAt.places.subarray(readsAt.starts[step], readsAt.starts[step + 1]))
+        if (found.has(keyOf[seen[read]])) noteRead(by, keyOf[seen[read]], seen[read]);
+    } else if (steps.f.at(step) === READ) noteRead(by, key, seenAt[step]);
+    else if (steps.f.at(step) === WRITE) {
+      const version = user[key] === by ? latest[key] : NONE;
+      user[key] = by;
+      latest[key] = WRITTEN;
+      if (version < 0) continue;
+      if (replaced[version] === NONE) replaced[version] = by;
+      else report({ key, version, writers: [replaced[version], by] });
     }
   }
 }

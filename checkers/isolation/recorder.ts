@@ -15,7 +15,7 @@ import { show } from '../../harness/history/words.ts';
 import { findContradiction } from '../common/responses.ts';
 import { WRONG_RESPONSE } from './anomalies.ts';
 import { Lists } from './versions/lists.ts';
-import { isInit, needsPredicates, Predicates } from './versions/predicates.ts';
+import { findInitContradiction, isInit, needsPredicates, Predicates } from './versions/predicates.ts';
 import { Registers } from './versions/registers.ts';
 import {
   ABORTED,
@@ -119,6 +119,8 @@ export class TransactionRecorder {
     const open = this.#open.get(process);
     if (open === undefined) this.#open.set(process, { transaction, entry });
     else {
+      // An invocation that was never completed may have taken effect.
+      if (open.entry !== undefined) this.#leave(open.transaction, open.entry);
       open.transaction = transaction;
       open.entry = entry;
     }
@@ -126,18 +128,26 @@ export class TransactionRecorder {
 
   #complete(entry: Operation, process: number, contents: Contents): void {
     const open = this.#open.get(process);
-    if (open?.entry === undefined) return;
+    if (open?.entry === undefined) {
+      if (entry.type !== 'ok') return;
+      throw new UsageError(
+        `operation ${entry.index} completes a transaction that client ${process} did not invoke; ` +
+          'record an invocation before each completion',
+      );
+    }
     const { transaction, entry: invocation } = open;
     open.entry = undefined;
     if (entry.type === 'fail') this.transactions.returned.set(transaction, ABORTED);
     if (entry.type === 'ok') this.transactions.returned.set(transaction, entry.index);
+    const hasSucceeded = entry.type === 'ok';
+    const compare = isInit(invocation) ? findInitContradiction : findContradiction;
+    const how = hasSucceeded ? compare(invocation, entry) : undefined;
+    if (how !== undefined) this.#addWrongResponse(transaction, how);
     // The invocation of `init` names all keys. Its completion may leave some out.
-    if (entry.type !== 'ok' || isInit(invocation)) {
+    if (!hasSucceeded || isInit(invocation)) {
       this.#leave(transaction, invocation);
       return;
     }
-    const how = findContradiction(invocation, entry);
-    if (how !== undefined) this.#addWrongResponse(transaction, how);
     this.transactions.firstStep.set(transaction, this.transactions.steps.key.length);
     for (const step of this.#stepsOf(entry, transaction)) {
       const key = this.#keyOf(entry, step);

@@ -7,7 +7,6 @@ import type { DependencyEvidence, Explainer, Naming, TransactionEvidence } from 
 import { EXPLAINED, type FindingKind } from './findings.ts';
 import { CONCLUDED, isOrder, SESSION } from './graph/graph.ts';
 import { LEVELS, weakerThan, type KnownOrder, type Level } from './levels.ts';
-import type { Phantoms } from './phantoms.ts';
 import { ORDER, type Refutation } from './version-orders/problem.ts';
 import type { Conclusion } from './visibility/conclusions.ts';
 
@@ -42,13 +41,11 @@ type GrowingAnomaly = Anomaly & { count: number; readonly examples: AnomalyExamp
 export class AnomalyReport {
   readonly #explainer: Explainer;
   readonly #asked: KnownOrder;
-  readonly #phantoms: Phantoms;
   readonly #anomalies = new Map<string, GrowingAnomaly>();
 
-  constructor(explainer: Explainer, asked: KnownOrder, phantoms: Phantoms) {
+  constructor(explainer: Explainer, asked: KnownOrder) {
     this.#explainer = explainer;
     this.#asked = asked;
-    this.#phantoms = phantoms;
   }
 
   get anomalies(): readonly Anomaly[] {
@@ -85,7 +82,8 @@ export class AnomalyReport {
       return { level, anomaly, example: this.#cycle(evidence.cycle, evidence.conclusions) };
     }
     if ('cycle' in evidence) {
-      const { name } = nameOf(evidence.cycle, this.#asked, this.#phantoms.isIn(evidence.cycle));
+      const hasPhantom = evidence.cycle.some((dependency) => this.#explainer.isPhantom(dependency));
+      const { name } = nameOf(evidence.cycle, this.#asked, hasPhantom);
       return { level, anomaly: name, example: this.#cycle(evidence.cycle) };
     }
     return this.#refuted(level, evidence);
@@ -117,10 +115,13 @@ export class AnomalyReport {
   #refuted(level: Level, { refutation, members, keys }: Refuted): Violation {
     const names = new Names();
     const told: DependencyEvidence[] = [];
+    let hasPhantom = false;
     const steps = (cycle: RefutedCycle): readonly DependencyEvidence[] => {
       const found = withoutDetours(cycle, (kind) => kind === ORDER).map(({ from, to, kind, key }) => {
         const dependency = { from: members[from], to: members[to], kind: kind === ORDER ? SESSION : kind };
-        return this.#explainer.dependency(dependency, names.of, key === undefined ? undefined : keys[key]);
+        const supposed = key === undefined ? undefined : keys[key];
+        hasPhantom ||= this.#explainer.isPhantom(dependency, supposed);
+        return this.#explainer.dependency(dependency, names.of, supposed);
       });
       told.push(...found);
       return found;
@@ -140,7 +141,7 @@ export class AnomalyReport {
     const explanation = inCase(refutation, 0);
     const isCycle = 'cycle' in refutation;
     const cycle = isCycle ? steps(refutation.cycle) : [];
-    const anomaly = isCycle ? nameOf(refutation.cycle, this.#asked, false).name : 'no-version-order';
+    const anomaly = isCycle ? nameOf(refutation.cycle, this.#asked, hasPhantom).name : 'no-version-order';
     return { level, anomaly, example: { explanation, transactions: this.#transactions(names, told), cycle } };
   }
 }

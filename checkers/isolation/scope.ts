@@ -6,11 +6,13 @@ import { firstSliceMs, limitTo } from '../common/turns.ts';
 import { Judge, type Case } from './decide.ts';
 import { hasDependency } from './doubts.ts';
 import type { FindingKind } from './findings.ts';
-import type { Assumptions } from './graph/assumptions.ts';
+import { findAssumedOrder, type Assumptions, type VersionPair } from './graph/assumptions.ts';
+import type { CyclicParts } from './graph/cyclic-parts.ts';
 import { dependencies, readsFrom } from './graph/dependencies.ts';
 import type { Graph } from './graph/graph.ts';
-import { levels, TIMED, weakerThan, type Level, type Pattern } from './levels.ts';
+import { levels, strongerThan, TIMED, weakerThan, type Level, type Pattern } from './levels.ts';
 import { findLostUpdates } from './lost-updates.ts';
+import { ALLOW_PHANTOMS, removePhantoms } from './phantoms.ts';
 import type { Question } from './question.ts';
 import type { ObjectKind } from './recorder.ts';
 import { NO_WRITER } from './versions/versions.ts';
@@ -35,6 +37,7 @@ interface Decided {
   readonly graph: Graph;
   /** The pairs of transactions that lost an update. */
   readonly lost: ReadonlySet<string>;
+  readonly assumed: readonly VersionPair[];
 }
 
 /** The levels that the answer speaks of, the weakest first. */
@@ -63,14 +66,14 @@ function decideCheaply(inquiry: Inquiry): Decided | undefined {
   if (!areWeak && !isSerial(inquiry)) return undefined;
   const graph = readsFrom(transactions, footprints, areWeak && order === 'real-time');
   if (!hasDependency(graph)) return undefined;
-  const judge = judgeOf(inquiry, graph, true);
+  const judge = judgeOf(inquiry, { graph, assumed: [], lacksMisses: true });
   if (!areWeak) for (const level of levelsOf(inquiry).flatMap(weakerThan)) judge.verdicts.set(level, true);
   // Causality is slow with thousands of sessions, and a stronger level may then be quicker.
   const isSettled = judge.decide(
     asked,
     limitTo(firstSliceMs(transactions.steps.key.length), inquiry.remainingMs),
   );
-  return isSettled || inquiry.remainingMs() <= 0 ? { judge, graph, lost: new Set() } : undefined;
+  return isSettled || inquiry.remainingMs() <= 0 ? { judge, graph, lost: new Set(), assumed: [] } : undefined;
 }
 
 /**
@@ -92,23 +95,56 @@ function isSerial({ transactions: { firstStep, findings }, footprints }: Inquiry
 }
 
 function decideAny(inquiry: Inquiry): Decided {
-  const { transactions, footprints, scale, question, kind, assume, othersMs, remainingMs } = inquiry;
+  const { transactions, footprints, scale, assume } = inquiry;
   const lost = findLostUpdates(transactions, footprints);
-  const graph = dependencies(transactions, footprints, assume, scale === TIMED);
-  const judge = judgeOf(inquiry, graph, false);
-  const all = levelsOf(inquiry);
+  const assumed = findAssumedOrder(transactions, footprints, assume);
+  const graph = dependencies(transactions, footprints, assumed, scale === TIMED);
+  const judge = judgeOf(inquiry, { graph, assumed, lacksMisses: false });
+  decideLevels(judge, inquiry, levelsOf(inquiry));
+  return { judge, graph, lost, assumed };
+}
+
+function decideLevels(judge: Judge, inquiry: Inquiry, all: readonly Level[]): void {
+  const { transactions, question, othersMs, remainingMs } = inquiry;
   const briefMs = OTHERS_SLICES * firstSliceMs(transactions.steps.key.length);
   const briefly = limitTo(briefMs, remainingMs);
   // One violated level settles the verdict, so the other requested ones must not take long.
   const hasFailed = (): boolean => question.asked.some((level) => judge.verdicts.get(level) === false);
-  // The result about phantoms rests on all levels.
-  const wanted = kind === 'closed-predicate' ? all : [...question.asked, ...question.without];
+  const wanted = [...question.asked, ...question.without];
   judge.decide(wanted, () => (hasFailed() ? briefly() : remainingMs()), all);
   judge.decide(all, limitTo(othersMs ?? briefMs, remainingMs));
-  return { judge, graph, lost };
 }
 
-function judgeOf(inquiry: Inquiry, graph: Graph, lacksMisses: boolean): Judge {
+/**
+ * Corrects the verdicts of the levels that allow phantoms, by deciding them again on the history without phantoms.
+ * Returns the transactions that lie on cycles of that history.
+ */
+export function allowPhantoms(inquiry: Inquiry, { judge, assumed }: Decided): CyclicParts {
+  const { transactions, scale, question } = inquiry;
+  const open = levelsOf(inquiry).filter(
+    (level) => ALLOW_PHANTOMS.includes(level) && judge.verdicts.get(level) !== true,
+  );
+  if (open.length === 0 && judge.known.of('real-time').part.nodes === 0) return judge.known;
+  const footprints = removePhantoms(inquiry.footprints);
+  if (footprints === inquiry.footprints) return judge.known;
+  const asked = question.asked.filter((level) => open.includes(level));
+  const lenient = { ...inquiry, footprints, question: { ...question, asked, without: [] } };
+  const graph = dependencies(transactions, footprints, assumed, scale === TIMED);
+  const second = judgeOf(lenient, { graph, assumed, lacksMisses: false });
+  decideLevels(second, lenient, open);
+  for (const level of ALLOW_PHANTOMS.filter((one) => judge.verdicts.get(one) !== true)) {
+    const valid = second.verdicts.get(level);
+    const evidence = second.evidence.get(level);
+    judge.verdicts.delete(level);
+    judge.evidence.delete(level);
+    if (valid === true) judge.verdicts.set(level, true);
+    if (valid === false) for (const one of strongerThan(level)) judge.verdicts.set(one, false);
+    if (evidence !== undefined) judge.evidence.set(level, evidence);
+  }
+  return second.known;
+}
+
+function judgeOf(inquiry: Inquiry, edges: Pick<Case, 'graph' | 'assumed' | 'lacksMisses'>): Judge {
   const excluded = findingsOf(inquiry).flatMap(({ excludes }) => excludes);
-  return new Judge({ ...inquiry, graph, lacksMisses, areLists: inquiry.kind === 'list-append' }, excluded);
+  return new Judge({ ...inquiry, ...edges, areLists: inquiry.kind === 'list-append' }, excluded);
 }

@@ -43,6 +43,11 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   // Only the exit code was recorded.
   'list-append/paper-example.json': 'G-single-item',
   'list-append/gh-30.json': 'G2-item',
+  // Elle does not count the rows that a predicate read returns as reads of these keys.
+  'closed-predicate/g1c-multi-key-delete.json': 'G-single-item',
+  // Elle lets a predicate read miss the writes of its own transaction.
+  'closed-predicate/g1c-predicate-read-seen.json': 'G1c,internal',
+  'closed-predicate/g2-predicate-read-unseen.json': 'G2,internal,strong-snapshot-isolation-cycle-exists',
 };
 
 /** Elle's remark on a history without dependencies. */

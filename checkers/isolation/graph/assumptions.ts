@@ -28,7 +28,7 @@ export interface Assumptions {
   readonly transactionOrder?: readonly number[];
 }
 
-type Pair = readonly [earlier: number, later: number];
+export type VersionPair = readonly [earlier: number, later: number];
 
 /**
  * The first and the last version of a key that a transaction read or wrote. Only an external read counts: one that is
@@ -40,21 +40,28 @@ interface Touch {
   readonly last: number;
 }
 
-/** Adds the edges that follow from the assumptions. */
-export function addAssumed(
-  graph: GraphBuilder,
+/** The pairs of versions whose order follows from the assumptions. Adds contradictions to the findings. */
+export function findAssumedOrder(
   transactions: Transactions,
   footprints: Footprints,
   assumptions: Assumptions,
-): void {
+): readonly VersionPair[] {
   const pairs = assumedPairs(transactions, footprints, assumptions);
+  return pairs.length === 0 ? pairs : withoutContradictions(transactions, footprints, pairs);
+}
+
+/** Adds the edges that follow from the assumed order. */
+export function addAssumed(
+  graph: GraphBuilder,
+  { versions }: Footprints,
+  pairs: readonly VersionPair[],
+): void {
   if (pairs.length === 0) return;
-  const { versions } = footprints;
   const readers = new Map<number, number[]>();
   for (const [read, version] of versions.seen.entries()) {
     addTo(readers, version, versions.reader[read]);
   }
-  for (const [earlier, later] of withoutContradictions(transactions, footprints, pairs)) {
+  for (const [earlier, later] of pairs) {
     const [from, to] = [versions.writer[earlier], versions.writer[later]];
     if (to === NO_WRITER) continue;
     if (from !== NO_WRITER) graph.add(from, to, WW);
@@ -66,8 +73,8 @@ function assumedPairs(
   transactions: Transactions,
   footprints: Footprints,
   { writesFollowReads, sequentialKeys, linearizableKeys, transactionOrder }: Assumptions,
-): readonly Pair[] {
-  const pairs: Pair[] = [];
+): readonly VersionPair[] {
+  const pairs: VersionPair[] = [];
   const add = (earlier: number, later: number): void => {
     if (earlier !== later) pairs.push([earlier, later]);
   };
@@ -164,8 +171,8 @@ function addRealTime(transactions: Transactions, touches: readonly Touch[], add:
 function withoutContradictions(
   { findings, keys }: Transactions,
   { versions, keyOf }: Footprints,
-  pairs: readonly Pair[],
-): readonly Pair[] {
+  pairs: readonly VersionPair[],
+): readonly VersionPair[] {
   const builder = new GraphBuilder(versions.writer.length);
   for (const [earlier, later] of pairs) builder.add(earlier, later, WW);
   const contradictory = new Set<number>();

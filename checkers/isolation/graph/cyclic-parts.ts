@@ -3,9 +3,9 @@
  * cycles, so each part is cut out of the next larger one. Components are cached once they are found.
  */
 import { getOrInsert } from '../../../harness/base/collections.ts';
-import { cyclicComponents } from './components.ts';
+import { cyclicComponents, type Rules } from './components.ts';
 import { CycleSearch, cyclicPart, type Cycle, type CyclicPart } from './cycles.ts';
-import { RW } from './graph.ts';
+import { CONCLUDED, RW, WR, WW, WW_UNSURE } from './graph.ts';
 import type { KnownOrder } from '../levels.ts';
 import { rulesOf, type PathPattern } from './rules.ts';
 
@@ -29,6 +29,15 @@ export class SearchedPart {
   componentsOf(pattern: PathPattern, order: KnownOrder): readonly Int32Array[] {
     const name = `${pattern} ${order}`;
     return getOrInsert(this.#found, name, () => cyclicComponents(this.part, rulesOf(pattern, order)));
+  }
+
+  /** A cycle of the component. Undefined if the search reached its limit. */
+  anyCycleIn(component: Int32Array, rules: Rules): Cycle | undefined {
+    for (const first of [CONCLUDED, RW, WR, WW, WW_UNSURE]) {
+      const cycle = this.search.in(component, rules, first);
+      if (cycle !== undefined) return cycle;
+    }
+    return undefined;
   }
 
   /** A cycle with exactly one anti-dependency. `unknown` if the search reached its limit. */

@@ -2,7 +2,7 @@
  * Builds the graph of dependencies from the versions of the keys and from the order of the transactions. The number of
  * edges is linear in the number of steps.
  */
-import { addAssumed, type Assumptions } from './assumptions.ts';
+import { addAssumed, type VersionPair } from './assumptions.ts';
 import type { Footprints } from './footprints.ts';
 import { GraphBuilder, ONWARD, REAL_TIME, RW, SESSION, WR, WW, WW_UNSURE, type Graph } from './graph.ts';
 import { NEVER, type Transactions } from '../versions/transactions.ts';
@@ -14,7 +14,7 @@ const NONE = -1;
 export function dependencies(
   transactions: Transactions,
   footprints: Footprints,
-  assumptions: Assumptions,
+  assumed: readonly VersionPair[],
   isTimed: boolean,
 ): Graph {
   const { reader, writer } = footprints.versions;
@@ -22,7 +22,7 @@ export function dependencies(
   const expected = 2 * reader.length + writer.length + 3 * transactions.length;
   const graph = new GraphBuilder(transactions.length, expected);
   addVersions(graph, transactions, footprints.versions);
-  addAssumed(graph, transactions, footprints, assumptions);
+  addAssumed(graph, footprints, assumed);
   addSessions(graph, transactions);
   if (isTimed) addRealTime(graph, transactions);
   return graph.end();
@@ -51,7 +51,7 @@ function addVersions(graph: GraphBuilder, transactions: Transactions, versions: 
   const next = new Int32Array(writer.length).fill(NO_WRITER);
   for (let key = 0; key < keys; key++) {
     const order = new WriteOrder(graph, transactions);
-    for (let version = first[key] + 1; version < ordered[key]; version++) {
+    for (let version = first[key]; version < ordered[key]; version++) {
       if (writer[version] !== NO_WRITER) order.add([writer[version]]);
       latest[version] = order.latest;
     }

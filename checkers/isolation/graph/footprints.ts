@@ -17,14 +17,15 @@ interface Reads extends Accesses {
 export class Footprints {
   readonly versions: Versions;
   readonly keyOf: Int32Array;
-  readonly #transactions: number;
+  /** The number of transactions. */
+  readonly transactions: number;
   /** Built on first use, because many checks do not need them. */
   #reads: Reads | undefined;
   #writes: Accesses | undefined;
 
   constructor(versions: Versions, transactions: number) {
     this.versions = versions;
-    this.#transactions = transactions;
+    this.transactions = transactions;
     this.keyOf = new Int32Array(versions.writer.length);
     for (let key = 0; key < versions.keys; key++) {
       this.keyOf.fill(key, versions.first[key], versions.first[key + 1]);
@@ -34,7 +35,7 @@ export class Footprints {
   /** Their `places` are indices into `versions.reader`. */
   get reads(): Reads {
     if (this.#reads !== undefined) return this.#reads;
-    const groups = groupBy(this.versions.reader, this.#transactions);
+    const groups = groupBy(this.versions.reader, this.transactions);
     const version = gather(this.versions.seen, groups.places);
     const source = gather(this.versions.writer, version);
     for (let read = source.indexOf(NO_WRITER); read >= 0; read = source.indexOf(NO_WRITER, read + 1)) {
@@ -45,7 +46,7 @@ export class Footprints {
 
   get writes(): Accesses {
     if (this.#writes !== undefined) return this.#writes;
-    const groups = groupBy(this.versions.writer, this.#transactions);
+    const groups = groupBy(this.versions.writer, this.transactions);
     return (this.#writes = { ...groups, key: gather(this.keyOf, groups.places), version: groups.places });
   }
 

@@ -3,15 +3,15 @@
  * the cycles with at most one anti-dependency, in a graph of its own.
  *
  * A cycle of known edges refutes a level. Where the order of some versions is unknown, one order without a cycle proves
- * it, and `withLikelyOrder` guesses one.
+ * it, and view-orders.ts searches for one.
  */
-import { counting, gather, inverse } from '../columns.ts';
+import { counting, gather } from '../columns.ts';
 import { WRITE, type Transactions } from '../versions/transactions.ts';
 import { NO_WRITER, type Versions } from '../versions/versions.ts';
 import { cyclicComponents } from './components.ts';
 import { cyclicPart, type Cycle } from './cycles.ts';
 import { SearchedPart } from './cyclic-parts.ts';
-import { Footprints } from './footprints.ts';
+import type { Footprints } from './footprints.ts';
 import {
   CONCLUDED,
   edgeOf,
@@ -26,10 +26,9 @@ import {
   type Graph,
 } from './graph.ts';
 import { rulesOf } from './rules.ts';
-import { sortNodes } from './sorting.ts';
 import type { KnownOrder } from '../levels.ts';
 
-interface Dependencies {
+export interface Dependencies {
   readonly transactions: Transactions;
   readonly footprints: Footprints;
   readonly graph: Graph;
@@ -118,37 +117,9 @@ export function cycleIn(view: View, given: Dependencies, order: KnownOrder): Cyc
   const cycle =
     component === undefined
       ? searched.singleMiss(order)
-      : (searched.search.in(component, rulesOf('no-rw', order), CONCLUDED) ?? 'unknown');
+      : (searched.anyCycleIn(component, rulesOf('no-rw', order)) ?? 'unknown');
   if (typeof cycle !== 'object') return cycle;
   return cycle
     .filter(({ from, to }) => from !== to)
     .map((edge) => (edge.kind === CONCLUDED ? { ...edge, kind: RW } : edge));
-}
-
-/**
- * Puts all versions into the order in which their writers returned, as far as the graph's edges allow that.
- * The graph must have no cycle without anti-dependencies.
- */
-export function withLikelyOrder(
-  { transactions, footprints }: Dependencies,
-  graph: Graph,
-  order: KnownOrder,
-): Footprints {
-  const { versions } = footprints;
-  const { keys, first, ordered, writer } = versions;
-  const endOf = (node: number): number => (node < transactions.length ? transactions.returned.at(node) : 0);
-  const preferred = counting(graph.nodes).sort((one, other) => endOf(one) - endOf(other));
-  const rank = inverse(sortNodes(graph, rulesOf('no-rw', order), preferred));
-  const old = counting(writer.length);
-  for (let key = 0; key < keys; key++) {
-    old.subarray(ordered[key], first[key + 1]).sort((one, other) => rank[writer[one]] - rank[writer[other]]);
-  }
-  const sorted: Versions = {
-    ...versions,
-    ordered: first.subarray(1),
-    writer: gather(writer, old),
-    seen: gather(inverse(old), versions.seen),
-    valueOf: (version) => versions.valueOf(old[version]),
-  };
-  return new Footprints(sorted, transactions.length);
 }

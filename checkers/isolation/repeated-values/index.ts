@@ -1,10 +1,10 @@
 /**
  * Decides levels for a history in which a read does not tell which write it saw, because a value was written twice, or
- * the initial value was written again as a delete. A level holds if it does for some choice of these writes.
+ * several versions explain why a read did not find a key. A level holds if it does for some choice of these writes.
  *
  * A serial order settles all levels (serial-order.ts). Without one, a search chooses a source for one read after
- * another (sources.ts), and goes back when the reads so far violate the level. Each choice costs a whole check, so only
- * small histories and obvious violations are decided. The work has a fixed limit, whatever the timeout.
+ * another (sources.ts, predicate-sources.ts), and goes back when the reads so far violate the level. Each choice costs
+ * a whole check, so only small histories and obvious violations are decided. The work has a fixed limit.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import type { Validity } from '../../../harness/history/checker.ts';
@@ -12,13 +12,16 @@ import { show } from '../../../harness/history/words.ts';
 import { limitTo } from '../../common/turns.ts';
 import { Footprints } from '../graph/footprints.ts';
 import { levels, strongerThan, weakerThan, weakestOf, type Level } from '../levels.ts';
+import { ALLOW_PHANTOMS, removePhantoms } from '../phantoms.ts';
 import { questionOf } from '../question.ts';
 import type { Recorded } from '../recorder.ts';
 import { decideQuestion, levelsOf, type Inquiry } from '../scope.ts';
+import { AMBIGUOUS_MAX } from '../versions/predicate-reads.ts';
 import { Predicates } from '../versions/predicates.ts';
 import { nameOfKey } from '../versions/read-findings.ts';
+import { PredicateSources } from './predicate-sources.ts';
 import { findObstacle } from './serial-order.ts';
-import { Sources, type Sighting } from './sources.ts';
+import { Sources, type Choices, type Sighting } from './sources.ts';
 
 /** The steps that all checks may have together: for each requested level, and for all other levels. */
 const WORK = { asked: 4_000_000, others: 400_000 };
@@ -41,14 +44,16 @@ export function decideRepeated(
   const { transactions, contents } = recorded;
   const { assume, question, othersMs, remainingMs } = inquiry;
   const verdicts = new Map([...lenient].filter(([, valid]) => valid === false));
-  if (contents instanceof Predicates && !contents.areRegisters) return verdicts;
   const obstacle = findObstacle(recorded, init, remainingMs);
   if (obstacle === undefined && verdicts.size === 0 && assume.transactionOrder === undefined)
     return new Map(levels.map((level) => [level, true]));
   // Lists whose reads disagree have no places that all reads share.
   const isForked = transactions.findings.kinds.some(({ name }) => name === 'incompatible-order');
   if (isForked || transactions.steps.key.length > STEPS_MAX) return verdicts;
-  const search = new SourceSearch(new Sources(recorded, init), inquiry, obstacle);
+  const isSearched = contents instanceof Predicates;
+  if (isSearched && contents.reads.ambiguous.length === AMBIGUOUS_MAX) return verdicts;
+  const sources = isSearched ? new PredicateSources(recorded, contents) : new Sources(recorded, init);
+  const search = new SourceSearch(sources, inquiry, obstacle);
   const culprits = new Map<Level, readonly Sighting[]>();
   const decide = (level: Level, budget: Budget): void => {
     const valid = verdicts.has(level) ? 'unknown' : search.decide(level, budget);
@@ -73,11 +78,11 @@ function addFinding({ transactions }: Recorded, level: Level, culprits: readonly
     return nearest.slice(0, READS_SHOWN);
   });
   const named = [...new Set([...readers, ...writes.map((write) => steps.transaction.at(write))])];
-  const reads = shown.map(
-    ({ step, value }, at) =>
-      `T${named.indexOf(readers[at]) + 1} read ${show(value)} from ${nameOfKey(keys.at(steps.key.at(step)))}`,
-  );
-  const why = `some values are not unique, but whichever writes the reads saw, the history violates ${level}`;
+  const reads = shown.map(({ key, value }, at) => {
+    const result = value === undefined ? 'did not find' : `read ${show(value)} from`;
+    return `T${named.indexOf(readers[at]) + 1} ${result} ${nameOfKey(keys.at(key))}`;
+  });
+  const why = `several writes fit some reads, but whichever writes the reads saw, the history violates ${level}`;
   findings.add('no-read-source', [level], named, () => [...new Set(reads), why].join('; '));
 }
 
@@ -89,13 +94,13 @@ interface Budget {
 const isSpent = ({ work, remainingMs }: Budget): boolean => work <= 0 || remainingMs() <= 0;
 
 class SourceSearch {
-  readonly #sources: Sources;
+  readonly #sources: Choices;
   readonly #inquiry: Inquiry;
   /** The ambiguous reads. One for which no source fitted moves to the front, so that its cause is found early. */
   #agenda: readonly Sighting[];
   #failed = new Set<Sighting>();
 
-  constructor(sources: Sources, inquiry: Inquiry, suspect: number | undefined) {
+  constructor(sources: Choices, inquiry: Inquiry, suspect: number | undefined) {
     const isSuspect = ({ step }: Sighting): number =>
       Number(inquiry.transactions.steps.transaction.at(step) === suspect);
     this.#sources = sources;
@@ -147,12 +152,12 @@ class SourceSearch {
   }
 
   #check(level: Level, budget: Budget): Validity {
-    const { transactions, contents, kind } = this.#sources.relabel();
+    const { transactions, versions } = this.#sources.resolve();
+    const footprints = new Footprints(versions, transactions.length);
     const { judge } = decideQuestion({
       ...this.#inquiry,
       transactions,
-      kind,
-      footprints: new Footprints(contents.versions(), transactions.length),
+      footprints: ALLOW_PHANTOMS.includes(level) ? removePhantoms(footprints) : footprints,
       question: questionOf({ consistency: [level] }, this.#inquiry.scale),
       othersMs: 0,
       remainingMs: budget.remainingMs,

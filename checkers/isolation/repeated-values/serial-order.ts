@@ -7,6 +7,8 @@ import { equal, type Json } from '../../../harness/base/json.ts';
 import { addTo } from '../../../harness/base/collections.ts';
 import type { Recorded } from '../recorder.ts';
 import { Lists } from '../versions/lists.ts';
+import type { Search } from '../versions/predicate-reads.ts';
+import { Predicates } from '../versions/predicates.ts';
 import { ABORTED, ASKED, NEVER, READ, WRITE } from '../versions/transactions.ts';
 
 const TRIES = { base: 500_000, perTransaction: 200 };
@@ -16,6 +18,15 @@ const TRIES_BETWEEN_LOOKS = 1024;
 function mix(one: number, other: number): number {
   const mixed = Math.imul(Math.imul(one + 1, 0x9e3779b1) ^ other, 0x85ebca6b);
   return Math.imul(mixed ^ (mixed >>> 15), 0xc2b2ae35) ^ (mixed >>> 13);
+}
+
+const searchAt = ({ contents }: Recorded, step: number): Search | undefined =>
+  contents instanceof Predicates ? contents.searches.get(step) : undefined;
+
+/** Whether the result of a predicate read allows that the key had this value. */
+function agrees({ predicate, found }: Search, key: number, value: Json): boolean {
+  const returned = found.get(key);
+  return returned === undefined ? !predicate.matches(value) : equal(returned, value);
 }
 
 /** A store that runs transactions one after another, and can undo the latest. */
@@ -63,6 +74,9 @@ class Store {
     const { transactions, contents } = this.#recorded;
     const { steps } = transactions;
     const isWrite = steps.f.at(step) === WRITE;
+    const search = searchAt(this.#recorded, step);
+    if (search !== undefined)
+      return this.#keys.every(({ values }, key) => agrees(search, key, values.at(-1) ?? null));
     if (!(contents instanceof Lists))
       return isWrite || equal(value, written.length === 0 ? this.#init : written[written.length - 1]);
     if (!isWrite) return equal(value, written);
@@ -173,20 +187,32 @@ class SerialSearch {
 
   /** A crashed transaction stays possible for ever, so it is tried only if an open one may need one of its writes. */
   *#listCandidates(open: readonly number[], next: number): Generator<number, undefined> {
-    const { transactions, contents, kind } = this.#recorded;
-    const { steps, firstStep, endStep } = transactions;
+    const { steps, firstStep, endStep } = this.#recorded.transactions;
     yield* open;
     for (const reader of open) {
       for (let step = firstStep.at(reader); step < endStep.at(reader); step++) {
-        const writes = this.#crashedWrites.get(steps.key.at(step));
-        if (writes === undefined) continue;
-        const isRead = (write: number): boolean =>
-          steps.f.at(step) === READ && equal(contents.valueOf(step), contents.valueOf(write));
-        yield* (kind === 'list-append' ? writes : writes.filter(isRead))
+        yield* this.#listCrashedWrites(step)
           .map((write) => steps.transaction.at(write))
           .filter((writer) => writer < next && this.#isPlaced[writer] === 0);
       }
     }
+  }
+
+  /** The writes of crashed transactions that this step may need. */
+  #listCrashedWrites(step: number): readonly number[] {
+    const { transactions, contents, kind } = this.#recorded;
+    const { steps } = transactions;
+    const search = searchAt(this.#recorded, step);
+    if (search !== undefined) {
+      return [...this.#crashedWrites].flatMap(([key, writes]) =>
+        writes.filter((write) => agrees(search, key, contents.valueOf(write))),
+      );
+    }
+    const writes = this.#crashedWrites.get(steps.key.at(step)) ?? [];
+    if (kind === 'list-append') return writes;
+    return writes.filter(
+      (write) => steps.f.at(step) === READ && equal(contents.valueOf(step), contents.valueOf(write)),
+    );
   }
 }
 

@@ -8,7 +8,8 @@ import type { Recorded } from '../recorder.ts';
 import { Lists } from '../versions/lists.ts';
 import { countSetups } from '../versions/register-versions.ts';
 import { Registers } from '../versions/registers.ts';
-import { ASKED, READ, READ_OWN, WRITE } from '../versions/transactions.ts';
+import { ASKED, READ, READ_OWN, WRITE, type Transactions } from '../versions/transactions.ts';
+import type { Versions } from '../versions/versions.ts';
 
 /** The source of a register's initial value. */
 const INITIAL = -1;
@@ -17,17 +18,40 @@ const INITIAL = -1;
 export interface Sighting {
   /** The first step that read it. */
   readonly step: number;
-  readonly value: Json;
-  /** The steps that wrote the value. Sightings of one value share this list. */
+  readonly key: number;
+  /** Undefined if a predicate read did not return the key. */
+  readonly value: Json | undefined;
+  /** The steps that may have written it. Sightings of one value share this list. */
   readonly writes: readonly number[];
   /** Undefined while none is chosen. */
   source: number | undefined;
 }
 
-export class Sources {
+/** A history whose reads tell which write they saw. */
+export interface Resolved {
+  readonly transactions: Transactions;
+  readonly versions: Versions;
+}
+
+/** What a search for sources can choose from. */
+export interface Choices {
   /** The sightings that have no source at first. */
-  readonly ambiguous: Sighting[] = [];
+  readonly ambiguous: readonly Sighting[];
   /** The number of values that were read or written. */
+  readonly size: number;
+  /** The possible sources, the likeliest first. */
+  listCandidates(sighting: Sighting): readonly number[];
+  /** The history with the chosen sources. It lacks the reads without a source, which could only add anomalies. */
+  resolve(): Resolved;
+}
+
+/** The latest write before the read comes first. Steps are numbered in the order of completions. */
+export function sortByLikelihood(writes: readonly number[], read: number): number[] {
+  return [...writes.filter((write) => write < read).reverse(), ...writes.filter((write) => write > read)];
+}
+
+export class Sources implements Choices {
+  readonly ambiguous: Sighting[] = [];
   readonly size: number;
   readonly #recorded: Recorded;
   /** By reading step. */
@@ -69,27 +93,24 @@ export class Sources {
   }
 
   #sight(step: number, value: Json, writes: readonly number[]): Sighting {
-    const sighting = { step, value, writes, source: writes.length === 1 ? writes[0] : undefined };
+    const key = this.#recorded.transactions.steps.key.at(step);
+    const sighting = { step, key, value, writes, source: writes.length === 1 ? writes[0] : undefined };
     if (sighting.source === undefined) this.ambiguous.push(sighting);
     return sighting;
   }
 
-  /** The possible sources, the likeliest first. Steps are numbered in the order of completions. */
   listCandidates({ step, writes }: Sighting): readonly number[] {
     const { transactions, kind } = this.#recorded;
     // An append fills only one place.
     const taken = new Set(kind === 'list-append' ? this.#alike.get(writes)?.map(({ source }) => source) : []);
     const ordered =
-      kind === 'list-append'
-        ? writes.filter((write) => !taken.has(write))
-        : [...writes.filter((write) => write < step).reverse(), ...writes.filter((write) => write > step)];
+      kind === 'list-append' ? writes.filter((write) => !taken.has(write)) : sortByLikelihood(writes, step);
     const hasAborted = (write: number): number =>
       Number(write !== INITIAL && transactions.hasAborted(transactions.steps.transaction.at(write)));
     return ordered.sort((one, other) => hasAborted(one) - hasAborted(other));
   }
 
-  /** The history with unique values. It lacks the reads without a source, which could only add anomalies. */
-  relabel(): Recorded {
+  resolve(): Resolved {
     const { steps } = this.#recorded.transactions;
     const transactions = this.#recorded.transactions.withoutSteps();
     const areLists = this.#recorded.kind === 'list-append';
@@ -106,6 +127,6 @@ export class Sources {
         contents.read(by, key, areLists ? sources : sources[0]);
       else transactions.addStep(by, key, ASKED, 0);
     }
-    return { transactions, contents, kind: areLists ? 'list-append' : 'rw-register' };
+    return { transactions, versions: contents.versions() };
   }
 }

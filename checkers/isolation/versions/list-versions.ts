@@ -10,7 +10,8 @@ import { addTo } from '../../../harness/base/collections.ts';
 import { equal, type Json } from '../../../harness/base/json.ts';
 import type { Values } from '../../common/values.ts';
 import { groupBy, Ints, sortedBy, type Groups } from '../columns.ts';
-import { ReadFindings } from './read-findings.ts';
+import { forkOf, ReadFindings } from './read-findings.ts';
+import { filterCommitted, settleLongest, sharedLength, type KeepCommitted } from './stray-lists.ts';
 import { READ, WRITE, type Transactions } from './transactions.ts';
 import { NO_WRITER, VersionBuilder, type Versions } from './versions.ts';
 
@@ -59,6 +60,8 @@ interface KnownElements {
   readonly shown: ReadonlySet<number>;
   /** The rank of the step that appended each element. */
   readonly ranks: ReadonlyMap<number, number>;
+  readonly keepCommitted: KeepCommitted;
+  readonly committed: List;
 }
 
 class ListVersions {
@@ -128,7 +131,11 @@ class ListVersions {
 
   /** Finds each appended element in the longest read, and records the crashed transactions that took effect. */
   #findPlaces(key: number, state: ReadList): void {
-    if (state.strays.size > 0) this.#settleLongest(key, state);
+    if (state.strays.size > 0) {
+      const steps = this.#stepsOf(key);
+      const reads = steps.filter((step) => this.#transactions.steps.f.at(step) === READ);
+      settleLongest(this.#lists, key, reads, filterCommitted(this.#transactions, this.#lists, steps));
+    }
     const { elements } = this.#lists;
     const shown = state.longest.map((element) => elements.idOf(element));
     this.#enterPlaces(key, shown);
@@ -178,19 +185,9 @@ class ListVersions {
     if (unclear.size > 0) this.#unclear.set(key, unclear);
   }
 
-  /** If a stray read is longer than the reads that agree, it becomes the longest read, and they may become strays. */
-  #settleLongest(key: number, state: ReadList): void {
-    const { longest, strays } = state;
-    const best = [...strays.values()].reduce((one, other) => (other.length > one.length ? other : one));
-    if (best.length <= longest.length) return;
-    const steps: number[] = [];
-    this.#each(key, READ, (rank) => void steps.push(this.#stepAt(rank)));
-    this.#lists.replaceLongest(key, best, steps);
-    const shared = sharedLength(longest, best);
-    this.#each(key, READ, (rank) => {
-      const [step, length] = [this.#stepAt(rank), this.#argument[rank]];
-      if (length > shared && !strays.has(step)) strays.set(step, longest.slice(0, length));
-    });
+  #stepsOf(key: number): Int32Array {
+    const { starts, places } = this.#groups;
+    return places.subarray(starts[key], starts[key + 1]);
   }
 
   #makeVersions(key: number, state: ReadList): void {
@@ -280,7 +277,7 @@ class ListVersions {
         this.#findings.halfway(key, reader, writer, state.longest[length - 1]);
       } else this.#builder.read(reader, places.versions[length], this.#stepAt(rank));
     });
-    this.#findFutureReads(key);
+    this.#findFutureReads(key, state);
     if (wrong.length > 0) this.#findDirtyUpdates(key, state, places, wrong);
   }
 
@@ -300,13 +297,22 @@ class ListVersions {
     const shown = new Set(states[key].longest.map((element) => elements.idOf(element)));
     const ranks = new Map<number, number>();
     this.#each(key, WRITE, (rank) => void ranks.set(this.#argument[rank], rank));
-    return { reader: this.#readerOf(key), shown, ranks };
+    const keepCommitted = filterCommitted(this.#transactions, this.#lists, this.#stepsOf(key));
+    return {
+      reader: this.#readerOf(key),
+      shown,
+      ranks,
+      keepCommitted,
+      committed: keepCommitted(states[key].longest),
+    };
   }
 
   /** A list that disagrees with the longest one tells nothing about the order, but its elements may be wrong too. */
-  #addStray(key: number, reader: number, list: List, { reader: other, shown, ranks }: KnownElements): void {
+  #addStray(key: number, reader: number, list: List, known: KnownElements): void {
+    const { reader: other, shown, ranks, keepCommitted, committed } = known;
     const { elements, states } = this.#lists;
-    this.#findings.incompatible(key, reader, list, other, states[key].longest);
+    const isCommitted = forkOf(keepCommitted(list), committed) >= 0;
+    this.#findings.incompatible(key, reader, list, other, states[key].longest, isCommitted);
     for (const element of list) {
       const rank = ranks.get(elements.idOf(element)) ?? NONE;
       if (shown.has(elements.idOf(element)) || this.#writerOf(rank) !== NO_WRITER) continue;
@@ -322,19 +328,21 @@ class ListVersions {
       if (found !== NO_WRITER) return;
       const step = this.#stepAt(rank);
       const list = strays.get(step) ?? (this.#lists.valueOf(step) as List);
-      if (list.length === longest.length) found = reader;
+      if (equal(list, longest)) found = reader;
     });
     return found;
   }
 
   /** Transactions that read an element before they appended it. */
-  #findFutureReads(key: number): void {
+  #findFutureReads(key: number, { longest, strays }: ReadList): void {
     const { starts } = this.#groups;
     let [reader, length] = [NO_WRITER, 0];
     for (let rank = starts[key]; rank < starts[key + 1]; rank++) {
       const transaction = this.#by[rank];
       if (this.#f[rank] === READ) {
-        length = Math.max(this.#argument[rank], transaction === reader ? length : 0);
+        const stray = strays.size === 0 ? undefined : strays.get(this.#stepAt(rank));
+        const agreed = stray === undefined ? Infinity : sharedLength(stray, longest);
+        length = Math.max(Math.min(this.#argument[rank], agreed), transaction === reader ? length : 0);
         reader = transaction;
       }
       const isOwn = this.#f[rank] === WRITE && transaction === reader;
@@ -357,10 +365,4 @@ class ListVersions {
       return;
     }
   }
-}
-
-function sharedLength(one: List, other: List): number {
-  const length = Math.min(one.length, other.length);
-  for (let place = 0; place < length; place++) if (!equal(one[place], other[place])) return place;
-  return length;
 }

@@ -27,6 +27,8 @@ interface ListState extends ReadList {
   /** What the transaction read last, without its own elements. */
   length: number;
   list: List | undefined;
+  /** The step of that read. */
+  step: number;
   own: Json[];
 }
 
@@ -75,6 +77,7 @@ export class Lists implements Contents, ReadLists {
     if (hasOwn && state.length !== UNREAD && !isSame) this.#changed(transaction, key, state, list);
     state.length = length;
     state.list = shown;
+    state.step = step;
     if (!hasOwn || shown !== undefined) this.#odd.set(step, list);
     if (!agrees) state.strays.set(step, list);
   }
@@ -125,14 +128,24 @@ export class Lists implements Contents, ReadLists {
   #changed(transaction: number, key: number, state: ListState, list: List): void {
     this.#transactions.findings.add('internal', ['read-atomic'], [transaction], () => {
       const name = nameOfKey(this.#transactions.keys.at(key));
-      const before = state.list ?? state.longest.slice(0, state.length);
+      const before = this.valueOf(state.step);
+      if (equal(before, list))
+        return `T1 read ${show(list)} from ${name} both before and after it appended ${show(state.own.at(-1))}`;
       return `T1 read ${show(before)} from ${name}, and later in the same transaction ${show(list)}`;
     });
   }
 }
 
 function newState(): ListState {
-  return { longest: [], strays: new Map(), user: -1, length: UNREAD, list: undefined, own: NO_ELEMENTS };
+  return {
+    longest: [],
+    strays: new Map(),
+    user: -1,
+    length: UNREAD,
+    list: undefined,
+    step: -1,
+    own: NO_ELEMENTS,
+  };
 }
 
 /** Whether the list has these items from `start` on. */

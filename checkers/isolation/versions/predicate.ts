@@ -12,9 +12,11 @@ export interface Predicate {
   readonly matches: (value: Json) => boolean;
 }
 
+export const ALL_VALUES: Predicate = { name: 'all values', matches: (value) => value !== null };
+
 /** Reads `"true"`, `["=", value]` or `["mod", divisor, remainder]`. Undefined if it is none of these. */
 export function readPredicate(given: Json): Predicate | undefined {
-  if (given === 'true') return { name: 'all values', matches: (value) => value !== null };
+  if (given === 'true') return ALL_VALUES;
   if (!Array.isArray(given)) return undefined;
   const [f, first, second] = given as readonly Json[];
   if (f === '=' && given.length === 2 && first !== null) {

@@ -4,15 +4,28 @@
  *
  * To the rest of the checker, all of this is reads and writes. `insert` and `init` write a value, and `delete` writes
  * nil. A predicate read reads a key of its own, which is named after the predicate, such as `all values = 0`. The value
- * is what was found. predicate-versions.ts tells which versions of the other keys this read saw.
+ * is what was found. predicate-reads.ts tells which versions of the other keys this read saw.
  */
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
-import { canonical, isJsonObject, asList, type Json } from '../../../harness/base/json.ts';
+import {
+  canonical,
+  equal,
+  isJsonObject,
+  asList,
+  type Json,
+  type JsonObject,
+} from '../../../harness/base/json.ts';
 import { getOrInsert } from '../../../harness/base/collections.ts';
 import { show } from '../../../harness/history/words.ts';
 import { readPredicate, type Predicate } from './predicate.ts';
-import { findPredicateVersions, type Search } from './predicate-versions.ts';
+import {
+  findPredicateReads,
+  type PredicateReads,
+  type Search,
+  type SearchedHistory,
+} from './predicate-reads.ts';
+import { buildPredicateVersions, type ChosenRead } from './predicate-versions.ts';
 import type { Registers } from './registers.ts';
 import { READ, type Contents, type Transactions } from './transactions.ts';
 import type { Versions } from './versions.ts';
@@ -27,6 +40,15 @@ export function isInit({ f, value }: Operation): boolean {
   return f === 'init' && isJsonObject(value);
 }
 
+/** How the response to `init` contradicts its request. Completes "The response …". */
+export function findInitContradiction(request: Operation, { value }: Operation): string | undefined {
+  const asked = new Map(Object.entries(request.value as JsonObject));
+  const wrong = Object.entries(isJsonObject(value) ? value : {}).find(
+    ([key, got]) => asked.has(key) && !equal(asked.get(key) ?? null, got),
+  );
+  return wrong && `has ${show(wrong[1])} for ${wrong[0]}, but the request has ${show(asked.get(wrong[0]))}`;
+}
+
 /** Whether the operation occurs only in histories with predicate reads. */
 export function needsPredicates(entry: Operation): boolean {
   const { value } = entry;
@@ -35,30 +57,26 @@ export function needsPredicates(entry: Operation): boolean {
 }
 
 /** A key as the name of a property. JSON has only text there, so `26` and `"26"` are the same key. */
-export function propertyOf(key: Json): string {
+function propertyOf(key: Json): string {
   return typeof key === 'string' ? key : canonical(key);
 }
 
-export class Predicates implements Contents {
+export class Predicates implements Contents, SearchedHistory {
+  readonly searches = new Map<number, Search>();
+  readonly inits = new Set<number>();
   readonly #transactions: Transactions;
   /** Reads and writes of single keys. */
   readonly #registers: Registers;
   /** Keys by property name, in the form in which the history first had them. */
   readonly #keys = new Map<string, Json>();
   readonly #predicates = new Map<number, Predicate>();
-  readonly #searches: Search[] = [];
-  readonly #inits = new Set<number>();
+  #reads: PredicateReads | undefined;
 
   /** `registers` may already have steps, if the history began without predicates. */
   constructor(transactions: Transactions, registers: Registers) {
     this.#transactions = transactions;
     this.#registers = registers;
     for (let key = 0; key < transactions.keys.size; key++) this.#keyOf(transactions.keys.at(key));
-  }
-
-  /** Whether the history only inserts and deletes, without predicate reads or `init`. */
-  get areRegisters(): boolean {
-    return this.#predicates.size + this.#inits.size === 0;
   }
 
   /** The steps of an operation as reads and writes. Throws a UsageError if they make no sense. */
@@ -70,7 +88,7 @@ export class Predicates implements Contents {
       );
     }
     if (isInit(entry)) {
-      this.#inits.add(transaction);
+      this.inits.add(transaction);
       return Object.entries(value as object).map(([name, first]) => ['w', this.#keyOf(name), first as Json]);
     }
     if (!Array.isArray(value)) {
@@ -136,22 +154,25 @@ export class Predicates implements Contents {
     const found = Object.entries(value ?? {}).map(
       ([name, one]) => [keys.idOf(this.#keyOf(name)), one as Json] as const,
     );
-    const step = this.#transactions.addStep(transaction, key, READ, this.#searches.length);
-    this.#searches.push({ transaction, step, predicate, found: new Map(found), value });
+    const step = this.#transactions.addStep(transaction, key, READ, 0);
+    this.searches.set(step, { predicate, found: new Map(found), value });
   }
 
-  versions(): Versions {
-    return findPredicateVersions(this.#transactions, {
-      searches: this.#searches,
-      inits: this.#inits,
-      isKey: (key) => !this.#predicates.has(key),
-      valueOf: (step) => this.valueOf(step),
-    });
+  /** The version that each read saw, once all steps are recorded. */
+  get reads(): PredicateReads {
+    return (this.#reads ??= findPredicateReads(this.#transactions, this));
+  }
+
+  versions(transactions = this.#transactions, chosen: readonly ChosenRead[] = []): Versions {
+    return buildPredicateVersions(transactions, this, this.reads, chosen);
+  }
+
+  isKey(key: number): boolean {
+    return !this.#predicates.has(key);
   }
 
   valueOf(step: number): Json {
-    const { key, argument } = this.#transactions.steps;
-    if (!this.#predicates.has(key.at(step))) return this.#registers.valueOf(step);
-    return this.#searches[argument.at(step)].value;
+    const search = this.searches.get(step);
+    return search === undefined ? this.#registers.valueOf(step) : search.value;
   }
 }

@@ -1,15 +1,19 @@
 /** Reads that no order of the transactions explains, in words. Lists and registers have most of them in common. */
 import { equal, type Json } from '../../../harness/base/json.ts';
 import { show, showAround } from '../../../harness/history/words.ts';
-import type { Transactions } from './transactions.ts';
+import type { Level } from '../levels.ts';
+import { NEVER, type Transactions } from './transactions.ts';
 
 const NO_STEP = -1;
+
+/** A dirty read may show elements that are undone later. But even it shows the committed ones in their order. */
+const forbidDisorder = (isCommitted: boolean): Level[] => [
+  isCommitted ? 'read-uncommitted' : 'read-committed',
+];
 
 export class ReadFindings {
   readonly #transactions: Transactions;
   readonly #wrote: 'appended' | 'wrote';
-  /** The keys that `unreturned` has already reported. */
-  readonly #unreturned = new Set<number>();
 
   constructor(transactions: Transactions, wrote: 'appended' | 'wrote') {
     this.#transactions = transactions;
@@ -55,23 +59,31 @@ export class ReadFindings {
     });
   }
 
+  /** `isCommitted`: whether the lists still disagree without the elements that may have been aborted. */
   incompatible(
     key: number,
     reader: number,
     value: readonly Json[],
     other: number,
     longest: readonly Json[],
+    isCommitted: boolean,
   ): void {
-    this.#transactions.findings.add('incompatible-order', ['read-committed'], [reader, other], () => {
-      const at = forkOf(value, longest);
-      const [one, two] = [showAround(value, at), showAround(longest, at)];
-      const fork = `element ${at + 1} is ${show(value[at])} for T1, but ${show(longest[at])} for T2`;
-      return `T1 read ${one} from ${this.#name(key)}, and T2 read ${two}: ${fork}`;
-    });
+    this.#transactions.findings.add(
+      'incompatible-order',
+      forbidDisorder(isCommitted),
+      [reader, other],
+      () => {
+        const at = forkOf(value, longest);
+        const [one, two] = [showAround(value, at), showAround(longest, at)];
+        const fork = `element ${at + 1} is ${show(value[at])} for T1, but ${show(longest[at])} for T2`;
+        return `T1 read ${one} from ${this.#name(key)}, and T2 read ${two}: ${fork}`;
+      },
+    );
   }
 
   reversed(key: number, writer: number): void {
-    this.#transactions.findings.add('incompatible-order', ['read-committed'], [writer], () => {
+    const excludes = forbidDisorder(this.#transactions.returned.at(writer) !== NEVER);
+    this.#transactions.findings.add('incompatible-order', excludes, [writer], () => {
       return `reads of ${this.#name(key)} show the elements that T1 appended in a different order, or only later ones`;
     });
   }
@@ -105,16 +117,6 @@ export class ReadFindings {
     const { steps, invoked, doubts } = this.#transactions;
     const index = invoked.at(steps.transaction.at(step));
     doubts.push(`operation ${index} wrote the initial value of ${this.#name(key)} again`);
-  }
-
-  /** Records a doubt: a transaction did not find a key, and that fits several of the key's versions, but not all. */
-  unreturned(key: number, reader: number): void {
-    if (this.#unreturned.has(key)) return;
-    this.#unreturned.add(key);
-    const { invoked, doubts } = this.#transactions;
-    doubts.push(
-      `several versions of ${this.#name(key)} could explain why operation ${invoked.at(reader)} did not find it`,
-    );
   }
 
   #name(key: number): string {

@@ -82,6 +82,11 @@ export class Transactions {
     return Object.assign(copy, this, { steps, findings, doubts });
   }
 
+  /** The same transactions and steps, before any read has shown which crashed ones took effect. */
+  withoutFindings(): Transactions {
+    return Object.assign(this.withoutSteps(), { steps: this.steps });
+  }
+
   /** Returns the step's index. */
   addStep(transaction: number, key: number, f: number, argument: number): number {
     const { steps } = this;

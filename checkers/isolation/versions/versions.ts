@@ -8,7 +8,7 @@
 import type { Json } from '../../../harness/base/json.ts';
 import { Ints } from '../columns.ts';
 
-/** The writer of an initial version, and of one whose writer is unknown or did not commit. */
+/** The writer of an initial version without `init`, and of one whose writer is unknown or did not commit. */
 export const NO_WRITER = -1;
 
 export interface Versions {
@@ -26,6 +26,8 @@ export interface Versions {
   readonly seen: Int32Array;
   readonly readStep: Int32Array;
   valueOf(version: number): Json;
+  /** Only with predicate reads: the keys that a step returned. Undefined if the step is not a predicate read. */
+  readonly foundBy?: (step: number) => ReadonlyMap<number, Json> | undefined;
 }
 
 /** Collects versions key by key. */
@@ -47,11 +49,11 @@ export class VersionBuilder {
   }
 
   /** Begins the next key and returns its initial version. */
-  begin(): number {
+  begin(writer = NO_WRITER): number {
     this.#firstRead.push(this.#reader.length);
     this.#ordered.push(0);
     this.#first.push(this.#writer.length);
-    return this.#writer.push(NO_WRITER);
+    return this.#writer.push(writer);
   }
 
   add(writer: number): number {

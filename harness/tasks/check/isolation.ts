@@ -76,7 +76,7 @@ function requireTransactions(order: readonly number[], count: number): void {
 
 function suggestInit({ kind, anomalies }: IsolationResult, init: Json = null): readonly string[] {
   const hasGarbage = anomalies.some(({ name }) => name === 'garbage-read');
-  if (!hasGarbage || kind === 'list-append' || init !== null) return [];
+  if (!hasGarbage || kind !== 'rw-register' || init !== null) return [];
   return [
     'registers were assumed to start as nil; if they have a different initial value, pass it, as in --init 0',
   ];
@@ -130,6 +130,6 @@ function formatReason({ title, example: { explanation, cycle, transactions } }: 
     '',
     cycle.length === 0 ? `  ${title}:` : `  ${title}: these transactions have no possible order`,
     ...reasons.map((reason) => `    ${reason}`),
-    ...(rows.length === 0 ? [] : formatTable(['', 'process', 'index', ''], ...rows)),
+    ...(rows.length === 0 ? [] : formatTable(['', 'client', 'index', ''], ...rows)),
   ];
 }

@@ -61,10 +61,15 @@ describe('splitbrain check', () => {
       exit: 1,
       says: /G2-item/,
     },
+    'should find write skew on a row that a predicate read returned': {
+      command: 'check write-skew-through-predicate.jsonl --consistency repeatable-read',
+      exit: 1,
+      says: /G2-item/,
+    },
     'should find a read of half a transaction': {
       command: 'check wrong-arrow.jsonl --consistency strict-serializable --linearizable-keys',
       exit: 1,
-      says: /NOT strict-serializable/,
+      says: /NOT strict-serializable.* read 2 from y, which T2 replaced with 4/,
     },
     'should decide a bank with 40 timeouts': {
       command: 'check bank-40-timeouts.jsonl --model bank --init [1000,1000,1000,1000,1000] --timeout 10m',

@@ -212,7 +212,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
   ],
   'values that were written twice': [
     [edn(...APPEND, ...APPEND, ...readOf('[1 1]')), '', 0],
-    [edn(...APPEND, ...APPEND, ...readOf('[1]')), '', 1, /T1 read 1 from x\n.*values are not unique/],
+    [edn(...APPEND, ...APPEND, ...readOf('[1]')), '', 1, /T1 read 1 from x\n.*several writes fit some reads/],
     [
       edn(...APPEND, ...readOf('[1 1]')),
       '',

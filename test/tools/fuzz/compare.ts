@@ -2,14 +2,20 @@
  * Compares algorithms with the oracle on random histories. A history follows from seed, subject and number, so a
  * command can repeat any disagreement.
  */
-import { checkLinearizable, type Algorithm } from '../../../checkers/index.ts';
+import {
+  checkLinearizable,
+  linearizable,
+  type Algorithm,
+  type LinearizableResult,
+} from '../../../checkers/index.ts';
 import { REDUCTIONS, type Reduction } from '../../../checkers/linearizable/search.ts';
 import { messageOf } from '../../../harness/base/errors.ts';
 import type { History } from '../../../harness/history/operation.ts';
 import { createRandom, type Random } from '../../../harness/base/random.ts';
+import { findFalseCores } from '../../support/proofs/cores.ts';
+import { findFalseClaims } from '../../support/proofs/index.ts';
 import { isLinearizable } from '../../unit/checkers/linearizable/oracle.ts';
 import { SUBJECTS, type Subject } from '../../unit/checkers/linearizable/subjects.ts';
-import { falseEvidence } from './evidence.ts';
 import { randomHistory } from './random-history.ts';
 import { shrunk } from './shrink.ts';
 
@@ -118,12 +124,28 @@ async function verdict(subject: Subject, history: History, way: Way): Promise<An
     const result = await checkLinearizable(history, { model, init, ...way });
     const { valid, why, keys } = result;
     if (valid !== 'unknown')
-      return { valid, why: way.explain ? (falseEvidence(subject, history, result) ?? '') : '' };
+      return {
+        valid,
+        why: way.explain ? (await findFalseEvidence(subject, history, way, result)).join('; ') : '',
+      };
     const reason = why ?? keys.find((key) => key.valid === 'unknown')?.why ?? 'it does not say why';
     return { valid: undefined, why: reason };
   } catch (error) {
     return { valid: undefined, why: `it threw: ${messageOf(error)}` };
   }
+}
+
+async function findFalseEvidence(
+  { model, product = model, init }: Subject,
+  history: History,
+  way: Way,
+  { valid, keys }: LinearizableResult,
+): Promise<string[]> {
+  const specification = { model: product, init };
+  // All algorithms share the sentences, and only the checker writes them.
+  if (valid !== false || way.algorithm !== 'auto') return findFalseCores(history, keys, specification);
+  const checked = await linearizable(model, { init, ...way }).check(history, { logs: {}, timeoutMs: 60_000 });
+  return findFalseClaims(history, checked, specification);
 }
 
 function agree({ valid, why }: Answer, expected: boolean, { algorithm }: Way): boolean {

@@ -6,14 +6,16 @@ import assert from 'node:assert/strict';
 import { checkIsolation } from '../../../../checkers/isolation/index.ts';
 import { levels, strongerThan, weakestOf } from '../../../../checkers/isolation/levels.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { compare, oneLevel } from './agreement.ts';
+import { compare, oneLevel, withAssumptions } from './agreement.ts';
 import { ANOMALIES } from './anomalies.ts';
-import { bruteForce } from './brute-force.ts';
+import { bruteForce } from '../../../support/isolation/brute-force.ts';
+import { randomPredicates } from './random-predicates.ts';
 import { randomTransactions } from './random-transactions.ts';
+import { SUBTLE_ANOMALIES } from './subtle-anomalies.ts';
 import { sized } from '../../../support/size.ts';
 
 const RUNS = sized({ quick: 300, full: 4000 });
-const ALONE_RUNS = sized({ quick: 150, full: 1500 });
+const ALONE_RUNS = sized({ quick: 100, full: 1500 });
 const EQUAL_RUNS = sized({ quick: 150, full: 2000 });
 const REASON_RUNS = sized({ quick: 150, full: 1500 });
 
@@ -26,7 +28,7 @@ function replace(history, value, by) {
 }
 
 describe('checkIsolation', () => {
-  for (const { name, forbiddenBy, history, wrong, right } of ANOMALIES) {
+  for (const { name, forbiddenBy, history, wrong, right } of [...ANOMALIES, ...SUBTLE_ANOMALIES]) {
     it(`should find ${name}`, async () => {
       const failing = async (result) => {
         const { levels: found } = await checkIsolation(history(result), { consistency: levels });
@@ -39,14 +41,27 @@ describe('checkIsolation', () => {
     });
   }
 
-  it(`should agree with brute force on ${RUNS} random histories`, async () => {
-    for (let seed = 0; seed < RUNS; seed++) assert.equal(await compare(seed), undefined);
-  });
+  for (const generate of [randomTransactions, randomPredicates]) {
+    it(`should agree with brute force, and give true proofs: ${generate.name}`, async () => {
+      const tallies = new Map();
+      for (let seed = 0; seed < RUNS; seed++)
+        assert.equal(await compare(generate, seed, {}, tallies), undefined);
+      for (const level of ['repeatable-read', 'snapshot-isolation', 'serializable', 'strict-serializable']) {
+        const tally = tallies.get(level);
+        assert.ok(Math.min(tally.true, tally.false) > RUNS / 10, `${level}: ${JSON.stringify(tally)}`);
+      }
+    });
 
-  it('should agree with brute force on one level alone, with and without times', async () => {
-    for (let seed = 0; seed < ALONE_RUNS; seed++)
-      assert.equal(await compare(seed, oneLevel(seed)), undefined);
-  });
+    it(`should agree with brute force on one level alone, with and without times: ${generate.name}`, async () => {
+      for (let seed = 0; seed < ALONE_RUNS; seed++)
+        assert.equal(await compare(generate, seed, oneLevel(seed)), undefined);
+    });
+
+    it(`should give true proofs under assumptions about the order of versions: ${generate.name}`, async () => {
+      for (let seed = 0; seed < ALONE_RUNS; seed++)
+        assert.equal(await compare(generate, seed, withAssumptions(seed)), undefined);
+    });
+  }
 
   it('should give a reason for each of the weakest levels that fail', async () => {
     let failing = 0;

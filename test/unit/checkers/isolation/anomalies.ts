@@ -7,9 +7,9 @@ import type { Level } from '../../../../checkers/isolation/levels.ts';
 import type { History } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import { history, type Entry } from '../histories.ts';
-import type { Step } from './committed.ts';
+import { isRead, type Step } from '../../../support/isolation/committed.ts';
 
-interface Anomaly {
+export interface Anomaly {
   readonly name: string;
   /** The weakest levels that forbid it. The others that do so are stronger than one of these. */
   readonly forbiddenBy: readonly Level[];
@@ -21,13 +21,13 @@ interface Anomaly {
 
 type Outcome = 'ok' | 'fail' | 'info';
 
-const read = (key: string, value: Json): Step => ['r', key, value];
-const write = (key: string, value: Json): Step => ['w', key, value];
-const append = (key: string, element: Json): Step => ['append', key, element];
+export const read = (key: string, value: Json): Step => ['r', key, value];
+export const write = (key: string, value: Json): Step => ['w', key, value];
+export const append = (key: string, element: Json): Step => ['append', key, element];
 
 /** A transaction of a process, with its outcome. */
-const run = (process: number, steps: readonly Step[], outcome: Outcome = 'ok'): Entry[] => {
-  const asked = steps.map(([f, key, value]): Step => [f, key, f === 'r' ? null : value]);
+export const run = (process: number, steps: readonly Step[], outcome: Outcome = 'ok'): Entry[] => {
+  const asked = steps.map((step): Step => (isRead(step) ? [step[0], step[1], null] : step));
   return [
     [process, 'invoke', 'txn', asked],
     [process, outcome, 'txn', outcome === 'ok' ? steps : asked],
@@ -35,12 +35,12 @@ const run = (process: number, steps: readonly Step[], outcome: Outcome = 'ok'): 
 };
 
 /** Transactions that all overlap. Each has its own process. */
-function concurrent(...transactions: readonly (readonly Step[])[]): History {
+export function concurrent(...transactions: readonly (readonly Step[])[]): History {
   const entries = transactions.map((steps, process) => run(process, steps));
   return history(...entries.map(([invoke]) => invoke), ...entries.map(([, completion]) => completion));
 }
 
-const inTurn = (...transactions: readonly Entry[][]): History => history(...transactions.flat());
+export const inTurn = (...transactions: readonly Entry[][]): History => history(...transactions.flat());
 
 export const ANOMALIES: readonly Anomaly[] = [
   {

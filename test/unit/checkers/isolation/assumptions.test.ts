@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { checkIsolation } from '../../../../checkers/index.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { alone, history } from '../histories.ts';
-import { committedIn, type Transaction } from './committed.ts';
+import { listOutcomes, type Transaction } from '../../../support/isolation/committed.ts';
 import { randomTransactions } from './random-transactions.ts';
 
 const check = (entries, assume) => checkIsolation(entries, { consistency: ['read-uncommitted'], assume });
@@ -41,7 +41,7 @@ describe('assumptions about registers', () => {
     for (const key of ['x', 'y']) {
       assert.match(
         examples[0].explanation,
-        new RegExp(`read the 1 that T\\d wrote to ${key}, and then wrote 2`),
+        new RegExp(`read the 1 that T\\d wrote to ${key}, and itself wrote 2`),
       );
     }
     assert.equal((await check(inTurn(one, other), {})).valid, true);
@@ -73,7 +73,7 @@ describe('assumptions about registers', () => {
       const entries = randomTransactions(createRandom(seed));
       if (!entries.some(({ value }) => value.some(([f]) => f === 'w'))) continue;
       const [plain, assumed] = [await check(entries, {}), await check(entries, { writesFollowReads: true })];
-      const hasCycle = hasWriteCycle(committedIn(entries));
+      const hasCycle = hasWriteCycle(listOutcomes(entries)[0]);
       const holds = plain.levels['read-uncommitted'] === true && !hasCycle;
       assert.equal(assumed.levels['read-uncommitted'], holds, `seed ${seed}`);
       if (hasCycle) cycles++;

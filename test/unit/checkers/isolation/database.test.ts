@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { levels, weakerThan } from '../../../../checkers/isolation/levels.ts';
-import { bruteForce } from './brute-force.ts';
+import { bruteForce } from '../../../support/isolation/brute-force.ts';
 import { recordHistory } from './clients.ts';
 import { databaseLevels } from './database.ts';
 

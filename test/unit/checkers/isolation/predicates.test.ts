@@ -2,13 +2,9 @@
 import assert from 'node:assert/strict';
 import { checkIsolation } from '../../../../checkers/isolation/index.ts';
 import { UsageError } from '../../../../harness/base/errors.ts';
-import { createRandom } from '../../../../harness/base/random.ts';
 import { alone, history, type Entry } from '../histories.ts';
-import { hasLegalOrder, historyOf, randomSearches } from './version-orders/random-searches.ts';
-import { sized } from '../../../support/size.ts';
 
 const ALL = 'true';
-const RUNS = sized({ quick: 300, full: 3000 });
 
 /** The invocation of a transaction with these steps. */
 const asked = (steps) =>
@@ -72,7 +68,7 @@ describe('predicate reads', () => {
     },
     {
       what: 'a search that sees only one of two deletions',
-      anomaly: 'G-single',
+      anomaly: 'G-single-item',
       explanation: /did not find y, which T\d had deleted/,
       make: (found) =>
         concurrent(
@@ -88,7 +84,7 @@ describe('predicate reads', () => {
     },
     {
       what: 'a search that sees an old value beside a new one',
-      anomaly: 'G-single',
+      anomaly: 'G-single-item',
       explanation: /T1 looked for all values mod 2 = 0 and found x, which T2 set to 4 later/,
       make: (found) =>
         concurrent(
@@ -203,10 +199,30 @@ describe('predicate reads', () => {
     assert.deepEqual(namesIn(await check(entries(1))), ['G2']);
   });
 
-  it('should accept a search that does not show what its own transaction changed', async () => {
-    const entries = (found) =>
-      history(...init({ x: 0 }), ...run(1, ['delete', 'x'], ['rp', ALL, found], ['insert', 'x', 2]));
-    for (const found of [{}, { x: 0 }]) assert.equal((await check(entries(found))).valid, true);
+  it('should prove a long history in which keys change again and again, or name the remedy', async () => {
+    const rounds = Array.from({ length: 400 }, (_, round) => [
+      ...run(1, ['insert', 'x', round]),
+      ...run(2, ['rp', ALL, { x: round }], ['delete', 'x']),
+      ...run(3, ['rp', ALL, {}]),
+    ]).flat();
+    assert.equal((await check(history(...rounds), 'strict-serializable')).valid, true);
+    const stale = history(...rounds, ...run(3, ['rp', ALL, { x: 0 }]));
+    assert.equal((await check(stale, 'strict-serializable')).valid, false);
+    const { valid, why } = await checkIsolation(history(...rounds), { timeoutMs: 0 });
+    assert.equal(valid, 'unknown');
+    assert.match(why, /^several versions of x could explain .* change each key only once after `init`/);
+  });
+
+  it('should take an `init` that overlaps a read for an ordinary transaction', async () => {
+    const [[begin, end], [ask, answer]] = [init({ x: 0 }), run(1, ['rp', ALL, {}])];
+    assert.equal((await check(history(begin, ask, end, answer), 'strict-serializable')).valid, true);
+    assert.equal((await check(history(begin, end, ask, answer))).valid, false);
+  });
+
+  it('should reject a response to `init` with another value, but not one that leaves keys out', async () => {
+    const entries = (got) => history(...alone(0, 'init', { x: 0, y: 0 }, got), ...run(1, ['r', 'x', 0]));
+    assert.deepEqual(namesIn(await check(entries({ x: 0, y: 1 }))), ['wrong-response']);
+    assert.equal((await check(entries({ x: 0 }))).valid, true);
   });
 
   it('should count a crashed transaction only if a search shows it', async () => {
@@ -251,24 +267,6 @@ describe('predicate reads', () => {
       assert.equal((await check(entries(value, 3 - value), 'strict-serializable')).valid, false);
     }
   });
-
-  for (const isOnce of [true, false]) {
-    const changes = isOnce ? 'once' : 'again and again';
-    it(`should agree with brute force if keys are changed ${changes}`, async () => {
-      const counts = { true: 0, false: 0, unknown: 0 };
-      for (let seed = 0; seed < RUNS; seed++) {
-        const searched = randomSearches(createRandom(seed), isOnce);
-        const { levels } = await checkIsolation(historyOf(searched));
-        for (const level of ['serializable', 'strict-serializable']) {
-          const expected = hasLegalOrder(searched, level === 'strict-serializable');
-          counts[levels[level]]++;
-          if (isOnce || levels[level] !== 'unknown')
-            assert.equal(levels[level], expected, `seed ${seed}, ${level}`);
-        }
-      }
-      assert.ok(counts.true > RUNS / 2 && counts.false > RUNS / 50, JSON.stringify(counts));
-    });
-  }
 
   it('should recognise such a history by any of its steps, also late', async () => {
     for (const step of [

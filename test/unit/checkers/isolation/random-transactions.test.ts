@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { levels } from '../../../../checkers/isolation/levels.ts';
 import { pairCalls } from '../../../../harness/history/operation.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { bruteForce } from './brute-force.ts';
+import { bruteForce } from '../../../support/isolation/brute-force.ts';
 import { randomTransactions } from './random-transactions.ts';
 
 const RUNS = 3000;

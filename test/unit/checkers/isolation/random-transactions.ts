@@ -7,7 +7,7 @@ import type { Operation } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import type { Random } from '../../../../harness/base/random.ts';
 import { TICK } from '../histories.ts';
-import type { Step } from './committed.ts';
+import type { Step } from '../../../support/isolation/committed.ts';
 
 /** Numbers of transactions. Large histories have more to find. */
 const COUNTS = [2, 3, 4, 5, 6, 6, 6];
@@ -17,7 +17,7 @@ const KEYS_MAX = 3;
 /** No transaction writes this. */
 const INVENTED = -1;
 
-interface Planned {
+export interface Planned {
   readonly process: number;
   readonly type: 'ok' | 'fail' | 'info';
   readonly begun: number;
@@ -48,15 +48,18 @@ function stepsFrom(random: Random): (isLast: boolean) => Step[] {
 }
 
 /** Transactions of some processes, each of which runs one after another. */
-function plan(random: Random): Planned[] {
-  const nextSteps = stepsFrom(random);
+export function plan(
+  random: Random,
+  nextSteps: (isLast: boolean) => Step[],
+  counts: readonly number[],
+): Planned[] {
   const processes = Array.from({ length: 1 + random.int(PROCESSES_MAX) }, (_, number) => ({
     number,
     time: 0,
   }));
   /** Long pauses make transactions sequential, short ones concurrent. */
   const pauseMax = random.pick([0.2, 1, 10]);
-  const count = random.pick(COUNTS);
+  const count = random.pick(counts);
   return Array.from({ length: count }, (_, index) => {
     const process = random.pick(processes);
     const type = random.chance(0.1) ? 'info' : random.chance(0.1) ? 'fail' : 'ok';
@@ -79,18 +82,23 @@ const written = (key: Json, transactions: readonly Pick<Planned, 'steps'>[]): Js
   );
 
 /** Chooses what a transaction sees among the earlier ones. */
-const SIGHTS = [
+export const SIGHTS = [
   (earlier: readonly Planned[]) => earlier,
   (earlier: readonly Planned[], random: Random) => earlier.slice(0, random.int(earlier.length + 1)),
   (earlier: readonly Planned[], random: Random) => earlier.filter(() => random.chance(0.5)),
 ];
 
-/** What each read returns, as a list: the latest version in sight. */
-function execute(planned: readonly Planned[], random: Random): Map<Step, Json[]> {
+/** The transactions that commit, mostly in the order of their effects. */
+export function orderCommits(planned: readonly Planned[], random: Random): Planned[] {
   const committed = planned.filter(({ type }) => type === 'ok' || (type === 'info' && random.chance(0.7)));
-  const commits = random.chance(0.2)
+  return random.chance(0.2)
     ? random.shuffle(committed)
     : committed.toSorted((one, other) => one.effect - other.effect);
+}
+
+/** What each read returns, as a list: the latest version in sight. */
+function execute(planned: readonly Planned[], random: Random): Map<Step, Json[]> {
+  const commits = orderCommits(planned, random);
   // The order is another one for each key if transactions write over each other.
   const isDirty = random.chance(0.25);
   const orders = Array.from({ length: KEYS_MAX }, () => (isDirty ? random.shuffle(commits) : commits));
@@ -122,7 +130,7 @@ function mistaken(content: readonly Json[], key: Json, planned: readonly Planned
 }
 
 export function randomTransactions(random: Random): Operation[] {
-  const planned = plan(random);
+  const planned = plan(random, stepsFrom(random), COUNTS);
   const contents = execute(planned, random);
   const isList = planned.some(({ steps }) => steps.some(([f]) => f === 'append'));
   const mistakes = random.pick([0, 0.1, 0.3]);
@@ -135,11 +143,26 @@ export function randomTransactions(random: Random): Operation[] {
     if (isList && (content.length > 0 || random.chance(0.5))) return [f, key, content];
     return [f, key, content.at(-1) ?? null];
   };
-  const entries = planned.flatMap(({ process, type, begun, ended, steps }) => [
-    { time: begun, process, type: 'invoke', value: steps },
-    { time: ended, process, type, value: type === 'ok' ? steps.map(answer) : steps },
-  ]);
-  return entries
-    .sort((one, other) => one.time - other.time)
-    .map((entry, index) => ({ ...entry, index, time: index * TICK, f: 'txn' }) as Operation);
+  return toHistory(planned, ({ steps }) => steps.map(answer));
+}
+
+/** `answer` gives the steps of a committed transaction with their results. `initial` is the value of an `init`. */
+export function toHistory(
+  planned: readonly Planned[],
+  answer: (transaction: Planned) => Step[],
+  initial?: Json,
+): Operation[] {
+  const init =
+    initial === undefined
+      ? []
+      : ['invoke', 'ok'].map((type) => ({ process: 0, type, f: 'init', value: initial }));
+  const entries = planned.flatMap((transaction) => {
+    const { process, type, begun, ended, steps } = transaction;
+    return [
+      { time: begun, process, type: 'invoke', f: 'txn', value: steps },
+      { time: ended, process, type, f: 'txn', value: type === 'ok' ? answer(transaction) : steps },
+    ];
+  });
+  entries.sort((one, other) => one.time - other.time);
+  return [...init, ...entries].map((entry, index) => ({ ...entry, index, time: index * TICK }) as Operation);
 }

@@ -4,7 +4,7 @@ import { checkIsolation } from '../../../../checkers/isolation/index.ts';
 import { levels } from '../../../../checkers/isolation/levels.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { alone, history } from '../histories.ts';
-import { bruteForce } from './brute-force.ts';
+import { bruteForce } from '../../../support/isolation/brute-force.ts';
 import { recordHistory } from './clients.ts';
 import { randomTransactions } from './random-transactions.ts';
 import { sized } from '../../../support/size.ts';
@@ -99,7 +99,10 @@ describe('checkIsolation with repeated values', () => {
       assert.equal((await check(2, { anomalies: ['G2-realtime'] })).valid, true);
       const { valid, anomalies } = await check(null);
       assert.equal(valid, false);
-      assert.match(anomalies[0].examples[0].explanation, /^T1 read nil from x; some values are not unique/);
+      assert.match(
+        anomalies[0].examples[0].explanation,
+        /^T1 read nil from x; several writes fit some reads/,
+      );
       assert.equal((await check(null, { consistency: ['serializable'] })).valid, true);
       assert.equal((await check(null, { anomalies: ['G2-realtime'] })).valid, 'unknown');
     });

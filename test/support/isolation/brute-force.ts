@@ -1,18 +1,21 @@
 /**
  * An oracle for isolation levels. It tries the orders in which the transactions may have committed, and checks the
  * definition of a level on each. There are no graphs and no cycles, so it shares no idea with the checker that it
- * tests. It is for histories of about six transactions.
+ * tests. It is for histories of about six transactions. A commit order gives the
+ * order of all versions. The oracle also tries each outcome of a crashed transaction, and each version that a read may
+ * have seen (version-sets.ts).
  *
  * All definitions have the form of the axioms of Biswas and Enea ("On the Complexity of Checking Transactional
  * Consistency", 2019): a read must not return a version that is older than one of a transaction in sight. The levels
  * differ in which transactions are in sight. Adya's levels have this form too. For example, a cycle with one
  * anti-dependency is a read that misses a version of a transaction on which the reader depends.
  */
-import { LEVELS, levels, type KnownOrder, type Level } from '../../../../checkers/isolation/levels.ts';
-import type { History } from '../../../../harness/history/operation.ts';
-import { committedIn, inventsValue, isKnownBefore, type Transaction } from './committed.ts';
+import { LEVELS, levels, type KnownOrder, type Level } from '../../../checkers/isolation/levels.ts';
+import type { History } from '../../../harness/history/operation.ts';
+import { inventsValue, isKnownBefore, listOutcomes, type Transaction } from './committed.ts';
 import * as evidence from './reads.ts';
 import type { Read, Transactions } from './reads.ts';
+import { hasPredicates, listVersionSets } from './version-sets.ts';
 
 /** A transaction that has its place in the commit order. */
 interface Placed {
@@ -58,7 +61,8 @@ const snapshot: Sight = (placed, { reader }) => prefix(placed, placed[reader].me
 const everything: Sight = (placed, { reader }) => placed[reader].earlier;
 const dependenciesSoFar: Sight = (placed, read) => {
   const { earlier, rivalsBefore, known } = placed[read.reader];
-  const direct = known | readBefore(placed, read) | (rivalsBefore[read.at] & earlier);
+  // A predicate read is one step, so it depends on the writers of its whole version set.
+  const direct = known | readBefore(placed, { ...read, at: read.at + 1 }) | (rivalsBefore[read.at] & earlier);
   return direct | union(direct, (reader) => dependencies(placed, { ...read, reader }));
 };
 /** The updates are serial. Others see what they depend on, and the updates that had to come before that. */
@@ -80,13 +84,15 @@ interface Definition {
   readonly sight: Sight;
   /** No two transactions replace the same version after reading it. */
   readonly keepsUpdates?: true;
+  /** A predicate read may miss the keys that it does not return. */
+  readonly allowsPhantoms?: true;
 }
 
 /** The strong levels have the definition of others, and more of the order is known. */
 const DEFINITIONS: Record<string, Definition> = {
   'read-uncommitted': { reads: 'any', sight: nothing },
   'read-committed': { reads: 'committed', sight: nothing },
-  'monotonic-atomic-view': { reads: 'withOwnWrites', sight: readBefore },
+  'monotonic-atomic-view': { reads: 'withOwnWrites', sight: readBefore, allowsPhantoms: true },
   'cursor-stability': { reads: 'committed', sight: nothing, keepsUpdates: true },
   'read-atomic': { reads: 'repeatable', sight: met },
   'update-atomic': { reads: 'repeatable', sight: met, keepsUpdates: true },
@@ -95,7 +101,7 @@ const DEFINITIONS: Record<string, Definition> = {
   'monotonic-view': { reads: 'committed', sight: dependenciesSoFar },
   'update-serializable': { reads: 'committed', sight: updates },
   'causal-cerone': { reads: 'repeatable', sight: causes },
-  'repeatable-read': { reads: 'withOwnWrites', sight: everything },
+  'repeatable-read': { reads: 'withOwnWrites', sight: everything, allowsPhantoms: true },
   'parallel-snapshot-isolation': { reads: 'repeatable', sight: dependencies },
   causal: { reads: 'repeatable', sight: causes },
   prefix: { reads: 'repeatable', sight: consistentPrefix },
@@ -108,20 +114,14 @@ const those = (list: readonly Transaction[], isIn: (transaction: Transaction) =>
   list.reduce((set, transaction, index) => (isIn(transaction) ? set | (2 << index) : set), 0);
 
 /** Everything that the transactions tell before any order is tried. */
-function examine(transactions: readonly Transaction[]) {
+function examine(history: History, transactions: readonly Transaction[]) {
   const writes = evidence.writesOf(transactions);
-  const reads = transactions.map((transaction, index) => evidence.readsOf(index + 1, transaction, writes));
-  const lists = reads.flat().filter(({ isList }) => isList);
-  const committed = reads.flat().every((read) => evidence.isCommitted(read, writes));
-  const withOwnWrites = committed && reads.flat().every(({ hasOwn }) => hasOwn);
-  const repeatable = withOwnWrites && reads.every(evidence.isRepeatable);
   return {
     transactions,
-    reads,
-    are: { any: true, committed, withOwnWrites, repeatable },
-    losesUpdate: evidence.losesUpdate(reads.flat()),
-    listedBefore: evidence.listedBefore(lists, writes),
-    longestBefore: evidence.listedBefore(evidence.longestOf(lists), writes),
+    listedBefore: {},
+    ...(hasPredicates(history)
+      ? listVersionSets(history, transactions)
+      : evidence.listPlainReads(transactions, writes)),
     rivalsBefore: transactions.map(({ steps }) =>
       steps.map((_, at) => evidence.writersOf(writes, steps.slice(0, at))),
     ),
@@ -131,58 +131,77 @@ function examine(transactions: readonly Transaction[]) {
 
 type Examined = ReturnType<typeof examine>;
 
+/** Each way to pick one read from each list. */
+function* combine(
+  options: readonly (readonly Read[])[],
+  picked: readonly Read[] = [],
+): Generator<readonly Read[]> {
+  if (picked.length === options.length) yield picked;
+  else for (const read of options[picked.length]) yield* combine(options, [...picked, read]);
+}
+
 /** Whether the transactions may have committed in some order in which no read misses a transaction in sight. */
-function hasLegalOrder(examined: Examined, { reads: demand, sight }: Definition, order: KnownOrder): boolean {
-  const { transactions, competitors } = examined;
-  // Some reads may show what was undone, if uncommitted writes can be read. Only the longest ones count then.
-  const listedBefore = demand === 'any' ? examined.longestBefore : examined.listedBefore;
+function hasLegalOrder(examined: Examined, definition: Definition, order: KnownOrder): boolean {
+  const { transactions, competitors, listedBefore } = examined;
+  const { sight, keepsUpdates, allowsPhantoms } = definition;
   const waiting = transactions.map((transaction, index) => {
-    // A read of an older write of its own tells nothing of others.
-    const reads = demand === 'any' ? [] : examined.reads[index].filter(({ writer }) => writer !== index + 1);
     const known = those(transactions, (other) => isKnownBefore(other, transaction, order));
-    const met = reads.reduce((set, { writer }) => set | (1 << writer), known);
-    return { number: index + 1, reads, met, known, before: met | (listedBefore[index + 1] ?? 0) };
+    const options = definition.reads === 'any' ? [] : examined.options[index];
+    return { number: index + 1, options, known, before: known | (listedBefore[index + 1] ?? 0) };
   });
   const placed: Placed[] = [
     { reads: [], earlier: 0, met: 0, replaced: 0, rivalsBefore: [], known: 0, isUpdate: false },
   ];
-  const isLegal = (read: Read) => (read.rivals & sight(placed, read) & ~placed[read.writer].earlier) === 0;
+  const losesUpdate = ({ reader, key, writer, isReplaced }: Read) =>
+    isReplaced &&
+    union(placed[reader].earlier, (other) =>
+      Number(
+        placed[other].reads.some((read) => read.isReplaced && read.key === key && read.writer === writer),
+      ),
+    ) !== 0;
+  const isLegal = (read: Read) => {
+    if (keepsUpdates && losesUpdate(read)) return false;
+    if (sight === nothing || (allowsPhantoms && read.isUnreturned)) return true;
+    return !read.missesInit && (read.rivals & sight(placed, read) & ~placed[read.writer].earlier) === 0;
+  };
   /** Tries to place the others behind these. */
   const goesOn = (earlier: Transactions): boolean =>
     earlier === (2 << transactions.length) - 1 ||
-    waiting.some(({ number, reads, met, known, before }) => {
+    waiting.some(({ number, options, known, before }) => {
       if ((earlier >> number) & 1 || before & ~earlier) return false;
       const [rivals, rivalsBefore] = [competitors[number - 1], examined.rivalsBefore[number - 1]];
-      placed[number] = {
-        reads,
-        earlier,
-        met,
-        replaced: rivals & earlier,
-        rivalsBefore,
-        known,
-        isUpdate: rivals !== 0,
-      };
-      return reads.every(isLegal) && goesOn(earlier | (1 << number));
+      const possible = options.map((reads) => reads.filter(({ writer }) => (earlier >> writer) & 1));
+      return combine(possible).some((reads) => {
+        placed[number] = {
+          reads,
+          earlier,
+          met: reads.reduce((set, { writer }) => set | (1 << writer), known),
+          replaced: rivals & earlier,
+          rivalsBefore,
+          known,
+          isUpdate: rivals !== 0,
+        };
+        return reads.every(isLegal) && goesOn(earlier | (1 << number));
+      });
     });
   return goesOn(1);
 }
 
 /** Tells for each level whether a legal execution exists. With `order`, that order counts at every level. */
-export function bruteForce(history: History, order?: KnownOrder): Record<Level, boolean> {
-  const transactions = committedIn(history);
-  const examined = examine(transactions);
-  // If uncommitted writes can be read, no read proves that a transaction with an unknown outcome committed.
-  const certain = examine(transactions.filter(({ returned }) => returned < Infinity));
-  const invents = inventsValue(history);
+export function bruteForce(
+  history: History,
+  order?: KnownOrder,
+  asked: readonly Level[] = levels,
+): Record<Level, boolean> {
+  const outcomes = inventsValue(history)
+    ? []
+    : listOutcomes(history).map((committed) => examine(history, committed));
   const holds = (level: Level) => {
-    if (invents) return false;
     const definition = DEFINITIONS[level.replace(/^(strong-session|strong|strict)-/, '')];
-    if (!examined.are[definition.reads] || (definition.keepsUpdates && examined.losesUpdate)) return false;
-    return hasLegalOrder(
-      definition.reads === 'any' ? certain : examined,
-      definition,
-      order ?? LEVELS[level].order,
+    return outcomes.some(
+      (examined) =>
+        examined.are[definition.reads] && hasLegalOrder(examined, definition, order ?? LEVELS[level].order),
     );
   };
-  return Object.fromEntries(levels.map((level) => [level, holds(level)])) as Record<Level, boolean>;
+  return Object.fromEntries(asked.map((level) => [level, holds(level)])) as Record<Level, boolean>;
 }

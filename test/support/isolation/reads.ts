@@ -3,8 +3,8 @@
  *
  * A list is a version like any other: the transaction that appended its last element wrote it.
  */
-import type { Json } from '../../../../harness/base/json.ts';
-import type { Step, Transaction } from './committed.ts';
+import type { Json } from '../../../harness/base/json.ts';
+import { isWrite, type Step, type Transaction } from './committed.ts';
 
 /** A set of transactions, as the bits of a number. They count from 1. Bit 0 stands for the first versions. */
 export type Transactions = number;
@@ -19,7 +19,9 @@ interface Write {
 
 export function writesOf(transactions: readonly Transaction[]): Write[] {
   return transactions.flatMap(({ steps }, index) =>
-    steps.flatMap(([f, key, element], at) => (f === 'r' ? [] : [{ writer: index + 1, at, key, element }])),
+    steps.flatMap((step, at) =>
+      isWrite(step) ? [{ writer: index + 1, at, key: step[1], element: step[2] }] : [],
+    ),
   );
 }
 
@@ -28,16 +30,29 @@ const setOf = (writes: readonly Write[]): Transactions =>
 
 /** The transactions that write a key of these steps too. */
 export function writersOf(writes: readonly Write[], steps: readonly Step[]): Transactions {
-  const keys = steps.flatMap(([f, key]) => (f === 'r' ? [] : [key]));
+  const keys = steps.filter(isWrite).map(([, key]) => key);
   return setOf(writes.filter(({ key }) => keys.includes(key)));
 }
 
-/** A read that shows writes of others. A register is a list of at most one element. */
+/** A read of another transaction's version. */
 export interface Read {
   readonly reader: number;
   readonly key: Json;
   /** The place in its transaction. */
   readonly at: number;
+  readonly writer: number;
+  /** The other writers of the key whose versions would have changed the result. */
+  readonly rivals: Transactions;
+  /** Whether the reader wrote the key next, for the first time. */
+  readonly isReplaced: boolean;
+  /** Whether it is part of a predicate read that did not return the key. */
+  readonly isUnreturned?: boolean;
+  /** Whether it saw the key as it was before `init`. */
+  readonly missesInit?: boolean;
+}
+
+/** A read whose value tells its writer, who wrote the last of `elements`. A register is a list of at most one. */
+interface PlainRead extends Read {
   readonly isList: boolean;
   /** The write of each element. Undefined if no committed transaction wrote it. */
   readonly sources: readonly (Write | undefined)[];
@@ -45,16 +60,10 @@ export interface Read {
   readonly hasOwn: boolean;
   /** The elements before them. */
   readonly elements: readonly Json[];
-  /** The transaction that wrote the last one of these. */
-  readonly writer: number;
-  /** The others that wrote the key. */
-  readonly rivals: Transactions;
-  /** Whether the reader wrote the key next, for the first time. */
-  readonly isReplaced: boolean;
 }
 
 /** The reads of a transaction, without those of registers that return what it wrote itself. */
-export function readsOf(reader: number, { steps }: Transaction, writes: readonly Write[]): Read[] {
+function readsOf(reader: number, { steps }: Transaction, writes: readonly Write[]): PlainRead[] {
   return steps.flatMap(([f, key, value], at) => {
     if (f !== 'r') return [];
     const isList = Array.isArray(value);
@@ -79,7 +88,7 @@ export function readsOf(reader: number, { steps }: Transaction, writes: readonly
  * Whether each value is the final one of a committed transaction, or one that the reader had already written. A list
  * has all that such a transaction appended, in order.
  */
-export function isCommitted({ reader, at, isList, sources }: Read, writes: readonly Write[]): boolean {
+function isCommitted({ reader, at, isList, sources }: PlainRead, writes: readonly Write[]): boolean {
   return sources.every((write, place) => {
     if (write === undefined || (write.writer === reader && write.at >= at)) return false;
     const together = writes.filter(({ writer, key }) => writer === write.writer && key === write.key);
@@ -91,30 +100,18 @@ export function isCommitted({ reader, at, isList, sources }: Read, writes: reado
   });
 }
 
-const isSame = (one: Read, other: Read): boolean =>
+const isSame = (one: PlainRead, other: PlainRead): boolean =>
   one.key === other.key && String(one.elements) === String(other.elements);
 
 /** Whether a transaction sees the same writes of others each time that it reads a key. */
-export const isRepeatable = (reads: readonly Read[]): boolean =>
+const isRepeatable = (reads: readonly PlainRead[]): boolean =>
   reads.every((read) => reads.every((other) => read.key !== other.key || isSame(read, other)));
-
-/** Whether two transactions read the same version and replaced it. */
-export function losesUpdate(reads: readonly Read[]): boolean {
-  const replaced = reads.filter(({ isReplaced }) => isReplaced);
-  return replaced.some((read) => replaced.some((other) => other !== read && isSame(read, other)));
-}
-
-/** The longest read of each list, and the first of several. */
-export function longestOf(lists: readonly Read[]): Read[] {
-  const sorted = lists.toSorted((one, other) => other.sources.length - one.sources.length);
-  return sorted.filter(({ key }, place) => sorted.findIndex((other) => other.key === key) === place);
-}
 
 /**
  * For each transaction, those that lists have before it. The elements of a list come in its order, and before those
- * that it lacks. An element that is there twice would come before itself.
+ * that it lacks. A transaction whose elements are there twice or out of order would come before itself.
  */
-export function listedBefore(lists: readonly Read[], writes: readonly Write[]): Record<number, Transactions> {
+function listedBefore(lists: readonly PlainRead[], writes: readonly Write[]): Record<number, Transactions> {
   const before: Record<number, Transactions> = {};
   for (const { key, sources } of lists) {
     const listed = sources.filter((write) => write !== undefined);
@@ -122,8 +119,25 @@ export function listedBefore(lists: readonly Read[], writes: readonly Write[]): 
     const all = [...listed, ...missing];
     for (const [place, first] of listed.entries())
       for (const second of all.slice(place + 1))
-        if (first === second || first.writer !== second.writer)
+        if (first.writer !== second.writer || first.at >= second.at)
           before[second.writer] = (before[second.writer] ?? 0) | (1 << first.writer);
   }
   return before;
+}
+
+/** For each transaction its reads, each of which has one possible source, and what the reads are by themselves. */
+export function listPlainReads(transactions: readonly Transaction[], writes: readonly Write[]) {
+  const reads = transactions.map((transaction, index) => readsOf(index + 1, transaction, writes));
+  const all = reads.flat();
+  const committed = all.every((read) => isCommitted(read, writes));
+  const withOwnWrites = committed && all.every(({ hasOwn }) => hasOwn);
+  return {
+    // A read of an older write of its own tells nothing of others.
+    options: reads.map((own) => own.filter(({ reader, writer }) => reader !== writer).map((read) => [read])),
+    are: { any: true, committed, withOwnWrites, repeatable: withOwnWrites && reads.every(isRepeatable) },
+    listedBefore: listedBefore(
+      all.filter(({ isList }) => isList),
+      writes,
+    ),
+  };
 }

@@ -2,12 +2,14 @@
  * A second oracle, for levels whose transactions read from a snapshot. It runs the transactions one after another in
  * every order, and compares what they read. It knows no axioms.
  */
-import type { KnownOrder } from '../../../../checkers/isolation/levels.ts';
-import type { History } from '../../../../harness/history/operation.ts';
-import type { Json } from '../../../../harness/base/json.ts';
-import { committedIn, isKnownBefore, type Step, type Transaction } from './committed.ts';
+import type { KnownOrder } from '../../../checkers/isolation/levels.ts';
+import type { History } from '../../../harness/history/operation.ts';
+import { equal, type Json } from '../../../harness/base/json.ts';
+import { isKnownBefore, isWrite, listOutcomes, type Step, type Transaction } from './committed.ts';
+import { initialStateOf, matches } from './version-sets.ts';
 
-type State = ReadonlyMap<Json, Json>;
+/** Each write makes a new object, so a conflict shows even if it writes the same value. */
+type State = ReadonlyMap<Json, { readonly value: Json }>;
 
 /** What snapshots a level allows: only the latest, those without a conflict of writes, or all. */
 export type Snapshots = 'latest' | 'without conflict' | 'all';
@@ -16,10 +18,13 @@ export type Snapshots = 'latest' | 'without conflict' | 'all';
 function run(state: State, steps: readonly Step[]): State | undefined {
   const next = new Map(state);
   for (const [f, key, value] of steps) {
-    const before = next.get(key) ?? [];
-    if (f === 'append') next.set(key, [...(before as Json[]), value]);
-    else if (f === 'w') next.set(key, value);
-    else if (String(before) !== String(value ?? [])) return undefined;
+    const before = next.get(key)?.value ?? [];
+    if (f === 'rp') {
+      const rows = [...next].map(([name, version]) => [name, version.value]);
+      if (!equal(Object.fromEntries(rows.filter(([, row]) => matches(key, row))), value)) return undefined;
+    } else if (f === 'r') {
+      if (String(before) !== String(value ?? [])) return undefined;
+    } else next.set(key, { value: f === 'append' ? [...(before as Json[]), value] : value });
   }
   return next;
 }
@@ -36,7 +41,7 @@ function goesOn(
   const latest = states[done.length];
   return waiting.some((transaction) => {
     if (waiting.some((other) => isKnownBefore(other, transaction, order))) return false;
-    const writes = transaction.steps.filter(([f]) => f !== 'r');
+    const writes = transaction.steps.filter(isWrite);
     const oldest = done.findLastIndex((other) => isKnownBefore(other, transaction, order)) + 1;
     const isAllowed = (snapshot: State) =>
       snapshot === latest ||
@@ -52,5 +57,6 @@ function goesOn(
 
 /** Whether some order of commits explains every read. */
 export function canReplay(history: History, snapshots: Snapshots, order: KnownOrder): boolean {
-  return goesOn([new Map()], [], committedIn(history), snapshots, order);
+  const initial = new Map(Object.entries(initialStateOf(history)).map(([key, value]) => [key, { value }]));
+  return listOutcomes(history).some((committed) => goesOn([initial], [], committed, snapshots, order));
 }

@@ -1,0 +1,267 @@
+/**
+ * Finds which write each read saw, in a history with predicate reads. The idea is Adya's and Elle's: a predicate read
+ * looks at some version of every key. If it returns the key, the value names the version. If it does not, it saw one of
+ * the versions that do not match. A read of nil is the same: it saw the key before its insertion, or after a deletion.
+ *
+ * A read that fits several versions is ambiguous, and repeated-values/ tries each of them. An `init` that commits
+ * before the other transactions begin is the initial state, so no read may see a key as it was before `init`.
+ */
+import { addTo, getOrInsert } from '../../../harness/base/collections.ts';
+import { equal, type Json } from '../../../harness/base/json.ts';
+import { Values } from '../../common/values.ts';
+import { groupBy, Ints } from '../columns.ts';
+import { ALL_VALUES, type Predicate } from './predicate.ts';
+import { PredicateFindings } from './predicate-findings.ts';
+import { ReadFindings } from './read-findings.ts';
+import { NEVER, READ, WRITE, type Transactions } from './transactions.ts';
+
+/** A predicate read. */
+export interface Search {
+  readonly predicate: Predicate;
+  /** The value of each key that it returned. */
+  readonly found: ReadonlyMap<number, Json>;
+  /** The result as the history has it. */
+  readonly value: Json;
+}
+
+export interface SearchedHistory {
+  /** By step. */
+  readonly searches: ReadonlyMap<number, Search>;
+  /** The `init` operations. */
+  readonly inits: ReadonlySet<number>;
+  /** Whether this is a real key. Predicates are stored as keys too (predicates.ts). */
+  isKey(key: number): boolean;
+  valueOf(step: number): Json;
+}
+
+/** Stands for the step that wrote the initial version of a key that the initial state lacks. */
+export const UNBORN = -1;
+const NO_STEP = -1;
+
+/** No search could try more ambiguous reads, so they need not be kept. */
+export const AMBIGUOUS_MAX = 50_000;
+
+/** What one step saw of one key. */
+export interface Look {
+  readonly step: number;
+  readonly key: number;
+  /** Undefined if a predicate read did not return the key. */
+  readonly value: Json | undefined;
+}
+
+export interface AmbiguousRead extends Look {
+  /** The steps whose versions fit the read. The reader's own write may be among them. */
+  readonly writes: readonly number[];
+}
+
+/** A version is named by the step that wrote it. */
+export interface KeyReads {
+  /** The initial version, and then the last write of each transaction that did not abort. */
+  readonly versions: readonly number[];
+  /** The end of the key's reads in the columns of `PredicateReads`. */
+  readonly end: number;
+}
+
+export interface PredicateReads {
+  readonly keys: readonly KeyReads[];
+  /** The reads that fit one version, sorted by key: the step that read, and the version. */
+  readonly steps: Ints;
+  readonly seen: Ints;
+  readonly ambiguous: readonly AmbiguousRead[];
+}
+
+/** Adds the reads that no version explains to the findings, and the ambiguous ones to the doubts. */
+export function findPredicateReads(transactions: Transactions, history: SearchedHistory): PredicateReads {
+  const { steps } = transactions;
+  const { starts, places } = groupBy(steps.key.values, transactions.keys.size);
+  const initialState = findInitialState(transactions, history.inits);
+  const reads = { steps: new Ints(), seen: new Ints(), ambiguous: [] };
+  const keys = Array.from({ length: transactions.keys.size }, (_, key): KeyReads => {
+    const all = [...places.subarray(starts[key], starts[key + 1])];
+    const writes = all.filter((step) => steps.f.at(step) === WRITE);
+    const initial = writes.find((step) => initialState.has(steps.transaction.at(step))) ?? UNBORN;
+    const finder = new SourceFinder({ transactions, history, reads, key, initial, writes });
+    if (history.isKey(key)) {
+      for (const step of all) if (steps.f.at(step) === READ) finder.addRead(step);
+      for (const [step, search] of history.searches) finder.addSearch(step, search);
+    }
+    return { versions: finder.versions, end: reads.steps.length };
+  });
+  return { ...reads, keys };
+}
+
+/** The `init` operations that committed before the other transactions began, and that share no key. */
+function findInitialState(transactions: Transactions, inits: ReadonlySet<number>): ReadonlySet<number> {
+  const { length, returned, steps, firstStep, endStep } = transactions;
+  let count = 0;
+  while (inits.has(count)) count++;
+  const end = count < length ? transactions.invoked.at(count) : NEVER;
+  const found = new Set<number>();
+  const written = new Set<number>();
+  for (let init = 0; init < count; init++) {
+    if (transactions.hasAborted(init) || returned.at(init) >= end) continue;
+    const keys = steps.key.values.subarray(firstStep.at(init), endStep.at(init));
+    if (keys.some((key) => written.has(key))) break;
+    for (const key of keys) written.add(key);
+    found.add(init);
+  }
+  return found;
+}
+
+interface KeyHistory {
+  readonly transactions: Transactions;
+  readonly history: SearchedHistory;
+  readonly reads: { readonly steps: Ints; readonly seen: Ints; readonly ambiguous: AmbiguousRead[] };
+  readonly key: number;
+  readonly initial: number;
+  readonly writes: readonly number[];
+}
+
+/** The writes that fit a read. */
+interface Fit {
+  readonly fits: (value: Json) => boolean;
+  readonly versions: readonly number[];
+  /** The writes that did not become versions: their transaction aborted, or wrote the key again. */
+  readonly dirty: readonly number[];
+}
+
+/** Matches the reads of one key with its writes. */
+class SourceFinder {
+  readonly versions: readonly number[];
+  readonly #of: KeyHistory;
+  readonly #findings: ReadFindings;
+  readonly #predicateFindings: PredicateFindings;
+  /** All writes, with the initial version first. */
+  readonly #writes: readonly number[];
+  readonly #writesByTransaction: ReadonlyMap<number, readonly number[]>;
+  readonly #values = new Values();
+  readonly #writesByValue = new Map<number, number[]>();
+  /** By the id of a value, or by the name of a predicate that did not return the key. */
+  readonly #fits = new Map<number | string, Fit>();
+  #isInDoubt = false;
+
+  constructor(of: KeyHistory) {
+    const { transactions, key, initial, writes } = of;
+    this.#of = of;
+    this.#findings = new ReadFindings(transactions, 'wrote');
+    this.#predicateFindings = new PredicateFindings(transactions, key);
+    this.#writes = [initial, ...writes.filter((step) => step !== initial)];
+    this.#writesByTransaction = Map.groupBy(writes, (step) => this.#transactionAt(step));
+    for (const step of this.#writes) addTo(this.#writesByValue, this.#values.idOf(this.#valueAt(step)), step);
+    this.versions = this.#writes.filter((step) => this.#isVersion(step));
+  }
+
+  addRead(step: number): void {
+    const value = this.#valueAt(step);
+    const fit = value === null ? this.#fitAbsence(ALL_VALUES) : this.#fitValue(value);
+    this.#add({ step, key: this.#of.key, value }, fit);
+  }
+
+  addSearch(step: number, { predicate, found }: Search): void {
+    const { key } = this.#of;
+    const value = found.get(key);
+    if (value !== undefined && !predicate.matches(value))
+      this.#predicateFindings.mismatch(this.#transactionAt(step), predicate, value);
+    const fit = value === undefined ? this.#fitAbsence(predicate) : this.#fitValue(value);
+    this.#add({ step, key, value }, fit, predicate);
+  }
+
+  #fitValue(value: Json): Fit {
+    const id = this.#values.idOf(value);
+    return getOrInsert(this.#fits, id, () =>
+      this.#fit(this.#writesByValue.get(id) ?? [], (other) => equal(other, value)),
+    );
+  }
+
+  #fitAbsence({ name, matches }: Predicate): Fit {
+    return getOrInsert(this.#fits, name, () => this.#fit(this.#writes, (value) => !matches(value)));
+  }
+
+  #fit(writes: readonly number[], fits: Fit['fits']): Fit {
+    const fitting = writes.filter((step) => fits(this.#valueAt(step)));
+    const versions = fitting.filter((step) => this.#isVersion(step));
+    return { fits, versions, dirty: fitting.filter((step) => !this.#isVersion(step)) };
+  }
+
+  #add(look: Look, fit: Fit, predicate?: Predicate): void {
+    const { reads } = this.#of;
+    const reader = this.#transactionAt(look.step);
+    const own = this.#writesByTransaction.get(reader);
+    if (own !== undefined && this.#showsOwnWrite(look, fit, own, predicate)) return;
+    // The reader's own version is the result of a later step.
+    const ownVersion = own?.at(-1);
+    const isOwnAmong = ownVersion !== undefined && fit.fits(this.#valueAt(ownVersion));
+    const count = fit.versions.length - Number(isOwnAmong);
+    if (count === 0) this.#addUnexplained(look, fit, predicate);
+    else if (count === 1) {
+      reads.steps.push(look.step);
+      reads.seen.push(fit.versions[fit.versions[0] === ownVersion ? 1 : 0]);
+    } else {
+      // A read that fits every version rules out no order. But a read of the key itself may be part of a lost update.
+      const fitsAll = count === this.versions.length - Number(own !== undefined);
+      const isUpdate = own !== undefined && look.value !== undefined;
+      if (!fitsAll || isUpdate) this.#addAmbiguous({ ...look, writes: fit.versions });
+    }
+  }
+
+  /** Whether one of the reader's earlier writes explains the read. Only the latest one should. */
+  #showsOwnWrite(
+    { step, value }: Look,
+    { fits }: Fit,
+    own: readonly number[],
+    predicate?: Predicate,
+  ): boolean {
+    const written = own.filter((write) => write < step).map((write) => this.#valueAt(write));
+    const latest = written.at(-1);
+    // registers.ts has compared the reads of single keys.
+    if (latest !== undefined && !fits(latest) && predicate !== undefined)
+      this.#predicateFindings.ownWriteMissed(this.#transactionAt(step), latest, predicate, value);
+    return written.some(fits);
+  }
+
+  #addAmbiguous(read: AmbiguousRead): void {
+    const { reads, key } = this.#of;
+    if (reads.ambiguous.length < AMBIGUOUS_MAX) reads.ambiguous.push(read);
+    if (this.#isInDoubt) return;
+    this.#isInDoubt = true;
+    const { step, value = null, writes } = read;
+    if (value === null) this.#predicateFindings.ambiguous(this.#transactionAt(step));
+    else this.#findings.ambiguous(key, writes[0], writes[1]);
+  }
+
+  #addUnexplained({ step, key, value }: Look, { fits, dirty }: Fit, predicate?: Predicate): void {
+    const { transactions, initial } = this.#of;
+    const reader = this.#transactionAt(step);
+    const write = dirty.find((other) => this.#transactionAt(other) !== reader);
+    if (write !== undefined) {
+      const writer = this.#transactionAt(write);
+      if (value === undefined && predicate !== undefined)
+        this.#predicateFindings.dirtyAbsence(reader, predicate, writer, this.#valueAt(write));
+      else if (transactions.hasAborted(writer)) this.#findings.unexplained(key, reader, value ?? null, write);
+      else this.#findings.halfway(key, reader, writer, value ?? null);
+    } else if (value === undefined && predicate !== undefined) {
+      const others = this.versions.filter((version) => this.#transactionAt(version) !== reader);
+      this.#predicateFindings.miss(reader, predicate, () => others.map((version) => this.#valueAt(version)));
+    } else if (value === undefined || value === null)
+      this.#predicateFindings.initMissed(reader, this.#transactionAt(initial), this.#valueAt(initial));
+    else if (this.#writesByTransaction.get(reader)?.some((own) => fits(this.#valueAt(own))) === true)
+      this.#findings.future(key, reader, value);
+    else this.#findings.unexplained(key, reader, value, NO_STEP);
+  }
+
+  #isVersion(step: number): boolean {
+    if (step === this.#of.initial) return true;
+    const writer = this.#transactionAt(step);
+    return (
+      !this.#of.transactions.hasAborted(writer) && this.#writesByTransaction.get(writer)?.at(-1) === step
+    );
+  }
+
+  #transactionAt(step: number): number {
+    return this.#of.transactions.steps.transaction.at(step);
+  }
+
+  #valueAt(step: number): Json {
+    return step === UNBORN ? null : this.#of.history.valueOf(step);
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * Reads of a list that disagree: neither is a prefix of the other. Read uncommitted allows that as far as the elements
+ * may have been undone. So the read with the most committed elements gives the order, and the others are strays.
+ */
+import { equal } from '../../../harness/base/json.ts';
+import type { List, ReadLists } from './list-versions.ts';
+import { ABORTED, NEVER, WRITE, type Transactions } from './transactions.ts';
+
+/** Leaves out the elements that may have been aborted. */
+export type KeepCommitted = (list: List) => List;
+
+/** `ofKey` has all steps on one key. */
+export function filterCommitted(
+  { steps, returned }: Transactions,
+  { elements }: ReadLists,
+  ofKey: Int32Array,
+): KeepCommitted {
+  const isCommitted = new Map<number, boolean>();
+  for (const step of ofKey.filter((one) => steps.f.at(one) === WRITE)) {
+    const end = returned.at(steps.transaction.at(step));
+    const element = steps.argument.at(step);
+    // A read does not tell which append of a repeated element it shows.
+    isCommitted.set(element, !isCommitted.has(element) && end !== ABORTED && end !== NEVER);
+  }
+  return (list) => list.filter((element) => isCommitted.get(elements.idOf(element)) === true);
+}
+
+/** Chooses the key's longest read. The `reads` that disagree with it become strays. */
+export function settleLongest(
+  lists: ReadLists,
+  key: number,
+  reads: Int32Array,
+  keepCommitted: KeepCommitted,
+): void {
+  const { longest, strays } = lists.states[key];
+  const [{ list: best }] = [longest, ...strays.values()]
+    .map((list) => ({ list, committed: keepCommitted(list).length }))
+    .sort((one, other) => other.committed - one.committed || other.list.length - one.list.length);
+  if (best === longest) return;
+  lists.replaceLongest(key, best, reads);
+  for (const step of reads) {
+    const list = lists.valueOf(step) as List;
+    if (sharedLength(list, best) < list.length) strays.set(step, list);
+  }
+}
+
+export function sharedLength(one: List, other: List): number {
+  const length = Math.min(one.length, other.length);
+  for (let place = 0; place < length; place++) if (!equal(one[place], other[place])) return place;
+  return length;
+}
