@@ -5,20 +5,25 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { evaluatorHere } from '../../../harness/explore/evaluate/evaluate.ts';
+import { CHECK_MS, evaluatorHere, outcomeOf } from '../../../harness/explore/evaluate/evaluate.ts';
+import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
+import { findFalseClaimsOfRun } from '../../support/proofs/index.ts';
 import { testbedOf } from '../../support/simulate.ts';
 
 const FOLDER = join(import.meta.dirname, '../../fixtures/stored/repros');
 
 describe('stored repros', () => {
   for (const file of readdirSync(FOLDER))
-    it(`should fail as before, and not without the variant: ${file}`, async () => {
+    it(`should fail as before, with a true proof, and not without the variant: ${file}`, async () => {
       const { scenario, failure } = readRepro(join(FOLDER, file));
       const { variant: _variant, ...mended } = scenario;
-      const evaluator = evaluatorHere(await testbedOf(scenario.target));
-      const broken = await evaluator.evaluate(scenario);
+      const testbed = await testbedOf(scenario.target);
+      const run = await simulate(scenario, testbed);
+      const judgement = await judge(run, testbed, CHECK_MS);
+      const broken = outcomeOf(run, judgement, {});
       assert.deepEqual([broken.valid, broken.failure?.kind], [false, failure.kind]);
-      assert.notEqual((await evaluator.evaluate(mended)).valid, false);
+      assert.deepEqual(findFalseClaimsOfRun(run, judgement.checks), []);
+      assert.notEqual((await evaluatorHere(testbed).evaluate(mended)).valid, false);
     });
 });

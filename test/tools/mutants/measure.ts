@@ -1,11 +1,17 @@
 /**
  * Measures one row: runs its tries one after another and prints a line for each.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { HarnessError } from '../../../harness/base/errors.ts';
 import { quoted } from '../../../harness/base/shell.ts';
 import { formatDuration } from '../../../harness/base/time.ts';
+import { readHistory } from '../../../harness/history/formats/read.ts';
+import { readNodeLogs } from '../../../harness/store/node-logs.ts';
+import { readResults } from '../../../harness/store/shapes.ts';
+import type { ExplorationReport } from '../../../reports/index.ts';
+import { findFalseClaimsOfRun } from '../../support/proofs/index.ts';
 import { splitbrain } from './command.ts';
 import { outcomeOfSearch, outcomeOfTest, type Outcome } from './outcome.ts';
 import type { Row } from './row.ts';
@@ -18,7 +24,7 @@ export interface Measuring {
   readonly say: (line: string) => void;
 }
 
-/** Rejects with a HarnessError if a try has no result. */
+/** Rejects with a HarnessError if a try has no result, or a false proof. */
 export async function measure(
   row: Row,
   tries: readonly Try[],
@@ -45,10 +51,24 @@ async function tryOnce(
   const own = row.broken === undefined ? undefined : mkdtempSync(join(tmpdir(), 'mutants-'));
   try {
     const { stdout, tookMs } = await splitbrain([...args, '--out', own ?? out, '--json'], signal);
-    return row.runtime === 'sim' ? outcomeOfSearch(stdout, about) : outcomeOfTest(stdout, about, tookMs);
+    if (row.runtime !== 'sim') return outcomeOfTest(stdout, about, tookMs);
+    const outcome = outcomeOfSearch(stdout, about);
+    for (const { directory } of (JSON.parse(stdout) as ExplorationReport).found)
+      await verifyProofs(directory);
+    return outcome;
   } finally {
     if (own !== undefined) rmSync(own, { recursive: true, force: true });
   }
+}
+
+/** Throws a HarnessError if the run's history does not support what its failed checks say. */
+async function verifyProofs(directory: string): Promise<void> {
+  // A run that crashed its process has no results.
+  if (!existsSync(join(directory, 'results.json'))) return;
+  const { history } = await readHistory(join(directory, 'history.jsonl'));
+  const logs = readNodeLogs(directory, readdirSync(join(directory, 'nodes')));
+  const claims = findFalseClaimsOfRun({ history, logs }, readResults(directory).checks);
+  if (claims.length > 0) throw new HarnessError(`a proof is false: ${claims[0]}`);
 }
 
 function outcomeWords({ found, by, runs, failed, notJudged, seconds }: Outcome): string {
