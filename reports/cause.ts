@@ -8,11 +8,12 @@ import { capitalized, formatList, listFew, plural } from '../harness/base/words.
 import { nodeOf } from '../harness/history/words.ts';
 import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
 import type { Diagnosis, FaultRecord } from '../harness/store/results.ts';
-import { readEffect, narrowToHeld, familyInLabel } from '../harness/store/fault-record.ts';
+import { readEffect, narrowToHeld, familyInLabel, listDeaths } from '../harness/store/fault-record.ts';
 import { type Period, type Scene, periodOf } from './scene.ts';
 
 const SUSPECTS_MAX = 2;
 const NEEDS_MAX = 4;
+const DEATHS_MAX = 2;
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
 
 /**
@@ -140,7 +141,7 @@ function describeNeededFault(
   const noun = readEffect(fault).by;
   const whose = noun === undefined ? `${nodes.join()}'s` : 'its';
   const when =
-    between === undefined
+    between === undefined || listDeaths(fault).length > 0
       ? ''
       : `, between ${whose} ${between[0]} and ${between[0] === between[1] ? 'the next one' : `its ${between[1]}`}`;
   if (noun !== undefined && confirmed)
@@ -198,6 +199,10 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
       others.length === 1 ? others[0] : `the other ${NUMBERS.at(others.length - 2) ?? others.length}`;
     return `${were(side)} cut off from ${rest}${flaps ? ' again and again' : ''}`;
   }
+  const deaths = listDeaths(fault);
+  const later =
+    deaths.length > DEATHS_MAX ? [`${plural(deaths.length - DEATHS_MAX, 'more death')} followed`] : [];
+  if (deaths.length > 0) return formatList([...deaths.slice(0, DEATHS_MAX), ...later]);
   if (links !== undefined && !flaps) return `The ${links.length === 1 ? 'link' : 'links'} ${were(links)} cut`;
   return state === undefined ? description : `${were(nodes)} ${state}`;
 }

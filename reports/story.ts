@@ -25,6 +25,9 @@ import { buildScene, type Scene } from './scene.ts';
 import { type ToldRun, countOperations, selectToldRun } from './shrunk-run.ts';
 import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
 
+/** A reader can follow a run with this many operations, even if shrinking could remove more. */
+const SMALL_OPERATIONS = 10;
+
 /** Equal problems of one check. The first stands for all. */
 export interface ProblemGroup {
   /** Name of a checker, or `harness`. */
@@ -136,7 +139,9 @@ function describeShrinking(run: ToldRun, { operations, nodes }: Diagnosis): stri
         : ` on ${plan.runtime}`;
   const verb =
     operations < countOperations(original.history) ? `Shrunk${where} to` : `Shrinking${where} kept all`;
-  return `${verb} ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.`;
+  const isEarly = repro?.shrunk?.finished === false && operations > SMALL_OPERATIONS;
+  const remedy = isEarly ? ' Time ran out; "splitbrain shrink" continues.' : '';
+  return `${verb} ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.${remedy}`;
 }
 
 export function causeTitle({ isProved }: Story): string {
@@ -241,11 +246,12 @@ function describeOpenClaims(results: RunResults): Reason[] {
   });
 }
 
-function describeProbes({ faults, leaders }: RunResults): Reason {
+function describeProbes({ faults, leaders, valid }: RunResults): Reason {
   if (faults.length === 0) return { holds: 'unknown', words: 'No fault was injected.' };
   const { confirmed, masked } = tallyFaults(faults);
   const rest = masked === 0 ? '' : `; other faults masked ${masked}`;
-  const changes = describeLeaderChanges(countLeaderChanges({ leaders }));
+  // Failovers support a pass, and a violation needs none.
+  const changes = valid === false ? [] : describeLeaderChanges(countLeaderChanges({ leaders }));
   return {
     holds: confirmed + masked === faults.length,
     words: `${[`Probes confirmed ${confirmed} of ${plural(faults.length, 'fault')}${rest}`, ...changes].join('; ')}.`,

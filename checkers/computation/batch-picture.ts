@@ -33,10 +33,11 @@ export function pictureOf(job: Job, partition: number | undefined): Partial<Prob
     const [task] = doubled(stage);
     const workers = commitsOf(task).map(({ worker }) => worker);
     const subject = capitalized(taskName(task));
-    const by = formatList(workers.map((worker) => `by ${worker}`));
+    const nodes = [...new Set(workers)];
+    const by = `${workers.length === 2 ? 'twice' : `${workers.length} times`}, by ${formatList(nodes)}`;
     return {
-      sentence: `${subject} of job ${show(job.id)} was committed ${by}, but only one attempt may commit.`,
-      nodes: [...new Set(workers)],
+      sentence: `${subject} of job ${show(job.id)} was committed ${by}. Only one attempt may commit.`,
+      nodes,
       figures: [attemptLanes(`${subject} in ${stageName(stage)}`, [task]), stageTable(stages)],
     };
   }

@@ -89,7 +89,10 @@ function lanesOf(
   const released = processLanes(stray === undefined ? [] : [stray], (call) =>
     callMark(call, false, `${call.invoke.f} by a non-holder`),
   );
+  // A lease that the client counts from the wrong moment shows in the time that its request took.
+  const asked = processLanes([overlap[0].call], (call) => callMark(call, false, call.invoke.f));
   const holders = mergedLanes([
+    ...asked,
     holderLane(overlap[0], verb),
     ...released,
     holderLane(overlap[1], verb, 'wrong'),

@@ -185,6 +185,7 @@ const shape = z.object({
         "expected 'any', a list of fault types, or { except: [...] }",
       ),
       needs: z.array(z.object({ unmet: z.string(), isMet: FUNCTION })).optional(),
+      violatedBy: z.array(z.string()).optional(),
     }),
   ),
 });

@@ -30,7 +30,7 @@ const CHECKER = listFields<Checker & Record<'with' | 'ignoring', unknown>>()(
   'with',
   'ignoring',
 );
-const CLAIM = listFields<Claim>()('property', 'checker', 'under', 'needs');
+const CLAIM = listFields<Claim>()('property', 'checker', 'under', 'needs', 'violatedBy');
 const NEED = listFields<Need>()('unmet', 'remedy', 'isMet');
 const VARIANT = listFields<Variant>()('nodeModule', 'system', 'client', 'mistake', 'caughtBy');
 const MEMBERSHIP = listFields<Membership>()('permanent', 'view', 'request');

@@ -159,6 +159,8 @@ export interface Claim<CheckerName = string, Family = string> {
   readonly under: readonly Family[] | 'any' | { readonly except: readonly Family[] };
   /** What must have happened in a run. Otherwise the claim is NOT TESTED, though its checker found nothing. */
   readonly needs?: readonly Need[];
+  /** The kinds of problems that violate the claim, if its checker tests other claims too. Default: every kind. */
+  readonly violatedBy?: readonly string[];
 }
 
 /** A condition on the statuses of all nodes at one moment, by node. A node that is down has none. */

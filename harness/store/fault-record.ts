@@ -49,6 +49,15 @@ function parseDescription({ description, nodes, sides }: Described): FaultEffect
   };
 }
 
+/**
+ * The deaths that a crash point has caused: `n2 died just after it sent vote-reply`. Its description is only its plan,
+ * and the record has them only in the words of its evidence.
+ */
+export function listDeaths({ family, confirmed, evidence, nodes }: FaultRecord): string[] {
+  if (family !== 'crash-point' || !confirmed) return [];
+  return evidence.split('; ').filter((clause) => nodes.some((node) => clause.startsWith(`${node} died `)));
+}
+
 /** A fault as a shrunk repro lists it. The label is all that the file has about the faults that occurred. */
 export const labelFault = (family: string, description: string): string => `${family}: ${description}`;
 export const familyInLabel = (label: string): string => label.split(/[: ]/, 1)[0];

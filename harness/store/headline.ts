@@ -12,7 +12,7 @@ const KINDS_BY_RANK: readonly (readonly string[])[] = [
   // The rule of the protocol that was broken, which is the cause of the damage that other checks find.
   ['write with an old fencing token', 'fencing token did not increase'],
   // Acknowledged data is gone, which a reader understands without a theory of consistency.
-  ['lost write', 'lost delete', 'lost element', 'lost message', 'lost record'],
+  ['lost write', 'lost delete', 'lost element', 'lost message'],
   [OTHER],
   // Operations contradict each other, and the problem does not say which of them is wrong.
   ['lost update', 'incompatible order', 'impossible answer'],

@@ -31,8 +31,6 @@ export const PAGES = { main: 'report.html', original: 'original.html' } as const
 const SENTENCE_MAX = 400;
 const EXPLANATION_MAX = 800;
 const SIGNS = { true: '✓', false: '!', unknown: '–' } as const;
-const DEBUG = markup`<p class="hint" id="debug"><code>npx splitbrain replay repro.json --debug</code> opens a debugger,
-  and <code>--trace</code> draws every message.</p>`;
 
 export function firstScreen(record: ToldRun): Markup {
   const { plan, results } = record;
@@ -54,14 +52,15 @@ export function firstScreen(record: ToldRun): Markup {
       ${story === undefined ? '' : [evidence(story), code(story)]}
       <div class="answers">${cause(story, record)}${belief(story, record)}${repeatAnswer(record)}</div>
       <div class="elsewhere">${story === undefined ? '' : elsewhere(story, record)}
-        ${record.repro !== undefined && isDebuggable(record) ? DEBUG : ''}</div>
+        ${record.repro !== undefined && isDebuggable(record) ? debugHint(record) : ''}</div>
     </div>`;
 }
 
 /** The operations of a shrunk run are listed, so its time limit and its seed say little. */
 function describeSetup({ plan, results, original }: ToldRun): string {
   if (original === undefined) return setupWords(plan, results);
-  return `workload ${plan.workload}, ${plural(plan.nodes.length, 'node')} on ${plan.runtime}`;
+  const spares = plan.spares?.length ? ` and ${plural(plan.spares.length, 'spare')}` : '';
+  return `workload ${plan.workload}, ${plural(plan.nodes.length, 'node')}${spares} on ${plan.runtime}`;
 }
 
 /** What the reader must know before trusting the rest: the run was cut short, or the page leaves something out. */
@@ -79,9 +78,16 @@ function otherRun({ original, isOriginal }: ToldRun): Child {
     return markup`<span id="other-run">This is the original run. <a href="${PAGES.main}">The shrunk run</a> is easier
       to read.</span>`;
   if (original === undefined) return '';
-  const size = `${plural(countOperations(original.history), 'operation')} and ${plural(original.results.faults.length, 'fault')}`;
+  const operations = plural(countOperations(original.history), 'operation');
+  const faults = plural(original.results.faults.length, 'fault');
   return markup`<span id="other-run">This page shows the shrunk run.
-    <a href="${PAGES.original}">The original run</a> had ${size}.</span>`;
+    <a href="${PAGES.original}">The original run</a> had ${operations} and ${faults}.</span>`;
+}
+
+function debugHint({ trace }: RunRecord): Markup {
+  const more = trace === undefined ? markup`, and <code>--trace</code> draws every message` : '';
+  return markup`<p class="hint" id="debug"><code>npx splitbrain replay repro.json --debug</code> opens a
+    debugger${more}.</p>`;
 }
 
 function evidence(story: Story): Markup {

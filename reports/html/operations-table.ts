@@ -29,34 +29,33 @@ export function failedCalls(history: History): Call[] {
   return failed;
 }
 
-export function operationsTable(scene: Scene, failures: readonly Call[], clients: number): Child {
+export function operationsTable(scene: Scene, failures: readonly Call[]): Child {
   const { calls: named } = scene;
   if (named.length === 0) return undefined;
   const beside = failedMeanwhile(scene, failures);
   const all = [...named, ...beside].sort((left, right) => left.invoke.index - right.invoke.index);
   const failed = beside.length === 0 ? '' : ', and operations on the same key that failed meanwhile';
-  if (all.length <= ROWS_SHOWN)
-    return table(`The operations to look at${failed}, by start time`, all, scene, clients);
+  if (all.length <= ROWS_SHOWN) return table(`The operations to look at${failed}, by start time`, all, scene);
   // The last operations matter most: they contradict the earlier ones.
   const last = named.slice(-ROWS_SHOWN);
   const part = last.length < named.length ? `last ${last.length} of the ${named.length} ` : '';
   const first = all.length > ROWS_MAX ? `, the first ${ROWS_MAX}` : '';
   return markup`
-    ${table(`The ${part}operations to look at, by start time`, last, scene, clients)}
+    ${table(`The ${part}operations to look at, by start time`, last, scene)}
     <details>
       <summary>All ${all.length} operations${failed}</summary>
-      ${table(`By start time${first}`, all.slice(0, ROWS_MAX), scene, clients)}
+      ${table(`By start time${first}`, all.slice(0, ROWS_MAX), scene)}
     </details>`;
 }
 
-function table(caption: string, calls: readonly Call[], scene: Scene, clients: number): Markup {
+function table(caption: string, calls: readonly Call[], scene: Scene): Markup {
   const culprits = findCulprits(scene);
   const rows = calls.map((call) =>
-    operationRow(call, culprits.includes(call), scene.labels?.[call.invoke.index], clients),
+    operationRow(call, culprits.includes(call), scene.labels?.[call.invoke.index]),
   );
   const content = markup`<table class="operations">
     <caption><span>${caption}</span></caption>
-    ${tableHead('Function', 'Key', 'Result', 'Client', 'Node', '#Began', '#Ended')}
+    ${tableHead('Function', 'Key', 'Result', 'Process', 'Node', '#Began', '#Ended')}
     <tbody>${rows}</tbody></table>`;
   return scrolling('Table of operations', content);
 }
@@ -100,15 +99,13 @@ function repeated(value: Json): Child {
   return markup` <span class="hint">more than once: ${again.slice(0, REPEATED_MAX).join(', ')}${more}</span>`;
 }
 
-function operationRow(call: Call, isCulprit: boolean, label: string | undefined, clients: number): Markup {
+function operationRow(call: Call, isCulprit: boolean, label: string | undefined): Markup {
   const { invoke, completion } = call;
-  const client =
-    typeof invoke.process === 'number' && clients > 0 ? invoke.process % clients : invoke.process;
   const key = invoke.key === undefined ? '' : markup`<code>${showKey(invoke.key)}</code>`;
   return markup`<tr class="${isCulprit ? 'culprit' : ''}"${linkTo({ operation: invoke.index })}>
     <td class="wide">${isCulprit ? '✗ ' : ''}${invoke.f} ${code(invoke.value)}</td><td>${key}</td>
     <td class="wide">${completion?.type ?? 'info'} ${resultOf(call)}${label && markup` <strong>${label}</strong>`}</td>
-    <td>${client}</td><td>${nodeOf(call)}</td>
+    <td>${invoke.process}</td><td>${nodeOf(call)}</td>
     ${numberCells(seconds(invoke.time), completion === undefined ? 'never' : seconds(completion.time))}</tr>`;
 }
 

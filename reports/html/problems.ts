@@ -46,7 +46,7 @@ function card(story: Story, number: number, failures: readonly Call[], record: R
     problem.explanation,
     summary,
   ]).slice(1);
-  const table = operationsTable(scene, failures, record.plan.concurrency);
+  const table = operationsTable(scene, failures);
   const isStack = problem.kind === UNCAUGHT_KIND;
   const paragraph = isStack ? markup`<pre>${problem.explanation}</pre>` : markup`<p>${explanation}</p>`;
   // A long explanation lists the operations, which the table shows more clearly.

@@ -161,8 +161,8 @@ export function guideSection(): Markup {
       froze nodes. The test recorded the start, the end and the outcome of every operation. <strong>ok</strong> means
       that it happened, and <strong>fail</strong> that it certainly did not. <strong>info</strong> means unknown, for
       example because no response came. The operation may still take effect later, so the timeline draws it with an open
-      end. The files of the run give a client a new process number after each unknown outcome: of ten clients, client 3
-      has the numbers 3, 13, 23 and so on.</p>
+      end. Reports name a client by its <strong>process</strong> number, and it takes a new number after each unknown
+      outcome. With ten clients, the row "process 3…" has the processes 3, 13, 23 and so on.</p>
       <p>Afterwards, <strong>checks</strong> searched this record for outcomes that a correct system cannot produce. A
       system may be unavailable, but its responses must not contradict each other. <strong>Linearizable</strong> means
       that the operations can be put in one order, in which each takes effect at a moment between its start and its

@@ -3,7 +3,7 @@ import { progress } from '../../checkers/replication/progress.ts';
 import { canonical, equal, isJsonObject } from '../../harness/base/json.ts';
 import type { DefinedTarget, Need, Workload } from '../../harness/run/target.ts';
 import { SEARCHED } from '../dfs/settings.ts';
-import { logged, noNodeFails, progressOf, safe, succeeded } from '../lib/claims.ts';
+import { logged, noNodeFails, progressOf, narrowTo, safe, succeeded } from '../lib/claims.ts';
 import { batch, JOBS_KEPT } from '../workloads/batch.ts';
 import { files } from '../workloads/files.ts';
 import { records } from '../workloads/records.ts';
@@ -71,10 +71,16 @@ export function engineTarget(...own: Workload[]): Omit<DefinedTarget, 'name' | '
         taskRepeated,
         taskSpilled,
       ),
-      safe('a result equals that of a sequential run', 'batch-result'),
-      safe('a cancelled job has no output', 'batch-ends', jobCancelled),
-      safe('a failed job has no output', 'batch-ends', jobFailed),
-      safe('all answers agree on how a job ended', 'batch-ends'),
+      narrowTo(
+        ['job has a wrong result', 'job has wrong counters'],
+        safe('a result equals that of a sequential run', 'batch-result'),
+      ),
+      narrowTo(
+        ['job was cancelled, but has output'],
+        safe('a cancelled job has no output', 'batch-ends', jobCancelled),
+      ),
+      narrowTo(['job failed, but has output'], safe('a failed job has no output', 'batch-ends', jobFailed)),
+      narrowTo(['job ended in two ways'], safe('all answers agree on how a job ended', 'batch-ends')),
       safe('a read has only whole records that were appended', 'record-integrity'),
       safe('an acknowledged record is readable, whole and at its offset', 'record-append'),
       safe('the operations on whole files are linearizable', 'linearizable'),

@@ -15,6 +15,7 @@ import {
   logged,
   noNodeFails,
   progressOf,
+  narrowTo,
   safe,
   succeeded,
   variantsBeside,
@@ -116,10 +117,16 @@ export default defineTarget({
   workloads: [siblings, deletes, strictQuorums, largeSiblings],
   checkers: [progress],
   claims: [
-    safe('no acknowledged write is lost', 'durability'),
-    safe('no acknowledged write is lost when members change', 'durability', keysHandedOver),
-    safe('a deleted value never comes back', 'durability', valueDeleted),
-    safe('a value stays deleted when its tombstone is forgotten', 'durability', tombstoneForgotten),
+    narrowTo(['lost write', 'stale value'], safe('no acknowledged write is lost', 'durability')),
+    narrowTo(
+      ['lost write', 'stale value'],
+      safe('no acknowledged write is lost when members change', 'durability', keysHandedOver),
+    ),
+    narrowTo(['stale value came back'], safe('a deleted value never comes back', 'durability', valueDeleted)),
+    narrowTo(
+      ['stale value came back'],
+      safe('a value stays deleted when its tombstone is forgotten', 'durability', tombstoneForgotten),
+    ),
     safe('a strict read sees every strict write that ended before it', 'fresh-reads'),
     safe('replicas become equal after a fault', 'convergence', writtenDuringFault),
     safe('replicas become equal', 'convergence'),

@@ -18,6 +18,7 @@ import {
   membersChanged,
   noNodeFails,
   progressOf,
+  narrowTo,
   safe,
   variantsBeside,
 } from '../lib/claims.ts';
@@ -59,7 +60,7 @@ export default defineTarget({
     safe('linearizable', 'linearizable'),
     safe('no acknowledged write is lost', 'durability'),
     safe('keys are placed by consistent hashing, alike on every node', 'placement', membersChanged),
-    safe('every node places keys alike', 'placement'),
+    narrowTo(['different owners'], safe('every node places keys alike', 'placement')),
     noNodeFails,
     progressOf('majority'),
   ],

@@ -22,6 +22,11 @@ export function safe(property: string, checker: string, ...needs: readonly Need[
   return { property, checker, under: { except: LOSES_SYNCED_DATA }, needs };
 }
 
+/** Narrows a claim to these kinds of its checker's problems. */
+export function narrowTo(kinds: readonly string[], claim: Claim): Claim {
+  return { ...claim, violatedBy: kinds };
+}
+
 export function logged({ logs }: Happenings, event: string): LogEntry[] {
   return Object.values(logs).flatMap((log) => log.filter((entry) => entry.event === event));
 }

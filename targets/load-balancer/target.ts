@@ -11,6 +11,7 @@ import {
   membersChanged,
   noNodeFails,
   progressOf,
+  narrowTo,
   safe,
   variantsBeside,
 } from '../lib/claims.ts';
@@ -65,14 +66,20 @@ export default defineTarget({
   workloads: [hotKeys, bodies],
   checkers: [progress],
   claims: [
-    safe('no backend gets much more than its share of the requests', 'load-balance'),
-    safe('a backend finishes its requests before it leaves', 'load-balance', busyBackendLeft),
+    narrowTo(
+      ['overloaded backend'],
+      safe('no backend gets much more than its share of the requests', 'load-balance'),
+    ),
+    narrowTo(
+      ['backend removed while busy'],
+      safe('a backend finishes its requests before it leaves', 'load-balance', busyBackendLeft),
+    ),
     safe(
       'balancers place keys alike, and a change of members moves as few as possible',
       'placement',
       membersChanged,
     ),
-    safe('balancers place keys alike', 'placement'),
+    narrowTo(['different owners'], safe('balancers place keys alike', 'placement')),
     safe("a request goes to its key's owner, unless that is full or gone", 'key-affinity'),
     safe('each client gets the answer to its own body', 'own-answer'),
     noNodeFails,

@@ -7,7 +7,7 @@ import { pairCalls } from '../../harness/history/operation.ts';
 import { canonical } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { defineTarget, type Need } from '../../harness/run/target.ts';
-import { logged, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
+import { logged, noNodeFails, progressOf, narrowTo, safe, variantsBeside } from '../lib/claims.ts';
 import { transfer } from '../workloads/transfer.ts';
 import { trip, tripByEvents } from '../workloads/trip.ts';
 import { plans } from '../workloads/saga-plans.ts';
@@ -76,9 +76,18 @@ export default defineTarget({
   checkers: [progress],
   claims: [
     safe('every saga is done or compensated as a whole, and each effect happens once', 'saga', compensated),
-    safe('each effect of a saga happens once', 'saga'),
-    safe('a pivot that is done is never compensated', 'saga', latePivot),
-    safe('a repeated request has no second effect', 'saga', repeatedSaga),
+    narrowTo(
+      ['saga with a repeated effect', 'wrong amount'],
+      safe('each effect of a saga happens once', 'saga'),
+    ),
+    narrowTo(
+      ['saga with a compensated pivot'],
+      safe('a pivot that is done is never compensated', 'saga', latePivot),
+    ),
+    narrowTo(
+      ['saga with a repeated effect'],
+      safe('a repeated request has no second effect', 'saga', repeatedSaga),
+    ),
     safe('sagas with semantic locks are isolated', 'bank', readDuringTransfer),
     noNodeFails,
     progressOf('cluster'),

@@ -4,9 +4,10 @@
  */
 import { describeThrown } from '../../base/mistake.ts';
 import { isClient } from '../../history/operation.ts';
+import { problemKind } from '../../history/problem-kind.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
-import type { ClaimResult, RunResults, TestPlan } from '../../store/results.ts';
+import type { CheckResult, ClaimResult, RunResults, TestPlan } from '../../store/results.ts';
 import type { Claim, Happenings, Need, Target, Workload } from '../target.ts';
 
 export const NONE_SUCCEEDED = 'no client operation succeeded';
@@ -49,12 +50,20 @@ export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
     const check = checks.find((candidate) => candidate.checker === checker);
     if (check === undefined) return untested(whyUnchecked(checker, run));
     if (check.valid !== false && !hasSucceeded) return untested(NONE_SUCCEEDED);
+    // A checker may stop at its first violation, so its silence about this claim proves nothing.
+    if (check.valid === false && !isViolated(claim, check))
+      return untested(`the check "${checker}" failed for another reason`);
     const why = unmet.get(claim);
-    // A violation breaks the checker's claims whose needs the run met. If it met none, all of its claims break.
+    // A violation breaks the claims whose needs the run met. If it met none, it breaks all claims of its kind.
     const isBlamed =
-      check.valid === false && ![...unmet].some(([other, need]) => other.checker === checker && !need);
+      check.valid === false &&
+      ![...unmet].some(([other, need]) => other.checker === checker && isViolated(other, check) && !need);
     return why === undefined || isBlamed ? { ...known, valid: check.valid } : untested(why);
   });
+}
+
+function isViolated({ violatedBy }: Claim, { problems }: CheckResult): boolean {
+  return violatedBy === undefined || problems.some((problem) => violatedBy.includes(problemKind(problem)));
 }
 
 /** The claims that held or were violated. An unknown run may have tested too little, so it has tested no claim. */

@@ -39,7 +39,7 @@ export class CallTable {
   readonly completed: readonly number[];
   readonly #entries: Entries;
   readonly #pairs: Pairs;
-  readonly #laneByProcess: ReadonlyMap<ProcessId, number>;
+  readonly #processesByLane: ReadonlyMap<number, readonly Process[]>;
 
   constructor(entries: Entries, concurrency: number) {
     this.#entries = entries;
@@ -59,7 +59,7 @@ export class CallTable {
     }
     this.completed = completed.sort((a, b) => this.ends[a] - this.ends[b]);
     const lanes = this.#assignLanes(processes, concurrency);
-    this.#laneByProcess = new Map(processes.map(({ id }, owner) => [id, lanes[owner]]));
+    this.#processesByLane = Map.groupBy(processes, (_, owner) => lanes[owner]);
     this.lanes = owners.map((owner) => lanes[owner]);
     this.laneCount = lanes.reduce((count, lane) => Math.max(count, lane + 1), concurrency);
   }
@@ -77,9 +77,10 @@ export class CallTable {
     };
   }
 
-  /** The number of the client that has this process. */
-  laneOf(process: ProcessId): number {
-    return this.#laneByProcess.get(process) ?? NONE;
+  /** `process 2`, or `process 2…` if further processes follow it in its lane. */
+  nameLane(lane: number): string {
+    const processes = this.#processesByLane.get(lane) ?? [];
+    return `process ${processes.at(0)?.id ?? lane}${processes.length > 1 ? '…' : ''}`;
   }
 
   /** Reads one field of the invocations, by row. */

@@ -1,5 +1,5 @@
 /**
- * The timeline's filters: client, key, function and outcome. The checkboxes for outcomes are also the legend: they show
+ * The timeline's filters: process, key, function and outcome. The checkboxes for outcomes are also the legend: they show
  * what each colour means.
  */
 import type { Json } from '../../../harness/base/json.ts';
@@ -31,7 +31,7 @@ export class Filters {
     }
     fillSelect(
       this.#lane,
-      Array.from({ length: table.laneCount }, (_, number) => `client ${number}`),
+      Array.from({ length: table.laneCount }, (_, lane) => table.nameLane(lane)),
     );
     element('filter-keys', HTMLDataListElement).append(...[...keys].map((key) => new Option(keyWords(key))));
     this.#chosenF = fillSelect(this.#f, [...functions].sort());

@@ -33,6 +33,16 @@ function start(data: PageData): void {
   watchPrinting(repaint);
 }
 
+/** `splitbrain serve` names a run's file in the query, so a link to the file beside it would lead nowhere. */
+function redirectServedLink(): void {
+  const link = document.querySelector<HTMLAnchorElement>('#other-run a');
+  const query = new URLSearchParams(location.search);
+  if (link === null || !query.has('run')) return;
+  query.set('name', link.getAttribute('href') ?? '');
+  link.href = `?${query}`;
+}
+
+redirectServedLink();
 watchTabs();
 watchCopyButtons();
 equipFigures();

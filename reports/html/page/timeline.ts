@@ -273,7 +273,8 @@ export class Timeline {
       const y = (this.#tops[lane] + this.#tops[lane + 1]) / 2 - 1;
       if (this.#idleLanes.has(lane) || taken.some((other) => Math.abs(other - y) < WORDS_HEIGHT)) continue;
       taken.push(y);
-      this.surface.marginLabel(`client ${lane}`, y, marked.has(lane) ? 'text' : 'muted');
+      const name = this.#content.lanes[lane].table.nameLane(lane);
+      this.surface.marginLabel(name, y, marked.has(lane) ? 'text' : 'muted');
     }
   }
 }

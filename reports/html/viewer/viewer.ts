@@ -73,23 +73,23 @@ function timelineSection({ results }: RunRecord): Markup {
       <button type="button" id="zoom-all">Whole run</button>
       <details class="options" id="timeline-options"><summary>Filters and keys</summary>
         <div class="controls">
-          <label>Client <select id="filter-lane"><option value="">all</option></select></label>
+          <label>Process <select id="filter-lane"><option value="">all</option></select></label>
           <label>Key <input id="filter-key" list="filter-keys" placeholder="all" size="8"></label>
           <datalist id="filter-keys"></datalist>
           <label>Function <select id="filter-f"><option value="">all</option></select></label>
         </div>
-        <p class="hint" id="timeline-help">Each row is a client, and each box is an operation from its start to its end.
+        <p class="hint" id="timeline-help">Each row has a process and its successors, and each box is an operation from its start to its end.
           The operations of a problem have an outline, and a number marks each problem's period. Click an operation or
           a fault to see that moment. Drag on the strip at the top to show another period.
-          <span class="keyboard-help">Press <kbd>n</kbd> or <kbd>p</kbd> for the client's next or previous operation,
-          <kbd>↑</kbd> or <kbd>↓</kbd> for another client's, and <kbd>Esc</kbd> to clear the selection. To move, drag or
+          <span class="keyboard-help">Press <kbd>n</kbd> or <kbd>p</kbd> for the row's next or previous operation,
+          <kbd>↑</kbd> or <kbd>↓</kbd> for another row, and <kbd>Esc</kbd> to clear the selection. To move, drag or
           press <kbd>←</kbd> or <kbd>→</kbd>. To zoom, press <kbd>+</kbd> or <kbd>−</kbd>, or turn the wheel (after a
           click, or with Ctrl). <kbd>0</kbd> shows the whole run.</span></p>
       </details>
     </div>
     <canvas id="overview-canvas" role="img" aria-label="The whole run, its faults, and the visible period"></canvas>
     <div class="canvas-frame">
-      ${canvas('timeline-canvas', 'Timeline of operations by client', 'timeline-help')}
+      ${canvas('timeline-canvas', 'Timeline of operations by process', 'timeline-help')}
       <div id="tip" class="tip" hidden></div>
     </div></section>`;
 }

@@ -3,7 +3,7 @@ import { asksForLock, endOfLease, isGrant, isShared } from '../../../checkers/lo
 import { isClient, type Call, type History, type Operation } from '../../../harness/history/operation.ts';
 import { canonical, isJsonObject } from '../../../harness/base/json.ts';
 import type { Claim, Need } from '../../../harness/run/target.ts';
-import { checked, safe } from '../claims.ts';
+import { checked, narrowTo, safe } from '../claims.ts';
 
 const CONTENDERS = 'run longer, with several clients';
 
@@ -76,7 +76,7 @@ const staleHolderWrote: Need = {
 export const lockClaims: readonly Claim[] = [
   safe('mutual exclusion of holders', 'mutual-exclusion', lockContended),
   safe('fencing tokens increase and are obeyed', 'fencing', staleHolderWrote),
-  safe('fencing tokens increase', 'fencing'),
+  narrowTo(['fencing token did not increase'], safe('fencing tokens increase', 'fencing')),
   safe('no lost update at the resource', 'lost-update'),
   safe('no lock is lost for ever', 'eventual-release', holderDied),
 ];

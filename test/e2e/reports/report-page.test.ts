@@ -60,7 +60,7 @@ describe('report page in a browser', () => {
     assert.match(await page.innerText('#details'), /Select a step/);
     await press(page, 'n');
     const first = await page.innerText('#details');
-    assert.match(first, /client \d.* · (ok|fail|info): /);
+    assert.match(first, /process \d.* · (ok|fail|info): /);
     await press(page, 'n');
     assert.notEqual(await page.innerText('#details'), first);
     await press(page, 'Escape');

@@ -21,6 +21,9 @@ import { serveCommand } from '../../../harness/cli/serve.ts';
 import { checkRequest } from '../../../harness/tasks/serve/guard.ts';
 import { writeSuite } from '../../../harness/tasks/pages/suite-page.ts';
 import { ownMark } from '../../../harness/platform/owner.ts';
+import { html } from '../../../harness/stock/html-report.ts';
+import { loadRun } from '../../../harness/store/load.ts';
+import { writeReports } from '../../../harness/store/save.ts';
 import { noteFacts } from '../../../harness/store/running.ts';
 import { seriousFindings } from '../../support/e2e/accessibility.ts';
 import { openPage, useBrowser } from '../../support/browser.ts';
@@ -172,6 +175,21 @@ describe('splitbrain serve', () => {
       await page.getByRole('link', { name: 'Report' }).first().click();
       await page.click('a[href="#faults"]');
       assert.equal((await page.reload()).status(), 200);
+    });
+
+    it('should follow the link from a shrunk run to its original', async () => {
+      const { plan, results, history } = await loadRun(join(store, failed));
+      const [{ checker, problems }] = results.checks;
+      const small = { operations: 1, nodes: 1, concurrency: 1, faults: [], startedMs: 0 };
+      const diagnosis = { ...small, checker, problem: problems[0], history: [] };
+      const path = storeRun(store, 7, false, { results: { diagnosis } });
+      await writeReports(join(store, path), { plan, results: { ...results, diagnosis }, history, logs: {} }, [
+        html,
+      ]);
+      await page.goto(`${origin}/file?${new URLSearchParams({ run: path, name: 'report.html' })}`);
+      await page.click('#other-run a');
+      await shown(/This is the original run/);
+      rmSync(join(store, path), { recursive: true });
     });
 
     it('should show a new run, follow it to its verdict, and delete it only then', async () => {

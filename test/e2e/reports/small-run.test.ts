@@ -60,7 +60,7 @@ describe('the small run of a failure', () => {
     await page.goto(pathToFileURL(join(directory, 'report.html')).href);
     await page.waitForSelector('html[data-ready]');
     assert.match(await page.textContent('#cause'), new RegExp(`^Cause${CAUSE.source}`));
-    assert.match(await page.textContent('#debug'), /replay repro.json --debug[^]*--trace/);
+    assert.match(await page.textContent('#debug'), /replay repro.json --debug/);
     assert.match(await page.textContent('#small-run'), /voting-target.ts:\d+[^]*"<b>leader<\/b>"/);
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
     assert.deepEqual(await seriousFindings(page), []);

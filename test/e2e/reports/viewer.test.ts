@@ -13,7 +13,7 @@ const SELECTED = '#step-list [aria-selected=true]';
 const place = { file: 'node.ts', line: 7, source: { firstLine: 7, lines: ['return this.cache;'] } };
 
 /**
- * Client 0 writes, n2 is killed for 1 ms, and then client 1, as its second process, reads an old value on n1. The log
+ * Process 0 writes, n2 is killed for 1 ms, and then the successor of process 1 reads an old value on n1. The log
  * has a line for each millisecond.
  */
 function smallRun(problemFields = {}): RunRecord {
@@ -108,12 +108,12 @@ describe('viewer in a browser', () => {
   it('should open at the culprit, with its logs, leader and code', async () => {
     const { page, finish } = await open(smallRun());
     await openTab(page, 'viewer');
-    assert.equal(await textOf(page, SELECTED), '0.500 ✗ read → 9 client 1 · n1');
+    assert.equal(await textOf(page, SELECTED), '0.500 ✗ read → 9 process 3 · n1');
     assert.equal(await textOf(page, '#log-lines .during td:nth-child(4)'), 'tick-500 tick-501 tick-502');
     assert.ok(await isInView(page, '#log-lines .during >> nth=-1'));
     assert.match(await textOf(page, '.nodes'), /0\.502 s n1 no fault latest leader.* n2 no fault\s*$/);
     assert.match(await textOf(page, '#code:visible'), /node\.ts:7 .*return this\.cache/);
-    assert.doesNotMatch(await textOf(page, '#viewer'), /process|0\.3000/);
+    assert.doesNotMatch(await textOf(page, '#viewer'), /client \d|0\.3000/);
     const inks = await page.evaluate(
       "document.getElementById('timeline-canvas').markedBoxes.map(({ ink }) => ink)",
     );

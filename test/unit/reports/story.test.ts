@@ -90,6 +90,16 @@ describe('story of a run', () => {
     assert.deepEqual(buildStory({ ...run({ faults }), history: late }).suspects, faults.slice(0, 2));
   });
 
+  it('should tell who died at a crash point, and its plan only if the record has no more', () => {
+    const planned = fault('crash-point', 'n1 n5 die at a moment', 6, 7);
+    const cause = (evidence) => buildStory(run({ faults: [{ ...planned, evidence }] })).cause.join(' ');
+    assert.match(
+      cause('n5 died just after it sent vote; n1 died with it; n1 came back; n1 died at once'),
+      /n5 died just after it sent vote, n1 died with it and 1 more death followed from 6 s to 7 s/,
+    );
+    assert.match(cause('1 of 1 nodes died there'), /n1 n5 die at a moment/);
+  });
+
   it('should first name a kill inside a failed call, also outside the window of the problem', () => {
     const kill = fault('kill', 'n1 killed', 6.02, 6.08);
     const faults = [CUT, kill, fault('pause', 'n5 paused', 6.15, 7)];

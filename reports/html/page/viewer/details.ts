@@ -17,7 +17,7 @@ export function summarize(selection: Selection | undefined, isCulprit: boolean):
   const { title, call, fault, item } = selection;
   const node = call && nodeOf(call);
   const parts = [
-    call && `client ${call.lane}${node === undefined ? '' : ` on ${node}`}`,
+    call && `process ${call.invoke.process}${node === undefined ? '' : ` on ${node}`}`,
     periodWords(selection),
     call && OUTCOME_WORDS[call.outcome],
     fault?.description,
@@ -81,6 +81,6 @@ function faultFacts({ family, kind, trigger, confirmed, masked, evidence }: Faul
 }
 
 export function tipWords(call: PlacedCall): string {
-  const { outcome, start, end, lane } = call;
-  return `${callWords(call)} · ${outcome} · ${formatNanos(end - start)} · client ${lane}`;
+  const { outcome, start, end, invoke } = call;
+  return `${callWords(call)} · ${outcome} · ${formatNanos(end - start)} · process ${invoke.process}`;
 }

@@ -140,7 +140,7 @@ export class StepList {
     const { call, fault, title, from } = step;
     const { isMarked, isCulprit, hasCode } = this.#handlers.lookOf(step);
     const kind = call?.outcome ?? (fault === undefined ? 'event' : 'fault');
-    const who = call && [`client ${call.lane}`, nodeOf(call)].filter(Boolean).join(' · ');
+    const who = call && [`process ${call.invoke.process}`, nodeOf(call)].filter(Boolean).join(' · ');
     const outcome = call === undefined || call.outcome === 'ok' ? '' : `${call.outcome}: `;
     const line = this.#option(
       position,

@@ -1,5 +1,5 @@
 /**
- * Draws some steps of a linearization: a row for each client, a line through the points of the order, and the states
+ * Draws some steps of a linearization: a row for each process, a line through the points of the order, and the states
  * above them. The picture is small, so it is made of elements: the browser then scrolls it, and keeps names and labels
  * in view.
  */
@@ -23,11 +23,7 @@ const LABEL_TAIL = 16;
 /**
  * Draws the steps, and `others` as bars without a point. Each element of a step has the step's number in `data-step`.
  */
-export function walkPicture(
-  steps: readonly Step[],
-  others: readonly Call[],
-  clientOf: (call: Call) => number,
-): HTMLElement {
+export function walkPicture(steps: readonly Step[], others: readonly Call[]): HTMLElement {
   const item = (call: Call) => ({ call, width: widthOf(callWords(call)) });
   const items = [
     ...steps.map(({ call, possible, after }) => ({
@@ -37,8 +33,8 @@ export function walkPicture(
     ...others.map(item),
   ];
   const bars = layOutWalk(items, widthOf(steps[0].before));
-  const clients = [...new Set(items.map(({ call }) => clientOf(call)))].sort((a, b) => a - b);
-  const rows = items.map(({ call }) => 1 + clients.indexOf(clientOf(call)));
+  const processes = [...new Set(items.map(({ call }) => Number(call.invoke.process)))].sort((a, b) => a - b);
+  const rows = items.map(({ call }) => 1 + processes.indexOf(Number(call.invoke.process)));
   const end = Math.max(...bars.map(({ to }) => to)) + 2;
   const calls = items.map(({ call }, place) => {
     const step = steps.at(place);
@@ -55,7 +51,7 @@ export function walkPicture(
     ...order(steps, points),
   );
   plot.style.width = `${end * CHARACTER}px`;
-  const names = ['state', ...clients.map((client) => `client ${client}`)].map((name) =>
+  const names = ['state', ...processes.map((process) => `process ${process}`)].map((name) =>
     make('div', {}, name),
   );
   const picture = make(

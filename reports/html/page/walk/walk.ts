@@ -31,7 +31,6 @@ class Walk {
   readonly #picture = element('walk-picture', HTMLElement);
   readonly #number = element('walk-number', HTMLInputElement);
   readonly #calls: CallTable;
-  readonly #clientOf = ({ invoke }: Call): number => this.#calls.laneOf(invoke.process);
   #steps: Steps;
   #current = 0;
   /** The step for which the picture was drawn. */
@@ -79,12 +78,12 @@ class Walk {
       this.#middle = current;
       const [from, to] = [Math.max(0, current - REACH), Math.min(steps.count, current + REACH + 1)];
       const near = Array.from({ length: to - from }, (_, place) => steps.at(from + place));
-      this.#picture.replaceChildren(walkPicture(near, steps.othersDuring(near), this.#clientOf));
+      this.#picture.replaceChildren(walkPicture(near, steps.othersDuring(near)));
     }
     for (const part of this.#picture.querySelectorAll<HTMLElement>('[data-step]'))
       part.classList.toggle('walk-current', Number(part.dataset.step) === current);
     this.#number.value = String(current + 1);
-    element('walk-step', HTMLElement).replaceChildren(...describe(steps.at(current), steps, this.#clientOf));
+    element('walk-step', HTMLElement).replaceChildren(...describe(steps.at(current), steps));
     this.centre();
   }
 
@@ -119,11 +118,7 @@ class Walk {
 }
 
 /** The impossible steps are alternatives, so they all have the number after the last possible step. */
-function describe(
-  { number, call, possible, before, after }: Step,
-  steps: Steps,
-  clientOf: (call: Call) => number,
-): HTMLElement[] {
+function describe({ number, call, possible, before, after }: Step, steps: Steps): HTMLElement[] {
   const candidates = steps.count - steps.possible;
   const [position, last] = [number + 1, steps.possible + Math.min(1, candidates)].map((count) =>
     count.toLocaleString('en-US'),
@@ -138,7 +133,7 @@ function describe(
       [possible ? 'State after' : 'Why it is impossible', after],
       [
         'Called',
-        `by client ${clientOf(call)}${node === undefined ? '' : ` on ${node}`} at ${formatSeconds(call.invoke.time)}`,
+        `by process ${call.invoke.process}${node === undefined ? '' : ` on ${node}`} at ${formatSeconds(call.invoke.time)}`,
       ],
     ]),
   ];

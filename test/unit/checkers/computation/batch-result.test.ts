@@ -186,7 +186,7 @@ describe('batch-result', () => {
       { n1: jobEvents('j', oneTask(...SECOND_COMMIT)) },
       ...calls,
     ).problems;
-    assert.match(sentence, /^Task 0.0 of job "j" was committed by n2 and by n3/);
+    assert.match(sentence, /^Task 0.0 of job "j" was committed twice, by n2 and n3/);
     assert.deepEqual(nodes, ['n2', 'n3']);
     assert.deepEqual(drawn(figures[0]), [
       'n2 | !task 0.0, attempt 1: committed',

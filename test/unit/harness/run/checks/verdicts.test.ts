@@ -218,6 +218,18 @@ describe('verdicts', () => {
       assert.deepEqual(verdicts(needy, claim('a', 'any')), [false, 'unknown', false]);
     });
 
+    it('should blame a narrow claim only for its own kinds of problems, and fail the run in any case', () => {
+      const narrow = { ...claim('a', 'any'), violatedBy: ['lost write'] };
+      const verdicts = (kind: string, ...claims: Claim[]) => {
+        const checks = [{ ...check('a', false), problems: [{ title: kind, explanation: '' }] }];
+        const run = on(claims, 'kill', { checks });
+        return [run, ...run.claims].map(({ valid }) => valid);
+      };
+      assert.deepEqual(verdicts('lost write', narrow, claim('a', 'any')), [false, false, false]);
+      assert.deepEqual(verdicts('stale read', narrow, claim('a', 'any')), [false, 'unknown', false]);
+      assert.deepEqual(verdicts('stale read', narrow), [false, 'unknown']);
+    });
+
     it('should not pass on the standard checks alone', () => {
       const claims = [claim('a', ['kill']), claim('log-patterns', 'any')];
       const target = { claims, checkers: [{ name: 'a' }] };
