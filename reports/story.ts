@@ -95,6 +95,8 @@ export function buildStory(record: RunRecord): Story | undefined {
   if (group.valid === false && group.foundBy !== findDecidingCheck(results, false)?.kind) return undefined;
   const story = buildGroupStory(group, run);
   const { diagnosis } = results;
+  // The page of the original run links to the shrunk run, whose nodes and faults are not its own.
+  if (run.isOriginal) return story;
   if (diagnosis === undefined) return addReproCause(story, repro);
   const told = diagnosis.runtime === undefined ? addNeeds(story, diagnosis) : addReproCause(story, repro);
   return { ...told, diagnosis, cause: [describeShrinking(run, diagnosis), ...told.cause] };

@@ -2,14 +2,17 @@
  * A read that succeeded with nil means one of two things: the object was absent, or the client learned nothing. The
  * first may show lost data, and the second shows nothing. `--nil-reads` says which holds.
  *
- * Without that option, nil is a value to a model, and the workload checkers try both meanings. The exception is
- * Knossos's rule: in Jepsen's histories of a register that begins with another value, nil matches anything. JSON with
- * Jepsen's names may come from any program, so it passes by that rule only if no skipped read can show lost data.
+ * Without that option, nil is a value to a model, and the workload checkers try both meanings. Jepsen's histories
+ * keep Jepsen's meaning: its workload checkers skip nil, and by Knossos's rule nil matches anything in a register that
+ * begins with another value. JSON with Jepsen's names may come from any program, so it passes by that rule only if no
+ * skipped read can show lost data.
  */
+import { byKey } from '../../../checkers/common/calls.ts';
+import { callsOf, hasAnswer, isBlank } from '../../../checkers/common/elements.ts';
 import { canonical, type Json } from '../../base/json.ts';
 import type { LeftOut } from '../../history/checker.ts';
 import type { HistoryStream } from '../../history/formats/read.ts';
-import { isClient, type Operation } from '../../history/operation.ts';
+import { isClient, pairCalls, type Operation } from '../../history/operation.ts';
 import { JEPSEN_FORMATS, type Batches, type Subject, type Transform } from './transforms.ts';
 
 export const NIL_MEANINGS = ['absent', 'unknown'] as const;
@@ -56,10 +59,12 @@ export function chooseNilTransforms(
   if (meaning === 'unknown') return [new SkippedReads()];
   const empty = EMPTY[checker ?? ''];
   if (meaning === 'absent') return empty === undefined ? [] : [replaceNil(empty)];
-  const isKnossos = checker === undefined && JEPSEN_FORMATS.includes(format) && REGISTERS.includes(model);
-  if (!isKnossos || init === null) return [];
+  if (!JEPSEN_FORMATS.includes(format)) return [];
+  const isCertain = format !== 'jepsen-json' || isJepsens;
+  if (checker !== undefined) return isCertain && empty !== undefined ? [new EarlyReads()] : [];
+  if (!REGISTERS.includes(model) || init === null) return [];
   const knossos = new SkippedReads({ info, init });
-  return format === 'jepsen-json' && !isJepsens ? [new VanishedValues(info), knossos] : [knossos];
+  return isCertain ? [knossos] : [new VanishedValues(info), knossos];
 }
 
 function replaceNil(empty: Json): Transform {
@@ -109,6 +114,22 @@ class SkippedReads implements Transform {
         `${JSON.stringify(this.#rule.init)}, nil means that the value is unknown (Knossos's rule). ` +
         'With --nil-reads absent, nil is a value.',
     ];
+  }
+}
+
+/** Skips each read of nil that a read with a result follows. A last read of nil stays, and makes a pass unknown. */
+class EarlyReads implements Transform {
+  leftOut: readonly LeftOut[] = [];
+
+  async *apply(batches: Batches): Batches {
+    // The workload checkers hold the whole history anyway.
+    const entries = (await Array.fromAsync(batches)).flat();
+    const early = byKey(callsOf(pairCalls(entries), 'read')).flatMap((reads) =>
+      reads.slice(0, Math.max(0, reads.findLastIndex(hasAnswer))).filter(isBlank),
+    );
+    const skipped = new Set(early.map(({ completion }) => completion));
+    if (early.length > 0) this.leftOut = [{ f: 'read', count: early.length, matters: false }];
+    yield entries.map((entry) => (skipped.has(entry) ? asFailed(entry) : entry));
   }
 }
 

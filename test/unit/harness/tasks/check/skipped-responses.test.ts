@@ -233,6 +233,19 @@ describe('a response', () => {
     }
   });
 
+  it("should keep Jepsen's meaning of nil in Jepsen's files, unless it is the last read", async () => {
+    const judgeEdn = (...results) => {
+      const entries = toEntries([call('add', 3), ...results.map(read)]);
+      const lines = entries.map(
+        ({ type, f, value }) => `{:process 0 :type :${type} :f :${f} :value ${value ?? 'nil'}}`,
+      );
+      return tryCheck(lines.join('\n'), { checker: 'counter' });
+    };
+    assert.equal(await judgeEdn(null, 3), true);
+    assert.equal(await judgeEdn(null, 2), false);
+    assert.equal(await judgeEdn(3, null), 'unknown');
+  });
+
   it('should count for a long fork if its transaction also writes', async () => {
     const txn = (x, y, ...writes) =>
       call('txn', [['r', 'x', null], ['r', 'y', null], ...writes], [['r', 'x', x], ['r', 'y', y], ...writes]);
