@@ -3,7 +3,7 @@
  * must not look like warnings, and must not be hidden either. `--verbose` prints each of them with its reason.
  */
 import { formatList, plural } from '../../harness/base/words.ts';
-import { NO_INNER_RACES } from '../../harness/run/checks/notes.ts';
+import { NO_INNER_RACES } from '../../harness/history/external/background.ts';
 import { wrap } from './layout.ts';
 
 /** The label of the line. */

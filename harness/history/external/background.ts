@@ -135,6 +135,9 @@ export function isNemesisAction({ process, f }: Operation): boolean {
   return process === 'nemesis' && !OBSERVATIONS.includes(f);
 }
 
+/** The note of every simulated application with a database. */
+export const NO_INNER_RACES = 'Races inside a statement were not tested: use --runtime process.';
+
 /** These faults only slow an instance down. */
 export const MILD_FAULTS = ['statements:delay', 'steps:wait'];
 

@@ -8,6 +8,7 @@ import { isTimeout } from '../../history/errors.ts';
 import {
   RESTARTED,
   MILD_FAULTS,
+  NO_INNER_RACES,
   SERVICES,
   type ServiceUse,
   backgroundEntries,
@@ -17,7 +18,6 @@ import { pairCalls } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { Happenings, Target } from '../target.ts';
 
-export const NO_INNER_RACES = 'Races inside a statement were not tested: use --runtime process.';
 /** The most kinds of notes that are kept for many runs. */
 const KINDS_MAX = 20;
 const NOTE_MAX = 400;

@@ -122,12 +122,7 @@ export class Catalogue {
   /** The whole run. Throws a UsageError if it is damaged, or if a part of it lies outside its directory. */
   async load({ path }: ListedRun): Promise<LoadedRun> {
     const directory = join(this.store, path);
-    requireInside(directory, Object.values(RUN_FILES));
-    const { nodes, spares = [] } = readPlan(directory);
-    requireInside(
-      directory,
-      [...nodes, ...spares].map((node) => join('nodes', node, 'node.log')),
-    );
+    requireRunInside(directory);
     return withRepro(await loadRun(directory));
   }
 
@@ -264,6 +259,18 @@ function readReproFacts(directory: string): Facts {
     report: RUN_FILES.repro,
     repro: { shrunk, stored: true },
   };
+}
+
+/** Checks each file that `loadRun` reads, also those of the shrunk run. */
+function requireRunInside(directory: string): void {
+  requireInside(directory, Object.values(RUN_FILES));
+  const { nodes, spares = [] } = readPlan(directory);
+  requireInside(
+    directory,
+    [...nodes, ...spares].map((node) => join('nodes', node, 'node.log')),
+  );
+  const shrunk = join(directory, RUN_FILES.shrunk);
+  if (existsSync(join(shrunk, RUN_FILES.results))) requireRunInside(shrunk);
 }
 
 function requireInside(directory: string, names: readonly string[]): void {

@@ -125,7 +125,7 @@ describe('the reports of one failure', () => {
         command: 'suite --jobs 1 --seed 1',
         config: { tests: [{ ...lock, runs: 3, shrink: false }] },
         exit: 1,
-        says: /violated its claims "fencing tokens increase and are obeyed"/,
+        says: /violated its claim "fencing tokens increase and are obeyed"/,
         check(output, store) {
           for (const text of [output, ...Object.values(readFiles(store, 'index.html', 'junit.xml'))])
             assert.doesNotMatch(text, /Not tested/);

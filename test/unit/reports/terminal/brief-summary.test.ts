@@ -1,7 +1,7 @@
 /** The summary that a test prints without --verbose. */
 import assert from 'node:assert/strict';
 import { pairCalls } from '../../../../harness/history/operation.ts';
-import { NO_INNER_RACES } from '../../../../harness/run/checks/notes.ts';
+import { NO_INNER_RACES } from '../../../../harness/history/external/background.ts';
 import { formatProofTable } from '../../../../reports/proof-table.ts';
 import { terminalSummary } from '../../../../reports/terminal/summary.ts';
 import { sampleRecord } from '../../../support/run-record.ts';

@@ -1,6 +1,15 @@
 /** What the suite page says about a store, and how a run leaves the store. */
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readFileSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { Catalogue } from '../../../../../harness/tasks/pages/catalogue.ts';
 import { writeSuite } from '../../../../../harness/tasks/pages/suite-page.ts';
@@ -106,6 +115,17 @@ describe('the suite of a store', () => {
     cpSync(join(RELEASED, 'test.json'), join(store, 'project/test.json'));
     assert.deepEqual(listStore(store), ['kept']);
     assert.equal((await suite()).runs[0].state, 'fail');
+  });
+
+  it('should load no shrunk run whose files link outside its directory', async () => {
+    const path = storeRun(store, 1, false);
+    const [other, shrunk] = [storeRun(store, 2, false), `${path}/shrunk`].map((name) => join(store, name));
+    cpSync(other, shrunk, { recursive: true });
+    const catalogue = new Catalogue(store);
+    await catalogue.load(catalogue.find(path));
+    rmSync(join(shrunk, 'history.jsonl'));
+    symlinkSync(join(other, 'history.jsonl'), join(shrunk, 'history.jsonl'));
+    await assert.rejects(catalogue.load(catalogue.find(path)), /history\.jsonl links to a file outside/);
   });
 
   it("should write its own files again, but not overwrite the user's", async () => {
