@@ -27,6 +27,9 @@ import { faultSelection, itemSelection, periodSelection, type Selection } from '
 const IN_VIEW = { least: 20, most: 70 } as const;
 const CONTEXT_NS = 20e6;
 
+/** A shrunk run ends with its culprit, whose marks would be cut off at the edge. */
+const END_MARGIN_NS = 3e6;
+
 export class DiagramControls {
   readonly #nodes: readonly string[];
   readonly #all: TraceItems;
@@ -54,7 +57,7 @@ export class DiagramControls {
     this.#choose = choose;
     this.#all = new TraceItems(all);
     this.#items = this.#all;
-    this.#view = new TimeView(to + 1, from);
+    this.#view = new TimeView(to + END_MARGIN_NS, from);
     const content = { nodes, faults, spans: spansOf(all, nodes, to), items: [] };
     this.#diagram = new Diagram(element('diagram-canvas', HTMLCanvasElement), this.#view, content);
     this.#list = new TraceList((item) => choose(itemSelection(item)));
