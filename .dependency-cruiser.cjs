@@ -82,7 +82,7 @@ module.exports = {
     ),
     only('reports-see-results', 'A report is made from results and histories.', '^reports/', [
       '^reports/',
-      '^harness/(base/|history/|store/(results|diagnosis|fault-record|headline|reporter|secrets)\\.ts|suite/gate\\.ts)',
+      '^harness/(base/|history/|store/(results|diagnosis|directory|fault-record|headline|reporter|secrets)\\.ts|suite/gate\\.ts)',
       '^harness/explore/(coverage/tally|pairs)\\.ts',
     ]),
     only(

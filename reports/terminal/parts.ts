@@ -89,7 +89,7 @@ export function listBriefParts(subject: Subject): Part[] {
       text('Event', describeDecidingEvent(failure).at(0) ?? '', 3, 0),
       text('Crash', failure.group.foundBy === 'log-patterns' ? '' : crashWords(failure.run), 3, 1),
       text('Also', describeOtherViolations(failure), 2, 1),
-      text('Run', run, 2, 0),
+      text('Run', nameRun(failure, run), 2, 0),
       notesPart(results, room),
     ];
   return [
@@ -131,7 +131,7 @@ export function listDetailedParts({ record, failure, run, room, colour }: Subjec
     ),
     { label: 'Problem', lines: (most) => problemLines(record, lead, room, most), size: [6, 1] },
     text('Also', failure ? describeOtherViolations(failure) : '', 2, 1),
-    text('Run', failure === undefined ? '' : run, 2, 0),
+    text('Run', failure === undefined ? '' : nameRun(failure, run), 2, 0),
     { label: 'Claims', lines: (most) => claimLines(results, room, most, colour), size: [CLAIMS_MAX, 2] },
     // After a failure, the story needs the space.
     ...(hasFailed ? [] : openClaimsParts(results, room)),
@@ -144,6 +144,11 @@ export function listDetailedParts({ record, failure, run, room, colour }: Subjec
     notesPart(results, room),
     text('Faults', faultWords(results), 2, 1),
   ];
+}
+
+/** The story of a shrunk failure has other nodes and times than the run that the user started. */
+function nameRun(story: Story, run: string): string {
+  return story.run.original === undefined ? run : `before shrinking: ${run}`;
 }
 
 function textParts(room: number): (label: string, words: string, ...size: Part['size']) => Part {
