@@ -4,10 +4,10 @@ import { checkLinearizable, models } from '../../../../../checkers/index.ts';
 import { Decider } from '../../../../../checkers/linearizable/decide.ts';
 import { recordCalls } from '../../../../../checkers/linearizable/record.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
+import { findFalseCores } from '../../../../support/proofs/cores.ts';
 import { sized } from '../../../../support/size.ts';
 import { PLACES } from '../../../../tools/bench/checkers/loads.ts';
 import { makeTimeoutLoad, sumKinds } from '../../../../tools/bench/checkers/sums.ts';
-import { falseEvidence } from '../../../../tools/fuzz/evidence.ts';
 import { randomHistory } from '../../../../tools/fuzz/random-history.ts';
 import { isLinearizable } from '../oracle.ts';
 import { SUBJECTS } from '../subjects.ts';
@@ -22,7 +22,11 @@ describe('a thrifty search', () => {
         const history = randomHistory(subject, createRandom(`thrift/${number}`));
         const result = await checkLinearizable(history, { model, init, ...how });
         assert.equal(result.valid, isLinearizable(history, product, init), `${name}, history ${number}`);
-        assert.equal(falseEvidence(subject, history, result), undefined, `${name}, history ${number}`);
+        assert.deepEqual(
+          findFalseCores(history, result.keys, { model: product, init }),
+          [],
+          `${name}, history ${number}`,
+        );
       }
     }
   });
