@@ -6,23 +6,23 @@ import type { Problem } from '../history/checker.ts';
 import { problemKind, problemSentence } from '../history/problem-kind.ts';
 import { type CheckResult, type RunResults, findDecidingCheck } from './results.ts';
 
-/** The kinds of problems, from those that say most to those that say least. All other kinds rank as `OTHER`. */
-const OTHER = '';
-const KINDS_BY_RANK: readonly (readonly string[])[] = [
-  // The rule of the protocol that was broken, which is the cause of the damage that other checks find.
-  ['write with an old fencing token', 'fencing token did not increase'],
-  // Acknowledged data is gone, which a reader understands without a theory of consistency.
-  ['lost write', 'lost delete', 'lost element', 'lost message'],
-  [OTHER],
-  // Operations contradict each other, and the problem does not say which of them is wrong.
-  ['lost update', 'incompatible order', 'impossible answer'],
-];
+/** An acknowledged write is missing or repeated, which a reader understands without a theory of consistency. */
+const PLAIN_KINDS: ReadonlySet<string> = new Set([
+  'lost write',
+  'lost delete',
+  'lost element',
+  'lost message',
+  'stale read',
+  'duplicated write',
+]);
+/** Operations contradict each other, and the problem does not say which rule was broken, or by which operation. */
+const VAGUE_KINDS: ReadonlySet<string> = new Set(['lost update', 'incompatible order', 'impossible answer']);
 
 /** The lower the rank, the more the first problem of the check says. */
 export function rankCheck({ valid, problems }: CheckResult): number {
-  const kind = valid === false && problems.length > 0 ? problemKind(problems[0]) : OTHER;
-  const rank = KINDS_BY_RANK.findIndex((kinds) => kinds.includes(kind));
-  return rank === -1 ? KINDS_BY_RANK.findIndex((kinds) => kinds.includes(OTHER)) : rank;
+  if (valid !== false || problems.length === 0) return 0;
+  const kind = problemKind(problems[0]);
+  return Number(VAGUE_KINDS.has(kind)) - Number(PLAIN_KINDS.has(kind));
 }
 
 export interface Headline {

@@ -56,7 +56,7 @@ describe('a check that no claim names', () => {
       command: TEST,
       edits: [['target.ts', /claims: .*/, '']],
       exit: 1,
-      says: /failed the check "linearizable"/,
+      says: /failed the check "linearizable"\./,
       check: (_output, store) => assert.equal(readResults(store).stopped.checker, 'linearizable'),
     },
     'should not count once it is removed from the checkers': {

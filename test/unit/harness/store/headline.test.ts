@@ -43,12 +43,12 @@ describe('the headline of a failed run', () => {
       failing('assertions', 'invariant'),
       failing('fencing', 'write with an old fencing token'),
     ];
-    assert.deepEqual(order(checks), ['fencing', 'assertions', 'lost-update']);
+    assert.deepEqual(order(checks), ['assertions', 'fencing', 'lost-update']);
   });
 
   it('should keep the order of checks that say equally much, or that have passed', () => {
     const passed = { ...failing('durability', 'lost write'), valid: true };
-    assert.deepEqual(order([failing('b', 'stale read'), passed, failing('a', 'own')]), [
+    assert.deepEqual(order([failing('b', 'other'), passed, failing('a', 'own')]), [
       'b',
       'durability',
       'a',
