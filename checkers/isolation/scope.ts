@@ -135,6 +135,10 @@ export function allowPhantoms(inquiry: Inquiry, { judge, assumed }: Decided): Cy
   for (const level of ALLOW_PHANTOMS.filter((one) => judge.verdicts.get(one) !== true)) {
     const valid = second.verdicts.get(level);
     const evidence = second.evidence.get(level);
+    // What spoke against this level still speaks against the stronger ones that forbid phantoms.
+    const withPhantoms = judge.evidence.get(level);
+    for (const one of strongerThan(level).filter((other) => !ALLOW_PHANTOMS.includes(other)))
+      if (withPhantoms !== undefined && !judge.evidence.has(one)) judge.evidence.set(one, withPhantoms);
     judge.verdicts.delete(level);
     judge.evidence.delete(level);
     if (valid === true) judge.verdicts.set(level, true);

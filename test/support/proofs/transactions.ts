@@ -10,13 +10,15 @@ export interface Write {
 
 /** A read of a key, or a row that a predicate read returned. */
 export interface Read extends Write {
-  readonly search?: Search;
+  /** What its own transaction had written by then. */
+  readonly own: readonly Write[];
 }
 
 export interface Search {
   readonly name: string;
   readonly matches: (value: Json) => boolean;
   readonly found: Readonly<Record<string, Json>>;
+  readonly own: readonly Write[];
 }
 
 export interface Transaction extends Call {
@@ -32,7 +34,7 @@ export interface Transaction extends Call {
 
 const nameKey = (key: Json): string => (typeof key === 'string' ? key : show(key));
 
-function toSearch(predicate: Json, found: Json): Search {
+function toSearch(predicate: Json, found: Json): Omit<Search, 'own'> {
   const [f, first, second] = asList(predicate) as [string?, number?, number?];
   const name = { '=': ` = ${show(first)}`, mod: ` mod ${first} = ${second}` }[f] ?? '';
   const holds = (value) => f === undefined || (f === '=' ? value === first : value % first === second);
@@ -55,11 +57,13 @@ function toTransaction(call: Call, place: number): Transaction {
     const search = f === 'rp' ? toSearch(of, value) : undefined;
     return { key, value: f === 'delete' ? null : value, search, isRead: ['r', 'read', 'rp'].includes(f) };
   });
-  const answered = outcome === 'ok' ? steps.filter(({ isRead }) => isRead) : [];
-  const reads = answered.flatMap(({ key, value, search }) =>
-    search === undefined
-      ? [{ key, value }]
-      : Object.entries(search.found).map(([name, row]) => ({ key: name, value: row, search })),
+  const answered = steps.flatMap((step, at) =>
+    outcome === 'ok' && step.isRead
+      ? [{ ...step, own: steps.slice(0, at).filter(({ isRead }) => !isRead) }]
+      : [],
+  );
+  const reads = answered.flatMap(({ key, value, search, own }) =>
+    Object.entries(search?.found ?? { [key]: value }).map(([name, row]) => ({ key: name, value: row, own })),
   );
   return {
     ...call,
@@ -67,7 +71,7 @@ function toTransaction(call: Call, place: number): Transaction {
     outcome,
     writes: steps.filter(({ isRead }) => !isRead),
     reads,
-    searches: answered.flatMap(({ search }) => search ?? []),
+    searches: answered.flatMap(({ search, own }) => (search === undefined ? [] : [{ ...search, own }])),
     asked: steps.filter(({ isRead }) => isRead).map(({ key, search }) => search?.name ?? key),
   };
 }

@@ -1,7 +1,14 @@
 /** What a history shows about the versions of one key: which of them a read saw, and which came first. */
 import { asList, equal, type Json } from '../../../harness/base/json.ts';
 import { show } from '../../../harness/history/words.ts';
-import { readsOf, returnedBefore, writesTo, type Search, type Transaction } from './transactions.ts';
+import {
+  readsOf,
+  returnedBefore,
+  writesTo,
+  type Search,
+  type Transaction,
+  type Write,
+} from './transactions.ts';
 
 /** The options of the check. */
 export interface Assumed {
@@ -53,10 +60,17 @@ export class KeyVersions {
       .map(([writer]) => writer);
   }
 
-  /** The versions that the transaction certainly saw. */
+  /** The versions of other transactions that the transaction certainly saw. */
   seenBy(reader: Transaction): Writer[] {
-    const missing = reader.searches.filter(({ found }) => !Object.hasOwn(found, this.#key));
-    const lasts = readsOf(reader, this.#key).flatMap((value) => (equal(value, []) ? [null] : [value].flat()));
+    const key = this.#key;
+    const isOwn = (own: readonly Write[], fits: (value: Json) => boolean) =>
+      own.some((write) => write.key === key && fits(write.value));
+    const missing = reader.searches.filter(
+      ({ found, own, matches }) => !Object.hasOwn(found, key) && !isOwn(own, (value) => !matches(value)),
+    );
+    const lasts = reader.reads
+      .filter((read) => read.key === key && !isOwn(read.own, (value) => equal(value, read.value)))
+      .flatMap(({ value }) => (equal(value, []) ? [null] : [value].flat()));
     return [
       ...lasts.map((value) => this.withValue(reader, show(value))),
       ...missing.map((search) => this.unmatched(reader, search)),
