@@ -7,33 +7,20 @@
  * other.
  */
 import { addTo } from '../../../harness/base/collections.ts';
-import { equal, type Json } from '../../../harness/base/json.ts';
-import type { Values } from '../../common/values.ts';
+import { equal } from '../../../harness/base/json.ts';
 import { groupBy, Ints, sortedBy, type Groups } from '../columns.ts';
 import { forkOf, ReadFindings } from './read-findings.ts';
-import { filterCommitted, settleLongest, sharedLength, type KeepCommitted } from './stray-lists.ts';
+import {
+  filterCommitted,
+  settleLongest,
+  sharedLength,
+  type KeepCommitted,
+  type List,
+  type ReadList,
+  type ReadLists,
+} from './read-lists.ts';
 import { READ, WRITE, type Transactions } from './transactions.ts';
 import { NO_WRITER, VersionBuilder, type Versions } from './versions.ts';
-
-export type List = readonly Json[];
-
-/** All reads of a key, combined. */
-export interface ReadList {
-  /** The longest read that all others agreed with so far. */
-  longest: Json[];
-  /** The strays: reads that disagree with the longest read, by step. */
-  readonly strays: Map<number, List>;
-}
-
-/** The lists of a history (lists.ts). */
-export interface ReadLists {
-  readonly elements: Values;
-  /** By key. */
-  readonly states: readonly ReadList[];
-  valueOf(step: number): Json;
-  /** Makes another read the longest one. `steps` are the reads that are stored only as prefixes of the old one. */
-  replaceLongest(key: number, longest: List, steps: Iterable<number>): void;
-}
 
 export function listVersions(transactions: Transactions, lists: ReadLists): Versions {
   return new ListVersions(transactions, lists).find();

@@ -1,10 +1,31 @@
 /**
- * Reads of a list that disagree: neither is a prefix of the other. Read uncommitted allows that as far as the elements
- * may have been undone. So the read with the most committed elements gives the order, and the others are strays.
+ * The reads of a list, combined. Two reads disagree if neither is a prefix of the other. Read uncommitted allows that
+ * as far as the elements may have been undone. So the read with the most committed elements gives the order, and those
+ * that disagree with it are strays.
  */
-import { equal } from '../../../harness/base/json.ts';
-import type { List, ReadLists } from './list-versions.ts';
+import { equal, type Json } from '../../../harness/base/json.ts';
+import type { Values } from '../../common/values.ts';
 import { ABORTED, NEVER, WRITE, type Transactions } from './transactions.ts';
+
+export type List = readonly Json[];
+
+/** All reads of a key, combined. */
+export interface ReadList {
+  /** The longest read that all others agreed with so far. */
+  longest: Json[];
+  /** The strays: reads that disagree with the longest read, by step. */
+  readonly strays: Map<number, List>;
+}
+
+/** The lists of a history (lists.ts). */
+export interface ReadLists {
+  readonly elements: Values;
+  /** By key. */
+  readonly states: readonly ReadList[];
+  valueOf(step: number): Json;
+  /** Makes another read the longest one. `steps` are the reads that are stored only as prefixes of the old one. */
+  replaceLongest(key: number, longest: List, steps: Iterable<number>): void;
+}
 
 /** Leaves out the elements that may have been aborted. */
 export type KeepCommitted = (list: List) => List;
