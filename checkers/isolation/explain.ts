@@ -153,7 +153,7 @@ export class Explainer {
     const [earlier, later, by] = [name(from), name(to), process.at(from)];
     const pair = { from: earlier, to: later };
     return by === process.at(to)
-      ? { ...pair, type: 'process', why: `client ${by} performed ${earlier} before ${later}` }
+      ? { ...pair, type: 'process', why: `process ${by} performed ${earlier} before ${later}` }
       : { ...pair, type: 'realtime', why: `${earlier} had returned before ${later} was invoked` };
   }
 

@@ -131,7 +131,7 @@ export class TransactionRecorder {
     if (open?.entry === undefined) {
       if (entry.type !== 'ok') return;
       throw new UsageError(
-        `operation ${entry.index} completes a transaction that client ${process} did not invoke; ` +
+        `operation ${entry.index} completes a transaction that process ${process} did not invoke; ` +
           'record an invocation before each completion',
       );
     }

@@ -130,6 +130,6 @@ function formatReason({ title, example: { explanation, cycle, transactions } }: 
     '',
     cycle.length === 0 ? `  ${title}:` : `  ${title}: these transactions have no possible order`,
     ...reasons.map((reason) => `    ${reason}`),
-    ...(rows.length === 0 ? [] : formatTable(['', 'client', 'index', ''], ...rows)),
+    ...(rows.length === 0 ? [] : formatTable(['', 'process', 'index', ''], ...rows)),
   ];
 }

@@ -123,7 +123,8 @@ class EarlyReads implements Transform {
 
   async *apply(batches: Batches): Batches {
     // The workload checkers hold the whole history anyway.
-    const entries = (await Array.fromAsync(batches)).flat();
+    const entries: Operation[] = [];
+    for await (const batch of batches) for (const entry of batch) entries.push(entry);
     const early = byKey(callsOf(pairCalls(entries), 'read')).flatMap((reads) =>
       reads.slice(0, Math.max(0, reads.findLastIndex(hasAnswer))).filter(isBlank),
     );
