@@ -108,7 +108,7 @@ export interface Gate {
   readonly notes: readonly string[];
   /** The claims that no entry of their target and variant has tested. */
   readonly untested: readonly string[];
-  /** A sentence for each program with assertions that no run has reached. */
+  /** Those of the notes that are about assertions that no run has reached. */
   readonly unreached: readonly string[];
   /** In words: the runs, the time that they took, and the runs that did not fit into the budget. */
   readonly effort: string;

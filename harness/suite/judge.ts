@@ -78,12 +78,13 @@ function judgeOwn(
   );
   const leftOut = `Filters skipped ${plural(header.leftOut, 'entry', 'entries')}.`;
   const gone = isAll ? goneFailures(header, groups, runsOf) : [];
+  const unreached = unreachedNotes(header, assertions);
   return {
     entries,
     findings: findingsOf(header, groups, lines, store),
-    notes: [...(header.warnings ?? []), ...(header.leftOut === 0 ? [] : [leftOut]), ...gone],
+    notes: [...(header.warnings ?? []), ...(header.leftOut === 0 ? [] : [leftOut]), ...gone, ...unreached],
     untested: listNeverTested(header, runs),
-    unreached: unreachedNotes(header, assertions),
+    unreached,
   };
 }
 

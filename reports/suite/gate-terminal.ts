@@ -47,7 +47,7 @@ export function gateSummary(
   // A failed entry is left out here, because its findings are printed.
   const red = gate.entries.filter(({ state }) => ENTRY_STATES[state].valid !== true && state !== 'failed');
   const { brief = false } = options;
-  const notes = brief ? gate.notes : [...gate.notes, ...gate.unreached];
+  const notes = gate.notes.filter((note) => !brief || !gate.unreached.includes(note));
   const entryNotes = listEntryNotes(gate, brief);
   const hasMissedFailover = gate.entries.some(({ leaderChanges }) => leaderChanges === 0);
   const linesWith = (failures: readonly string[]): string[] => [

@@ -63,11 +63,7 @@ function foldNotes(notes: readonly string[]): Child {
   return notes.length === 0 ? '' : fold(plural(notes.length, 'note'), markup`<ul class="hint">${items}</ul>`);
 }
 
-function entriesSection(
-  { entries, problems, notes, unreached }: Gate,
-  { failures }: Suite,
-  served: boolean,
-): Markup {
+function entriesSection({ entries, problems, notes }: Gate, { failures }: Suite, served: boolean): Markup {
   const table = (label: string, own: typeof entries): Markup => {
     const rows = own.map((entry) => {
       const { word, valid } = ENTRY_STATES[entry.state];
@@ -91,7 +87,7 @@ function entriesSection(
       ? fineTable
       : fold(`${plural(fine.length, 'entry', 'entries')} as expected`, fineTable),
     excused.length === 0 ? '' : fold(plural(excused.length, 'expected or tolerated failure'), excused),
-    foldNotes([...notes, ...unreached]),
+    foldNotes(notes),
   ]);
 }
 

@@ -34,17 +34,13 @@ export function suiteSummary(suite: Suite): string {
   return `${blocks.join('\n\n')}\n`;
 }
 
-function gateLists({ problems, entries, notes, unreached }: Gate): string[] {
+function gateLists({ problems, entries, notes }: Gate): string[] {
   const item = (text: string): string => `- ${escaped(text)}`;
   const told = entries.map(
     (entry) =>
       `- **${ENTRY_STATES[entry.state].word}** ${escaped(entry.name)}: ${escaped(entryWords(entry))}`,
   );
-  return [
-    ...list('Shards', problems.map(item)),
-    ...list('Entries', told),
-    ...list('Notes', [...notes, ...unreached].map(item)),
-  ];
+  return [...list('Shards', problems.map(item)), ...list('Entries', told), ...list('Notes', notes.map(item))];
 }
 
 function list(title: string, items: readonly string[]): string[] {

@@ -48,11 +48,7 @@ describe('the headline of a failed run', () => {
 
   it('should keep the order of checks that say equally much, or that have passed', () => {
     const passed = { ...failing('durability', 'lost write'), valid: true };
-    assert.deepEqual(order([failing('b', 'other'), passed, failing('a', 'own')]), [
-      'b',
-      'durability',
-      'a',
-    ]);
+    assert.deepEqual(order([failing('b', 'other'), passed, failing('a', 'own')]), ['b', 'durability', 'a']);
   });
 
   it('should be the problem of the shrunk run, unless shrinking found another failure', () => {
