@@ -82,7 +82,7 @@ export interface RunFields {
   readonly habits?: Habits;
   /** What happens to an application's statements while its instances start; default: nothing. */
   readonly startTrouble?: StartTrouble;
-  /** Set by shrinking: if the first reads of the devices differ, the run waits for all of `settleMs` without polling. */
+  /** Set by shrinking: if the first reads of devices differ, the run waits all of `settleMs` without polling. */
   readonly pollsOnce?: boolean;
   /** Present if the run is a search for races. It then has no clients and no faults. */
   readonly races?: RaceSettings;

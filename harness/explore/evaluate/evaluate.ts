@@ -15,6 +15,7 @@ import {
   decides,
   findDecidingCheck,
   symptomsOf,
+  type CheckResult,
   type Failure,
   type RunResults,
   type Shown,
@@ -27,12 +28,12 @@ import type { Sighting } from '../../store/diagnosis.ts';
 import { findDiagnostics } from './diagnostics.ts';
 import { findEarliestCut } from './earliest-cut.ts';
 import type { FuturePlan } from './future.ts';
-import type { Leads } from '../shrink/zoom.ts';
 import type { Witnessed } from './witness.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
 import { listTestedClaims } from '../../run/checks/claims.ts';
-import type { Testbed, TestbedModules } from '../../run/testbed.ts';
+import { type Kind, findKind } from '../../run/kind.ts';
+import { type Testbed, type TestbedModules, findSimRuntime } from '../../run/testbed.ts';
 import { abortAfter } from '../../run/drive/cut.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { recordedOf, timedOf, unrolledOf } from './recorded.ts';
@@ -106,8 +107,8 @@ export interface Outcome {
   readonly unrolled?: Scenario;
   /** The scenario with the start times of faults that waited for a trigger, if asked for and there are any. */
   readonly timed?: Scenario;
-  /** Smaller scenarios that the evidence of the failure suggests, if asked for. */
-  readonly leads?: Leads | undefined;
+  /** What the failure rests on, if asked for. */
+  readonly evidence?: Evidence;
   /** The types of the messages that nodes sent, if asked for. */
   readonly messageTypes?: readonly string[];
   /** Claims and availability, if asked for. */
@@ -117,6 +118,11 @@ export interface Outcome {
   readonly sighting?: Sighting | undefined;
 }
 
+export interface Evidence
+  extends Pick<SimulatedRun, 'history' | 'startedMs'>, Pick<CheckResult, 'checker' | 'problems'> {
+  readonly kind: Kind['name'];
+}
+
 /** Results to compute in addition to the verdict. */
 export interface Extras {
   readonly features?: boolean;
@@ -124,8 +130,8 @@ export interface Extras {
   readonly unrolled?: boolean;
   readonly timed?: boolean;
   readonly trial?: boolean;
-  /** The checker whose evidence gives `Outcome.leads`, if its failure decides the run. */
-  readonly leads?: string | undefined;
+  /** The checker whose evidence is wanted, if its failure decides the run. */
+  readonly evidence?: string | undefined;
   /** Not together with `features`. */
   readonly messageTypes?: boolean;
   /** Describes the failure for a report, or the event with this turn. Not together with other observers. */
@@ -203,19 +209,28 @@ export function evaluatorHere(
       const judgement = await judge(run, testbed, checkMs);
       const outcome = outcomeOf(run, judgement, extras, observer?.of(run));
       const isLate = outcome.valid === 'unknown' && performance.now() >= endMs;
-      const wantsLeads = extras.leads !== undefined && extras.leads === outcome.failure?.kind;
-      const zoom = wantsLeads && (await import('../shrink/zoom.ts'));
+      const proof = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
+      const wantsEvidence = proof !== undefined && proof.checker === extras.evidence;
       return {
         ...outcome,
         ...(isLate && { wasCutShort: true }),
         ...(outcome.wasCutShort &&
           outcome.valid === false && { cut: await findEarliestCut(run, judgement, testbed) }),
         ...(sent && { messageTypes: [...sent.types] }),
-        ...(zoom && { leads: await zoom.findLeads(run, judgement, testbed) }),
+        ...(wantsEvidence && { evidence: await collectEvidence(run, proof, testbed) }),
       };
     },
     close: () => Promise.resolve(),
   };
+}
+
+async function collectEvidence(
+  { scenario, history, startedMs }: SimulatedRun,
+  { checker, problems }: CheckResult,
+  testbed: Testbed,
+): Promise<Evidence> {
+  const { name } = findKind(testbed.target, await findSimRuntime(testbed, scenario.variant));
+  return { history, startedMs, checker, problems, kind: name };
 }
 
 async function witness(

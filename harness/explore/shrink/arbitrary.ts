@@ -5,11 +5,10 @@
  */
 import fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Outcome } from '../evaluate/evaluate.ts';
 import { countPorted } from './simplify/faults.ts';
 import { REMOVALS, passes, type Cursor, type Manner, type Rules } from './simplify/index.ts';
 import { isSimpler, isSmallStep, stepsOf } from './size.ts';
-import { scheduleTries } from './zoom.ts';
+import { type Leads, scheduleTries } from './zoom.ts';
 
 /** The effort of one round of all passes. */
 interface Round {
@@ -29,6 +28,7 @@ interface Round {
   readonly leads: number;
 }
 
+/** The budget may last for only a few dozen long runs. The first round spends those on the steps that remove most. */
 const ROUNDS: readonly Round[] = [
   { leads: 4, partsMax: 8, seeds: { bold: 0, plain: 0, tidy: 0 }, tidyMax: 0, skipsSmallSteps: true },
   { leads: 16, partsMax: 16, seeds: { bold: 2, plain: 0, tidy: 0 }, tidyMax: 0 },
@@ -38,6 +38,7 @@ const ROUNDS: readonly Round[] = [
   { leads: 0, partsMax: Infinity, seeds: { bold: 40, plain: 12, tidy: 2 }, tidyMax: 30 },
   { leads: 0, partsMax: Infinity, seeds: { bold: 100, plain: 40, tidy: 12 }, tidyMax: Infinity },
 ];
+/** The first rounds, which try few seeds. */
 const HASTY_ROUNDS = 2;
 /** The budget for one candidate over all its seeds. A long scenario is tried under fewer seeds. */
 const COST_MAX = { simulatedMs: 200_000, operations: 2000 };
@@ -63,10 +64,15 @@ export interface TestbedRules extends Omit<Rules, 'partsMax' | 'finalOperations'
   readonly fewSteps?: number;
   /** The cost of a run whose leads have been tried already. */
   readonly followed?: number | undefined;
-  /** Whether only the first rounds are made, which try few seeds. */
+  /** Whether only the first rounds are made. */
   readonly isHasty?: boolean;
-  /** The outcome of the scenario that is being shrunk. Without it, there are no leads. */
-  readonly findOutcome?: () => Outcome;
+  /** Tells of the run of the scenario that is being shrunk. Without it, there are no leads. */
+  readonly describeRun?: () => FailingRun;
+}
+
+export interface FailingRun {
+  readonly operations: number;
+  readonly leads: Leads | undefined;
 }
 
 export type Draw = (seed: number) => Scenario;
@@ -100,17 +106,17 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
   *#simpler(scenario: Scenario, place: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
     const { seedsMax, fewSteps = -1, processes } = this.#rules;
     const isCostly = seedsMax !== undefined;
-    const outcome = this.#rules.findOutcome?.();
-    const finalOperations = (outcome?.operations ?? 0) - (scenario.operations?.length ?? Infinity);
+    const run = this.#rules.describeRun?.();
+    const finalOperations = (run?.operations ?? 0) - (scenario.operations?.length ?? Infinity);
     const isFew = scenario.operations !== undefined && stepsOf(scenario) <= fewSteps;
     const rounds = this.#rules.isHasty === true ? ROUNDS.slice(0, HASTY_ROUNDS) : ROUNDS;
     let followed = place.followed ?? this.#rules.followed ?? Infinity;
     for (const [round, { leads, partsMax, seeds, tidyMax, skipsSmallSteps }] of rounds.entries()) {
       if (round < place.round) continue;
       // After a small step, the leads resemble those that have missed already.
-      if (outcome?.leads && (round > place.round || outcome.leads.cost < FRESH_LEADS * followed)) {
-        followed = outcome.leads.cost;
-        for (const lead of scheduleTries(outcome.leads, round > place.round ? leads : ROUNDS[0].leads)) {
+      if (run?.leads && (round > place.round || run.leads.cost < FRESH_LEADS * followed)) {
+        followed = run.leads.cost;
+        for (const lead of scheduleTries(run.leads, round > place.round ? leads : ROUNDS[0].leads)) {
           if (!this.#goesOn()) return;
           if (isSimpler(lead, scenario)) yield new fc.Value(lead, { ...BEGINNING, followed });
         }

@@ -87,8 +87,8 @@ export function pickProblem(problems: readonly Problem[]): Problem | undefined {
 }
 
 /**
- * The problem from which shrinking starts, with the time of its evidence as its window. A problem in the nodes' logs has
- * that time only in its figure.
+ * The problem from which shrinking starts, with the time of its evidence as its window. A problem in the nodes' logs
+ * has that time only in its figure.
  *
  * @param startedMs the wall clock at time 0 of the history
  */

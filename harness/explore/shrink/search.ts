@@ -12,6 +12,7 @@ import { countPorted } from './simplify/faults.ts';
 import type { Processes } from './simplify/pass.ts';
 import { type Performed, countPerformed, exceeds, stepsOf } from './size.ts';
 import { withoutEach } from './troubles.ts';
+import { type Leads, findLeads } from './zoom.ts';
 
 /**
  * The removal of a fault shifts the rest of a run, and that alone can hide a failure. So a run without a fault is also
@@ -89,7 +90,7 @@ function extrasFor(scenario: Scenario, { failure }: FirstFailure): Extras {
   return {
     recorded: isGenerated,
     messageTypes: (scenario.settings.late ?? []).some(({ types }) => !Array.isArray(types)),
-    leads: isGenerated || stepsOf(scenario) > FEW_STEPS ? failure.kind : undefined,
+    evidence: isGenerated || stepsOf(scenario) > FEW_STEPS ? failure.kind : undefined,
   };
 }
 
@@ -99,6 +100,7 @@ export class Search {
   readonly #options: ShrinkOptions;
   /** Outcomes by digest of the scenario. */
   readonly #outcomes = new Map<string, Promise<Outcome | undefined>>();
+  readonly #leads = new WeakMap<Outcome, Leads | undefined>();
   readonly #underWay = new Set<Promise<unknown>>();
   readonly #aborted: Promise<undefined>;
   #best: Evaluated | undefined;
@@ -150,6 +152,11 @@ export class Search {
     return { ...this.#best, tried: this.#tried, accepted: this.#accepted };
   }
 
+  /** Those of the smallest scenario, if it is large. */
+  get leads(): Leads | undefined {
+    return this.#leads.get(this.state.outcome);
+  }
+
   /** Whether the workload still generates the operations of the smallest scenario. */
   get isGenerated(): boolean {
     return this.state.scenario.operations === undefined;
@@ -166,7 +173,10 @@ export class Search {
 
   /** Runs the first scenario, to learn how it fails. */
   async start(scenario: Scenario): Promise<void> {
-    const outcome = await this.#evaluator.evaluate(scenario, extrasFor(scenario, this.#first));
+    const outcome = this.#takeLeads(
+      scenario,
+      await this.#evaluator.evaluate(scenario, extrasFor(scenario, this.#first)),
+    );
     const { failure } = this.#first;
     if (!failsAlike(outcome, this.#first))
       throw new Error(
@@ -311,9 +321,18 @@ export class Search {
     );
   }
 
+  /** All outcomes are kept, and their histories would fill the memory. */
+  #takeLeads(scenario: Scenario, { evidence, ...outcome }: Outcome): Outcome {
+    this.#leads.set(outcome, evidence && findLeads(scenario, evidence));
+    return outcome;
+  }
+
   /** A scenario that cannot be run counts as one that does not fail. */
   #evaluate(scenario: Scenario, extras: Extras): Promise<Outcome | undefined> {
-    const outcome = this.#evaluator.evaluate(scenario, extras).catch(() => undefined);
+    const outcome = this.#evaluator.evaluate(scenario, extras).then(
+      (result) => this.#takeLeads(scenario, result),
+      () => undefined,
+    );
     const over = outcome.then(() => {
       this.#underWay.delete(over);
       this.#tried++;

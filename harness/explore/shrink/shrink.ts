@@ -16,7 +16,7 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { rangesByWorkload } from '../../run/search-options.ts';
 import { labelFault } from '../../store/fault-record.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
-import { ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
+import { type FailingRun, ScenarioArbitrary, type TestbedRules } from './arbitrary.ts';
 import { Search, type ShrinkOptions, type ShrinkProgress } from './search.ts';
 import { countPorted, portableFaults } from './simplify/faults.ts';
 import { countPerformed, estimateCost, isSmaller } from './size.ts';
@@ -151,7 +151,11 @@ class Prefetching extends ScenarioArbitrary {
   constructor(search: Search, rules: TestbedRules) {
     const { state, isGenerated } = search;
     const goesOn = (): boolean => !search.stops() && search.isGenerated === isGenerated;
-    super(() => state.scenario, { ...rules, findOutcome: () => search.state.outcome }, goesOn);
+    const describeRun = (): FailingRun => ({
+      operations: search.state.outcome.operations,
+      leads: search.leads,
+    });
+    super(() => state.scenario, { ...rules, describeRun }, goesOn);
     this.#search = search;
   }
 

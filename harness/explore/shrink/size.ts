@@ -106,7 +106,7 @@ export function sizeOf(scenario: Scenario): readonly number[] {
   ];
 }
 
-/** A rough cost of simulating the scenario. It is not measured, so that shrinking takes the same path on any machine. */
+/** A rough cost of simulating the scenario. It is not measured, so shrinking takes the same path on any machine. */
 export function estimateCost(
   { operations, rate = 0, timeLimitMs }: Scenario,
   count = operations?.length,

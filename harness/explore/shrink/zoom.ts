@@ -3,16 +3,14 @@
  * stay (those that the problem cites, those on their keys, or all), and how much time stays around them.
  *
  * Each lead comes in two forms. *In place*, it keeps its seed, its times and all earlier faults. Random draws depend on
- * the moment (simulator/moment-random.ts), so such a run stays close to the failed one, and often fails at its only try.
+ * the moment (simulator/moment-random.ts), so such a run stays close to the failed one, and often fails at once.
  * *Moved* to time 0, it is a new run that needs luck. But it is cheap, so it can be tried under many seeds.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { type Kind, findKind } from '../../run/kind.ts';
+import type { Kind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
-import { findDecidingCheck } from '../../store/results.ts';
+import type { Evidence } from '../evaluate/evaluate.ts';
 import { recordedOf, timedOf } from '../evaluate/recorded.ts';
-import type { Judgement, SimulatedRun } from '../evaluate/simulate.ts';
 import { BOLD, type Clues, type Step, endOf, listRecent, pickTimedProblem, readClues } from './excerpt.ts';
 import { withFaults } from './simplify/faults.ts';
 import { endedAt, startedAt } from './simplify/times.ts';
@@ -22,8 +20,10 @@ import { estimateCost, stepsOf } from './size.ts';
 const AROUND_MS = [500, 2000, 8000, 32_000, Infinity];
 /** Time after the violation, in which its operations end. */
 const AFTER_MS = 100;
-/** A generated lead begins this long before the evidence. A server's elections and timeouts may take seconds. */
-const GENERATED_MS = { any: [2500], server: [4000, 8000, 16_000] };
+/** A generated lead begins this long before the evidence. */
+const GENERATED_MS = 2500;
+/** The lengths of a server's further generated leads. Its elections and timeouts may take seconds. */
+const SERVER_LENGTHS_MS = [4000, 8000, 16_000];
 /** The operations of a generated lead: a share of the whole run's, within limits. */
 const FEW = { share: 0.05, least: 50, most: 300 };
 /** A lead is worth a try if it has at most this share of the cost of its run, or of its operations and faults. */
@@ -38,17 +38,13 @@ export interface Leads {
   readonly cost: number;
 }
 
-/** Undefined if the check that decides the run names no problem. */
-export async function findLeads(
-  run: SimulatedRun,
-  judgement: Judgement,
-  testbed: Testbed,
-): Promise<Leads | undefined> {
-  const check = judgement.checks.find(({ checker }) => checker === findDecidingCheck(judgement, false)?.kind);
-  const problem = pickTimedProblem(check?.problems ?? [], run.startedMs);
-  if (check === undefined || problem === undefined) return undefined;
-  const { name } = findKind(testbed.target, await findSimRuntime(testbed, run.scenario.variant));
-  return zoomIn(readClues({ ...run, checker: check.checker, problem, accesses: [] }, name), name);
+/** Undefined if the check names no problem. */
+export function findLeads(
+  scenario: Scenario,
+  { problems, startedMs, kind, ...run }: Evidence,
+): Leads | undefined {
+  const problem = pickTimedProblem(problems, startedMs);
+  return problem && zoomIn(readClues({ ...run, scenario, problem, accesses: [] }, kind), kind);
 }
 
 export function zoomIn(clues: Clues, kind: Kind['name']): Leads {
@@ -118,14 +114,14 @@ function listGenerated(clues: Clues, kind: Kind['name']): Scenario[] {
   const calm = withFaults(endedAt(brief, Math.min(endMs, Math.ceil(operations.at(count)?.at ?? endMs))), []);
   return [
     calm,
-    ...GENERATED_MS.any.map((ms) => thin(Math.min(clues.from, endMs) - ms)),
-    ...(kind === 'server' ? GENERATED_MS.server.map((ms) => thin(endMs - ms)) : []),
+    thin(Math.min(clues.from, endMs) - GENERATED_MS),
+    ...(kind === 'server' ? SERVER_LENGTHS_MS.map((ms) => thin(endMs - ms)) : []),
     thin(0),
   ];
 }
 
 /**
- * The tries of these leads, until they have cost as much as this many repetitions of their run. Every lead gets the same
+ * The tries of these leads, until they have cost as much as this many repetitions of their run. All leads get equal
  * effort, so a cheap one is tried under many seeds before a costly one is tried at all (Levin's universal search).
  */
 export function* scheduleTries({ inPlace, moved, cost }: Leads, repetitions: number): Generator<Scenario> {

@@ -109,7 +109,7 @@ export function formatKeptSize(
         ? 'Shrinking stopped early.'
         : 'A smaller failing run may exist.';
   return [
-    `${size} ${why} To replace it with a smaller one, delete the file and run:`,
+    `${size} ${why} To replace it with a smaller one, run these commands and delete it:`,
     `  npx splitbrain shrink ${quoted(fromHere(path))}${runtimeFlag(runtime)} --budget 10m`,
     `  npx splitbrain keep ${quoted(fromHere(path))}`,
   ];

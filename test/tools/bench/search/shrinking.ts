@@ -24,7 +24,7 @@ const GOAL = { operations: 10, faults: 4, cpuMs: 60_000 };
 /** The last rounds of shrinking would use up the minute for little gain, so a result within the goal ends it here. */
 const ENOUGH_CPU_MS = 10_000;
 
-/** The first failing seed of a search from the thousand before it. The same seed draws the same faults for any target. */
+/** Each seed is the first that fails from a full thousand on. Equal seeds would draw equal faults for all targets. */
 const explore = (words: string, seed: number): string => `explore ${words} --jobs 1 --seeds ${seed}..${seed}`;
 
 const FAILURES = [

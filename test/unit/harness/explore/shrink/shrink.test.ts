@@ -286,25 +286,28 @@ describe('shrink', () => {
     assert.deepEqual(await shrinkFor(1e9), [true, undefined]);
   });
 
-  it('should follow the leads of a run to a failure that no removal reaches', async () => {
+  it('should follow the evidence of a run to a failure that no removal reaches', async () => {
     const given = madeUp('1');
-    const lead = { ...given, operations: given.operations.slice(70, 73), faults: [], timeLimitMs: 7300 };
-    const judge = judgedBy((one) => one === given || (one.seed === '2' && one.timeLimitMs === 7300));
-    const count = async (moved) => {
-      const evaluate = async (scenario, extras) => ({
-        ...(await judge.evaluate(scenario)),
-        ...(extras.leads === FAILURE.kind && { leads: { inPlace: [], moved, cost: 430 } }),
-      });
-      const options = {
-        ...OPTIONS,
-        budgetMs: 300,
-        now: () => tried,
-        progress: (state) => (tried = state.tried),
+    const history = given.operations.flatMap(({ at, thread, ...call }, place) => [
+      { ...call, index: 2 * place, process: thread, type: 'invoke', time: at * 1e6 },
+      { ...call, index: 2 * place + 1, process: thread, type: 'ok', time: (at + 1) * 1e6 },
+    ]);
+    const judge = judgedBy(
+      (one) => one === given || one.operations.map(({ value }) => value).join() === '70,120',
+    );
+    const count = async (problems) => {
+      const evidence = { history, problems, startedMs: 0, checker: FAILURE.kind, kind: 'program' };
+      let runs = 0;
+      const evaluate = async (scenario, extras) => {
+        runs++;
+        const isWanted = scenario === given && extras.evidence === FAILURE.kind;
+        return { ...(await judge.evaluate(scenario)), ...(isWanted && { evidence }) };
       };
-      let tried = 0;
+      const options = { ...OPTIONS, budgetMs: 100, now: () => runs };
       return (await shrink(given, FAILURE, { ...judge, evaluate }, options)).scenario.operations.length;
     };
-    assert.deepEqual([await count([lead]), await count([])], [0, 200]);
+    const cited = { title: 'Stale', explanation: '', operations: [140], culprit: 240 };
+    assert.deepEqual([await count([cited]), await count([])], [2, 200]);
   });
 
   it('should report its progress, which never decreases', async () => {

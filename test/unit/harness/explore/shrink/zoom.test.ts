@@ -31,7 +31,7 @@ const format = (lead): string =>
 describe('the leads of a simulated failure', () => {
   const stale = { operations: [indexOf(95), indexOf(100)], culprit: indexOf(100) };
 
-  it('should widen from the cited operations to their key and to all, at their times and under the earlier faults', () => {
+  it('should widen from the cited operations to their key and to all, in place', () => {
     const { inPlace } = findLeads(stale);
     assert.deepEqual(inPlace.slice(0, 3).map(format), [
       '95 100 | 2000 9800',

@@ -126,7 +126,7 @@ describe('the words of splitbrain keep about a regression', () => {
   it('should give its size and the remedy if shrinking stopped early', () => {
     assert.match(
       format({ shrunk: { ...large, stoppedEarly: true } }),
-      /^Warning: .* 518 operations and 60 faults\. Shrinking stopped early.*\n.* shrink \/run --budget 10m\n.* keep \/run$/,
+      /^Warning: .* 518 operations and 60 faults.* stopped early.*\n.* shrink \/run --budget 10m\n.* keep \/run$/,
     );
     assert.match(
       format({ shrunk: { ...small, finished: false, stoppedEarly: true } }),
