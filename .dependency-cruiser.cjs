@@ -82,7 +82,8 @@ module.exports = {
     ),
     only('reports-see-results', 'A report is made from results and histories.', '^reports/', [
       '^reports/',
-      '^harness/(base/|history/|store/(results|diagnosis|directory|fault-record|headline|reporter|secrets)\\.ts|suite/gate\\.ts)',
+      '^harness/(base/|history/|suite/gate\\.ts)',
+      '^harness/store/(results|diagnosis|directory|fault-record|headline|reporter|secrets)\\.ts',
       '^harness/explore/(coverage/tally|pairs)\\.ts',
     ]),
     only(

@@ -14,6 +14,13 @@ export interface ToldRun extends RunRecord {
   readonly isOriginal?: true;
 }
 
+/** A reader can follow a run of this size step by step. */
+const SMALL = { operations: 10, faults: 4 };
+
+export function isLarge({ operations, faults }: typeof SMALL): boolean {
+  return operations > SMALL.operations || faults > SMALL.faults;
+}
+
 /** Each part of a page asks, and compares problems by identity. */
 const toldRuns = new WeakMap<RunRecord, ToldRun>();
 

@@ -22,11 +22,8 @@ import { describeCertain } from './certain.ts';
 import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
 import { WHY_RECIPE } from './recipe.ts';
 import { buildScene, type Scene } from './scene.ts';
-import { type ToldRun, countOperations, selectToldRun } from './shrunk-run.ts';
+import { type ToldRun, countOperations, isLarge, selectToldRun } from './shrunk-run.ts';
 import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
-
-/** A reader can follow a run with this many operations, even if shrinking could remove more. */
-const SMALL_OPERATIONS = 10;
 
 /** Equal problems of one check. The first stands for all. */
 export interface ProblemGroup {
@@ -130,7 +127,7 @@ function addNeeds(story: Story, diagnosis: Diagnosis): Story {
   return { ...story, cause: needs, isProved: added.length === 0, suspects: diagnosis.faults };
 }
 
-function describeShrinking(run: ToldRun, { operations, nodes }: Diagnosis): string {
+function describeShrinking(run: ToldRun, { operations, nodes, faults }: Diagnosis): string {
   const { plan, repro, original = run } = run;
   if (repro?.shrunk?.unchanged) return 'Not shrunk: no smaller run failed.';
   const where =
@@ -141,7 +138,7 @@ function describeShrinking(run: ToldRun, { operations, nodes }: Diagnosis): stri
         : ` on ${plan.runtime}`;
   const verb =
     operations < countOperations(original.history) ? `Shrunk${where} to` : `Shrinking${where} kept all`;
-  const isEarly = repro?.shrunk?.finished === false && operations > SMALL_OPERATIONS;
+  const isEarly = repro?.shrunk?.stoppedEarly === true && isLarge({ operations, faults: faults.length });
   const remedy = isEarly ? ' Time ran out; "splitbrain shrink" continues.' : '';
   return `${verb} ${plural(operations, 'operation')} on ${plural(nodes, 'node')}.${remedy}`;
 }

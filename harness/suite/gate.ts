@@ -107,9 +107,9 @@ export interface Gate {
   /** Remarks that change no verdict. */
   readonly notes: readonly string[];
   /** The claims that no entry of their target and variant has tested. */
-  readonly untested: readonly string[];
+  readonly untested?: readonly string[] | undefined;
   /** Those of the notes that are about assertions that no run has reached. */
-  readonly unreached: readonly string[];
+  readonly unreached?: readonly string[] | undefined;
   /** In words: the runs, the time that they took, and the runs that did not fit into the budget. */
   readonly effort: string;
   /** The commit, and where the seeds came from. */

@@ -47,7 +47,7 @@ export function gateSummary(
   // A failed entry is left out here, because its findings are printed.
   const red = gate.entries.filter(({ state }) => ENTRY_STATES[state].valid !== true && state !== 'failed');
   const { brief = false } = options;
-  const notes = gate.notes.filter((note) => !brief || !gate.unreached.includes(note));
+  const notes = gate.notes.filter((note) => !brief || !gate.unreached?.includes(note));
   const entryNotes = listEntryNotes(gate, brief);
   const hasMissedFailover = gate.entries.some(({ leaderChanges }) => leaderChanges === 0);
   const linesWith = (failures: readonly string[]): string[] => [
@@ -106,7 +106,7 @@ function toListItem(finding: GateFinding): ListItem {
 }
 
 /** A suite that has not passed leaves the screen to its reasons. */
-function passLimitLines({ valid, entries, untested }: Gate, room: number): string[] {
+function passLimitLines({ valid, entries, untested = [] }: Gate, room: number): string[] {
   if (valid !== true) return [];
   const unreached = entries.flatMap(({ assertions = [] }) => assertions.filter(({ runs }) => runs === 0));
   const limits = {

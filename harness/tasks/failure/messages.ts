@@ -4,7 +4,7 @@ import { formatCount, plural, printable, printableLines } from '../../base/words
 import { describeScenario } from '../../explore/describe.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { ShrinkProgress } from '../../explore/shrink/search.ts';
-import { type Performed, countPerformed } from '../../explore/shrink/size.ts';
+import { countPerformed } from '../../explore/shrink/size.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
 import type { Repro } from '../../run/repro/repro.ts';
@@ -18,15 +18,11 @@ import {
   describeFutures,
 } from '../../../reports/certain.ts';
 import { WHY_RECIPE, describeFailureRate, describeRecipe } from '../../../reports/recipe.ts';
+import { isLarge } from '../../../reports/shrunk-run.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 
-/** A reader can follow a repro of this size step by step. */
-const SMALL = { operations: 10, faults: 4 };
 const STILL_LARGE =
   'Shrinking found nothing smaller. The failure may need this much, or a run with another seed may shrink further.';
-
-const isLarge = ({ operations, faults }: Performed): boolean =>
-  operations > SMALL.operations || faults > SMALL.faults;
 
 export function formatShrinkProgress(
   state: ShrinkProgress | undefined,

@@ -1,5 +1,5 @@
 /** Stores the shrunk run inside the directory of the original run, so that a report can show its logs and messages. */
-import { cpSync, existsSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import type { Tries } from '../../explore/shrink/tries.ts';
@@ -11,8 +11,8 @@ import { findHeadline } from '../../store/headline.ts';
 import { loadRun } from '../../store/load.ts';
 import type { Diagnosis } from '../../store/results.ts';
 
-/** The messages of a run that is still larger would take tens of megabytes. */
-const TRACED_MAX = { operations: 500, simulatedMs: 60_000 };
+/** Pipelines upload every failure, so the messages of a run that is still large are left out. */
+const TRACED_MAX = { operations: 500, simulatedMs: 300_000, bytes: 10e6 };
 
 /** Removes the shrunk run of an earlier attempt, and returns the place for the next. */
 function clearPlace(home: string): string {
@@ -39,6 +39,8 @@ export async function storeSimulatedShrunkRun(
   const trace = outcome.operations <= TRACED_MAX.operations && outcome.simulatedMs <= TRACED_MAX.simulatedMs;
   await writeRun(scenario, testbed, { store: home, run, reporters: [], trace, wasChecked: true });
   discardDisks(directory, scenario.nodes);
+  const file = join(directory, RUN_FILES.trace);
+  if (trace && statSync(file).size > TRACED_MAX.bytes) rmSync(file);
 }
 
 /** A real run cannot be made again, so this stores the try that has failed. Undefined if it names no problem. */

@@ -1,6 +1,6 @@
 /**
- * The timeline's filters: process, key, function and outcome. The checkboxes for outcomes are also the legend: they show
- * what each colour means.
+ * The timeline's filters: process, key, function and outcome. The checkboxes for outcomes are also the legend: they
+ * show what each colour means.
  */
 import type { Json } from '../../../harness/base/json.ts';
 import { OUTCOMES, type CallTable, type PlacedCall } from './call-table.ts';

@@ -78,9 +78,9 @@ function timelineSection({ results }: RunRecord): Markup {
           <datalist id="filter-keys"></datalist>
           <label>Function <select id="filter-f"><option value="">all</option></select></label>
         </div>
-        <p class="hint" id="timeline-help">Each row has a process and its successors, and each box is an operation from its start to its end.
-          The operations of a problem have an outline, and a number marks each problem's period. Click an operation or
-          a fault to see that moment. Drag on the strip at the top to show another period.
+        <p class="hint" id="timeline-help">Each row has a process and its successors, and each box is an operation from
+          its start to its end. The operations of a problem have an outline, and a number marks each problem's period.
+          Click an operation or a fault to see that moment. Drag on the strip at the top to show another period.
           <span class="keyboard-help">Press <kbd>n</kbd> or <kbd>p</kbd> for the row's next or previous operation,
           <kbd>↑</kbd> or <kbd>↓</kbd> for another row, and <kbd>Esc</kbd> to clear the selection. To move, drag or
           press <kbd>←</kbd> or <kbd>→</kbd>. To zoom, press <kbd>+</kbd> or <kbd>−</kbd>, or turn the wheel (after a

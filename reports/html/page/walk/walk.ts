@@ -2,7 +2,6 @@
  * Walks through a linearization by keys, buttons and clicks. The walk begins at the impossible step. Only the steps
  * around the current one are drawn, so the picture has the same size for an order of any length.
  */
-import type { Call } from '../../../../harness/history/operation.ts';
 import { callWords, nodeOf, showKey } from '../../../../harness/history/words.ts';
 import type { CallTable } from '../call-table.ts';
 import type { WalkData } from '../data.ts';
@@ -133,7 +132,8 @@ function describe({ number, call, possible, before, after }: Step, steps: Steps)
       [possible ? 'State after' : 'Why it is impossible', after],
       [
         'Called',
-        `by process ${call.invoke.process}${node === undefined ? '' : ` on ${node}`} at ${formatSeconds(call.invoke.time)}`,
+        `by process ${call.invoke.process}${node === undefined ? '' : ` on ${node}`} ` +
+          `at ${formatSeconds(call.invoke.time)}`,
       ],
     ]),
   ];
