@@ -13,7 +13,7 @@ import { type Period, type Scene, periodOf } from './scene.ts';
 
 const SUSPECTS_MAX = 2;
 const NEEDS_MAX = 4;
-const DEATHS_MAX = 2;
+const DEATHS_MAX = 3;
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
 
 /**
@@ -140,8 +140,10 @@ function describeNeededFault(
   const { family, nodes, start, confirmed } = narrowToHeld(fault);
   const noun = readEffect(fault).by;
   const whose = noun === undefined ? `${nodes.join()}'s` : 'its';
+  // The period of a crash point is not that of the crash.
+  if (listDeaths(fault).length > 0) return `a crash: ${faultClause(fault, concerned)}.`;
   const when =
-    between === undefined || listDeaths(fault).length > 0
+    between === undefined
       ? ''
       : `, between ${whose} ${between[0]} and ${between[0] === between[1] ? 'the next one' : `its ${between[1]}`}`;
   if (noun !== undefined && confirmed)
@@ -210,7 +212,8 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
 function faultSentence(fault: FaultRecord, concerned: readonly string[]): string {
   const clause = faultClause(fault, concerned) + (readEffect(fault).by === 'kill' ? ' and down' : '');
   const when = spanOf(fault);
-  const told = clause === fault.description ? `${capitalized(when)}: ${clause}` : `${clause} ${when}`;
+  const isOwnSentence = clause === fault.description || listDeaths(fault).length > 0;
+  const told = isOwnSentence ? `${capitalized(when)}: ${clause}` : `${clause} ${when}`;
   return `${told}${doubtWords(fault)}.`;
 }
 

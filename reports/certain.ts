@@ -13,7 +13,7 @@ export function describeEvent({ node, what, name = '', from = '' }: NodeEvent): 
   if (what === 'loss') return `the ${name} from ${from} to ${node} was lost`;
   const done = {
     message: `handled ${name} from ${from}`,
-    request: `handled the request ${name}`,
+    request: name === 'request' ? 'handled a request' : `handled the request ${name}`,
     timer: 'handled a timer',
     start: 'started',
   };

@@ -4,7 +4,7 @@
  */
 import type { Problem } from '../harness/history/checker.ts';
 import { callMark, momentsIn, processLanes, type Figure, type Moment } from '../harness/history/figure.ts';
-import { callsAt, type Call } from '../harness/history/operation.ts';
+import { callsAt, pairCalls, type Call } from '../harness/history/operation.ts';
 import { callWords, nodeOf } from '../harness/history/words.ts';
 import { canonical, type Json } from '../harness/base/json.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
@@ -28,7 +28,7 @@ export interface Scene {
 }
 
 type Run = Pick<RunRecord, 'plan' | 'history'> & {
-  readonly results: Pick<RunRecord['results'], 'startedMs'>;
+  readonly results: Pick<RunRecord['results'], 'startedMs' | 'diagnosis'>;
 };
 
 const DRAWN_MAX = 5;
@@ -40,7 +40,15 @@ export function buildScene(problem: Problem, run: Run): Scene {
     ({ invoke, completion }) =>
       index !== undefined && (invoke.index === index || completion?.index === index),
   );
-  const figures = problem.figures ?? drawn(calls, culprit, labels);
+  // Shrinking has left only operations that the failure needs, so a few of them are all worth drawing.
+  const { problem: shrunk, operations: left = Infinity } = run.results.diagnosis ?? {};
+  const isFew = left <= DRAWN_MAX && culprit !== undefined && shrunk?.culprit === index;
+  const others = isFew
+    ? pairCalls(run.history).filter(
+        ({ invoke }) => invoke.index < culprit.invoke.index && !calls.some((call) => call.invoke === invoke),
+      )
+    : [];
+  const figures = problem.figures ?? drawn([...others, ...calls], culprit, labels);
   const moments = [...window, ...figures.slice(0, 1).flatMap(momentsIn)];
   // A figure may extend past the wrong answer, but later events cannot have caused that answer.
   const end = Math.max(culprit?.completion?.time ?? window.at(1) ?? Infinity, ...window);

@@ -25,6 +25,9 @@ import { buildScene, type Scene } from './scene.ts';
 import { type ToldRun, countOperations, isLarge, selectToldRun } from './shrunk-run.ts';
 import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
 
+/** Nodes log their times in whole milliseconds. */
+const LOG_RESOLUTION_NS = 1e6;
+
 /** Equal problems of one check. The first stands for all. */
 export interface ProblemGroup {
   /** Name of a checker, or `harness`. */
@@ -150,16 +153,25 @@ export function causeTitle({ isProved }: Story): string {
 /** The sentence about the event after which nearly all reruns fail, if that is known. */
 export function describeDecidingEvent(story: Story | undefined): string[] {
   const certain = story?.diagnosis?.certain;
-  return certain === undefined ? [] : [describeCertain(certain)];
+  // A later event only decides whether the run notices the violation, and would be taken for its cause.
+  const endNs = (story?.scene.period?.[1] ?? Infinity) + LOG_RESOLUTION_NS;
+  return certain === undefined || certain.event.time > endNs ? [] : [describeCertain(certain)];
 }
 
 /** The story's line of code, or else that of another problem, such as a crash. `lead` then tells that problem. */
-export function findCode({ problem, group, run }: Story): { place?: CodePlace; lead?: string } {
+export function findCode({ problem, group, run, scene }: Story): { place?: CodePlace; lead?: string } {
   if (problem.place !== undefined) return { place: problem.place };
   for (const { foundBy, valid, decides, problems } of groupProblems(run.results)) {
     const other = problems.find(({ place }) => place !== undefined);
-    if (other?.place !== undefined && decides && valid === false)
-      return { place: other.place, lead: attribute(problemSentence(other), foundBy, group.foundBy) };
+    if (other?.place === undefined || !decides || valid !== false) continue;
+    // Only the first violation of an invariant is reported, and that may concern other operations than the story's.
+    const isEarlier =
+      (buildScene(other, run).period?.[1] ?? Infinity) + LOG_RESOLUTION_NS < (scene.period?.[0] ?? 0);
+    const lead = attribute(problemSentence(other), foundBy, group.foundBy);
+    return {
+      place: other.place,
+      lead: isEarlier ? `${lead} That was earlier in the run than this failure.` : lead,
+    };
   }
   return {};
 }

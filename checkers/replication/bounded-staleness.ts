@@ -60,7 +60,8 @@ function problemsOf(
   // The value that stands for a delete is not one of the history.
   const isDelete = callAt(seen.invoked, history).invoke.f === 'delete';
   const replacement = isDelete ? 'a delete' : show(newer);
-  const age = `${replacement} had replaced at least ${overWords(inUnits(deltaNs), inUnits(maxNs))} earlier`;
+  const change = isDelete ? replacement : `the write of ${replacement}`;
+  const age = `${change} had replaced that at least ${overWords(inUnits(deltaNs), inUnits(maxNs))} earlier`;
   return [
     {
       title: titleOf('Stale read', key),
@@ -71,7 +72,7 @@ function problemsOf(
       ...blame(
         'stale read',
         callAt(read.invoked, history),
-        `returned ${show(value)}, which ${age}; the limit is ${inUnits(maxNs)}`,
+        `returned ${show(value)}, though ${age}; the limit is ${inUnits(maxNs)}`,
       ),
       mismatch: { expected: `${isDelete ? 'nil' : replacement} or a newer value`, got: show(value) },
     },

@@ -10,7 +10,7 @@ import { UsageError } from '../../harness/base/errors.ts';
 import type { Checker, Problem } from '../../harness/history/checker.ts';
 import { requireEvidence } from '../../harness/history/examined.ts';
 import { pairCalls, type Call, type Operation } from '../../harness/history/operation.ts';
-import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { equal, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { byKey, entriesOf, nameOf } from '../common/calls.ts';
 import { show } from '../../harness/history/words.ts';
 import { plural } from '../../harness/base/words.ts';
@@ -25,7 +25,7 @@ import {
   type Answered,
 } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
-import { blame, earlierWords, labelledCalls } from '../common/blame.ts';
+import { blame, earlierWords, labelledCalls, labelRead } from '../common/blame.ts';
 import { examinedBy, withUnreadable, type Vocabulary } from '../common/vocabulary.ts';
 
 /** Any other wrong shape is an error. */
@@ -86,7 +86,7 @@ export const recordIntegrity: Checker = {
     const calls = pairCalls(history);
     const reads = answered(calls, 'read').filter(({ completion }) => completion.value !== '').length;
     const wrong = byKey(calls).flatMap(unexpectedLines);
-    const findings = [finding('corrupt or unexpected', wrong, corrupt)];
+    const findings = [finding('corrupt or unexpected', wrong, (line) => corrupt(line, calls))];
     return examinedBy(
       WORDS,
       history,
@@ -170,11 +170,17 @@ function beginning(text: string): string {
   return show(text.length > LETTERS_SHOWN ? `${text.slice(0, LETTERS_SHOWN)}…` : text);
 }
 
-function corrupt(line: Element): Problem {
+function corrupt(line: Element, calls: readonly Call[]): Problem {
   const { value, unexpectedIn: read } = line;
   assert(read !== undefined && typeof value === 'string', 'an unexpected line must come from a read');
   const record = beginning(value);
   const append = line.failed ?? line.begun;
+  // A damaged record would look like its original, because only their beginnings are shown.
+  const original = callsOf(calls, 'append').find(
+    ({ invoke }) =>
+      equal(invoke.key ?? null, read.invoke.key ?? null) && beginning(textOf(invoke)) === record,
+  );
+  if (append === undefined && original !== undefined) return damaged(line, original, read);
   const appends = append === undefined ? [] : [[append, `append ${record}`] as const];
   return {
     ...unexpected(
@@ -184,6 +190,26 @@ function corrupt(line: Element): Problem {
     ),
     figures: [
       labelledCalls('A record that cannot be in the file', ...appends, [read, `read with ${record}`]),
+    ],
+  };
+}
+
+function damaged(line: Element, append: Call, read: Answered): Problem {
+  const [written, found] = [textOf(append.invoke), line.value as string];
+  const record = beginning(written);
+  const { expected, got } = mismatchOf(written, 0, found);
+  return {
+    ...unexpected('Record', line),
+    ...blame('unexpected record', read, `returned the record ${record} with other bytes than were appended`),
+    operations: entriesOf([append, read]),
+    labels: labelRead(read, `has a damaged ${record}`),
+    mismatch: { expected: `${expected} of the record`, got: written.startsWith(found) ? 'its end' : got },
+    figures: [
+      labelledCalls(
+        'A record and its damaged copy',
+        [append, `append ${record}`],
+        [read, 'read with other bytes'],
+      ),
     ],
   };
 }

@@ -51,11 +51,18 @@ function parseDescription({ description, nodes, sides }: Described): FaultEffect
 
 /**
  * The deaths that a crash point has caused: `n2 died just after it sent vote-reply`. Its description is only its plan,
- * and the record has them only in the words of its evidence.
+ * and the record has them only in words.
  */
-export function listDeaths({ family, confirmed, evidence, nodes }: FaultRecord): string[] {
+export function listDeaths({ family, confirmed, description, evidence, nodes }: FaultRecord): string[] {
   if (family !== 'crash-point' || !confirmed) return [];
-  return evidence.split('; ').filter((clause) => nodes.some((node) => clause.startsWith(`${node} died `)));
+  // A fault at marked points is confirmed only if each of its nodes has died there.
+  if (description.includes(' to die at '))
+    return description.replaceAll(' to die at ', ' died at ').split(', ');
+  const deaths = evidence
+    .split('; ')
+    .filter((clause) => nodes.some((node) => clause.startsWith(`${node} died `)));
+  // The evidence has these words also for a node that dies seconds later.
+  return deaths.map((clause) => clause.replace(/ with it$/, ' too'));
 }
 
 /** A fault as a shrunk repro lists it. The label is all that the file has about the faults that occurred. */

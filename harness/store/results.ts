@@ -417,7 +417,9 @@ function describeUnclaimed(checker: string, claims: readonly ClaimResult[]): str
 export function describeViolations({ checks, claims }: Pick<RunResults, 'checks' | 'claims'>): string[] {
   const failed = checks.filter(({ checker, valid }) => valid === false && decides(checker, claims));
   return failed.map(({ checker }) => {
-    const own = claimedProperties({ claims: claims.filter((claim) => claim.checker === checker) }, false);
+    const all = claimedProperties({ claims: claims.filter((claim) => claim.checker === checker) }, false);
+    // "linearizable, also while shards move" says all that "linearizable" does.
+    const own = all.filter((property) => !all.some((other) => other.startsWith(`${property},`)));
     if (own.length === 0) return `failed the check "${checker}"${describeUnclaimed(checker, claims)}`;
     return `violated its ${own.length === 1 ? 'claim' : 'claims'} "${own.join('" and "')}"`;
   });

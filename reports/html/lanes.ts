@@ -4,10 +4,10 @@
  * picture is text: it needs no script, and it can be searched, printed and read aloud.
  */
 import type { LanesFigure, Mark, Moment } from '../../harness/history/figure.ts';
-import { plural, spanWords } from '../../harness/base/words.ts';
+import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import type { FaultRecord } from '../../harness/store/results.ts';
-import { readEffect, narrowToHeld } from '../../harness/store/fault-record.ts';
+import type { FaultRecord, TraceEntry } from '../../harness/store/results.ts';
+import { listDeaths, readEffect, narrowToHeld } from '../../harness/store/fault-record.ts';
 import { faultClause, isDuring } from '../cause.ts';
 import { momentsIn, periodOf, timeOf, type Period } from '../scene.ts';
 import type { Story } from '../story.ts';
@@ -93,12 +93,41 @@ function rowsOf(
     const own = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_A_LANE);
     for (const fault of own) marked.add(fault);
     const crashes = own.map((fault) => faultBar(fault, `${node} ${readEffect(fault).state}`, period, record));
-    const earlier = loggedCrash(node, [period[0], own.at(0)?.start ?? period[1]], record);
-    return { name, bars: [...bars, ...earlier, ...crashes] };
+    const further =
+      record.trace === undefined
+        ? loggedCrash(node, [period[0], own.at(0)?.start ?? period[1]], record)
+        : tracedCrashes(node, period, record.trace).filter(
+            ({ from }) => !own.some((fault) => isDuring(fault, [from, from])),
+          );
+    return { name, bars: [...bars, ...further.slice(0, CRASHES_A_LANE), ...crashes] };
   });
   const others = suspects.filter((fault) => !marked.has(fault) && narrowToHeld(fault).start <= period[1]);
-  const bars = others.map((fault) => faultBar(fault, faultClause(fault, scene.nodes), period, record));
+  // A fault that ended before the figure's period widens it, and the faults that were active then begin within it.
+  const ended = others.map(narrowToHeld).filter(({ end = Infinity }) => end <= period[0]);
+  const widened: Period = [Math.min(period[0], ...ended.map(({ start }) => start)), period[1]];
+  const bars = others.map((fault) => faultBar(fault, labelFault(fault, scene.nodes), widened, record));
   return bars.length === 0 ? rows : [...rows, { name: bars.length === 1 ? 'fault' : 'faults', bars }];
+}
+
+/** The bar of a crash point covers the time in which it was set, and its nodes die at some moment of that time. */
+function labelFault(fault: FaultRecord, concerned: readonly string[]): string {
+  if (listDeaths(fault).length === 0) return faultClause(fault, concerned);
+  return `crash point set on ${formatList(fault.nodes.toSorted())}`;
+}
+
+/** The times in which the node was down or starting, as far as they overlap this period. */
+function tracedCrashes(node: string, [from, to]: Period, trace: Iterable<TraceEntry>): Bar[] {
+  const outages: { from: number; to: number }[] = [];
+  for (const entry of trace) {
+    if (entry.time > to) break;
+    if (entry.what !== 'life' || entry.node !== node) continue;
+    const last = outages.at(-1);
+    if (entry.change === 'down') outages.push({ from: entry.time, to: Infinity });
+    else if (entry.change === 'up' && last?.to === Infinity) last.to = entry.time;
+  }
+  return outages
+    .filter((outage) => outage.to >= from)
+    .map((outage) => ({ ...outage, label: `${node} down`, look: 'struck' }));
 }
 
 /** The node's first crash in this period, from its log. The record of a crash point does not say when the node died. */

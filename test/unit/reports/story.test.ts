@@ -3,7 +3,13 @@ import assert from 'node:assert/strict';
 import { marked } from 'marked';
 import { firstScreen } from '../../../reports/html/first-screen.ts';
 import { markdown } from '../../../reports/markdown.ts';
-import { groupProblems, reasonsToBelieve, buildRepeatCommand, buildStory } from '../../../reports/story.ts';
+import {
+  groupProblems,
+  reasonsToBelieve,
+  buildRepeatCommand,
+  describeDecidingEvent,
+  buildStory,
+} from '../../../reports/story.ts';
 import { fold } from '../../../harness/cli/check/output.ts';
 import { reproWords } from '../../../reports/suite/suite.ts';
 import { terminalSummary } from '../../../reports/terminal/summary.ts';
@@ -90,14 +96,26 @@ describe('story of a run', () => {
     assert.deepEqual(buildStory({ ...run({ faults }), history: late }).suspects, faults.slice(0, 2));
   });
 
+  it('should tell the deciding event, unless it follows the violation', () => {
+    const eventAt = (seconds) => {
+      const event = { time: seconds * SECOND, node: 'n5', what: 'timer', code: [] };
+      const diagnosis = { certain: { event, futures: { drawn: 8, before: 0, after: 8 } } };
+      return describeDecidingEvent({ ...buildStory(run()), diagnosis });
+    };
+    assert.match(eventAt(6.25).join(), /n5 handled a timer/);
+    assert.deepEqual(eventAt(7), []);
+  });
+
   it('should tell who died at a crash point, and its plan only if the record has no more', () => {
     const planned = fault('crash-point', 'n1 n5 die at a moment', 6, 7);
     const cause = (evidence) => buildStory(run({ faults: [{ ...planned, evidence }] })).cause.join(' ');
     assert.match(
-      cause('n5 died just after it sent vote; n1 died with it; n1 came back; n1 died at once'),
-      /n5 died just after it sent vote, n1 died with it and 1 more death followed from 6 s to 7 s/,
+      cause(
+        'n5 died just after it sent vote; n1 died with it; n1 came back; n1 died at once; n5 died at once',
+      ),
+      /From 6 s to 7 s: n5 died just after it sent vote, n1 died too, n1 died at once and 1 more death/,
     );
-    assert.match(cause('1 of 1 nodes died there'), /n1 n5 die at a moment/);
+    assert.match(cause('no probe'), /n1 n5 die at a moment/);
   });
 
   it('should first name a kill inside a failed call, also outside the window of the problem', () => {
@@ -286,6 +304,26 @@ describe('figures', () => {
       firstScreen({ ...record, logs: { n1: times.map((time) => ({ time, event: 'started' })) } }).html;
     assert.match(pageWith(1500, 2500), /at 1\.500 s"\s*>n1 restarted/);
     assert.doesNotMatch(pageWith(1500), /restarted/);
+  });
+
+  it('should take the outages of a node from the trace, and not those before the figure', () => {
+    const lanes = [
+      { name: 'n1', node: 'n1', marks: [{ from: 2 * SECOND, to: 5 * SECOND, label: 'prepared' }] },
+    ];
+    const record = run({
+      faults: [],
+      problems: [{ ...STALE, figures: [{ shape: 'lanes', title: 'It', lanes }] }],
+    });
+    const trace = ['down', 'up', 'clock', 'down', 'up'].map((change, place) => ({
+      time: place * SECOND,
+      what: 'life',
+      node: 'n1',
+      change,
+    }));
+    assert.deepEqual(barsIn(firstScreen({ ...record, trace }).html), [
+      'prepared: done from-2 to-5',
+      'n1 down: struck from-3 to-4',
+    ]);
   });
 
   it('should keep the wrong bar of a figure that is too large, and say what it leaves out', () => {

@@ -28,7 +28,7 @@ describe('boundedStaleness', () => {
     assert.deepEqual(operations, [2, 7]);
     assert.match(
       problems[0].sentence,
-      /returned 1, which 2 had replaced at least 4 µs earlier; the limit is 3 µs/,
+      /returned 1, though the write of 2 had replaced that at least 4 µs earlier; the limit is 3 µs/,
     );
   });
 
@@ -79,7 +79,7 @@ describe('boundedStaleness', () => {
     assert.equal((await check([...deleted, ...read(1, 1)])).valid, true);
     const { valid, problems } = await check([...deleted, ...read(1, null), ...read(1, 1)]);
     assert.equal(valid, false);
-    assert.match(problems[0].sentence, /returned 1, which a delete had replaced/);
+    assert.match(problems[0].sentence, /returned 1, though a delete had replaced/);
   });
 
   it('should reject null long after a write, unless a delete may have followed that', async () => {

@@ -81,5 +81,19 @@ describe('record-integrity', () => {
     assert.equal(valid(read('a\n'), ended('info')), false);
   });
 
+  it('should say where a damaged record differs from the record that begins like it', () => {
+    const written = `record 1 ${'.'.repeat(30)}\n`;
+    const explain = (text) => judged(recordIntegrity, ...append(written, 0), ...read(text)).problems[0];
+    const damaged = explain(written.replace(/\.\n$/, '!\n'));
+    assert.match(damaged.sentence, /with other bytes than were appended/);
+    assert.deepEqual(damaged.mismatch, {
+      expected: 'it to continue with ".\\n" at byte 38 of the record',
+      got: '"!\\n"',
+    });
+    const foreign = explain('other\n');
+    assert.match(foreign.sentence, /no client had added it/);
+    assert.equal(foreign.kind, damaged.kind);
+  });
+
   it('should not decide if no text was read', () => assert.equal(valid(read('')), 'unknown'));
 });
