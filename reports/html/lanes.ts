@@ -115,19 +115,23 @@ function labelFault(fault: FaultRecord, concerned: readonly string[]): string {
   return `crash point set on ${formatList(fault.nodes.toSorted())}`;
 }
 
-/** The times in which the node was down or starting, as far as they overlap this period. */
+/** The node's outages that overlap this period. An outage lasts until the node has recovered, and serves again. */
 function tracedCrashes(node: string, [from, to]: Period, trace: Iterable<TraceEntry>): Bar[] {
   const outages: { from: number; to: number }[] = [];
   for (const entry of trace) {
-    if (entry.time > to) break;
-    if (entry.what !== 'life' || entry.node !== node) continue;
     const last = outages.at(-1);
-    if (entry.change === 'down') outages.push({ from: entry.time, to: Infinity });
+    if (entry.time > to && last?.to !== Infinity) break;
+    if (entry.what !== 'life' || entry.node !== node) continue;
+    if (entry.change === 'down' && last?.to !== Infinity) outages.push({ from: entry.time, to: Infinity });
     else if (entry.change === 'up' && last?.to === Infinity) last.to = entry.time;
   }
   return outages
     .filter((outage) => outage.to >= from)
-    .map((outage) => ({ ...outage, label: `${node} down`, look: 'struck' }));
+    .map((outage) => ({
+      ...outage,
+      label: `${node} crashed${outage.to === Infinity ? '' : ' and restarted'}`,
+      look: 'struck',
+    }));
 }
 
 /** The node's first crash in this period, from its log. The record of a crash point does not say when the node died. */

@@ -322,7 +322,7 @@ describe('figures', () => {
     }));
     assert.deepEqual(barsIn(firstScreen({ ...record, trace }).html), [
       'prepared: done from-2 to-5',
-      'n1 down: struck from-3 to-4',
+      'n1 crashed and restarted: struck from-3 to-4',
     ]);
   });
 
