@@ -201,6 +201,9 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
       others.length === 1 ? others[0] : `the other ${NUMBERS.at(others.length - 2) ?? others.length}`;
     return `${were(side)} cut off from ${rest}${flaps ? ' again and again' : ''}`;
   }
+  // Its description suggests one change of members, and figures show two.
+  if (fault.family === 'membership' && fault.kind.startsWith('replace') && nodes.length === 2)
+    return `${nodes[0]} was killed, ${nodes[1]} joined, and ${nodes[0]} was removed`;
   const deaths = listDeaths(fault);
   const later =
     deaths.length > DEATHS_MAX ? [`${plural(deaths.length - DEATHS_MAX, 'more death')} followed`] : [];

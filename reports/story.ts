@@ -25,7 +25,7 @@ import { buildScene, type Scene } from './scene.ts';
 import { type ToldRun, countOperations, isLarge, selectToldRun } from './shrunk-run.ts';
 import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
 
-/** Nodes log their times in whole milliseconds. */
+/** A node may log its times in whole milliseconds. */
 const LOG_RESOLUTION_NS = 1e6;
 
 /** Equal problems of one check. The first stands for all. */

@@ -106,6 +106,12 @@ describe('story of a run', () => {
     assert.deepEqual(eventAt(7), []);
   });
 
+  it('should tell the steps of a replacement, unless it is one change of members', () => {
+    const causeWith = (kind) => causeOf([fault('membership', 'n5 dies, n6 takes its place', 6, 7, { kind })]);
+    assert.match(causeWith('replace'), /n5 was killed, n6 joined, and n5 was removed/);
+    assert.match(causeWith('swap'), /n5 dies, n6 takes its place/);
+  });
+
   it('should tell who died at a crash point, and its plan only if the record has no more', () => {
     const planned = fault('crash-point', 'n1 n5 die at a moment', 6, 7);
     const cause = (evidence) => buildStory(run({ faults: [{ ...planned, evidence }] })).cause.join(' ');
