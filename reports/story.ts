@@ -126,7 +126,13 @@ function addNeeds(story: Story, diagnosis: Diagnosis): Story {
   );
   const added = known.length > 0 ? known : absent;
   const needs = describeNeeds({ ...diagnosis, added });
-  if (needs === undefined) return { ...story, cause: [...describeAdded(added), ...story.cause] };
+  if (needs === undefined) {
+    // Trouble such as lost messages lasts for the whole run, and only the repro lists it.
+    const { shrunk } = repro ?? {};
+    const hasTrouble = shrunk !== undefined && shrunk.faults.length > diagnosis.faults.length;
+    const cause = hasTrouble ? [...story.cause.slice(0, 1), describeShrunk(shrunk)] : story.cause;
+    return { ...story, cause: [...describeAdded(added), ...cause] };
+  }
   return { ...story, cause: needs, isProved: added.length === 0, suspects: diagnosis.faults };
 }
 

@@ -21,7 +21,8 @@ const STOPPED_BY = [
  * healing, during which nodes may respond as usual. Those times still decide whether it can have caused a problem.
  */
 export function narrowToHeld({ heldFrom = 0, heldUntil, ...fault }: FaultRecord): FaultRecord {
-  const start = Math.max(fault.start, heldFrom);
+  // A change of members has several steps, and the first may be a kill.
+  const start = fault.family === 'membership' ? fault.start : Math.max(fault.start, heldFrom);
   return { ...fault, start, ...(heldUntil !== undefined && { end: Math.max(start, heldUntil) }) };
 }
 

@@ -82,31 +82,48 @@ function rowsOf(
     const { stops = false, state } = readEffect(fault);
     return fault.confirmed && stops && state !== undefined && isDuring(narrowToHeld(fault), period);
   });
-  const marked = new Set<FaultRecord>();
+  const nodes = [...new Set(lanes.flatMap(({ node }) => node ?? []))];
+  const crashes = new Map(nodes.map((node) => [node, findCrashes(node, stops, period, record)]));
+  const marked = new Set([...crashes.values()].flatMap(({ faults }) => faults));
+  const others = suspects.filter((fault) => !marked.has(fault) && narrowToHeld(fault).start <= period[1]);
+  // Earlier faults and long outages widen the picture, and a fault that begins or ends within it must show that.
+  const ended = others.map(narrowToHeld).filter(({ end = Infinity }) => end <= period[0]);
+  const outages = [...crashes.values()].flatMap(({ outages }) =>
+    outages.flatMap(({ from, to }) => [from, to]),
+  );
+  const widened =
+    periodOf([...period, ...ended.map(({ start }) => start), ...outages.filter(Number.isFinite)]) ?? period;
   const rows = lanes.map((lane) => {
-    const { name, node, marks } = lane;
+    const { name, node = '', marks } = lane;
     const bars = marks.map((mark): Bar => {
       const call = findCall(mark, scene);
       return { ...barOf(mark, record), link: call && { operation: call.invoke.index } };
     });
-    if (node === undefined || lanes.find((first) => first.node === node) !== lane) return { name, bars };
-    const own = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_A_LANE);
-    for (const fault of own) marked.add(fault);
-    const crashes = own.map((fault) => faultBar(fault, `${node} ${readEffect(fault).state}`, period, record));
-    const further =
-      record.trace === undefined
-        ? loggedCrash(node, [period[0], own.at(0)?.start ?? period[1]], record)
-        : tracedCrashes(node, period, record.trace).filter(
-            ({ from }) => !own.some((fault) => isDuring(fault, [from, from])),
-          );
-    return { name, bars: [...bars, ...further.slice(0, CRASHES_A_LANE), ...crashes] };
+    const own = lanes.find((first) => first.node === node) === lane ? crashes.get(node) : undefined;
+    const stopped = (own?.faults ?? []).map((fault) =>
+      faultBar(fault, `${node} ${readEffect(fault).state}`, widened, record),
+    );
+    return { name, bars: [...bars, ...(own?.outages ?? []), ...stopped] };
   });
-  const others = suspects.filter((fault) => !marked.has(fault) && narrowToHeld(fault).start <= period[1]);
-  // A fault that ended before the figure's period widens it, and the faults that were active then begin within it.
-  const ended = others.map(narrowToHeld).filter(({ end = Infinity }) => end <= period[0]);
-  const widened: Period = [Math.min(period[0], ...ended.map(({ start }) => start)), period[1]];
   const bars = others.map((fault) => faultBar(fault, labelFault(fault, scene.nodes), widened, record));
   return bars.length === 0 ? rows : [...rows, { name: bars.length === 1 ? 'fault' : 'faults', bars }];
+}
+
+/** The faults that stopped the node in this period, and its outages that only the trace or its log tells. */
+function findCrashes(
+  node: string,
+  stops: readonly FaultRecord[],
+  period: Period,
+  record: RunRecord,
+): { readonly faults: FaultRecord[]; readonly outages: Bar[] } {
+  const faults = stops.filter(({ nodes }) => nodes.includes(node)).slice(0, CRASHES_A_LANE);
+  if (record.trace === undefined)
+    return { faults, outages: loggedCrash(node, [period[0], faults.at(0)?.start ?? period[1]], record) };
+  const isUnexplained = ({ from }: Bar): boolean => !faults.some((fault) => isDuring(fault, [from, from]));
+  return {
+    faults,
+    outages: tracedCrashes(node, period, record.trace).filter(isUnexplained).slice(0, CRASHES_A_LANE),
+  };
 }
 
 /** The bar of a crash point covers the time in which it was set, and its nodes die at some moment of that time. */

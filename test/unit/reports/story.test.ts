@@ -1,6 +1,7 @@
 /** The story of a failure, and how the page, the terminal and the Markdown summary tell it. */
 import assert from 'node:assert/strict';
 import { marked } from 'marked';
+import { drawFigure } from '../../../reports/html/figures.ts';
 import { firstScreen } from '../../../reports/html/first-screen.ts';
 import { markdown } from '../../../reports/markdown.ts';
 import {
@@ -310,6 +311,18 @@ describe('figures', () => {
       firstScreen({ ...record, logs: { n1: times.map((time) => ({ time, event: 'started' })) } }).html;
     assert.match(pageWith(1500, 2500), /at 1\.500 s"\s*>n1 restarted/);
     assert.doesNotMatch(pageWith(1500), /restarted/);
+  });
+
+  it('should begin a fault within the figure if an earlier fault widens that figure', () => {
+    const [earlier, later] = [fault('kill', 'n1 killed', 1, 2), fault('pause', 'n2 paused', 3, 7)];
+    const barsWith = (suspects) => {
+      const story = { ...buildStory(run({ faults: suspects })), suspects };
+      return barsIn(drawFigure(story.scene.figures[0], story, story.run).html).find((bar) =>
+        bar.startsWith('n2'),
+      );
+    };
+    assert.match(barsWith([later]), /begun/);
+    assert.doesNotMatch(barsWith([earlier, later]), /begun/);
   });
 
   it('should take the outages of a node from the trace, and not those before the figure', () => {
