@@ -99,10 +99,11 @@ function evidence(story: Story): Markup {
 /** The code frame. That of another problem than the story's needs its own sentence, and gets less room. */
 function code(story: Story): Child {
   const { place, lead } = findCode(story);
-  if (lead === undefined) return codeFrame(place);
-  const line = place?.source?.lines.at(place.line - place.source.firstLine);
+  if (lead === undefined || place === undefined) return codeFrame(place);
+  const lines = place.source?.lines.slice(place.line - place.source.firstLine) ?? [];
   // The first line of a long call says nothing.
-  return codeFrame(place, line?.endsWith('(') ? 3 : 1, cut(lead, SENTENCE_MAX));
+  const linesMax = lines.at(0)?.endsWith('(') ? 2 : 1;
+  return codeFrame({ ...place, source: { firstLine: place.line, lines } }, linesMax, cut(lead, SENTENCE_MAX));
 }
 
 function cause(story: Story | undefined, { plan, results }: RunRecord): Child {

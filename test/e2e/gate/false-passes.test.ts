@@ -89,7 +89,7 @@ describe('the gate', () => {
       command: `${TEST} --nemesis kill:all`,
       edits: [edit(LOAD, "(await disk.read('likes')) ? undefined : 0")],
       exit: 1,
-      says: /is impossible when the counter state is/,
+      says: /missed add 1, .* Expected \d+, got nothing\./,
       check: (output) => assert.doesNotMatch(output, /missed element/),
     },
   });

@@ -61,7 +61,7 @@ export class KeyVersions {
   }
 
   /** The versions of other transactions that the transaction certainly saw. */
-  seenBy(reader: Transaction): Writer[] {
+  seenBy(reader: Transaction, withPhantoms = true): Writer[] {
     const key = this.#key;
     const isOwn = (own: readonly Write[], fits: (value: Json) => boolean) =>
       own.some((write) => write.key === key && fits(write.value));
@@ -73,7 +73,7 @@ export class KeyVersions {
       .flatMap(({ value }) => (equal(value, []) ? [null] : [value].flat()));
     return [
       ...lasts.map((value) => this.withValue(reader, show(value))),
-      ...missing.map((search) => this.unmatched(reader, search)),
+      ...(withPhantoms ? missing : []).map((search) => this.unmatched(reader, search)),
     ].flatMap((writers) => (writers.length === 1 ? writers : []));
   }
 
@@ -85,13 +85,15 @@ export class KeyVersions {
 
   /**
    * Whether the first version is on a chain from the initial one, in which each writer read the version that it
-   * replaced. Any other version would lose an update if it came in between.
+   * replaced. Any other version would lose an update if it came in between. Phantoms may be left out of the chain.
    */
   isChainedBefore(earlier: Writer, later: Transaction): boolean {
-    const chain = new Set([earlier]);
-    for (const writer of chain)
-      if (writer !== undefined) for (const seen of this.seenBy(writer)) chain.add(seen);
-    return chain.has(this.initial) && !chain.has(later) && writesTo(later, this.#key).length > 0;
+    return [true, false].some((withPhantoms) => {
+      const chain = new Set([earlier]);
+      for (const writer of chain)
+        if (writer !== undefined) for (const seen of this.seenBy(writer, withPhantoms)) chain.add(seen);
+      return chain.has(this.initial) && !chain.has(later) && writesTo(later, this.#key).length > 0;
+    });
   }
 
   /** Whether some read of the list has the first element, and the second one not before it. */

@@ -66,10 +66,35 @@ export const SPEED_TABLES: Tables = {
     { time, memory },
     ['linearizability: 100,000 operations on 1,000 keys', 'linearizable-files', / 100,000$/],
     ['linearizability: a million operations', 'linearizable-files', / 1,000,000$/],
+    [
+      'linearizability: 2,000 operations of a bank, of which 20% timed out',
+      'linearizable-timeouts',
+      /^bank, 20%.* 2,000 x 10, valid: command/,
+    ],
     ['isolation, on one core: 100,000 transactions on lists', 'isolation', /list-append, 100,000$/],
     ['isolation, on one core: a million transactions', 'isolation', /list-append, 1,000,000$/],
     ['causal consistency: five million transactions', 'isolation-weak', /^causal, 5,000,000/],
   ),
+  shrinking: () => {
+    const failures = BENCH_RESULTS.find('shrinking').measurements.filter(({ name }) =>
+      name.includes(', seed '),
+    );
+    const times = failures
+      .flatMap(({ values }) => (values.met === 1 ? values.metMs : []))
+      .sort((a, b) => a - b);
+    const seconds = (ms: number): string => `${round(ms / 1000)} s`;
+    return formatTable(
+      ['shrunk to that size', 'median CPU time', 'longest', 'benchmark'],
+      [
+        [
+          `${times.length} of ${failures.length}`,
+          seconds(times[times.length >> 1]),
+          seconds(times.at(-1)),
+          '`shrinking`',
+        ],
+      ],
+    );
+  },
   reports: defineTable(
     'opening a report in Chromium',
     { time },

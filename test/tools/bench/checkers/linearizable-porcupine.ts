@@ -10,8 +10,8 @@
  * once it has clearly lost. With PORCUPINE_WAIT=1 it always gets the whole limit.
  *
  * `linearizable-timeouts` has banks and counters in which 5% or 20% of the operations timed out; SEED picks others.
- * Ours should be at least as fast, without an allowance. Each history gets two rows: the whole `command`, and the bare
- * `check` without start-up and reading, ours in a warm process. The driver must print the milliseconds of its check.
+ * Each history gets two rows. The whole `command` has the goal above, whose 0.2 s are for the start of Node. The bare
+ * `check`, ours in a warm process, has no allowance. The driver must print the milliseconds of its check.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -104,12 +104,13 @@ async function compareTwice(load: Load, path: string): Promise<readonly Measurem
   const expected = load.valid ? 0 : 1;
   const { ours, theirs } = commandsFor(load, path);
   const check = { ...(await measureCheck(load)), name: `${load.name}: check` };
-  const { ms, cpuMs, code } = runCommand(ours, LIMIT_S);
+  const { ms, cpuMs, peakMiB, code } = runCommand(ours, LIMIT_S);
   const wrong = code === expected ? undefined : `exit code ${code}`;
   const command = {
     name: `${load.name}: command`,
     operations: check.operations,
     ms,
+    peakMiB,
     values: { cpuMs },
     wrong,
   };
@@ -119,8 +120,9 @@ async function compareTwice(load: Load, path: string): Promise<readonly Measurem
     if (peer.code === TIMED_OUT)
       return { ...own, outcome: `Porcupine stopped after ${peer.ms.toFixed(0)} ms` };
     if (peer.code !== expected) return { ...own, wrong: `Porcupine's exit code is ${peer.code}` };
-    const goalMs = own === check ? Number(peer.stdout) : peer.ms;
-    return { ...own, outcome: `Porcupine ${goalMs.toFixed(1)} ms`, goalMs };
+    const peerMs = own === check ? Number(peer.stdout) : peer.ms;
+    const goalMs = own === check ? peerMs : peerMs + ALLOWANCE_MS;
+    return { ...own, outcome: `Porcupine ${peerMs.toFixed(1)} ms`, goalMs };
   });
 }
 
