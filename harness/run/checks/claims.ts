@@ -15,6 +15,8 @@ export const NONE_SUCCEEDED = 'no client operation succeeded';
 /** Whether the claim is untested for that reason. Results store the reason only as its words. */
 export const lacksSuccess = ({ why }: ClaimResult): boolean => why === NONE_SUCCEEDED;
 
+const describeOtherFailure = (checker: string): string => `the check "${checker}" failed for another reason`;
+
 export interface ClaimsRequest extends Happenings {
   readonly plan: Pick<TestPlan, 'nemesis' | 'claims' | 'workload' | 'progressLimitMs'>;
   readonly target: Pick<Target, 'claims' | 'workloads' | 'checkers'>;
@@ -51,8 +53,7 @@ export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
     if (check === undefined) return untested(whyUnchecked(checker, run));
     if (check.valid !== false && !hasSucceeded) return untested(NONE_SUCCEEDED);
     // A checker may stop at its first violation, so its silence about this claim proves nothing.
-    if (check.valid === false && !isViolated(claim, check))
-      return untested(`the check "${checker}" failed for another reason`);
+    if (check.valid === false && !isViolated(claim, check)) return untested(describeOtherFailure(checker));
     const why = unmet.get(claim);
     // A violation breaks the claims whose needs the run met. If it met none, it breaks all claims of its kind.
     const isBlamed =
@@ -66,11 +67,16 @@ function isViolated({ violatedBy }: Claim, { problems }: CheckResult): boolean {
   return violatedBy === undefined || problems.some((problem) => violatedBy.includes(problemKind(problem)));
 }
 
-/** The claims that held or were violated. An unknown run may have tested too little, so it has tested no claim. */
+/**
+ * The claims that held, or whose check has failed. An unknown run may have tested too little, so it has tested no
+ * claim.
+ */
 export function listTestedClaims({ valid, claims }: Pick<RunResults, 'valid' | 'claims'>): string[] {
   if (valid === 'unknown') return [];
+  const hasVerdict = (claim: ClaimResult): boolean =>
+    claim.valid !== 'unknown' || claim.why === describeOtherFailure(claim.checker);
   return claims
-    .filter((claim) => claim.claimed === 'yes' && claim.valid !== 'unknown')
+    .filter((claim) => claim.claimed === 'yes' && hasVerdict(claim))
     .map(({ property }) => property);
 }
 

@@ -120,7 +120,7 @@ describe('the reports of one failure', () => {
   describe('whose claims have a verdict', () => {
     const lock = { target: 'lease-lock', variant: 'token-ignored', runtime: 'sim', timeLimit: '5s' };
     testCases('gate', {
-      // Only the run that fails tests the locks. Its failed check leaves one claim without a verdict.
+      // Only the run that fails has the workload that tests the locks.
       'should not list them as not tested in a suite': {
         command: 'suite --jobs 1 --seed 1',
         config: { tests: [{ ...lock, runs: 3, shrink: false }] },
@@ -128,9 +128,7 @@ describe('the reports of one failure', () => {
         says: /violated its claim "fencing tokens increase and are obeyed"/,
         check(output, store) {
           for (const text of [output, ...Object.values(readFiles(store, 'index.html', 'junit.xml'))])
-            assert.deepEqual(text.match(/(?<=Not tested:? )(?:"[^"]+"(?:, )?)+/g), [
-              '"fencing tokens increase"',
-            ]);
+            assert.doesNotMatch(text, /Not tested/);
         },
       },
       'should still list a claim that no run has tested': {
