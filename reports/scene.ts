@@ -10,8 +10,6 @@ import { canonical, type Json } from '../harness/base/json.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { NANOS_PER_MS } from '../harness/base/time.ts';
 
-export { momentsIn };
-
 /** Nanoseconds since the start of the test. */
 export type Period = readonly [from: number, to: number];
 

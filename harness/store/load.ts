@@ -53,14 +53,19 @@ export async function loadRun(directory: string): Promise<LoadedRun> {
   };
 }
 
-/** The shrunk run as part of a run's record. Empty if it was not stored, or not to its end. */
+/** The shrunk run as part of a run's record. Empty if it is missing or damaged, because `results` can stand for it. */
 export async function loadShrunkRun(
   directory: string,
   { diagnosis }: RunResults,
 ): Promise<Pick<RunRecord, 'shrunk'>> {
-  const path = join(directory, RUN_FILES.shrunk);
-  const isStored = diagnosis !== undefined && existsSync(join(path, RUN_FILES.results));
-  return isStored ? { shrunk: await loadRun(path) } : {};
+  if (diagnosis === undefined) return {};
+  try {
+    const shrunk = await loadRun(join(directory, RUN_FILES.shrunk));
+    return shrunk.complete ? { shrunk } : {};
+  } catch (error) {
+    if (error instanceof UsageError) return {};
+    throw error;
+  }
 }
 
 /** Like `loadRun`, without history, logs and trace: cheap enough for every run of a store. */

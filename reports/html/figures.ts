@@ -1,7 +1,13 @@
 /** Draws the figures of a problem (harness/history/figure.ts) with their captions. None of them needs a script. */
-import type { Cell, Figure, RingFigure, TableFigure } from '../../harness/history/figure.ts';
+import {
+  momentsIn,
+  type Cell,
+  type Figure,
+  type RingFigure,
+  type TableFigure,
+} from '../../harness/history/figure.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { momentsIn, timeOf } from '../scene.ts';
+import { timeOf } from '../scene.ts';
 import type { Story } from '../story.ts';
 import { formatCount } from '../../harness/base/words.ts';
 import { cut, seconds } from '../words.ts';

@@ -73,14 +73,15 @@ function caution({ results, original }: ToldRun): Child {
 }
 
 /** Says which of the two runs of a shrunk failure the page shows, and links to the other. */
-function otherRun({ original, isOriginal }: ToldRun): Child {
+function otherRun({ original, isOriginal, logs }: ToldRun): Child {
   if (isOriginal)
     return markup`<span id="other-run">This is the original run. <a href="${PAGES.main}">The shrunk run</a> is easier
       to read.</span>`;
   if (original === undefined) return '';
   const operations = plural(countOperations(original.history), 'operation');
   const faults = plural(original.results.faults.length, 'fault');
-  return markup`<span id="other-run">This page shows the shrunk run.
+  const gap = Object.keys(logs).length === 0 ? ', without its logs and perhaps some operations' : '';
+  return markup`<span id="other-run">This page shows the shrunk run${gap}.
     <a href="${PAGES.original}">The original run</a> had ${operations} and ${faults}.</span>`;
 }
 

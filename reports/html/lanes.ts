@@ -3,13 +3,13 @@
  * gap of seconds takes no more room than one of microseconds, and the browser widens each bar until its label fits. The
  * picture is text: it needs no script, and it can be searched, printed and read aloud.
  */
-import type { LanesFigure, Mark, Moment } from '../../harness/history/figure.ts';
+import { momentsIn, type LanesFigure, type Mark, type Moment } from '../../harness/history/figure.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord, TraceEntry } from '../../harness/store/results.ts';
 import { listDeaths, readEffect, narrowToHeld } from '../../harness/store/fault-record.ts';
 import { faultClause, isDuring } from '../cause.ts';
-import { momentsIn, periodOf, timeOf, type Period } from '../scene.ts';
+import { periodOf, timeOf, type Period } from '../scene.ts';
 import type { Story } from '../story.ts';
 import { cut, seconds } from '../words.ts';
 import { markup, scrolling, type Markup } from './markup.ts';

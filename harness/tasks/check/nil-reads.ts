@@ -38,6 +38,9 @@ const EMPTY: Readonly<Record<string, Json | undefined>> = {
   kafka: {},
 };
 
+/** The checkers that skip a read of nil in Jepsen's files. To Maelstrom's checkers, nil is an empty object. */
+const SKIPPING: ReadonlySet<string> = new Set(['set', 'set-full', 'causal-reverse', 'counter', 'bank']);
+
 const isNilRead = (entry: Operation): boolean =>
   entry.value === null && entry.type === 'ok' && READS.has(entry.f) && isClient(entry);
 
@@ -61,7 +64,7 @@ export function chooseNilTransforms(
   if (meaning === 'absent') return empty === undefined ? [] : [replaceNil(empty)];
   if (!JEPSEN_FORMATS.includes(format)) return [];
   const isCertain = format !== 'jepsen-json' || isJepsens;
-  if (checker !== undefined) return isCertain && empty !== undefined ? [new EarlyReads()] : [];
+  if (checker !== undefined) return isCertain && SKIPPING.has(checker) ? [new EarlyReads()] : [];
   if (!REGISTERS.includes(model) || init === null) return [];
   const knossos = new SkippedReads({ info, init });
   return isCertain ? [knossos] : [new VanishedValues(info), knossos];

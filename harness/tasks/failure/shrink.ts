@@ -120,8 +120,15 @@ async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promi
   const options = { ...shrinking, leads: shrinking.leads ?? leads, processes };
   const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, options);
   if (shrinking.runDirectory !== undefined && shrunk.diagnosis !== undefined)
-    await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking.testbed);
+    await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking.testbed).catch(
+      noteUnstored(shrinking),
+    );
   return shrunk;
+}
+
+/** The repro matters more than the files of its run, so a full disk must not cost the result of shrinking. */
+function noteUnstored({ watch }: Pick<Shrinking, 'watch'>): (error: unknown) => undefined {
+  return (error) => void watch.observer.phase(`the shrunk run could not be stored: ${messageOf(error)}`);
 }
 
 export async function prepareShrinking(
@@ -166,8 +173,9 @@ async function findLeads(
 /** Without a stored run on this runtime, the scenario is first run until it fails. */
 async function shrinkOnClusters(
   { scenario, failure, fails, directory, record }: FoundFailure,
-  { testbed, runtime, budgetMs, signal, progress, runDirectory, watch: { observer } }: Shrinking,
+  { testbed, runtime, budgetMs, signal, progress, runDirectory, watch }: Shrinking,
 ): Promise<Diagnosed> {
+  const { observer } = watch;
   // Checks that follow a run need a thread of their own, and a short run gains nothing from them.
   const { failFast: _failFast, ...given } = scenario;
   const deadline = performance.now() + budgetMs;
@@ -191,7 +199,8 @@ async function shrinkOnClusters(
     if (shrunk.trouble !== undefined)
       observer.phase(`stopping, because the harness keeps failing: ${shrunk.trouble}`);
     if (runDirectory === undefined || shrunk.unchanged) return shrunk;
-    return { ...shrunk, ...defined({ diagnosis: await storeRealShrunkRun(runDirectory, shrunk, tries) }) };
+    const diagnosis = await storeRealShrunkRun(runDirectory, shrunk, tries).catch(noteUnstored({ watch }));
+    return { ...shrunk, ...defined({ diagnosis }) };
   } finally {
     await tries.close().catch((error: unknown) => {
       observer.phase(`the cluster could not be stopped: ${messageOf(error)}`);

@@ -1,6 +1,6 @@
 /** From a failing `test` to its cause, its page and a debugger in its handler. */
 import assert from 'node:assert/strict';
-import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { loadRun } from '../../../harness/store/load.ts';
@@ -98,9 +98,12 @@ describe('the small run of a failure', () => {
     }
   });
 
-  it('should be drawn from the results alone if its files are missing, as in older runs', async () => {
-    const page = await html.render({ ...record, shrunk: undefined });
-    assert.match(page, /This page shows the shrunk run/);
+  it('should be drawn from the results alone if its files are damaged, or missing as in older runs', async () => {
+    const copy = join(store.path, 'damaged');
+    cpSync(directory, copy, { recursive: true });
+    writeFileSync(join(copy, 'shrunk/results.json'), '{');
+    const page = await html.render(await loadRun(copy));
+    assert.match(page, /This page shows the shrunk run, without its logs/);
     assert.match(
       page,
       new RegExp(`Probes confirmed \\d+ of ${record.results.diagnosis.faults.length} faults?[.;]`),

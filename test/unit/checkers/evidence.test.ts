@@ -1,5 +1,6 @@
 /** The words and figures of problems: they add up, they have the operations that matter, and they have a time. */
 import assert from 'node:assert/strict';
+import { momentsIn } from '../../../harness/history/figure.ts';
 import { nonBlocking } from '../../../checkers/commit/non-blocking.ts';
 import { durability } from '../../../checkers/durability/checker.ts';
 import { isolation } from '../../../checkers/isolation/checker.ts';
@@ -11,7 +12,6 @@ import { errorWords } from '../../../checkers/standard/errors.ts';
 import { counter } from '../../../checkers/workloads/counter.ts';
 import { describeMismatch } from '../../../harness/history/checker.ts';
 import { callsAt } from '../../../harness/history/operation.ts';
-import { momentsIn } from '../../../reports/scene.ts';
 import { drawn } from './drawn.ts';
 import { alone, history } from './histories.ts';
 import { at, call } from './timed.ts';
@@ -166,7 +166,7 @@ describe('evidence against two holders', () => {
     ];
     return drawn((await problemIn(mutualExclusion, at(...grants.flat(), ...release))).figures[0]);
   }
-  const HOLDERS = ['process 1 | holds', 'process 2 | !holds'];
+  const HOLDERS = ['process 1 | acquire | holds', 'process 2 | !holds'];
 
   it('should draw a release by a process whose lease had ended', async () => {
     for (const from of [10e6, 25e6])

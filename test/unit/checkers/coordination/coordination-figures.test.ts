@@ -54,7 +54,7 @@ describe('figures of locks', () => {
       at(...grant(0, 0, 1), ...grant(5, 1, 2), ...ok(7, 8, 1, 'update', b)),
     );
     assert.deepEqual(drawn(problem), [
-      'process 0: holds, token 1 @1-10',
+      'process 0: acquire @0-1; holds, token 1 @1-10',
       'process 1: !holds, token 2 @6-15',
       'resource: write of item b, token 2 @7-8',
     ]);
