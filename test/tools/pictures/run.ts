@@ -37,7 +37,16 @@ const PICTURES: Readonly<Record<string, readonly Picture[]>> = {
   'docs/tutorial.md': [{ name: 'likes', from: '#verdict', to: '.first-screen .actions' }],
   'docs/reading-a-report.md': [
     { name: 'failure', from: '#verdict', to: '#cause' },
-    { name: 'timeline', from: '#viewer', to: '#viewer', prepare: button('Show on the timeline') },
+    {
+      name: 'timeline',
+      from: '#viewer',
+      to: '#viewer',
+      // The viewer fills the window, and its many lines of text make a large file.
+      prepare: async (report) => {
+        await report.setViewportSize({ ...VIEWPORT, height: 660 });
+        await button('Show on the timeline')(report);
+      },
+    },
     { name: 'walk', from: '#walk-step', to: '#walk-picture', prepare: button('Walk the linearization') },
     {
       name: 'logs',

@@ -25,7 +25,7 @@ async function told(checker: Checker, ...steps: Step[]) {
     .map((entry, index) => ({ index, time: index, process: 0, node: 'n1', ...entry }));
   const { problems } = await checker.check(history, { logs, timeoutMs: 1000 });
   return problems.map((problem) => {
-    const { period, figures } = buildScene(problem, { history });
+    const { period, figures } = buildScene(problem, { history, results: {} });
     const [figure] = figures;
     const drawn = figure.rows ?? figure.lanes[0].marks.map(({ label, to }) => `${label} until ${to}`);
     return { kind: problemKind(problem), line: leadLines(problem)[0], period, drawn };
