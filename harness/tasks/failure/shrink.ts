@@ -128,7 +128,10 @@ async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promi
 
 /** The repro matters more than the files of its run, so a full disk must not cost the result of shrinking. */
 function noteUnstored({ watch }: Pick<Shrinking, 'watch'>): (error: unknown) => undefined {
-  return (error) => void watch.observer.phase(`the shrunk run could not be stored: ${messageOf(error)}`);
+  return (error) => {
+    watch.observer.phase(`the shrunk run could not be stored: ${messageOf(error)}`);
+    return undefined;
+  };
 }
 
 export async function prepareShrinking(
