@@ -81,7 +81,7 @@ export { postgres } from './external/databases/postgres/service.ts';
 export { redis } from './external/databases/redis/service.ts';
 export type { DataInvariant } from './external/invariants/invariant.ts';
 export type { Database } from './external/invariants/reads.ts';
-export type { RaceRequest, Requests, RequestsContext } from './races/requests.ts';
+export type { RaceRequest, Requests, RequestsContext } from './external/app/requests.ts';
 export type { Random } from './base/random.ts';
 export type {
   Background,

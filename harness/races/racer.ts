@@ -9,7 +9,7 @@ import { Habits } from './habits.ts';
 import { Bookkeeping } from './judge/bookkeeping.ts';
 import { Noise } from './judge/noise.ts';
 import { Points } from './points.ts';
-import type { Requests } from './requests.ts';
+import type { Requests } from '../external/app/requests.ts';
 import { SceneSearch } from './scene.ts';
 import { type Selection, isNamed } from './selection.ts';
 import { FailedRestart, Stage } from './stage.ts';

@@ -15,7 +15,7 @@ import { type Visit, duringVisit } from '../external/http/users.ts';
 import type { RequestOutcome } from '../history/external/races.ts';
 import type { Operation } from '../history/operation.ts';
 import { Refusal } from '../node/program.ts';
-import type { RaceRequest, Requests, RequestsContext } from './requests.ts';
+import type { RaceRequest, Requests, RequestsContext } from '../external/app/requests.ts';
 
 const MESSAGE_MAX = 200;
 

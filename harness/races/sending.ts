@@ -15,7 +15,7 @@ import { JobWatch, type Phase, type WatchOptions } from './jobs/watch.ts';
 import type { Fault } from './observation.ts';
 import { type Sent, type Traced, now } from './statements/statement.ts';
 import type { Point } from './points.ts';
-import type { RaceRequest } from './requests.ts';
+import type { RaceRequest } from '../external/app/requests.ts';
 import { type Response, type Success, send } from './send.ts';
 import type { Traffic } from './statements/traffic.ts';
 import { findBlocked, isSpinning } from './statements/waits.ts';

@@ -17,7 +17,7 @@ import { listNodes, placeRoles } from '../external/roles.ts';
 import type { DataInvariant } from '../external/invariants/invariant.ts';
 import { type Driver, type Operations, clientOf } from '../external/client.ts';
 import type { Role, System } from '../external/system.ts';
-import type { Requests } from '../races/requests.ts';
+import type { Requests } from '../external/app/requests.ts';
 import type { CheckResult, FaultRecord } from '../store/results.ts';
 import type { Complete, DeclaredBy, Fits, Replacing, Takes } from './client-types.ts';
 import type { Among, Faults, StandardCheckerName } from './names.ts';

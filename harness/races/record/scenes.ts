@@ -7,7 +7,8 @@
  */
 import { findIdempotencyKey } from '../../external/databases/http/log.ts';
 import { Refusal } from '../../node/program.ts';
-import type { RaceRequest, Scene } from '../requests.ts';
+import type { RaceRequest } from '../../external/app/requests.ts';
+import type { Scene } from '../requests.ts';
 import { findGraphqlError, findOperation } from './contents.ts';
 import type { Step } from './steps.ts';
 
