@@ -12,8 +12,8 @@ import {
   findRaceEntry,
   groupRaces,
   listFurtherFaults,
-} from '../../harness/history/external/race-entry.ts';
-import { RACES } from '../../harness/history/external/races.ts';
+  RACES,
+} from '../../harness/history/external/races.ts';
 import { formatName } from '../../harness/history/findings/key.ts';
 import type { History } from '../../harness/history/operation.ts';
 

@@ -9,8 +9,10 @@ import {
   findRaceEntry,
   groupRaces,
   listFurtherFaults,
-} from '../../harness/history/external/race-entry.ts';
-import { RACES, type RaceReport, formatTest } from '../../harness/history/external/races.ts';
+  RACES,
+  type RaceReport,
+  formatTest,
+} from '../../harness/history/external/races.ts';
 import { formatName } from '../../harness/history/findings/key.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { groupProblems } from '../story.ts';

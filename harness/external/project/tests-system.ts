@@ -7,7 +7,6 @@ import { fileURLToPath } from 'node:url';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { moduleBeside } from '../../base/module-url.ts';
-import type { RaceSettings } from '../../history/external/races.ts';
 import { MIGRATION, describeShellCommand } from '../app/app.ts';
 import { INSTANCE_PORT } from '../app/instance-protocol.ts';
 import { describePlace, describeService } from '../app/place.ts';
@@ -29,7 +28,7 @@ type Variables = Readonly<Record<string, string | number>>;
 export async function adaptToTests(
   system: System,
   targetFile: string,
-  { migrate, database }: RaceSettings,
+  { migrate, database }: { readonly migrate?: string; readonly database?: string },
 ): Promise<System> {
   const roles = system.kind === 'roles' ? Object.entries(system.roles) : [];
   const application = roles.find(([, { runs }]) => runs === 'instance' || runs === 'tests');

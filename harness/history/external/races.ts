@@ -2,8 +2,13 @@
  * What a search for races was asked to do, and what it found. The history of such a run has the report as one entry.
  * A checker turns it into a verdict, and the pages draw it.
  */
+import { sum } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
+import { plural } from '../../base/words.ts';
 import type { CodePlace } from '../code-place.ts';
+import { type Finding, groupByCause } from '../findings/finding.ts';
+import type { FindingKey } from '../findings/key.ts';
+import type { History } from '../operation.ts';
 import type { StatementKind } from './statement.ts';
 
 /** The name of the workload, of its checker, and of the report's entry in the history. */
@@ -155,4 +160,46 @@ export interface RaceReport {
   readonly reached?: readonly string[];
   /** What limits a pass without changing it. */
   readonly notes: readonly string[];
+}
+
+/** It has the settings that bear on the verdict, because a checker sees no plan. */
+export type RaceEntry = RaceReport & Pick<RaceSettings, 'only' | 'part' | 'strict'>;
+
+export function findRaceEntry(history: History): RaceEntry | undefined {
+  const entry = history.findLast(({ process, f }) => process === 'nemesis' && f === RACES);
+  return entry?.value as RaceEntry | undefined;
+}
+
+export interface Race extends Finding, Omit<RaceFinding, 'cause' | 'formerNames'> {
+  /** Whether it fails the run. A warning does in a strict search. */
+  readonly fails: boolean;
+}
+
+/** The findings of each cause. Failures come before warnings, among the groups and within each. */
+export function groupRaces({ findings, strict = false }: Pick<RaceEntry, 'findings' | 'strict'>): Race[][] {
+  const races = findings.map(({ cause, formerNames, ...rest }): Race => ({
+    ...rest,
+    key: toKey(rest),
+    formerKeys: formerNames?.map(toKey),
+    cause: cause && toKey(cause),
+    fails: strict || rest.severity === 'failure',
+  }));
+  const rank = ({ severity }: Race): number => Number(severity === 'warning');
+  return groupByCause(races, rank).sort(([a], [b]) => rank(a) - rank(b));
+}
+
+function toKey({ kind, origin }: Pick<Anomaly, 'kind' | 'origin'>): FindingKey {
+  return { check: RACES, kind, origin };
+}
+
+export function countSchedules({ pairs, jobSchedules = 0 }: RaceReport): number {
+  return jobSchedules + sum(pairs.map(({ schedules }) => schedules));
+}
+
+/** The faults beside broken connections, in words: `2 lost replies`. */
+export function listFurtherFaults({ lostReplies = 0, kills = 0 }: RaceReport): string[] {
+  return [
+    ...(lostReplies > 0 ? [plural(lostReplies, 'lost reply', 'lost replies')] : []),
+    ...(kills > 0 ? [plural(kills, 'kill')] : []),
+  ];
 }

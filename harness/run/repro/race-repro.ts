@@ -5,8 +5,14 @@
  */
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { formatList } from '../../base/words.ts';
-import { findRaceEntry, groupRaces } from '../../history/external/race-entry.ts';
-import { RACES, type RaceDoubt, type RaceReport, type RaceSettings } from '../../history/external/races.ts';
+import {
+  findRaceEntry,
+  groupRaces,
+  RACES,
+  type RaceDoubt,
+  type RaceReport,
+  type RaceSettings,
+} from '../../history/external/races.ts';
 import { isNamed } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import type { History } from '../../history/operation.ts';

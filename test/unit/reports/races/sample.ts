@@ -1,6 +1,5 @@
 /** Sample searches for races, for the tests of their reports. */
-import type { RaceEntry } from '../../../../harness/history/external/race-entry.ts';
-import type { RaceFinding, RaceReport } from '../../../../harness/history/external/races.ts';
+import type { RaceEntry, RaceFinding, RaceReport } from '../../../../harness/history/external/races.ts';
 import type { RunRecord } from '../../../../harness/store/reporter.ts';
 import { sampleRecord } from '../../../support/run-record.ts';
 
