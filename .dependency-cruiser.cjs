@@ -18,8 +18,8 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base history node cluster platform programs simulator client generator external races ' +
-    'store run explore stock plan suite tasks api',
+    'base history node cluster platform programs simulator client generator external ' +
+    'store run explore stock plan suite races tasks api',
   'harness/base': 'threads',
   'harness/cli': 'common',
   'harness/platform': 'docker',
@@ -123,7 +123,7 @@ module.exports = {
     only(
       'core-imports-no-stock',
       'The core imports no target, checker, fault or report; only stock/ and the layers above it do.',
-      '^harness/(?!stock/|plan/|tasks/|api/|cli/)',
+      '^harness/(?!stock/|plan/|races/kind/|tasks/|api/|cli/)',
       ['^harness/(?!stock/|tasks/|api/|cli/)'],
     ),
     {

@@ -6,6 +6,7 @@
  * writes this file by itself.
  */
 import { pairCalls } from '../harness/history/operation.ts';
+import { findRunTraits } from '../harness/history/external/run-traits.ts';
 import { callWords, nodeOf } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { narrowToHeld } from '../harness/store/fault-record.ts';
@@ -28,7 +29,7 @@ export const chromeTrace: Reporter = {
   name: 'chrome-trace',
   file: 'chrome-trace.json',
   wanted: ({ plan, results, history, logs, trace }) =>
-    plan.races === undefined &&
+    findRunTraits(plan).hasClients &&
     (results.valid === false || trace !== undefined) &&
     Object.values(logs).reduce((entries, log) => entries + log.length, history.length) <= SHORT_ENTRIES,
   render: (record) => render(toShownRecord(record)),

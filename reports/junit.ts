@@ -1,6 +1,6 @@
 /**
  * junit.xml, for CI systems that gate merges. A run is one test suite, with a test case each for the verdict, every
- * claim, every check, the faults (or each cause of races) and the harness.
+ * claim, every check, the faults (or each finding of a search) and the harness.
  *
  * `unknown` becomes an error, never a pass. A claim that the target does not make under the run's faults, or that
  * the run did not test, becomes skipped. So the file and the exit code always agree.
@@ -12,6 +12,7 @@ import { RUN_FILES } from '../harness/store/directory.ts';
 import type { CheckResult, FaultRecord, RunResults } from '../harness/store/results.ts';
 import { narrowToHeld } from '../harness/store/fault-record.ts';
 import { plural, printable } from '../harness/base/words.ts';
+import { type DescribedFinding, type RunDescription, describeRun } from './run-kinds.ts';
 import {
   faultWords,
   claimWords,
@@ -21,7 +22,6 @@ import {
   stoppedWords,
   targetWords,
 } from './words.ts';
-import { listRemarks, readSearch, type ShownFinding, type ShownSearch } from './races/search.ts';
 import { toShownRecord } from './shown-record.ts';
 import {
   type Story,
@@ -57,7 +57,7 @@ type ToldCheck = CheckResult & { readonly file: string };
 
 function renderJunit(record: RunRecord): string {
   const { plan, results } = record;
-  const search = readSearch(record);
+  const search = describeRun(record);
   return junitText({
     name: `splitbrain.${plan.targetName}.${plan.workload}`,
     started: plan.started,
@@ -70,9 +70,7 @@ function renderJunit(record: RunRecord): string {
     properties: {
       target: targetWords(plan),
       setup: setupWords(plan, results),
-      ...(search === undefined
-        ? { nemesis: plan.nemesis, seed: plan.seed }
-        : { tried: search.tried, noise: search.noise.join(', '), ignored: search.ignored.join(', ') }),
+      ...(search?.properties ?? { nemesis: plan.nemesis, seed: plan.seed }),
       ...(results.stopped === undefined ? {} : { stopped: stoppedWords(results.stopped) }),
       ...(results.notes === undefined ? {} : { notes: results.notes.join(' ') }),
       command: plan.command,
@@ -116,7 +114,7 @@ export function junitText({ name, started, seconds, properties, cases }: TestSui
 /** The cases are those of the original run, which has judged every claim. The story tells the check that decides. */
 function testCases(
   results: RunResults,
-  search: ShownSearch | undefined,
+  search: RunDescription | undefined,
   story: Story | undefined,
 ): TestCase[] {
   const tellCheck = (check: CheckResult): ToldCheck => {
@@ -183,9 +181,8 @@ function listStoryLines(story: Story): string[] {
 }
 
 /** A warning passes, with its text as the output. */
-function findingCase(finding: ShownFinding): TestCase {
-  const { name, sentence, remedy, place, fails } = finding;
-  const text = [sentence, ...placeLines(place), ...listRemarks(finding), remedy].join('\n');
+function findingCase({ name, sentence, remarks, place, fails }: DescribedFinding): TestCase {
+  const text = [sentence, ...placeLines(place), ...remarks].join('\n');
   const output = fails ? undefined : `Warning: ${text}`;
   return { name, seconds: 0, outcome: outcomeOf(!fails, true, sentence, text), place, output };
 }

@@ -1,14 +1,11 @@
-/**
- * summary.md: the first screen of the page as Markdown, for the page of a CI job. Text from a target is escaped, so it
- * can make no link, image or heading there.
- */
-import { capitalized, plural, printable, printableLines } from '../harness/base/words.ts';
-import { placeLines, placeWords } from '../harness/history/code-place.ts';
+/** summary.md: the first screen of the page as Markdown, for the page of a CI job. */
+import { printableLines } from '../harness/base/words.ts';
+import { placeLines } from '../harness/history/code-place.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
 import { nodeOf, showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
-import { formatProblem } from '../harness/store/results.ts';
-import { listRemarks, readSearch, type ShownSearch } from './races/search.ts';
+import { ROWS_MAX, TEXT_MAX, escaped, paragraph } from './markdown-text.ts';
+import { describeRun } from './run-kinds.ts';
 import {
   describeBrokenClaim,
   causeTitle,
@@ -22,13 +19,9 @@ import {
   type Story,
 } from './story.ts';
 import { labelCall } from './scene.ts';
-import { claimsInOrder, claimWords, cut, seconds, setupWords, targetWords, verdictWords } from './words.ts';
+import { claimsInOrder, claimWords, seconds, setupWords, targetWords, verdictWords } from './words.ts';
 import { toShownRecord } from './shown-record.ts';
 
-const ROWS_MAX = 8;
-const FINDINGS_MAX = 50;
-/** Length limit for each escaped text, because CI servers refuse a summary of more than a megabyte. */
-const TEXT_MAX = 1000;
 const DEBUG =
   '`npx splitbrain replay <run> --debug` opens the run in a debugger, and `--trace` draws every message.';
 
@@ -40,55 +33,16 @@ export const markdown: Reporter = {
 
 function render(record: RunRecord): string {
   const { plan, results } = record;
-  const search = readSearch(record);
+  const description = describeRun(record);
   const { command, caveats } = buildRepeatCommand(record);
   const blocks = [
     `## ${verdictWords(results.valid).word}: ${escaped(targetWords(plan))}`,
-    ...(search === undefined ? testBlocks(record) : raceBlocks(search)),
+    ...(description?.listMarkdownBlocks() ?? testBlocks(record)),
     paragraph('Repeat it', [`${setupWords(plan, results)}.`, ...caveats]),
     codeBlock(command),
     isDebuggable(record) ? DEBUG : '',
   ];
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
-}
-
-function raceBlocks({
-  found,
-  tried,
-  reason,
-  findings,
-  problems,
-  doubts,
-  noise,
-  ignored,
-  notes,
-}: ShownSearch): string[] {
-  const first = (texts: readonly string[]): readonly string[] =>
-    texts.length <= ROWS_MAX
-      ? texts
-      : [...texts.slice(0, ROWS_MAX), `The report has ${texts.length - ROWS_MAX} more.`];
-  const items = findings.slice(0, FINDINGS_MAX).flatMap((finding) => {
-    const { fails, sentence, name, place, remedy } = finding;
-    const facts = [
-      place === undefined ? name : `${name} at ${placeWords(place)}`,
-      ...first(listRemarks(finding)),
-      `Usual remedy: ${remedy}`,
-    ];
-    return [
-      `- **${fails ? 'FAIL' : 'WARNING'}** ${escaped(sentence)}`,
-      ...facts.map((fact) => `  - ${escaped(fact)}`),
-    ];
-  });
-  return [
-    escaped(`${capitalized(found)}. ${tried && `Tried ${tried}.`} ${reason}`),
-    items.join('\n'),
-    findings.length > FINDINGS_MAX ? `The report has ${findings.length - FINDINGS_MAX} more.` : '',
-    paragraph('Problems of the run', first(problems.map(formatProblem))),
-    paragraph('Unknown', first(doubts.map(({ sentence }) => sentence))),
-    paragraph(`Noise (${plural(noise.length, 'column')})`, noise.length === 0 ? [] : [noise.join(', ')]),
-    paragraph('Ignored', ignored.length === 0 ? [] : [ignored.join(', ')]),
-    paragraph('Notes', first(notes)),
-  ];
 }
 
 function testBlocks(record: RunRecord): string[] {
@@ -144,24 +98,10 @@ function storyBlocks(story: Story): string[] {
   ];
 }
 
-function paragraph(label: string, sentences: readonly string[]): string {
-  return sentences.length === 0 ? '' : `**${label}:** ${sentences.map(escaped).join(' ')}`;
-}
-
 function table(columns: readonly string[], rows: readonly (readonly string[])[]): string {
   if (rows.length === 0) return '';
   const line = (cells: readonly string[]): string => `| ${cells.map(escaped).join(' | ')} |`;
   return [line(columns), `|${'---|'.repeat(columns.length)}`, ...rows.map(line)].join('\n');
-}
-
-/** The text on one line, with no character left that Markdown gives a meaning. */
-export function escaped(text: string): string {
-  return (
-    cut(printable(text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()), TEXT_MAX)
-      .replaceAll(/[\\`*_[\]<>|~&#$]|^[-+=]|(?<=^\d+)[.)](?= )/g, '\\$&')
-      // Addresses and mentions become links even when they are escaped. A word joiner keeps them text.
-      .replaceAll(/@|:(?=\/\/)|www(?=\.)/gi, '$&\u2060')
-  );
 }
 
 /** A fenced code block. The fence is longer than any run of backticks in the text. */

@@ -8,6 +8,7 @@ import { attribute } from '../harness/history/failure-name.ts';
 import { countProblems, problemKind, problemSentence } from '../harness/history/problem-kind.ts';
 import { formatList, plural } from '../harness/base/words.ts';
 import { canonical } from '../harness/base/json.ts';
+import { findRunTraits } from '../harness/history/external/run-traits.ts';
 import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
 import {
   describeViolations,
@@ -198,7 +199,7 @@ export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
     sentence: problemSentence(problem),
     mismatch: describeMismatch(problem),
     suspects,
-    cause: record.plan.races === undefined ? describeSuspects(scene, suspects, record) : [],
+    cause: findRunTraits(record.plan).hasClients ? describeSuspects(scene, suspects, record) : [],
     isProved: false,
     run: record,
     also: describeOtherOccurrences(scene, group, record),
@@ -326,7 +327,7 @@ export function buildRepeatCommand(run: ToldRun): {
       ...(needsRepro ? ['Download repro.json from the report first.'] : []),
       ...(run.original !== undefined && !needsRepro ? ['It repeats the original run.'] : []),
       ...(checkout?.dirty === true ? ['The checkout had changes that were not committed.'] : []),
-      ...(runtime === 'sim' || plan.races !== undefined
+      ...(runtime === 'sim' || findRunTraits(plan).isExhaustive
         ? []
         : ['Real nodes behave differently each time, so the result may differ.']),
     ],

@@ -6,7 +6,7 @@ import type { OutcomeCounts } from '../harness/history/operation.ts';
 import { sum } from '../harness/base/collections.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
 import type { Validity } from '../harness/history/checker.ts';
-import type { RaceSettings } from '../harness/history/external/races.ts';
+import { findRunTraits } from '../harness/history/external/run-traits.ts';
 import {
   decides,
   type CheckResult,
@@ -53,24 +53,14 @@ export function targetWords(plan: Pick<TestPlan, 'targetName' | 'variant' | 'mis
 
 /** `workload kv, 5 nodes on docker, 10 clients, 30.0 s, seed 1`. */
 export function setupWords(plan: TestPlan, results: Pick<RunResults, 'stopped' | 'durationNs'>): string {
-  if (plan.races !== undefined) return describeRaceSettings(plan.races);
+  const search = findRunTraits(plan).search?.describeSettings(plan);
+  if (search !== undefined) return [...search.facts, `budget ${formatDuration(search.budgetMs)}`].join(', ');
   return [
     `workload ${plan.workload}`,
     `${plural(plan.nodes.length, 'node')} on ${plan.runtime}`,
     plural(plan.concurrency, 'client'),
     describeLength(plan, results),
     `seed ${plan.seed}`,
-  ].join(', ');
-}
-
-/** `races of recorded requests, part 1 of 4, budget 60.0 s`. */
-function describeRaceSettings({ record, only, part, strict, budgetMs }: RaceSettings): string {
-  return [
-    record === undefined ? 'races' : 'races of recorded requests',
-    ...(only === undefined ? [] : ['selected pairs only']),
-    ...(part === undefined ? [] : [`part ${part.index} of ${part.count}`]),
-    ...(strict === true ? ['warnings fail'] : []),
-    `budget ${formatDuration(budgetMs)}`,
   ].join(', ');
 }
 

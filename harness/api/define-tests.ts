@@ -3,10 +3,10 @@ import { attempt } from '../base/attempt.ts';
 import { UsageError } from '../base/errors.ts';
 import { CHECK_LIMIT_MS } from '../run/checks/check-run.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';
+import { findSearchBudget } from '../suite/config.ts';
 import { type Entry, entriesOf } from '../suite/entries.ts';
 import { timerMs } from '../base/time.ts';
 import { parseOptions } from '../plan/options.ts';
-import { DEFAULT_RACES_BUDGET } from '../plan/races.ts';
 import { duration } from '../plan/values.ts';
 import { Simulators } from '../tasks/suite/run.ts';
 import { type VerifyOptions, assertGreen, prepareVerification } from './verify.ts';
@@ -81,7 +81,5 @@ function estimateTimeout(entry: Entry): number {
     checkLimit = CHECK_LIMIT_MS,
   } = parseOptions(entry, 'test');
   const runMs = 3 * timeLimit + 2 * (recoveryLimit ?? defaultRecoveryMs(operationTimeout)) + checkLimit;
-  // Only the target tells whether an entry without `races` searches for them.
-  const { budget = DEFAULT_RACES_BUDGET } = typeof entry.races === 'object' ? entry.races : {};
-  return timerMs(AROUND_MS + Math.max(entry.runs * runMs, duration('budget', budget)));
+  return timerMs(AROUND_MS + Math.max(entry.runs * runMs, duration('budget', findSearchBudget(entry))));
 }

@@ -34,7 +34,7 @@ const GROUPS: Readonly<Record<string, Record<string, Entry>>> = {
     races: {
       usage: '[options] [target]',
       description: "find an application's race conditions, without writing invariants",
-      load: async () => (await import('./races.ts')).racesCommand(),
+      load: async () => (await import('./races/command.ts')).racesCommand(),
     },
     list: {
       usage: '[options] [name]',

@@ -7,8 +7,11 @@
  */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { didYouMean, UsageError } from '../base/errors.ts';
+import { isNamed } from '../history/findings/finding.ts';
+import { formatName } from '../history/findings/key.ts';
+import { findRunTraits } from '../history/external/run-traits.ts';
 import { simRuntime } from '../simulator/runtime.ts';
-import { UsageError } from '../base/errors.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { requiredAbilities } from '../cluster/fault.ts';
 import { formatLine } from '../history/formats/jsonl.ts';
@@ -21,7 +24,6 @@ import { loadRun } from '../store/load.ts';
 import type { Failure } from './evaluate/evaluate.ts';
 import { type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
 import type { Testbed } from '../run/testbed.ts';
-import { listFindings } from '../run/repro/race-repro.ts';
 import { readRepro, type Repro } from '../run/repro/repro.ts';
 import { storedRepro } from '../run/repro/run-repro.ts';
 import { toScenario, type RequestedFaults, type Scenario } from '../run/repro/scenario.ts';
@@ -39,7 +41,7 @@ export interface StoredRun {
   readonly failure?: Failure | undefined;
   /** The `repro.json` itself, or the one in the run's directory. */
   readonly repro?: Repro | undefined;
-  /** The findings that have failed a search for races. */
+  /** The findings that have failed a search that reports its own findings. */
   readonly findings?: Repro['findings'];
   /** The results of the run in the directory. */
   readonly results?: RunResults;
@@ -85,6 +87,7 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
   const file = join(directory, RUN_FILES.plan);
   const { command, invocation } = plan;
   const simulated = plan.runtime === simRuntime.name;
+  const { hasClients, search } = findRunTraits(plan);
   return {
     path: directory,
     file,
@@ -93,13 +96,13 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
     runtime: plan.runtime,
     results,
     failure: findDecidingCheck(results, false),
-    findings: listFindings(run.history),
-    requested: asksForFaults(plan) || plan.races ? pickRequestedFaults(plan) : undefined,
+    findings: search?.listFindings(run.history),
+    requested: asksForFaults(plan) || !hasClients ? pickRequestedFaults(plan) : undefined,
     history: simulated ? readHistoryText(directory) : undefined,
     madeBy: simulated && invocation?.name !== 'replay' ? { command, ...defined({ invocation }) } : undefined,
     repro: storedRepro(directory),
     complete: complete && results.gaps?.includes('history') !== true,
-    notes: simulated || plan.races ? notes : [...notes, explainOtherRuntime(plan.runtime)],
+    notes: simulated || !hasClients ? notes : [...notes, explainOtherRuntime(plan.runtime)],
   };
 }
 
@@ -117,6 +120,24 @@ function explainOtherRuntime(runtime: string): string {
 function readHistoryText(directory: string): string {
   const path = join(directory, RUN_FILES.history);
   return existsSync(path) ? readFileSync(path, 'utf8') : '';
+}
+
+/** All findings, or those that `--finding` names as a known failure would. Throws a UsageError if it names none. */
+export function selectFindings(
+  { findings }: Pick<StoredRun, 'findings'>,
+  name: string | undefined,
+): StoredRun['findings'] {
+  if (name === undefined) return findings;
+  if (findings === undefined)
+    throw new UsageError('--finding: this run has no finding of splitbrain races; omit the option');
+  const prefix = `${findings[0].key.check}: `;
+  const full = name.startsWith(prefix) ? name : prefix + name;
+  const named = findings.filter((finding) => isNamed(finding, full));
+  if (named.length > 0) return named;
+  const names = findings.map(({ key }) => formatName(key));
+  throw new UsageError(
+    `--finding: there is no finding "${name}"${didYouMean(full, names)}; there are "${names.join('", "')}"`,
+  );
 }
 
 /** The runtime of a repetition, unless the user names one. Undefined: the default of the target's system. */
@@ -140,7 +161,7 @@ export function assertTargetMatches({ file, scenario }: StoredRun, testbed: Test
     );
   }
   const workloads = target.workloads.map(({ name }) => name);
-  if (scenario.races === undefined && !workloads.includes(scenario.workload)) {
+  if (findRunTraits(scenario).hasClients && !workloads.includes(scenario.workload)) {
     throw new UsageError(
       `${file}: workload: ${target.name} has no workload "${scenario.workload}" now; it has ${workloads.join(', ')}`,
     );

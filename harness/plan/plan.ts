@@ -54,7 +54,7 @@ export interface Plan extends Subject {
   readonly options: RunOptions;
   readonly values: RunValues;
   readonly nodes: readonly NodeId[];
-  /** Only a search has more than one. */
+  /** Only a search has more than one. A run without clients has none. */
   readonly workloads: readonly Workload[];
   /** Whether a workload takes the instances of an application for devices. */
   readonly hasDevices: boolean;
@@ -92,15 +92,14 @@ export function createPlan<In extends Mode>(
   subject: Subject,
   given: RunOptions,
   mode: In,
+  { hasClients } = { hasClients: true },
 ): Plan & { readonly values: RunValues<In> } {
   const { reference, runtime } = subject;
   const { target, families } = subject.testbed;
   const { variant, param, workload, claims, sim } = parseOptions<Mode>(given, mode);
   requireFamilies(target, families);
   requireVariant(target, variant);
-  if (mode !== 'races') requireWorkloads(target, workload);
-  const usesAll = workload === undefined && (mode === 'explore' || mode === 'real');
-  const workloads = usesAll ? target.workloads : [findWorkload(target, workload)];
+  const workloads = hasClients ? selectWorkloads(target, workload, mode) : [];
   for (const one of workloads) requireOperations(target, one, variant);
   if (sim !== undefined) requireSimulator('--sim:', subject);
   const kind = findKind(target, runtime);
@@ -142,6 +141,12 @@ export function createPlan<In extends Mode>(
   const flags = { failFast: fixed.failFast === true, schedule: values.schedule !== undefined };
   const invocation = { name: mode === 'real' ? 'explore' : mode, ...flags };
   return { ...plan, values: values as RunValues & RunValues<In>, settings, fixed, invocation };
+}
+
+function selectWorkloads(target: Target, name: string | undefined, mode: Mode): readonly Workload[] {
+  requireWorkloads(target);
+  const usesAll = name === undefined && (mode === 'explore' || mode === 'real');
+  return usesAll ? target.workloads : [findWorkload(target, name)];
 }
 
 /** The default faults that suit each workload with devices. Undefined without one. */

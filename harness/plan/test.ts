@@ -19,6 +19,7 @@ import { type GivenFault, assertFaultCountWithinLimit, scheduleFor } from '../ru
 import { findLongestFaultMs, generateDeviceStretches } from '../run/faults/stretches.ts';
 import { namesLeader } from '../run/kind.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
+import type { Driver } from '../run/run.ts';
 import { parseSettings } from '../simulator/options.ts';
 import { DEFAULT_NEMESIS, type RunOptions, formatCommand } from './options.ts';
 import { type Plan, type Runs, type Subject, createPlan } from './plan.ts';
@@ -33,8 +34,8 @@ interface PlannedFaults {
 export interface PlannedTest extends Runs, PlannedFaults {
   /** The command that repeats the run with this seed. */
   readonly command: (seed?: string) => string;
-  /** When the budget of a search for races began, by `performance.now()`. Default: with the run. */
-  readonly begunMs?: number;
+  /** Default: clients and nemesis. */
+  readonly driver?: Driver;
 }
 
 /** Throws a UsageError that names the flag. */

@@ -17,17 +17,16 @@ import { UsageError, didYouMean, ParamError } from '../base/errors.ts';
 import { asPromise } from '../base/settle.ts';
 import { isOfPackage, pathOf } from '../base/stack.ts';
 import type { Checker } from '../history/checker.ts';
-import { RACES } from '../history/external/races.ts';
 import { operationsOf } from '../external/client.ts';
 import { placeRoles } from '../external/roles.ts';
 import { FUNCTION, SYSTEM, only } from '../external/shape.ts';
 import type { System } from '../external/system.ts';
+import { isSearchName } from '../history/external/run-traits.ts';
 import { optionRangesShape } from './search-options.ts';
 import { checkTargetFields } from './target-fields.ts';
 import {
   type DefinedTarget,
   type ProgramTarget,
-  RACES_WORKLOAD,
   type Target,
   type Variant,
   type Workload,
@@ -277,8 +276,8 @@ export function requireNodeProgram(
 ): asserts target is ProgramTarget {
   const { name, system } = target;
   if (system === undefined) return;
-  const isForRaces = target.workloads.length === 0 && hasDatabase(system);
-  const remedy = isForRaces ? '`splitbrain races`' : '`splitbrain explore`, or `splitbrain test` with --runs';
+  const canBeRaced = target.workloads.length === 0 && hasDatabase(system);
+  const remedy = canBeRaced ? '`splitbrain races`' : '`splitbrain explore`, or `splitbrain test` with --runs';
   throw new UsageError(
     `${what} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an external system, ` +
       `which cannot be simulated that way; use ${remedy}`,
@@ -289,7 +288,11 @@ export function requireNodeProgram(
  * Throws a UsageError if the client of an outside system has no function for an operation of the workload, or if a
  * function of the variant would never be called.
  */
-export function requireOperations(target: Target, workload: Workload, variant = ''): void {
+export function requireOperations(
+  target: Target,
+  workload: Pick<Workload, 'name' | 'operations'>,
+  variant = '',
+): void {
   const known = operationsOf(target.variants?.[variant]?.client ?? target.client);
   if (known === undefined) return;
   const used = [
@@ -350,16 +353,13 @@ export function requireFamilies({ name, claims }: Target, known: readonly { read
   }
 }
 
-/** Throws a UsageError if clients have nothing to do with this target, or with the workload of this name. */
-export function requireWorkloads(target: Target, name?: string): void {
-  if (target.workloads.length > 0) {
-    if (findWorkload(target, name) !== RACES_WORKLOAD) return;
-    throw new UsageError(`--workload: ${target.name} has no workload "${RACES}"; run splitbrain races`);
-  }
+/** Throws a UsageError if clients have nothing to do with this target. */
+export function requireWorkloads(target: Target): void {
+  if (target.workloads.length > 0) return;
   const flag = target.requests === undefined ? ' with --record' : '';
-  const races = target.system && hasDatabase(target.system) ? `, or run splitbrain races${flag}` : '';
+  const advice = target.system && hasDatabase(target.system) ? `, or run splitbrain races${flag}` : '';
   throw new UsageError(
-    `${target.name} has no workloads; add workloads: […] and a client for their operations to the target${races}`,
+    `${target.name} has no workloads; add workloads: […] and a client for their operations to the target${advice}`,
   );
 }
 
@@ -368,10 +368,9 @@ export function findWorkload(target: Target, name: string | undefined): Workload
   const found =
     name === undefined ? target.workloads[0] : target.workloads.find((workload) => workload.name === name);
   if (found !== undefined) return found;
-  if (name === RACES) return RACES_WORKLOAD;
   const names = target.workloads.map((workload) => workload.name);
-  throw new UsageError(
-    `--workload: ${target.name} has no workload "${name ?? ''}"${didYouMean(name ?? '', names)}; ` +
-      `it has ${names.join(', ')}`,
-  );
+  const advice = isSearchName(name)
+    ? `; run splitbrain ${name}`
+    : `${didYouMean(name ?? '', names)}; it has ${names.join(', ')}`;
+  throw new UsageError(`--workload: ${target.name} has no workload "${name ?? ''}"${advice}`);
 }

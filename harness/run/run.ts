@@ -3,8 +3,8 @@
  *
  * - the plan and the fault schedule are written down (faults/schedule.ts has generated the faults);
  * - the cluster starts (start.ts), and must be healthy (cluster-health.ts);
- * - clients work on it while the nemesis injects faults; then everything is healed (drive/). Or a search for races
- *   takes their place (drive/races.ts);
+ * - clients work on it while the nemesis injects faults; then everything is healed (drive/). Another kind of run
+ *   brings a `Driver` that takes their place;
  * - logs and disks are collected, and the cluster goes down whatever happened;
  * - checkers read the history, and their verdicts and the claims give the verdict of the run (checks/);
  * - reports are written (reports/).
@@ -12,12 +12,15 @@
  * A verdict that is known stands: a report that cannot be written, or logs that cannot be collected, are listed in the
  * results as problems of the harness. A run that cannot go on is still checked as far as it came, and gets its reports.
  */
+import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
-import type { ClusterPlan, Runtime } from '../cluster/cluster.ts';
+import type { ClusterPlan, Runtime, Cluster } from '../cluster/cluster.ts';
+import type { History } from '../history/operation.ts';
+import { findRunTraits } from '../history/external/run-traits.ts';
 import { ownMark } from '../platform/owner.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
-import { loadRunRepro, writeRaceRepro } from './repro/run-repro.ts';
+import { loadRunRepro } from './repro/run-repro.ts';
 import { type Recorder, openRecorder } from '../history/recorder.ts';
 import type { PackedHistory } from '../history/formats/packed.ts';
 import { writeRunFile } from '../base/files/run-file.ts';
@@ -40,7 +43,6 @@ import { addTimeoutAdvice } from '../history/time-up.ts';
 import { assertHealthy } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
 import { drive } from './drive/drive.ts';
-import { driveRaces } from './drive/races.ts';
 import type { DriveOutcome, RunSetup } from './drive/request.ts';
 import { type Follower, followInThread, followHere } from './checks/follow.ts';
 import { type NemesisPart, collectAbilities } from './faults/nemesis-spec.ts';
@@ -50,6 +52,7 @@ import type { CheckResult, Gap } from '../store/results.ts';
 import { findKind } from './kind.ts';
 import { RunLog } from './run-log.ts';
 import { startCluster } from './start.ts';
+import type { Workload } from './target.ts';
 import type { RunToCheck } from './testbed.ts';
 import type { TraceWriter } from './trace-writer.ts';
 import { formatSchedule } from './faults/schedule-file.ts';
@@ -57,7 +60,11 @@ import { buildResults } from './checks/verdicts.ts';
 import { releaseMemory } from '../base/threads/memory.ts';
 import { defined } from '../base/json.ts';
 
-export interface TestRequest extends RunSetup {
+export interface TestRequest extends Omit<RunSetup, 'workload'> {
+  /** Undefined if the run has no clients. */
+  readonly workload: Workload | undefined;
+  /** Default: clients and nemesis. */
+  readonly driver?: Driver | undefined;
   readonly directory: string;
   /** URL of the module whose default export is the target; the checkers' thread loads it again. */
   readonly targetModule: string;
@@ -68,11 +75,32 @@ export interface TestRequest extends RunSetup {
   readonly standardModule: string;
   readonly reporters: readonly Reporter[];
   readonly trace?: Pick<TraceWriter, 'begin' | 'close'> | undefined;
-  /** When the budget of a search for races began, by `performance.now()`. */
-  readonly begunMs: number;
   /** Checks a complete run in place of the checkers' own process. */
   readonly checkHere?: (run: RunToCheck) => Promise<readonly CheckResult[]>;
 }
+
+/** A run whose cluster has started. */
+export interface StartedRun extends TestRequest {
+  readonly clusterPlan: ClusterPlan;
+  readonly log: RunLog;
+  readonly follower: Follower | undefined;
+}
+
+/** What a kind of run does with its cluster. The steps before and after it are the same for all kinds. */
+export interface Driver {
+  readonly needs?: Pick<ClusterPlan, 'tracesOrigins'>;
+  drive(run: StartedRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome>;
+  /** Present if a failure needs no shrinking for its `repro.json`. */
+  writeRepro?(directory: string, plan: RunRecord['plan'], history: History): void;
+}
+
+export const CLIENTS_AND_NEMESIS: Driver = {
+  drive({ workload, log, ...run }, cluster, recorder) {
+    assert(workload !== undefined, 'a run without clients needs the driver of its kind');
+    run.trace?.begin(cluster.time.now());
+    return drive({ ...run, workload, observer: log, note: log.note.bind(log) }, cluster, recorder);
+  },
+};
 
 /** A run that could not begin, or not go on. Its directory has its reports and all else that was recorded. */
 export class UnfinishedRun extends HarnessError {
@@ -142,8 +170,9 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   );
   // The disks help to debug a failure, but only take up space after a pass.
   if (results.valid === true) discardDisks(directory, plan.nodes);
-  if (plan.races !== undefined)
-    await log.attempt('The repro could not be written', () => writeRaceRepro(directory, plan, history));
+  await log.attempt('The repro could not be written', () =>
+    request.driver?.writeRepro?.(directory, plan, history),
+  );
   const artifacts = { ...openTrace(directory), ...loadRunRepro(directory, { plan, results, history }) };
   const record = await save({ plan: request.plan, results, history, logs, ...artifacts }, request, log);
   if (error !== undefined && results.valid !== false) throw new UnfinishedRun(error, directory);
@@ -202,7 +231,7 @@ async function startOnlineChecks(
   { plan, target, targetModule, workload, runtime, observer }: TestRequest,
   history: PackedHistory,
 ): Promise<Follower | undefined> {
-  if (plan.failFast !== true || plan.known !== undefined) return undefined;
+  if (plan.failFast !== true || plan.known !== undefined || workload === undefined) return undefined;
   const checkers = selectStoppingCheckers(target, workload, plan);
   const report = (note: string): void => {
     if (plan.invocation?.failFast === true) observer.phase(note, 'routine');
@@ -219,14 +248,14 @@ async function withCluster(
   follower: Follower | undefined,
   log: RunLog,
 ): Promise<DriveOutcome> {
-  const { plan, directory, runtime, trace, signal } = request;
+  const { plan, directory, runtime, trace, signal, driver = CLIENTS_AND_NEMESIS } = request;
   const needed = collectAbilities([...request.nemesis, ...familiesThatRemoveNodes(request)]);
   const clusterPlan: ClusterPlan = {
     runId: plan.runId,
     ...clusterNodes(plan, request.target, needed),
     seed: plan.seed,
     ...defined({ settings: plan.settings }),
-    ...(plan.races && { tracesOrigins: true }),
+    ...driver.needs,
     directory,
     progress: (line) => log.phase(line, findKind(request.target).warnsAtStart ? undefined : 'routine'),
   };
@@ -256,10 +285,7 @@ async function withCluster(
     // For people who want to query a node themselves, with curl or a browser.
     log.phase(`the nodes listen at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
     await assertHealthy(cluster);
-    if (plan.races !== undefined)
-      return await driveRaces({ ...request, settings: plan.races, clusterPlan, log }, cluster, recorder);
-    trace?.begin(cluster.time.now());
-    return await drive({ ...request, observer: log, note: log.note.bind(log), follower }, cluster, recorder);
+    return await driver.drive({ ...request, clusterPlan, log, follower }, cluster, recorder);
   } finally {
     await takeDown();
   }
@@ -276,14 +302,15 @@ async function check(
   { plan, targetModule, workload, standardModule, signal }: TestRequest,
   recorded: Pick<CheckRequest, 'history' | 'logs' | 'faults' | 'startedMs' | 'watched' | 'gaps'>,
 ): Promise<readonly CheckResult[]> {
-  if (signal.aborted && plan.races === undefined) {
+  const only = findRunTraits(plan).search?.checkers;
+  if (signal.aborted && only === undefined) {
     const why = 'the run was interrupted; `splitbrain check` can check what was recorded';
     return [unfinishedResult(ALL_CHECKERS, why, 0)];
   }
   const timeoutMs = plan.checkLimitMs ?? CHECK_LIMIT_MS;
   const { variant, known } = plan;
-  const request = { targetModule, variant, workload: workload.name, standardModule, known, timeoutMs };
-  return checkRun({ ...request, ...recorded }, signal);
+  const request = { targetModule, variant, workload: workload?.name ?? plan.workload, only };
+  return checkRun({ ...request, ...recorded, standardModule, known, timeoutMs }, signal);
 }
 
 /** Writes results and reports. Returns the record with a problem for each file that could not be written. */

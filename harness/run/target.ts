@@ -4,10 +4,8 @@
  */
 import type { ClientFactory } from '../client/client.ts';
 import type { Membership } from '../cluster/membership.ts';
-import { nothing } from '../generator/basic.ts';
 import type { Generator } from '../generator/generator.ts';
 import type { AllowedErrors, CheckContext, Checker } from '../history/checker.ts';
-import { RACES } from '../history/external/races.ts';
 import type { History } from '../history/operation.ts';
 import type { TagsOf } from '../history/tag.ts';
 import type { Json, JsonObject } from '../base/json.ts';
@@ -267,15 +265,6 @@ export interface DefinedTarget {
    */
   readonly ignore?: readonly string[];
 }
-
-/** Stands for the workload in a search for races, which has no clients. No target lists it. */
-export const RACES_WORKLOAD: Workload = {
-  name: RACES,
-  summary: 'pairs of requests at once',
-  operations: {},
-  generator: () => nothing,
-  checkers: [],
-};
 
 type OfBothKinds =
   | 'name'

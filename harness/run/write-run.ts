@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import type { Runtime } from '../cluster/cluster.ts';
+import { findRunTraits } from '../history/external/run-traits.ts';
 import { assertSimulated } from '../simulator/cluster.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { readOrigin } from './checkout.ts';
@@ -13,7 +14,7 @@ import { findWorkload } from './load-target.ts';
 import { ableFamilies, familiesIn } from './faults/nemesis-spec.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import type { TestPlan } from '../store/results.ts';
-import { createRun, runTest, type NewRun } from './run.ts';
+import { createRun, runTest, type NewRun, type Driver } from './run.ts';
 import { listScheduledFamilies } from './faults/schedule.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
@@ -42,8 +43,8 @@ export interface WriteRunOptions {
   readonly checkLimitMs?: number | undefined;
   /** For an application's run that a pool has checked: no checker hangs on it, so they need no process of their own. */
   readonly wasChecked?: boolean;
-  /** When the budget of a search for races began, by `performance.now()`. Default: now. */
-  readonly begunMs?: number | undefined;
+  /** Default: clients and nemesis. */
+  readonly driver?: Driver | undefined;
   /** The real time after which the run is cut short. It includes the start, but cannot end it. */
   readonly realLimitMs?: number | undefined;
   /** Whether to write `trace.jsonl`; only the simulator can. */
@@ -75,7 +76,9 @@ export async function writeRun(
     directory,
     target: testbed.target,
     targetModule: testbed.modules.targetModule,
-    workload: findWorkload(testbed.target, scenario.workload),
+    workload: findRunTraits(scenario).hasClients
+      ? findWorkload(testbed.target, scenario.workload)
+      : undefined,
     runtime: trace === undefined ? runtime : withTracing(runtime, trace),
     // Includes requested families that have no fault in the schedule, because they decide which claims are made.
     nemesis: listScheduledFamilies(schedule, testbed.families, familiesIn(plan.nemesis)),
@@ -89,7 +92,7 @@ export async function writeRun(
     observer,
     operations,
     trace,
-    begunMs: options.begunMs ?? performance.now(),
+    driver: options.driver,
     ...(options.wasChecked && {
       checkHere: async (recorded) => (await checkHere(recorded, testbed, CHECK_LIMIT_MS)).map(asJson),
     }),

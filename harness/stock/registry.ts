@@ -1,12 +1,10 @@
 /** All targets, faults, runtimes and reports by name. */
-import { fileURLToPath } from 'node:url';
 import type { Runtime } from '../cluster/cluster.ts';
 import { dockerRuntime } from '../programs/docker/runtime.ts';
 import { processRuntime } from '../programs/process/runtime.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { runtimeNames, runtimeOfSystem } from '../external/runtimes.ts';
-import type { RaceSettings } from '../history/external/races.ts';
 import { type Target, findSystem } from '../run/target.ts';
 
 export { faults } from '../../nemesis/index.ts';
@@ -35,10 +33,9 @@ export function canSimulate(target: Target): boolean {
   return listRuntimeNames(target).includes(simRuntime.name);
 }
 
-interface RuntimeChoice {
+export interface RuntimeChoice {
   readonly runtime?: string | undefined;
   readonly variant?: string | undefined;
-  readonly races?: RaceSettings | undefined;
 }
 
 /**
@@ -48,16 +45,11 @@ interface RuntimeChoice {
 export async function resolveRuntime(
   target: Target,
   targetModule: string,
-  { runtime, variant = '', races }: RuntimeChoice,
+  { runtime, variant = '' }: RuntimeChoice,
   usual = dockerRuntime.name,
 ): Promise<Runtime> {
   const system = findSystem(target, variant);
   if (system === undefined) return findRuntime(runtime ?? usual);
-  if (races?.tests !== undefined) {
-    const { adaptToTests } = await import('../external/project/tests-system.ts');
-    const adapted = await adaptToTests(system, fileURLToPath(targetModule), races);
-    return runtimeOfSystem(adapted, targetModule, 'process', variant);
-  }
   assertHasProgram(target, variant);
   return runtimeOfSystem(system, targetModule, runtime, variant);
 }

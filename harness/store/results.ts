@@ -4,11 +4,11 @@
  */
 import type { Way } from '../cluster/cluster.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
+import type { RunKindSettings } from '../history/external/run-traits.ts';
 import type { SimEntry } from '../simulator/observer.ts';
 import type { History, OutcomeCounts } from '../history/operation.ts';
 import { problemKind, problemSentence } from '../history/problem-kind.ts';
 import { ASSERTIONS } from '../history/assertions.ts';
-import type { RaceSettings } from '../history/external/races.ts';
 import type { StartTrouble } from '../history/external/startup.ts';
 import type { Habits } from '../history/habits.ts';
 import { PROGRESS } from '../history/progress.ts';
@@ -19,7 +19,7 @@ import type { Certain, Need } from './diagnosis.ts';
 import { failureName, messageTemplate } from '../history/failure-name.ts';
 
 /** The fields that a stored plan and a scenario share. */
-export interface RunFields {
+export interface RunFields extends RunKindSettings {
   /** Registered name, or path of the user's module. */
   readonly target: string;
   /** Name of the target's variant. */
@@ -84,10 +84,6 @@ export interface RunFields {
   readonly startTrouble?: StartTrouble;
   /** Set by shrinking: if the first reads of devices differ, the run waits all of `settleMs` without polling. */
   readonly pollsOnce?: boolean;
-  /** Present if the run is a search for races. It then has no clients and no faults. */
-  readonly races?: RaceSettings;
-  /** The directory in which the command of `races.record` or `races.tests` runs, from that of the target's file. */
-  readonly recordedIn?: string;
 }
 
 /** A plan's command as data: its name, and the flags that it has. The demo and searches stop early without a flag. */

@@ -106,6 +106,9 @@ const racesShape = z.strictObject({
   mustChange: z.array(z.string()).exactOptional(),
 } satisfies FieldShapes<RaceSettings>);
 
+/** The `RunKindMark` of an entry in a journal. */
+export const runKindMarkShapes = { isRaces: z.boolean().optional() };
+
 /** A scenario is stricter about the sizes, because it will be run. A stored plan must load whatever the limits are. */
 export const runFieldShapes = {
   target: z.string(),

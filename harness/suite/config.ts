@@ -24,6 +24,22 @@ export interface RaceOptions {
   readonly budget?: Duration;
 }
 
+export const DEFAULT_RACES_BUDGET = '10m';
+
+/** The time that an entry may search. Only the target tells whether an entry without `races` searches for them. */
+export function findSearchBudget({ races }: Pick<EntryOptions, 'races'>): Duration {
+  return (races === true ? undefined : races?.budget) ?? DEFAULT_RACES_BUDGET;
+}
+
+/** The words in an entry's name for the field that chooses its kind of run. Undefined for other fields. */
+export function describeKindField(field: string, value: unknown): string | undefined {
+  if (field !== 'races') return undefined;
+  const { strict = false, record, tests } = (value === true ? {} : value) as RaceOptions;
+  return ['races', strict && 'strict', record && `record=${record}`, tests && `tests=${tests}`]
+    .filter(Boolean)
+    .join(' ');
+}
+
 /** The options of `splitbrain test` in camel case, and those that only a suite has. */
 export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, 'nemesis'> {
   /** Names the entry in reports, in JUnit and in the file of durations. Default: made from its options. */

@@ -3,7 +3,7 @@
  * user wrote for that entry, so that JUnit and the file of durations recognise it after other tests were added or
  * moved.
  */
-import type { EntryOptions, RaceOptions, SuiteTest } from './config.ts';
+import { type EntryOptions, type SuiteTest, describeKindField } from './config.ts';
 
 type Single<T> = { readonly [Field in keyof T]: Exclude<T[Field], readonly unknown[]> };
 
@@ -53,16 +53,8 @@ export function entriesOf({ profiles: _profiles, requireSometimes, ...test }: Su
 function wordsOf(entry: Readonly<Record<string, unknown>>, fields: readonly string[]): string[] {
   const leads: Readonly<Partial<Record<string, string>>> = { target: '', variant: '/ ', runtime: 'on ' };
   const others = fields.filter((field) => leads[field] === undefined && !UNNAMED.includes(field)).sort();
-  return [...Object.keys(leads).filter((field) => fields.includes(field)), ...others].map((field) =>
-    field === 'races'
-      ? describeRaces(entry[field] as true | RaceOptions)
-      : `${leads[field] ?? `${field}=`}${String(entry[field])}`,
+  return [...Object.keys(leads).filter((field) => fields.includes(field)), ...others].map(
+    (field) =>
+      describeKindField(field, entry[field]) ?? `${leads[field] ?? `${field}=`}${String(entry[field])}`,
   );
-}
-
-function describeRaces(races: true | RaceOptions): string {
-  const { strict = false, record, tests }: RaceOptions = races === true ? {} : races;
-  return ['races', strict && 'strict', record && `record=${record}`, tests && `tests=${tests}`]
-    .filter(Boolean)
-    .join(' ');
 }

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { sum } from '../base/collections.ts';
 import { plural } from '../base/words.ts';
 import { fromHere, quoted } from '../base/shell.ts';
+import { findRunTraits, isSearchName } from '../history/external/run-traits.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import type { GateFinding } from './gate.ts';
 import type { BaseLine, FindingLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
 import { type RunPart, createSplitter, describeFailure, rankRepro, readFinding } from './split-runs.ts';
-import { RACES } from '../history/external/races.ts';
 import { type Finding, groupByCause, isNamed, isSameFinding, listKeys } from '../history/findings/finding.ts';
 import { covers, formatFailure, parseName, withoutPlace } from '../history/findings/key.ts';
 
@@ -199,7 +199,7 @@ export function findingsOf(
       blocks,
       note,
       runs: runs.length,
-      ...(entry.isRaces && { isRaces: true }),
+      ...findRunTraits(entry).mark,
       entries: same.map((group) => entries[group.entry].name),
       sentence: describeFailure(example, failure),
       ...exampleOf(entry, example, findKept(example), store),
@@ -248,7 +248,7 @@ function exampleOf(
   const replay = hasRepro ? quoted(path(RUN_FILES.repro)) : `${quoted(path(''))} --runtime ${entry.runtime}`;
   const [name = ''] = run.failures ?? [];
   const finding =
-    parseName(name).check === RACES && entry.kind !== 'regression' ? ` --finding ${quoted(name)}` : '';
+    isSearchName(parseName(name).check) && entry.kind !== 'regression' ? ` --finding ${quoted(name)}` : '';
   return {
     seed,
     directory: place,

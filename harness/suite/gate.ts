@@ -3,6 +3,7 @@ import type { AssertionCount } from '../explore/coverage/tally.ts';
 import type { Validity } from '../history/checker.ts';
 import type { CodePlace } from '../history/code-place.ts';
 import type { Sightings } from '../history/findings/finding.ts';
+import type { RunKindMark } from '../history/external/run-traits.ts';
 
 /** The worst state first. `valid` is the verdict that the state gives the gate. */
 export const ENTRY_STATES = {
@@ -59,7 +60,7 @@ export interface Telling {
 }
 
 /** The runs of one target that failed in the same way, in all entries and shards. */
-export interface GateFinding extends Telling {
+export interface GateFinding extends Telling, RunKindMark {
   readonly targetName: string;
   readonly variant?: string | undefined;
   /** Checker, kind of problem, and for some kinds a message or a place in brackets. */
@@ -80,8 +81,6 @@ export interface GateFinding extends Telling {
   readonly note: string;
   readonly runs: number;
   readonly entries: readonly string[];
-  /** Present if a search for races has found it. `seed` then names the part of the pairs: `2/3`. */
-  readonly isRaces?: true;
   /** This field, the following ones and those of `Telling` describe the run with the smallest repro. */
   readonly seed: string;
   /** Relative to the store. */

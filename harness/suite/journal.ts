@@ -16,7 +16,7 @@ import { POINT_KINDS } from '../explore/coverage/tally.ts';
 import { makeDirectory } from '../store/directory.ts';
 import { entriesOf, isRunName } from '../store/list.ts';
 import { version } from '../base/version.ts';
-import { relatedNamesShape, shownShape } from '../store/shapes.ts';
+import { relatedNamesShape, shownShape, runKindMarkShapes } from '../store/shapes.ts';
 import { tryParseJson } from '../base/attempt.ts';
 
 /** Raise this when an older version could not read the file. Files of all versions must stay readable. */
@@ -40,8 +40,7 @@ const entryShape = z.object({
   variant: z.string().optional(),
   mistake: z.string().optional(),
   runtime: z.string(),
-  /** Each run searches a part of the pairs for races. Its seed names that part: `2/3`. */
-  isRaces: z.boolean().optional(),
+  ...runKindMarkShapes,
   /** The checker that must catch the variant. */
   caughtBy: z.string().optional(),
   claims: texts,

@@ -7,6 +7,7 @@ import { sum } from '../base/collections.ts';
 import { type AssertionCount, unmet } from '../explore/coverage/tally.ts';
 import { UnjudgedRuns, areEnoughJudged } from '../explore/unjudged.ts';
 import { capitalized, formatCount, plural } from '../base/words.ts';
+import { findRunTraits } from '../history/external/run-traits.ts';
 import { type FailedRuns, commandFor } from './findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
@@ -47,9 +48,9 @@ export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
   const succeeded = new Map<string, number>();
   for (const [f, ok] of runs.flatMap((run) => Object.entries(run.succeeded ?? {})))
     succeeded.set(f, (succeeded.get(f) ?? 0) + ok);
-  // The warnings of a search for races begin alike, so a tally would keep only the first.
+  // The warnings of a search begin alike, so a tally would keep only the first.
   const notes =
-    entry.isRaces === true
+    findRunTraits(entry).search !== undefined
       ? [...new Set(runs.flatMap((run) => run.notes ?? []))]
       : runs.reduce((tally, run) => tally.add(run.notes), new NoteTally()).notes;
   const leaderChanges = runs.flatMap((run) => run.leaderChanges ?? []);
@@ -168,7 +169,7 @@ function doubtOf(evidence: EntryEvidence): Ruling | undefined {
         : 'The test did not run.';
     return { state, words: why };
   }
-  if (entry.isRaces === true) return findOpenPart(evidence);
+  if (findRunTraits(entry).isExhaustive) return findOpenPart(evidence);
   // The runs of a regression are too short to earn a pass each. But any of them may be the one that shows its bug.
   if (entry.kind === 'regression') {
     const words = `The time budget was too short for ${noTime} of this test's runs. Raise the budget, or add shards.`;
@@ -190,7 +191,7 @@ function doubtOf(evidence: EntryEvidence): Ruling | undefined {
   return { state, words, command: commandFor(entry, (part?.seeds ?? seeds)[0]) };
 }
 
-/** No part of a search for races can stand in for another, because each has other pairs. */
+/** No part of an exhaustive search can stand in for another, because each has other pairs. */
 function findOpenPart({ entry, runs, noTime, isWhole }: EntryEvidence): Ruling | undefined {
   const state = 'unknown';
   const open = runs.find(({ valid, doubt }) => valid === 'unknown' || doubt !== undefined);

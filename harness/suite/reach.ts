@@ -11,6 +11,7 @@ import {
   assertionWords,
   joinCoverage,
 } from '../explore/coverage/tally.ts';
+import { findRunTraits } from '../history/external/run-traits.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
 
 const NAMED_MAX = 5;
@@ -33,7 +34,9 @@ export function listUntestedClaims(claims: readonly string[], runs: readonly Run
 
 /** The same for the whole suite, in which one entry may test what another leaves out. */
 export function listNeverTested({ entries }: Header, runs: readonly RunLine[]): string[] {
-  const tests = runs.filter(({ entry }) => entries[entry].kind === 'test' && entries[entry].isRaces !== true);
+  const tests = runs.filter(
+    ({ entry }) => entries[entry].kind === 'test' && findRunTraits(entries[entry]).hasClients,
+  );
   const programs = Map.groupBy(tests, ({ entry }) => nameProgram(entries[entry]));
   return [
     ...new Set(

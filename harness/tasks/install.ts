@@ -16,7 +16,7 @@ import type { Finding } from '../programs/docker/diagnose.ts';
 import { findSystem } from '../run/target.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { entriesOf } from '../suite/entries.ts';
-import { resolveTarget } from './suite/entry.ts';
+import { resolveTarget } from '../suite/plan-entry.ts';
 import { type SuiteSource, regressionsDirectory } from './suite/plan.ts';
 import { findRegressions } from './suite/regressions.ts';
 import { loadSource } from './suite/suite.ts';

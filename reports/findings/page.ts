@@ -73,8 +73,7 @@ function renderPage(report: ListedSearch, home: string): string {
     ],
     style: STORY_STYLE + STYLE,
     footer: `Made by splitbrain ${version()}. Run the commands in the directory in which the search was started.`,
-    // Like the page of races, this one needs a script only for its buttons.
-    script: { code: bundledScript(import.meta.url, '../races/page/main'), data: '' },
+    script: { code: bundledScript(import.meta.url, '../html/static-page/main'), data: '' },
   });
 }
 

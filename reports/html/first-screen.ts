@@ -4,6 +4,7 @@
  */
 import { problemSentence } from '../../harness/history/problem-kind.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
+import { findRunTraits } from '../../harness/history/external/run-traits.ts';
 import type { RunRecord, RunRepro } from '../../harness/store/reporter.ts';
 import {
   describeBrokenClaim,
@@ -129,7 +130,7 @@ function belief(story: Story | undefined, record: RunRecord): Child {
 
 export function repeatAnswer(record: RunRecord): Markup {
   const { command, needsRepro, caveats } = buildRepeatCommand(record);
-  const size = record.plan.races && 'the pairs that failed';
+  const size = findRunTraits(record.plan).search?.words.repro;
   // The spans keep the browser from breaking a line at the hyphens of an option.
   const words = command
     .split(/( )/)

@@ -7,8 +7,7 @@
  */
 import type { Reporter, RunRecord } from '../../harness/store/reporter.ts';
 import { decisionsIn } from '../decisions.ts';
-import { renderRacesPage } from '../races/report.ts';
-import { readSearch } from '../races/search.ts';
+import { describeRun } from '../run-kinds.ts';
 import { verdictWords } from '../words.ts';
 import { decisionsSection } from './decisions-section.ts';
 import { PAGES, firstScreen } from './first-screen.ts';
@@ -69,8 +68,8 @@ export const html = htmlWith([]);
 type Tab = readonly [id: string, title: string, content: Child];
 
 function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string {
-  const search = readSearch(record);
-  if (search !== undefined) return renderRacesPage(record, search);
+  const description = describeRun(record);
+  if (description !== undefined) return description.renderPage();
   const { plan, results } = record;
   const { lines, omitted } = logLines(record);
   const trace = tracePart(record);

@@ -59,7 +59,7 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
     ),
     style: STORY_STYLE + RACES_STYLE,
     footer: `Made by splitbrain ${plan.versions.splitbrain} from the files in the run's directory. Works offline.`,
-    script: { code: bundledScript(import.meta.url, './page/main'), data: '' },
+    script: { code: bundledScript(import.meta.url, '../html/static-page/main'), data: '' },
   });
 }
 

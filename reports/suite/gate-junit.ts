@@ -3,6 +3,7 @@
  * drops cases of equal names, shows all. Missing or incomplete shards add a case. The file is red when the gate is.
  */
 import { placeLines } from '../../harness/history/code-place.ts';
+import { findRunTraits } from '../../harness/history/external/run-traits.ts';
 import { ENTRY_STATES, type EntryVerdict, type GateFinding, type Gate } from '../../harness/suite/gate.ts';
 import { listCauses } from '../findings/finding.ts';
 import { type TestCase, junitText } from '../junit.ts';
@@ -29,11 +30,11 @@ export function gateJunit(gate: Gate): string {
   });
 }
 
-/** In a search for races, each cause is a case of its own. */
+/** In a search with findings, each cause is a case of its own. */
 function listCases(entry: EntryVerdict, gate: Gate): TestCase[] {
   const own = listCauses(gate).filter(({ entries }) => entries.includes(entry.name));
-  if (own.at(0)?.isRaces !== true || !['failed', 'old', 'known'].includes(entry.state))
-    return [caseOf(entry, own)];
+  const hasFindings = own.length > 0 && findRunTraits(own[0]).search !== undefined;
+  if (!hasFindings || !['failed', 'old', 'known'].includes(entry.state)) return [caseOf(entry, own)];
   return own.map((finding) => {
     const { failure, blocks, status, sentence } = finding;
     const state = blocks ? 'failed' : status === 'old' ? 'old' : 'known';

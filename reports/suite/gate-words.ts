@@ -1,4 +1,5 @@
 /** The words for a suite's verdict that the terminal, the page, Markdown and JUnit share. */
+import { findRunTraits } from '../../harness/history/external/run-traits.ts';
 import type { EntryVerdict, GateFinding } from '../../harness/suite/gate.ts';
 import { capitalized, formatList, plural } from '../../harness/base/words.ts';
 import { describeFollowers, describeNeeds } from '../findings/finding.ts';
@@ -12,13 +13,14 @@ export function findingTitle({ targetName, variant, failure, name = failure, run
 
 /** The lines of a finding that may be wrapped: all but its paths and its command. */
 export function findingLines(finding: GateFinding): string[] {
-  const { claim, sentence, cause = [], also, note, shrunk, seed, isRaces, faults } = finding;
+  const { claim, sentence, cause = [], also, note, shrunk, seed, faults } = finding;
   const sizes = Object.entries(shrunk ?? {}).map(([what, count]) => plural(count, what.slice(0, -1)));
   // The cause of a shrunk run begins with its size.
   const size = sizes.length === 0 || cause.length > 0 ? '' : `, shrunk to ${sizes.join(', ')}`;
   return [
     ...(claim === undefined ? [] : [claim]),
-    ...(isRaces ? [sentence] : [sentence, [`Seed ${seed}${size}.`, ...cause].join(' ')]),
+    sentence,
+    ...(findRunTraits(finding).hasClients ? [[`Seed ${seed}${size}.`, ...cause].join(' ')] : []),
     ...describeFollowers(finding),
     ...(faults === undefined ? [] : [`${capitalized(describeNeeds(faults))}.`]),
     ...(also.length === 0 ? [] : [`The same runs also show: ${also.join('; ')}.`]),

@@ -2,11 +2,12 @@
  * The runs of the suite page: their filters, their links, and the cells that count them. The static page and its
  * script share this file, so a filter counts a cell again by the same rules. It imports nothing that a browser lacks.
  */
+import { type RunKindMark, findRunTraits } from '../../harness/history/external/run-traits.ts';
 
 /** `other`: the directory of a command that is no test, such as `cap` or `job`. It is listed, and never counted. */
 export type RunState = 'fail' | 'unknown' | 'running' | 'pass' | 'other';
 
-export interface SuiteRun {
+export interface SuiteRun extends RunKindMark {
   /** The directory, relative to the store. Empty for simulated runs of a suite, which are not stored. */
   readonly path: string;
   /** With its variant: `raft`, `raft / local-reads`. */
@@ -20,8 +21,6 @@ export interface SuiteRun {
   /** The file that tells most about the run. */
   readonly report?: string | undefined;
   readonly seed?: string | undefined;
-  /** Present for a search for races, whose seed means nothing. */
-  readonly isRaces?: true;
   readonly runtime?: string | undefined;
   /** Abbreviated, with a `+` if files differed from it. */
   readonly commit?: string | undefined;
@@ -134,8 +133,9 @@ function encoded(path: string): string {
 }
 
 /** What tells the run from others of its target: `seed 7`, or `races`. */
-export function describeSeed({ seed, isRaces }: SuiteRun): string {
-  return isRaces ? 'races' : `seed ${seed ?? 'not recorded'}`;
+export function describeSeed(run: SuiteRun): string {
+  const { name, hasClients } = findRunTraits(run);
+  return hasClients ? `seed ${run.seed ?? 'not recorded'}` : name;
 }
 
 /** `2026-03-01 12:00:00`, in UTC like the names of directories. */

@@ -3,6 +3,7 @@
  * checker and kind of the deciding problem are equal. The faults are no part of that: each seed draws others, and one
  * bug would be listed once for each seed. Nothing here needs a history.
  */
+import { type RunKindMark, findRunTraits } from '../../harness/history/external/run-traits.ts';
 import { describeFollowers, describeNeeds, listCauses } from '../findings/finding.ts';
 import { describeRecipe } from '../recipe.ts';
 import { PROGRESS } from '../../harness/history/progress.ts';
@@ -62,7 +63,8 @@ export function targetLabel(name: string, variant: string | undefined): string {
 
 export function planFacts(
   plan: TestPlan,
-): Pick<ListedRun, 'target' | 'variant' | 'mistake' | 'started' | 'seed' | 'isRaces' | 'runtime' | 'commit'> {
+): Pick<ListedRun, 'target' | 'variant' | 'mistake' | 'started' | 'seed' | 'runtime' | 'commit'> &
+  RunKindMark {
   const { targetName, variant, mistake, started, seed, runtime, checkout } = plan;
   return {
     target: targetLabel(targetName, variant),
@@ -70,7 +72,7 @@ export function planFacts(
     mistake,
     started,
     seed,
-    ...(plan.races && { isRaces: true }),
+    ...findRunTraits(plan).mark,
     runtime,
     commit: commitLabel(checkout),
   };
@@ -227,9 +229,11 @@ export function originWords(run: SuiteRun): string {
   return `${describeSeed(run)}, commit ${run.commit ?? 'not recorded'}`;
 }
 
-export function reproWords({ repro, isRaces }: ListedRun): string {
+export function reproWords(run: ListedRun): string {
+  const { repro } = run;
+  const { search } = findRunTraits(run);
   if (repro === undefined) return 'none';
-  if (isRaces) return 'the pairs that failed';
+  if (search !== undefined) return search.words.repro;
   if (repro.shrunk === undefined) return 'not known to be shrunk';
   if (repro.shrunk.unchanged) return 'not shrunk';
   const { operations, faults, nodes, recipe } = repro.shrunk;

@@ -4,7 +4,7 @@
  */
 import { placeWords } from '../../harness/history/code-place.ts';
 import { ENTRY_STATES, type Gate } from '../../harness/suite/gate.ts';
-import { escaped } from '../markdown.ts';
+import { escaped } from '../markdown-text.ts';
 import { plural } from '../../harness/base/words.ts';
 import { entryWords } from './gate-words.ts';
 import { NOT_TESTED, SIGNS, byTarget, tallyOf, under } from './runs.ts';

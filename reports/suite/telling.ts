@@ -3,12 +3,12 @@
  * Markdown, JUnit and annotations agree with each other and with the run's own reports. A journal cannot give that: its
  * sentence was written before shrinking.
  */
-import { RACES } from '../../harness/history/external/races.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import { attribute, failureName } from '../../harness/history/failure-name.ts';
 import { isKnownFailure } from '../../harness/history/findings/finding.ts';
 import { formatFailure, parseName } from '../../harness/history/findings/key.ts';
 import { problemKind } from '../../harness/history/problem-kind.ts';
+import { isSearchName } from '../../harness/history/external/run-traits.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { GateFinding, Telling } from '../../harness/suite/gate.ts';
 import {
@@ -23,11 +23,11 @@ import {
 /** Tells the failure with this name. Leaves out what the run does not know. */
 export function tellFailure(record: RunRecord, failure: string): Partial<Telling> {
   const { check } = parseName(failure);
-  // A search for races has one story, but each of its findings is a failure of its own.
-  const race = record.results.checks
-    .flatMap(({ checker, problems }) => (checker === RACES ? problems : []))
-    .find((problem) => failureName(RACES, problem) === failure);
-  if (race !== undefined) return { cause: [race.explanation], place: race.place };
+  // A search has one story, but each of its findings is a failure of its own.
+  const finding = record.results.checks
+    .flatMap(({ checker, problems }) => (checker === check && isSearchName(check) ? problems : []))
+    .find((problem) => failureName(check, problem) === failure);
+  if (finding !== undefined) return { cause: [finding.explanation], place: finding.place };
   const story = findStory(record, failure);
   if (story === undefined) return {};
   const { group, problem, cause } = story;

@@ -5,8 +5,7 @@
 import { fromHere, quoted } from '../../harness/base/shell.ts';
 import { printable } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
-import { type ShownSearch, readSearch } from '../races/search.ts';
-import { RACES_SHORTENED_FIRST, listRaceParts } from '../races/terminal.ts';
+import { type RunDescription, describeRun } from '../run-kinds.ts';
 import { toShownRecord } from '../shown-record.ts';
 import { buildStory, describeBrokenClaim, isDebuggable } from '../story.ts';
 import { setupWords, targetWords } from '../words.ts';
@@ -53,8 +52,8 @@ const BRIEF_SHORTENED_FIRST = ['NOT CLAIMED', 'NOT TESTED', 'Run', 'Also', 'Even
 /** The terminal summary of a test, without a line break at its end. Only violated claims can exceed its lines. */
 export function terminalSummary(stored: RunRecord, options: TerminalOptions): string {
   const record = toShownRecord(stored);
-  const search = readSearch(record);
-  if (search !== undefined) return summarizeRaces(record, search, options);
+  const search = describeRun(record);
+  if (search !== undefined) return summarizeSearch(record, search, options);
   const { valid } = record.results;
   const { brief = false, colour, directory } = options;
   const room = roomIn(options);
@@ -79,7 +78,11 @@ export function terminalSummary(stored: RunRecord, options: TerminalOptions): st
   return [...head, ...body, ...foot].join('\n');
 }
 
-function summarizeRaces({ plan, results }: RunRecord, search: ShownSearch, options: TerminalOptions): string {
+function summarizeSearch(
+  { plan, results }: RunRecord,
+  search: RunDescription,
+  options: TerminalOptions,
+): string {
   const { colour, directory } = options;
   const room = roomIn(options);
   const head = headLines(results.valid, wrap(`${targetWords(plan)}: ${search.found}`, room, 2), colour);
@@ -95,9 +98,9 @@ function summarizeRaces({ plan, results }: RunRecord, search: ShownSearch, optio
         ]),
   ];
   const body = fitted(
-    listRaceParts(search, room),
+    search.listTerminalParts(room),
     SCREEN_LINES - head.length - foot.length,
-    RACES_SHORTENED_FIRST,
+    search.shortenedFirst,
   );
   return [...head, ...body, ...foot].join('\n');
 }

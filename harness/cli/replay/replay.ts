@@ -10,26 +10,22 @@ import {
   readStoredRun,
   assertRuntimeSupports,
   defaultReplayRuntime,
+  selectFindings,
 } from '../../explore/replay.ts';
 import { slowDown } from '../../explore/slow-down.ts';
 import { isSameFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import { toFlag } from '../../plan/options.ts';
-import { assertCanRace } from '../../plan/races.ts';
-import {
-  listFindings,
-  narrowToFindings,
-  requireChanges,
-  selectFindings,
-} from '../../run/repro/race-repro.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Share } from '../../run/repro/repro.ts';
 import type { Target } from '../../run/target.ts';
-import { canSimulate, resolveRuntime } from '../../stock/registry.ts';
+import { canSimulate } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import { withWatch } from '../../tasks/common/cluster-steps.ts';
+import { findRunKind } from '../../tasks/common/run-kinds.ts';
 import { verifyDeterminism } from '../../tasks/common/runs.ts';
 import { summaryOptions } from '../../tasks/common/terminal.ts';
 import * as messages from '../../tasks/replay/messages.ts';
@@ -58,20 +54,14 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   const given = parseRuns(options);
   let stored = pickFindings(await readStoredRun(path), options.finding);
   const testbed = await loadStoredTestbed(stored);
-  const { races, variant } = stored.scenario;
-  if (races !== undefined) {
-    const flag = SIMULATOR_ONLY.find((one) => options[one] !== undefined);
-    if (flag !== undefined)
-      throw new UsageError(
-        `${toFlag(flag)} needs the simulator, in which races does not work; the run's report shows the statements`,
-      );
-    assertCanRace(testbed.target, { ...options, variant }, races);
-  }
-  const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {
-    runtime: options.runtime ?? defaultReplayRuntime(stored, testbed),
-    variant,
-    races,
-  });
+  const { plan, repro } = findRunKind(stored.scenario);
+  const flags = { ...options, simulatorFlag: findSimulatorFlag(options) };
+  repro.assertReplayable?.(testbed, stored.scenario, flags);
+  const runtime = await plan.runtime(
+    testbed,
+    stored.scenario,
+    options.runtime ?? defaultReplayRuntime(stored, testbed),
+  );
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
   else if (!findKind(testbed.target).prefersSimulator) {
     assertRuntimeSupports(stored, testbed, runtime);
@@ -80,10 +70,11 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   }
   for (const note of stored.notes) printNote(note);
   if (options.debug === true) return debug(stored, testbed, options);
+  const { isExhaustive, search } = findRunTraits(stored.scenario);
   const times =
     given ??
-    (runtime.simulates || races ? 1 : countRepeats(findFailureRate(stored, runtime.name), realTimes));
-  const run = runtime.simulates ? runSimulated : races ? runRaces : runOnClusters;
+    (runtime.simulates || isExhaustive ? 1 : countRepeats(findFailureRate(stored, runtime.name), realTimes));
+  const run = runtime.simulates ? runSimulated : search ? runSearch : runOnClusters;
   return withWatch({ json: options.json, brief: !options.verbose, runtime }, (watch) =>
     run({ stored, testbed, runtime, times, store: options.out, watch }, options),
   );
@@ -94,12 +85,14 @@ function withRulesOfLinux(stored: StoredRun): StoredRun {
   return { ...stored, scenario: { ...scenario, settings: { ...scenario.settings, rules: 'linux' } } };
 }
 
-/** Of a search for races that has failed, only the findings are repeated. */
+/** Of a search that has failed, only the findings are repeated. */
 function pickFindings(stored: StoredRun, name: string | undefined): StoredRun {
-  const findings = selectFindings(stored.findings, name);
-  if (findings === undefined) return stored;
-  const repro = narrowToFindings(stored, findings);
-  return { ...stored, ...repro, scenario: requireChanges(repro.scenario, findings), requested: undefined };
+  const { repro } = findRunKind(stored.scenario);
+  const findings = selectFindings(stored, name);
+  const narrowed = findings && repro.narrow?.(stored, findings);
+  if (narrowed === undefined) return stored;
+  const scenario = repro.requireTested?.(narrowed.scenario, findings) ?? narrowed.scenario;
+  return { ...stored, ...narrowed, scenario, requested: undefined };
 }
 
 /** A rate was measured for the repro on its runtime, and not for the whole run beside it. */
@@ -107,17 +100,23 @@ function findFailureRate(stored: StoredRun, runtime: string): Share | undefined 
   return stored.file === stored.path && stored.runtime === runtime ? stored.repro?.fails : undefined;
 }
 
+function findSimulatorFlag(options: ReplayOptions): string | undefined {
+  return SIMULATOR_ONLY.filter((name) => options[name] !== undefined)
+    .map(toFlag)
+    .at(0);
+}
+
 function refuseSimulatorFlags(options: ReplayOptions, target: Target): void {
-  const name = SIMULATOR_ONLY.find((one) => options[one] !== undefined);
-  if (name === undefined) return;
+  const flag = findSimulatorFlag(options);
+  if (flag === undefined) return;
   const other = findKind(target).prefersSimulator
     ? `leave out --runtime ${options.runtime}`
     : 'use --runtime sim';
   const change = options.runtime === undefined ? 'add --runtime sim' : other;
   const remedy = canSimulate(target)
     ? change
-    : `this system cannot be simulated, so omit ${toFlag(name)} and read the nodes' logs in the report`;
-  throw new UsageError(`${toFlag(name)} works only in the simulator; ${remedy}`);
+    : `this system cannot be simulated, so omit ${flag} and read the nodes' logs in the report`;
+  throw new UsageError(`${flag} works only in the simulator; ${remedy}`);
 }
 
 async function runSimulated(request: Replay, options: ReplayOptions): Promise<number> {
@@ -187,12 +186,12 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
   return toExitCode(verdicts, error !== undefined, watch.signal);
 }
 
-async function runRaces(request: Replay, { json, verbose }: ReplayOptions): Promise<number> {
+async function runSearch(request: Replay, { json, verbose }: ReplayOptions): Promise<number> {
   const { stored, testbed, runtime, watch } = request;
   assertRuntimeSupports(stored, testbed, runtime);
   const { runs, error } = await replayOnClusters(request, ({ directory, record }, number) => {
     const { plan, results } = withoutSecrets(record);
-    const found = listFindings(record.history) ?? [];
+    const found = findRunTraits(plan).search?.listFindings(record.history) ?? [];
     const findings = (stored.findings ?? []).map(({ key }) => ({
       name: formatName(key),
       reproduced: found.some((finding) => isSameFinding(finding, key)),

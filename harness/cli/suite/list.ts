@@ -1,6 +1,7 @@
 /** `splitbrain suite --list`: the plan of a shard, without running it. */
 import { formatCount, plural, printable } from '../../base/words.ts';
 import { formatDuration } from '../../base/time.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import type { SuitePlan } from '../../tasks/suite/plan.ts';
 
 export function formatPlan({ header, entries }: SuitePlan, json: boolean): string {
@@ -8,7 +9,7 @@ export function formatPlan({ header, entries }: SuitePlan, json: boolean): strin
   const listed = own.map(({ about, kind, isSearched, share, seedAt, runMs }) => ({
     name: about.name,
     runtime: about.runtime,
-    kind: kind !== 'test' ? kind : about.isRaces ? 'races' : isSearched === true ? 'search' : kind,
+    kind: kind !== 'test' ? kind : isSearched === true ? 'search' : findRunTraits(about).name,
     runs: share.count,
     firstSeed: seedAt(share.first),
     runMs: Math.round(runMs),

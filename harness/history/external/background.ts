@@ -7,7 +7,7 @@ import type { Json } from '../../base/json.ts';
 import { ASSERTIONS } from '../assertions.ts';
 import { ANSWER } from '../errors.ts';
 import type { History, Operation } from '../operation.ts';
-import { RACES } from './races.ts';
+import { SEARCH_NAMES } from './run-traits.ts';
 import { CUT } from '../time-up.ts';
 
 /** A job has done its work. The value is that of its `enqueue`. */
@@ -126,8 +126,8 @@ export function isApplicationRun(history: History): boolean {
 /** Entries that share the process `nemesis`, though they say what the system did and not what was done to it. */
 // prettier-ignore
 const OBSERVATIONS = [
-  RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RACES, RESTARTED,
-  CUT, NEW_PROCESS,
+  RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RESTARTED,
+  CUT, NEW_PROCESS, ...SEARCH_NAMES,
 ];
 
 /** Whether the entry belongs to a fault, or to the recovery from it. */

@@ -6,7 +6,7 @@ import { sum } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { plural } from '../../base/words.ts';
 import type { CodePlace } from '../code-place.ts';
-import { type Finding, groupByCause } from '../findings/finding.ts';
+import { type Finding, groupByCause, type KeptFinding } from '../findings/finding.ts';
 import type { FindingKey } from '../findings/key.ts';
 import type { History } from '../operation.ts';
 import type { StatementKind } from './statement.ts';
@@ -188,6 +188,24 @@ export function groupRaces({ findings, strict = false }: Pick<RaceEntry, 'findin
   return groupByCause(races, rank).sort(([a], [b]) => rank(a) - rank(b));
 }
 
+/** Undefined unless the history has a search that has failed. */
+export function listFailingRaces(history: History): KeptFinding[] | undefined {
+  const entry = findRaceEntry(history);
+  if (entry === undefined) return undefined;
+  const failing = groupRaces(entry).flatMap((group) =>
+    group
+      .filter(({ fails }) => fails)
+      .map(({ key, formerKeys, requests, table = group[0].table }) => ({
+        key,
+        formerKeys,
+        requests,
+        // A table that only the race writes, such as one of refunds, stays untouched once the bug is fixed.
+        tables: entry.reached?.filter((reached) => reached === table),
+      })),
+  );
+  return failing.length === 0 ? undefined : failing;
+}
+
 function toKey({ kind, origin }: Pick<Anomaly, 'kind' | 'origin'>): FindingKey {
   return { check: RACES, kind, origin };
 }
@@ -202,4 +220,22 @@ export function listFurtherFaults({ lostReplies = 0, kills = 0 }: RaceReport): s
     ...(lostReplies > 0 ? [plural(lostReplies, 'lost reply', 'lost replies')] : []),
     ...(kills > 0 ? [plural(kills, 'kill')] : []),
   ];
+}
+
+/** The settings in the plan or the scenario of a search for races. */
+export function readRaceSettings({ races }: { readonly races?: RaceSettings }): RaceSettings {
+  if (races === undefined) throw new TypeError('expected the plan of a search for races');
+  return races;
+}
+
+/** Facts such as `races of recorded requests` and `part 1 of 4`. */
+export function describeRaceSettings(settings: RaceSettings): { facts: string[]; budgetMs: number } {
+  const { record, only, part, strict, budgetMs } = settings;
+  const facts = [
+    record === undefined ? 'races' : 'races of recorded requests',
+    ...(only === undefined ? [] : ['selected pairs only']),
+    ...(part === undefined ? [] : [`part ${part.index} of ${part.count}`]),
+    ...(strict === true ? ['warnings fail'] : []),
+  ];
+  return { facts, budgetMs };
 }

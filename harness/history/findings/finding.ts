@@ -12,6 +12,14 @@ export interface Finding {
   readonly cause?: FindingKey | undefined;
 }
 
+/** A finding of a search, as far as its repetition needs it. */
+export interface KeptFinding extends Finding {
+  /** A pair that shows it, or a request whose connection is broken. */
+  readonly requests: readonly string[];
+  /** What those requests must change to test it. Older files lack it. */
+  readonly tables?: readonly string[] | undefined;
+}
+
 /** How often a search has seen a finding, and under which faults. */
 export interface Sightings {
   /** The number of runs that showed it. */

@@ -19,7 +19,7 @@ import type { CheckResult } from '../../store/results.ts';
 interface LoadedRun extends Omit<CheckRequest, 'workload'> {
   readonly history: History;
   readonly target: Target;
-  readonly workload: Workload;
+  readonly workload: Workload | undefined;
   readonly deadline: number;
 }
 
@@ -54,11 +54,14 @@ async function checkAll({ request: serialized, first, timeoutMs }: CheckWork): P
   const history = unpack(readBlocks(blockSizes), entryCount);
   const deadline = performance.now() + timeoutMs;
   const target = await loadTarget(request.targetModule);
-  const workload = findWorkload(target, request.workload);
+  const workload = request.only === undefined ? findWorkload(target, request.workload) : undefined;
   const { standardCheckers } = (await import(request.standardModule)) as {
     standardCheckers: readonly Checker[];
   };
-  const checkers = collectCheckers(target, workload, standardCheckers);
+  const checkers =
+    workload === undefined
+      ? standardCheckers.filter(({ name }) => request.only?.includes(name))
+      : collectCheckers(target, workload, standardCheckers);
   post({ kind: 'plan', checkers: checkers.map(({ name }) => name) });
   // Node.js writes its cache when it exits, but this process is killed.
   flushCompileCache();
@@ -125,7 +128,7 @@ async function check(checker: Checker, work: LoadedRun): Promise<CheckResult> {
   );
   if (result.valid === 'unknown' || (!result.valid && isPrefixClosed(checker))) return result;
   if (read.size > 0) return markUnknown(result, "the nodes' logs are incomplete");
-  const lacksFinal = gaps.includes('history') && workload.finalGenerator !== undefined;
+  const lacksFinal = gaps.includes('history') && workload?.finalGenerator !== undefined;
   return lacksFinal && !result.valid
     ? markUnknown(result, "the workload's final operations are missing")
     : result;

@@ -1,9 +1,7 @@
 /** The checkers of a run. Results and claims name their checker, so each name occurs once. */
 import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
-import { RACES } from '../../history/external/races.ts';
-import { STARTUP } from '../../history/external/startup.ts';
-import { RACES_WORKLOAD, type Target, type Workload, listNodesWithoutClients } from '../target.ts';
+import { type Target, type Workload, listNodesWithoutClients } from '../target.ts';
 
 /**
  * A target's checker replaces its workload's checker of the same name. A standard checker neither replaces one nor is
@@ -14,8 +12,6 @@ export function collectCheckers(
   workload: Pick<Workload, 'checkers'>,
   standard: readonly Checker[] = [],
 ): Checker[] {
-  // The others judge the operations of clients, or take the errors that a search provokes for findings.
-  if (workload === RACES_WORKLOAD) return standard.filter(({ name }) => name === RACES || name === STARTUP);
   const byName = new Map([...workload.checkers, ...(target.checkers ?? [])].map((each) => [each.name, each]));
   for (const checker of standard) {
     const own = byName.get(checker.name) ?? checker;

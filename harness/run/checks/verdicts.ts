@@ -18,6 +18,7 @@ import { type CheckContext, type Problem, type Validity, worst } from '../../his
 import { countOutcomes, type History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
+import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
 import { findCut } from '../../history/time-up.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { rankCheck } from '../../store/headline.ts';
@@ -58,7 +59,8 @@ import type { Target } from '../target.ts';
 export interface Evidence {
   readonly plan: ClaimsRequest['plan'] &
     ServiceRequest['plan'] &
-    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime' | 'races' | 'nodes'> & {
+    RunKindSettings &
+    Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime' | 'nodes'> & {
       /** False if shrinking has removed the final operations. */
       readonly final?: boolean;
     };
@@ -99,13 +101,13 @@ export function judgeRun(evidence: Evidence): Judgement {
   const hadFinalReads = plan.final !== false && stopped === undefined && cut === undefined;
   const checks = hadFinalReads ? evidence.checks.map(requireReadBack) : evidence.checks;
   const workload = target.workloads.find(({ name }) => name === plan.workload);
-  // Claims and service are about clients under faults, and a search for races has neither.
-  const claims = plan.races
-    ? []
-    : judgeClaims({ ...evidence, checks, faults: faults.filter(({ confirmed }) => confirmed) });
-  const { service, doubt: poorService } = plan.races
-    ? NO_CLIENTS
-    : judgeService({ plan, history, faults, mayFail: workload?.mayFail });
+  const { hasClients } = findRunTraits(plan);
+  const claims = hasClients
+    ? judgeClaims({ ...evidence, checks, faults: faults.filter(({ confirmed }) => confirmed) })
+    : [];
+  const { service, doubt: poorService } = hasClients
+    ? judgeService({ plan, history, faults, mayFail: workload?.mayFail })
+    : NO_CLIENTS;
   const targetCheckers = collectCheckers(target, workload ?? { checkers: [] }).map(({ name }) => name);
   const unproven = findUnconfirmedStop(stopped, checks);
   const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
@@ -220,7 +222,8 @@ function explainNothingTested(
   claims: readonly ClaimResult[],
   targetCheckers: readonly string[],
 ): string | undefined {
-  if (plan.races !== undefined) return checks.length > 0 ? undefined : 'the search for races left no report';
+  const { search } = findRunTraits(plan);
+  if (search !== undefined) return checks.length > 0 ? undefined : search.words.noReport;
   const hasClaim =
     claims.length === 0 || claims.some(({ claimed, untested }) => claimed === 'yes' && !untested);
   const ran = checks.filter(({ checker }) => targetCheckers.includes(checker));
@@ -298,8 +301,9 @@ export function summarize(
   const variant = isBroken ? 'broken variant' : 'variant';
   const name =
     plan.variant === undefined ? plan.targetName : `${plan.targetName} (${variant} ${plan.variant})`;
-  if (plan.races !== undefined && results.valid !== 'unknown')
-    return `The search ${results.valid ? 'found no race' : 'found a bug'} in ${name}. ${results.checks[0].summary}`;
+  const words = findRunTraits(plan).search?.words;
+  if (words !== undefined && results.valid !== 'unknown')
+    return `${results.valid ? words.passed : words.failed} in ${name}. ${results.checks[0].summary}`;
   if (results.valid === true) return summarizePass(name, isBroken, results);
   if (results.valid === 'unknown')
     return `The verdict is unknown for ${name}: ${explainUnknown(results, doubts)}`;

@@ -11,7 +11,7 @@ import { readJson } from '../../base/files/json-file.ts';
 import { defined } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
 import { printable } from '../../base/words.ts';
-import { type Finding, decodeFinding, encodeRelated } from '../../history/findings/finding.ts';
+import { decodeFinding, encodeRelated, type KeptFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { isPath } from '../load-target.ts';
 import { targetFrom } from '../checkout.ts';
@@ -37,14 +37,6 @@ export interface Share {
   readonly of: number;
 }
 
-/** A finding of a search for races, as far as its repetition needs it. */
-export interface KeptRace extends Finding {
-  /** A pair that shows it, or a request whose connection is broken. */
-  readonly requests: readonly string[];
-  /** What those requests must change to test it. Older files lack it. */
-  readonly tables?: readonly string[] | undefined;
-}
-
 export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly scenario: Scenario;
   readonly failure: Failure;
@@ -65,8 +57,8 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
     /** In an application: the line that sends the deciding statement. */
     readonly line?: number;
   };
-  /** Of a search for races. The file has their requests in `findings`, and the rest in `details`, both by name. */
-  readonly findings?: readonly KeptRace[] | undefined;
+  /** Of a search. The file has their requests in `findings`, and the rest in `details`, both by name. */
+  readonly findings?: readonly KeptFinding[] | undefined;
   /** In a regression: the name of its failure, and the requirements that the failing run met. */
   readonly kept?: { readonly failure: string; readonly met?: readonly string[] };
   readonly versions: { readonly splitbrain: string; readonly node: string };
@@ -195,10 +187,11 @@ export function repeatOn(runtime = 'sim'): string {
 
 export function reproText(repro: Repro, command = repeatOn(repro.runtime)): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
-  const byName = (pick: (race: KeptRace) => unknown): object | undefined =>
-    repro.findings && Object.fromEntries(repro.findings.map((race) => [formatName(race.key), pick(race)]));
+  const byName = (pick: (finding: KeptFinding) => unknown): object | undefined =>
+    repro.findings &&
+    Object.fromEntries(repro.findings.map((finding) => [formatName(finding.key), pick(finding)]));
   const findings = byName(({ requests }) => requests);
-  const details = byName((race) => ({ tables: race.tables, ...encodeRelated(race) }));
+  const details = byName((finding) => ({ tables: finding.tables, ...encodeRelated(finding) }));
   const { operations, faults, ...rest } = scenario;
   const about = defined({
     repeat: command,

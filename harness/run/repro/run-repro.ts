@@ -15,8 +15,7 @@ import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { familyInLabel } from '../../store/fault-record.ts';
 import { listAdded } from './added-faults.ts';
-import { listFindings, narrowToFindings } from './race-repro.ts';
-import { type Repro, readRepro, repeatOn, reproText, writeRepro } from './repro.ts';
+import { type Repro, readRepro, repeatOn, reproText } from './repro.ts';
 import { toScenario } from './scenario.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
@@ -58,14 +57,6 @@ function findAdded({ scenario, shrunk }: Repro, run: Pick<RunRecord, 'plan' | 'r
     toScenario(run.plan, RUN_FILES.plan).faults.filter(({ plan }) => before.has(plan.family)),
   );
   return shrunk?.finished && after.has(PROGRESS) && !before.has(PROGRESS) ? [...added, PROGRESS] : added;
-}
-
-/** A search for races needs no shrinking for its `repro.json`. Writes nothing if the search has not failed. */
-export function writeRaceRepro(directory: string, plan: RunRecord['plan'], history: History): void {
-  const findings = listFindings(history);
-  if (findings === undefined) return;
-  const scenario = toScenario(plan, RUN_FILES.plan);
-  writeRepro(directory, narrowToFindings({ scenario, runtime: plan.runtime }, findings));
 }
 
 export function withRepro<Run extends RunOutline>(run: Run): Run & Pick<RunRecord, 'repro'> {

@@ -10,6 +10,7 @@ import { waitsIn } from '../../history/recovery.ts';
 import { faultSpans, listRequestedFaults } from '../../history/faults.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
 import { type JsonObject, defined } from '../../base/json.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import { parseSettings, type SimSettings } from '../../simulator/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
 import type { RunFields, TestPlan } from '../../store/results.ts';
@@ -163,7 +164,7 @@ export function toScenario(plan: StoredPlan, file: string, history?: History): S
 
 /** The scenario that repeats a run on real nodes. */
 export function asItRan(scenario: Scenario, history: History): Scenario {
-  if (scenario.races !== undefined) return scenario;
+  if (!findRunTraits(scenario).hasClients) return scenario;
   // A run that never recovered keeps its generator: recorded operations cannot go on until the system recovers.
   const isStuck = waitsIn(history).some(({ value }) => value.stuck !== undefined);
   return isStuck ? scenario : asRecorded(scenario, history);

@@ -3,13 +3,14 @@
  * request. The runner reads workflow commands from both outputs. These go to standard error, so `--json` stays JSON.
  */
 import { relative, resolve } from 'node:path';
-import { readSearch } from '../../../reports/races/search.ts';
+import { describeRun } from '../../../reports/run-kinds.ts';
 import { findCode, buildStory } from '../../../reports/story.ts';
 import { cut, targetWords } from '../../../reports/words.ts';
 import { isOfPackage } from '../../base/stack.ts';
 import { printableLines } from '../../base/words.ts';
 import { placeLines, type CodePlace } from '../../history/code-place.ts';
 import { problemSentence } from '../../history/problem-kind.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 
@@ -32,14 +33,15 @@ export function annotate(annotations: readonly Annotation[]): void {
 }
 
 /**
- * The problem that failed the run, and the one with a place if that is another; of a search for races, each cause.
+ * The problem that failed the run, and the one with a place if that is another; of a search with findings, each cause.
  * None if the run did not fail.
  */
 export function createAnnotations(record: RunRecord): Annotation[] {
   const { plan, results } = record;
   if (results.valid !== false) return [];
-  const title = `${targetWords(plan)}, ${plan.races ? 'races' : `seed ${plan.seed}`}`;
-  const search = plan.races && readSearch(withoutSecrets(record));
+  const { name, hasClients } = findRunTraits(plan);
+  const title = `${targetWords(plan)}, ${hasClients ? `seed ${plan.seed}` : name}`;
+  const search = hasClients ? undefined : describeRun(withoutSecrets(record));
   const story = buildStory(record);
   const problems = search?.problems ?? (story ? [story.problem] : []);
   const code = search ? undefined : story && findCode(story);

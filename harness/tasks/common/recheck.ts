@@ -5,6 +5,7 @@
 import { fatalStack } from '../../history/failure-name.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { leadLines } from '../../history/checker.ts';
 import {
@@ -94,10 +95,12 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
   const { faults, stopped, harnessProblems: problems, gaps = [] } = run.results;
   const targetModule = withParam(targetModuleOf(locateTarget(plan, run.directory), targets), plan.param);
   const target = await loadTarget(targetModule);
+  const { hasClients, search } = findRunTraits(plan);
   const found = await checkRun({
     ...stockTestbed(target, targetModule).modules,
     variant: plan.variant,
-    workload: findWorkload(target, plan.workload).name,
+    workload: hasClients ? findWorkload(target, plan.workload).name : plan.workload,
+    only: search?.checkers,
     history,
     logs: downgradeExpectedErrors(logs, faults, problems),
     faults,

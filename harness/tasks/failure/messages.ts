@@ -7,6 +7,7 @@ import type { ShrinkProgress } from '../../explore/shrink/search.ts';
 import { countPerformed } from '../../explore/shrink/size.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import type { Repro } from '../../run/repro/repro.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import type { Diagnosis } from '../../store/results.ts';
@@ -89,7 +90,7 @@ export function formatKeptSize(
   { scenario, shrunk, runtime }: Omit<Repro, 'versions'>,
   path: string,
 ): string[] {
-  if (scenario.races !== undefined) return [];
+  if (!findRunTraits(scenario).hasClients) return [];
   const operations = shrunk?.operations ?? scenario.operations?.length ?? Infinity;
   const faults = (shrunk ?? scenario).faults.length;
   const isSmall = !isLarge({ operations, faults });

@@ -23,6 +23,7 @@ import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { isRunDirectory } from '../../store/directory.ts';
 import { loadRun } from '../../store/load.ts';
 import { type Watch, prepareRuntime } from '../common/cluster-steps.ts';
+import { findRunKind } from '../common/run-kinds.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { formatInterrupted, formatNothingToShrink, formatNotRepeated } from './messages.ts';
 import { NotRepeated, type ShrunkFailure, loadRepeatedRun, shrinkFailure } from './shrink.ts';
@@ -59,11 +60,8 @@ export async function shrinkStored(
   if (options.budget !== undefined) duration('--budget', options.budget);
   const jobs = parseJobs(options.jobs);
   const stored = await readStoredRun(path);
-  if (stored.scenario.races !== undefined)
-    throw new UsageError(
-      'shrink has nothing to remove from a run of races, whose findings have at most two requests; ' +
-        'use splitbrain replay or splitbrain keep',
-    );
+  const { whyNotShrunk } = findRunKind(stored.scenario).repro;
+  if (whyNotShrunk !== undefined) throw new UsageError(whyNotShrunk);
   const testbed = await loadStoredTestbed(stored);
   const home = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);
   const directory = options.out === undefined ? home : prepareOutDirectory(options.out);

@@ -21,6 +21,7 @@ import type { Testbed } from '../../run/testbed.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { loadRun } from '../../store/load.ts';
 import type { Watch } from '../common/cluster-steps.ts';
+import { findRunKind } from '../common/run-kinds.ts';
 import { runAndStore } from '../common/runs.ts';
 import { failedChecks, keepRepro, updateReports } from '../failure/store.ts';
 import { copyShrunkRun } from '../failure/shrunk-run.ts';
@@ -111,7 +112,8 @@ export async function replayOnClusters(
   let error: HarnessError | undefined;
   try {
     while (runs.length < times && !signal.aborted) {
-      const run = await runAndStore(scenario, testbed, { store, requested, runtime, command }, watch);
+      const options = { store, requested, runtime, command, driver: findRunKind(scenario).createDriver() };
+      const run = await runAndStore(scenario, testbed, options, watch);
       if (watch.signal.aborted) break;
       runs.push({ ...summarize(run.record.results, stored), directory: run.directory });
       onRun(run, runs.length);

@@ -10,6 +10,7 @@ import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import { type Finding, isSameFinding } from '../../history/findings/finding.ts';
 import { parseName } from '../../history/findings/key.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import { readRepro, reproFor, reproText } from '../../run/repro/repro.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -21,8 +22,9 @@ import { isUnchanged } from '../../suite/git.ts';
 import type { BaseLine, JournalWriter } from '../../suite/journal.ts';
 import { type RunPart, readFinding } from '../../suite/split-runs.ts';
 import { withProgress, type Watch } from '../common/cluster-steps.ts';
+import { findRunKind } from '../common/run-kinds.ts';
 import { type BaseSettings, type InBase, launchOnBase, prepareBase } from './base-checkout.ts';
-import type { PlannedEntry } from './entry.ts';
+import type { PlannedEntry } from '../../suite/plan-entry.ts';
 import { LAUNCHER } from './launch.ts';
 import type { SuitePlan } from './plan.ts';
 
@@ -52,7 +54,7 @@ export async function tryOnBase(
   const groups = groupFailures(header, runs, journal.lines).filter(
     ({ blocks, entry, failure, runs: [run] }) => {
       const { about } = entries[entry];
-      const mayFindOthers = about.runtime === 'sim' || about.isRaces === true;
+      const mayFindOthers = about.runtime === 'sim' || findRunTraits(about).isExhaustive;
       return (
         blocks && (about.kind === 'test' || (mayFindOthers && !isKept(about, readFinding(run, failure))))
       );
@@ -143,7 +145,7 @@ async function tryRun(
     );
     if (includesFinding(seen, wanted)) break;
     // A search that could not try its pairs does not show that the failure is new.
-    if (entry.about.isRaces === true && made?.results.valid === 'unknown')
+    if (findRunTraits(entry.about).isExhaustive && made?.results.valid === 'unknown')
       throw new HarnessError(made.results.summary.replace(/\.$/, ''));
   }
   return seen;
@@ -156,18 +158,14 @@ function listRepeatCommands(
   request: BaseRequest,
 ): string[][] {
   if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
-  const own = entry.createScenario(seed);
-  if (own.races !== undefined) {
-    // Only the pairs of this finding are tried. A failure without pairs, such as a failed start, needs the whole part.
-    const { part: _part, mustChange: _mustChange, ...settings } = own.races;
-    const only = findings?.[failures[0]].pairs ?? [];
-    const scenario = only.length === 0 ? own : { ...own, races: { ...settings, only } };
-    return [['replay', writeBaseRepro(scenario, request), `--runtime=${entry.about.runtime}`]];
-  }
+  const planned = entry.createScenario(seed);
+  const narrowed = findRunKind(planned).suite?.narrowForBase(planned, findings?.[failures[0]].pairs ?? []);
+  if (narrowed !== undefined)
+    return [['replay', writeBaseRepro(narrowed, request), `--runtime=${entry.about.runtime}`]];
   const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);
   const repro = existsSync(file) ? readRepro(file) : undefined;
   const shrunk = repro?.shrunk === undefined ? [] : [repro.scenario];
-  const scenarios = finding?.seed === seed && repro !== undefined ? [repro.scenario] : [own, ...shrunk];
+  const scenarios = finding?.seed === seed && repro !== undefined ? [repro.scenario] : [planned, ...shrunk];
   return scenarios.map((scenario) => ['replay', writeBaseRepro(scenario, request), '--runtime=sim']);
 }
 

@@ -17,7 +17,7 @@ import { followUp } from '../failure/follow-up.ts';
 import { storeFailure } from '../failure/store.ts';
 import { type FailureSummary, summarizeFailure } from '../failure/summary.ts';
 import { followUpFindings } from '../failure/findings.ts';
-import type { PlannedEntry } from './entry.ts';
+import type { PlannedEntry } from '../../suite/plan-entry.ts';
 import { inStore } from './lines.ts';
 import { linkLatest } from '../../store/directory.ts';
 

@@ -3,13 +3,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { inspect } from 'node:util';
 import { UsageError } from '../../base/errors.ts';
-import { defined } from '../../base/json.ts';
-import { hidePasswords } from '../../base/passwords.ts';
+import { selectFindings, type StoredRun, readStoredRun } from '../../explore/replay.ts';
 import { formatName } from '../../history/findings/key.ts';
-import { narrowToFindings, selectFindings } from '../../run/repro/race-repro.ts';
 import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
-import { type StoredRun, readStoredRun } from '../../explore/replay.ts';
 import { type Repro, nameSimulator, reproFor, reproText } from '../../run/repro/repro.ts';
 import { createPatientClock } from '../../explore/shrink/clock.ts';
 import { failsAlike } from '../../explore/shrink/search.ts';
@@ -19,8 +16,10 @@ import { writeRunFile } from '../../base/files/run-file.ts';
 import { makeDirectory } from '../../store/directory.ts';
 import { hasConfig } from '../../suite/config-shape.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
+import type { KeptRepro } from '../../suite/run-kind.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
+import { findRunKind } from '../common/run-kinds.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { formatKeptSize, runtimeFlag } from '../failure/messages.ts';
 import { loadRepeatedRun, shrinkFailure } from '../failure/shrink.ts';
@@ -38,12 +37,10 @@ export interface KeepOptions {
   readonly budget?: string;
 }
 
-type Kept = Omit<Repro, 'versions'>;
-
 /** The most characters of a failure in the name of a file. */
 const NAME_MAX = 100;
 
-/** Returns what to tell the user. Only a search for races gives several regressions: one for each finding. */
+/** Returns what to tell the user. A run with findings gives a regression for each. */
 export async function keepRegression(path: string, options: KeepOptions, watch: Watch): Promise<string> {
   const budget = {
     ms: duration('--budget', options.budget ?? SHRINK_BUDGET.simulated),
@@ -55,7 +52,7 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
   const directory = regressionsDirectory(source ?? { config: { tests: [] }, home: '.' });
   const stored = await readStoredRun(path);
   const testbed = await loadStoredTestbed(stored);
-  const all = splitRaces(stored, options) ?? [await shrinkIfSimulated(stored, testbed, budget, watch)];
+  const all = splitFindings(stored, options) ?? [await shrinkIfSimulated(stored, testbed, budget, watch)];
   const messages = all.map((kept) => {
     const file = writeRegression(directory, reproFor(directory, kept), testbed.target.name, options.name);
     const commit = `Commit it:\n  git add ${quoted(file)}`;
@@ -68,18 +65,16 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
   return [...messages, ...(source === undefined ? [suggestConfig(all[0])] : [])].join('\n');
 }
 
-function formatReplay(file: string, { runtime }: Kept): string {
+function formatReplay(file: string, { runtime }: KeptRepro): string {
   return `npx splitbrain replay ${quoted(file)}${runtimeFlag(runtime)}`;
 }
 
 /** The smallest configuration whose suite runs the regression. */
-function suggestConfig({ scenario: { target, races }, runtime = 'sim' }: Kept): string {
-  const { record, tests, migrate, database } = races ?? {};
+function suggestConfig(kept: KeptRepro): string {
+  const { target } = kept.scenario;
   const test = {
     target: isPath(target) ? `./${relative('', target)}` : target,
-    ...(races === undefined
-      ? { runtime }
-      : { races: (record ?? tests) === undefined || defined({ record, tests, migrate, database }) }),
+    ...findRunKind(kept.scenario).repro.suggestEntry(kept),
   };
   return [
     '`npx splitbrain suite` runs all regressions, once there is a splitbrain.config.ts such as:',
@@ -100,28 +95,19 @@ function writeRegression(directory: string, repro: Repro, target: string, given:
   return file;
 }
 
-/** A regression for each finding. Undefined unless the run is a search for races that has some. */
-function splitRaces(stored: StoredRun, options: KeepOptions): Kept[] | undefined {
-  const { record, tests, migrate } = stored.scenario.races ?? {};
-  if (record === true)
-    throw new UsageError(
-      "a suite cannot repeat the requests that a person has sent; write them into the target's requests, or into " +
-        "a test for --record '<command>', and keep that run",
-    );
-  for (const [flag, command] of Object.entries({ record, tests, migrate }))
-    if (command !== undefined && hidePasswords(command) !== command)
-      throw new UsageError(
-        `the command of --${flag} has a secret, which the regression would publish; ` +
-          'put the secret into the environment, and keep a run of the command without it',
-      );
-  const selected = selectFindings(stored.findings, options.finding);
-  if (selected === undefined) return undefined;
+/** A regression for each finding. Undefined unless the run is a search that has some. */
+function splitFindings(stored: StoredRun, options: KeepOptions): KeptRepro[] | undefined {
+  const { repro } = findRunKind(stored.scenario);
+  repro.assertKeepable?.(stored.scenario);
+  const { narrow } = repro;
+  const selected = selectFindings(stored, options.finding);
+  if (selected === undefined || narrow === undefined) return undefined;
   if (selected.length > 1 && options.name !== undefined)
     throw new UsageError(
       `--name: each finding gets a file; pick one with --finding ${quoted(formatName(selected[0].key))}`,
     );
   return selected.map((finding) => ({
-    ...narrowToFindings(stored, [finding]),
+    ...narrow(stored, [finding]),
     kept: { failure: formatName(finding.key) },
   }));
 }
@@ -132,14 +118,14 @@ async function shrinkIfSimulated(
   testbed: Testbed,
   budget: { readonly ms: number; readonly isDefault: boolean },
   watch: Watch,
-): Promise<Kept> {
+): Promise<KeptRepro> {
   const { scenario, failure, repro, runtime } = stored;
   if (failure === undefined)
     throw new UsageError(
       `${fromHere(stored.path)} did not fail; name the directory or the repro.json of a failure`,
     );
   const simulator = nameSimulator(testbed.target);
-  const given: Kept = repro?.shrunk
+  const given: KeptRepro = repro?.shrunk
     ? repro
     : { scenario, failure, runtime: runtime === 'sim' ? simulator : runtime };
   const symptoms = stored.results && symptomsOf(stored.results);
@@ -168,9 +154,9 @@ async function shrinkIfSimulated(
 
 /** Notes which failure the regression guards against, and which of its faults and operations took effect. */
 function noteEvidence(
-  repro: Kept,
+  repro: KeptRepro,
   { symptoms, shown }: { readonly symptoms?: Symptoms | undefined; readonly shown?: Shown | undefined },
-): Kept {
+): KeptRepro {
   // A run that ended its process is guarded by the name of its check.
   if (symptoms === undefined || isFatal(repro.failure.kind)) return repro;
   const kept = { failure: symptoms.names[0] };

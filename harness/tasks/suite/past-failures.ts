@@ -6,7 +6,7 @@ import type { Place } from '../../suite/config-shape.ts';
 import type { SuiteConfig } from '../../suite/config.ts';
 import { findFaultTypo } from '../../suite/fault-typos.ts';
 import type { ShardPlan } from '../../suite/journal.ts';
-import { type PlannedEntry, resolveTarget } from './entry.ts';
+import { type PlannedEntry, resolveTarget } from '../../suite/plan-entry.ts';
 
 interface Source {
   readonly config: SuiteConfig;

@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import { isPath } from '../../run/load-target.ts';
 import { fromHere } from '../../base/shell.ts';
 import { entriesOf as filesIn } from '../../store/list.ts';
@@ -22,13 +23,12 @@ import { rewriteForFields } from '../../plan/options.ts';
 import { duration } from '../../plan/values.ts';
 import {
   type PlannedEntry,
-  planEntry,
   plannedFaults,
   toJournalRequirements,
   resolveTarget,
-} from './entry.ts';
+} from '../../suite/plan-entry.ts';
+import { planByKind } from '../common/run-kinds.ts';
 import { checkKnownFaults, goPastFailures, matchKnownFailures, withKnown } from './past-failures.ts';
-import { isRaceEntry, planRaceEntry } from './races.ts';
 import { findRegressions, planRegression } from './regressions.ts';
 
 export interface SuiteSource {
@@ -185,13 +185,9 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
       places.set(name, index);
       const files = [resolveTarget(home, target), schedule && resolve(home, schedule)].map(readSource);
       const plan: Candidate['plan'] = (seed, { count }) =>
-        isRaceEntry(entry, home)
-          .then((isRaces) =>
-            isRaces ? planRaceEntry(entry, test, home, count) : planEntry(entry, home, seed),
-          )
-          .catch((error: unknown) => {
-            throw rewriteForFields(error, (field) => at([field]));
-          });
+        planByKind({ entry, test, home, seed, shards: count }).catch((error: unknown) => {
+          throw rewriteForFields(error, (field) => at([field]));
+        });
       return { name, content: [entry, files], plan };
     });
   });
@@ -207,8 +203,9 @@ async function choose(
     if (grep?.test(name) === false || only?.has(name) === false) continue;
     const entry = await plan(seed, shard);
     if (runtime !== undefined && entry.about.runtime !== runtime) continue;
-    // All parts of a search for races are repeated, because a change may move a pair into another part.
-    const seeds = entry.about.kind === 'test' && !entry.about.isRaces ? (only?.get(name) ?? []) : [];
+    // All parts of an exhaustive search are repeated, because a change may move a pair into another part.
+    const repeatsSeeds = entry.about.kind === 'test' && !findRunTraits(entry.about).isExhaustive;
+    const seeds = repeatsSeeds ? (only?.get(name) ?? []) : [];
     // A repetition of some seeds can show only the faults of those seeds.
     const planned = seeds.map((one) => entry.createScenario && plannedFaults(entry.createScenario(one)));
     const requires = entry.about.requires?.filter((one) =>

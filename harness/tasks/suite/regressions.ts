@@ -1,6 +1,7 @@
 /** Finds the regressions of a suite, and turns each into runs: its replay, and then its neighbours. */
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
@@ -9,15 +10,19 @@ import { regressionRequirements } from '../../explore/regression/regression.ts';
 import { readStoredRun } from '../../explore/replay.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory, makeDirectory } from '../../store/directory.ts';
-import { resolveRuntime } from '../../stock/registry.ts';
-import { type PlannedEntry, describeTarget, estimateRunMs, toJournalRequirements } from './entry.ts';
+import {
+  type PlannedEntry,
+  describeTarget,
+  estimateRunMs,
+  toJournalRequirements,
+} from '../../suite/plan-entry.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import { parseName } from '../../history/findings/key.ts';
-import { requireChanges } from '../../run/repro/race-repro.ts';
 import { countRepeats } from '../../run/repro/recipe.ts';
 import { reproFor, reproText } from '../../run/repro/repro.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
+import { findRunKind } from '../common/run-kinds.ts';
 
 /** A failure on real nodes does not show every time, and each run there takes seconds. */
 const REAL_RUNS = { replays: 3, neighbours: 2 };
@@ -48,16 +53,17 @@ function listDirectory(directory: string): string[] {
 /** Throws a UsageError that names the file if it is not a repro, or if its target has changed. */
 export async function planRegression(file: string, name: string): Promise<PlannedEntry> {
   const stored = await readStoredRun(file);
+  const { plan, repro } = findRunKind(stored.scenario);
   // The suite's present list of known failures replaces the one with which the failure was found.
-  const { known: _known, ...scenario } = requireChanges(stored.scenario, stored.findings);
+  const { known: _known, ...scenario } =
+    repro.requireTested?.(stored.scenario, stored.findings) ?? stored.scenario;
   const testbed = await loadStoredTestbed(stored);
-  const choice = { runtime: stored.runtime, variant: scenario.variant, races: scenario.races };
-  const { name: runtime } = await resolveRuntime(testbed.target, testbed.modules.targetModule, choice, 'sim');
+  const { name: runtime } = await plan.runtime(testbed, scenario, stored.runtime, 'sim');
   const isSimulated = runtime === 'sim';
   const words = ['replay', relative('', file), ...(isSimulated ? [] : ['--runtime', runtime])];
-  // A search for races tries all schedules of its pair, and doubts by itself whatever keeps it from doing so.
-  const isRaces = scenario.races !== undefined;
-  const { replays, neighbours } = isRaces
+  // An exhaustive search needs one run and no requirements, because it says by itself what it could not try.
+  const { isExhaustive, mark } = findRunTraits(scenario);
+  const { replays, neighbours } = isExhaustive
     ? { replays: 1, neighbours: 0 }
     : isSimulated
       ? { replays: 1, neighbours: countNeighbours(scenario) }
@@ -71,8 +77,8 @@ export async function planRegression(file: string, name: string): Promise<Planne
   return {
     about: {
       ...describeTarget(scenario.target, testbed, scenario.variant),
-      ...toJournalRequirements(isRaces ? [] : regressionRequirements({ ...stored.repro, scenario })),
-      ...(isRaces && { isRaces }),
+      ...toJournalRequirements(isExhaustive ? [] : regressionRequirements({ ...stored.repro, scenario })),
+      ...mark,
       name,
       kind: 'regression',
       runtime,
@@ -81,7 +87,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
     },
     testbed,
     runs: replays + neighbours,
-    runMs: estimateRunMs(runtime, isRaces ? 0 : scenario.timeLimitMs) + 1,
+    runMs: estimateRunMs(runtime, isExhaustive ? 0 : scenario.timeLimitMs) + 1,
     seedAt: (run) => (run < replays ? scenario.seed : `${scenario.seed}-${run - replays + 1}`),
     createScenario,
     words: () => words,

@@ -20,6 +20,7 @@ import { RunQueue, type QueuedRun } from '../../suite/queue.ts';
 import { createSplitter } from '../../suite/split-runs.ts';
 import { formatDuration } from '../../base/time.ts';
 import type { Watch } from '../common/cluster-steps.ts';
+import { findRunKind } from '../common/run-kinds.ts';
 import { keepRepro } from '../failure/store.ts';
 import type { BaseSettings } from './base-checkout.ts';
 import { tryOnBase } from './base.ts';
@@ -27,7 +28,6 @@ import { type FirstFailure, followUpFirstFailures, journalFindings } from './fai
 import { launch } from './launch.ts';
 import { type RunFacts, inStore, launchedFacts, simulatedFacts, troubleFacts } from './lines.ts';
 import type { SuitePlan } from './plan.ts';
-import { readRaceFacts, withinBudget } from './races.ts';
 import { writeReplay } from './regressions.ts';
 
 /** The budget is spent by then, so only this many of an entry's remaining runs are asked for their faults. */
@@ -197,17 +197,17 @@ class ShardRun {
     const drawn = entry.createScenario?.(seed);
     const scenario = drawn && (triage?.steer(drawn) ?? drawn);
     if (scenario === undefined || about.runtime !== 'sim') {
+      const suite = scenario && findRunKind(scenario).suite;
       const listWords = (): string[] =>
         scenario !== undefined && about.kind === 'regression'
-          ? writeReplay(withinBudget(scenario, this.#leftMs), about, store)
+          ? writeReplay(suite?.limitTime(scenario, this.#leftMs) ?? scenario, about, store)
           : entry.words(seed, this.#leftMs);
       const start = (): ReturnType<typeof launch> =>
         launch(listWords(), { store, known, signal: watch.signal });
-      // A project's tests may have fixed ports and files.
-      const launched = await (scenario?.races?.tests === undefined ? start() : this.#inTurn(start));
+      const launched = await (scenario && suite?.needsTurns(scenario) ? this.#inTurn(start) : start());
       const facts = launchedFacts(about, launched, store);
-      const hasFindings = about.isRaces === true && launched.run?.results.valid === false;
-      return hasFindings ? { ...facts, ...(await readRaceFacts(launched.run.directory)) } : facts;
+      const hasFailed = launched.run?.results.valid === false;
+      return hasFailed ? { ...facts, ...(await suite?.readFailure(launched.run.directory)) } : facts;
     }
     const evaluator = simulators.get(entry.testbed.modules, entry.extras?.counted !== undefined);
     const outcome = await evaluator.evaluate(scenario, entry.extras);

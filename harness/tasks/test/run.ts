@@ -5,6 +5,7 @@ import { fromHere } from '../../base/shell.ts';
 import { writtenAssertions } from '../../explore/coverage/program.ts';
 import { type Assertion, Tally, assertedIn } from '../../explore/coverage/tally.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
+import { findRunTraits } from '../../history/external/run-traits.ts';
 import type { WrittenRun } from '../../run/write-run.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Validity } from '../../history/checker.ts';
@@ -80,17 +81,16 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
 
 /** Makes the run with this seed, and follows up a failure. */
 export async function runOnce(
-  { testbed, runtime, requested, values, createScenario, command, invocation, begunMs }: PlannedTest,
+  { testbed, runtime, requested, values, createScenario, command, invocation, driver }: PlannedTest,
   seed: string,
   { store, shrinkMs }: RunSettings,
   watch: Watch,
 ): Promise<WrittenRun> {
   const scenario = createScenario(seed);
-  const options = { store, runtime, requested, invocation, begunMs, checkLimitMs: values.checkLimit };
+  const options = { store, runtime, requested, invocation, driver, checkLimitMs: values.checkLimit };
   const run = await runAndStore(scenario, testbed, { ...options, command: command(seed) }, watch);
   const failure = findDecidingCheck(run.record.results, false);
-  // A search for races has repeated its findings, and a pair of requests is minimal.
-  if (failure === undefined || watch.signal.aborted || scenario.races !== undefined) return run;
+  if (failure === undefined || watch.signal.aborted || !findRunTraits(scenario).hasClients) return run;
   const stored = { ...run, scenario, failure };
   const quick = findKind(testbed.target).isCostly ? QUICK_COSTLY : QUICK;
   const budget =

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { placeRoles } from '../../../../harness/external/roles.ts';
-import { loadRaceSubject } from '../../../../harness/plan/races.ts';
+import { loadRaceSubject } from '../../../../harness/races/kind/plan.ts';
 import { Habits } from '../../../../harness/races/habits.ts';
 import { Noise } from '../../../../harness/races/judge/noise.ts';
 import { Points } from '../../../../harness/races/points.ts';

@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
+import { selectFindings } from '../../../../../harness/explore/replay.ts';
+import { listFailingRaces } from '../../../../../harness/history/external/races.ts';
 import { decodeFinding } from '../../../../../harness/history/findings/finding.ts';
 import { formatName } from '../../../../../harness/history/findings/key.ts';
-import {
-  findUnchanged,
-  listFindings,
-  narrowToFindings,
-  requireChanges,
-  selectFindings,
-} from '../../../../../harness/run/repro/race-repro.ts';
+import { findUnchanged, narrowToFindings, requireChanges } from '../../../../../harness/races/kind/repro.ts';
 import { readRepro, writeRepro } from '../../../../../harness/run/repro/repro.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { racesRecord, sampleFinding } from '../../../reports/races/sample.ts';
@@ -19,7 +15,7 @@ const [PAID, LOST, PARTS] = [
 ];
 const kept = (name, requests = ['pay', 'pay']) => ({ ...decodeFinding(name), requests });
 const FINDINGS = [kept(PAID), kept(LOST), kept(PARTS, ['cancel'])];
-const select = (findings, name) => selectFindings(findings, name).map(({ key }) => formatName(key));
+const select = (findings, name) => selectFindings({ findings }, name).map(({ key }) => formatName(key));
 const listDoubts = (findings, reached) =>
   findUnchanged(requireChanges({ races: {} }, findings).races, { reached });
 
@@ -35,8 +31,8 @@ describe('the repro of a search for races', () => {
   it('should pick a finding by its name, and list the names otherwise', () => {
     for (const name of [LOST, 'lost update [stock.n]', 'lost update'])
       assert.deepEqual(select(FINDINGS, name), [LOST]);
-    assert.throws(() => selectFindings(FINDINGS, 'lost'), /no finding "lost".*"races: partial commit"/);
-    assert.throws(() => selectFindings(undefined, LOST), /--finding: this run has no finding/);
+    assert.throws(() => select(FINDINGS, 'lost'), /no finding "lost".*"races: partial commit"/);
+    assert.throws(() => select(undefined, LOST), /--finding: this run has no finding/);
   });
 
   it("should keep a finding's former names in its file, and the table that the serial orders change", () => {
@@ -46,7 +42,7 @@ describe('the repro of a search for races', () => {
       sampleFinding({ kind: 'violated invariant', origin: 'paid once', cause: sampleFinding() }),
       sampleFinding({ origin: 'refund', table: 'refund' }),
     ];
-    const found = listFindings(racesRecord(false, { findings, reached: ['payment'] }).history);
+    const found = listFailingRaces(racesRecord(false, { findings, reached: ['payment'] }).history);
     const stored = readRepro(`${ROOT}/test/fixtures/stored/races/repro.json`);
     const { path, remove } = temporaryDirectory();
     try {

@@ -4,25 +4,25 @@
  */
 import { createHash } from 'node:crypto';
 import { relative, resolve } from 'node:path';
-import { UsageError } from '../../base/errors.ts';
-import { defined } from '../../base/json.ts';
-import { requiredOf, scanTarget, writtenAssertions } from '../../explore/coverage/program.ts';
-import type { Extras } from '../../explore/evaluate/evaluate.ts';
-import { dropUnplannedAttack, hasFirstAttacks } from '../../explore/attacks.ts';
-import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Testbed } from '../../run/testbed.ts';
-import { targetFrom } from '../../run/checkout.ts';
-import { findKind } from '../../run/kind.ts';
-import { isPath } from '../../run/load-target.ts';
-import { ANY_FAULT, FAILOVER, type Requirement, isFault, metByPlan } from '../../run/checks/requirements.ts';
-import type { Entry } from '../../suite/entries.ts';
-import type { JournalEntry } from '../../suite/journal.ts';
-import { OPTION_ROWS, type RunOptions, hasFlag, toArguments } from '../../plan/options.ts';
-import { type Runs, type Subject, loadSubject, requireSimulator } from '../../plan/plan.ts';
-import { planSearch } from '../../plan/search.ts';
-import { planTest } from '../../plan/test.ts';
-import { duration, seedAfter } from '../../plan/values.ts';
+import { UsageError } from '../base/errors.ts';
+import { defined } from '../base/json.ts';
+import { requiredOf, scanTarget, writtenAssertions } from '../explore/coverage/program.ts';
+import type { Extras } from '../explore/evaluate/evaluate.ts';
+import { dropUnplannedAttack, hasFirstAttacks } from '../explore/attacks.ts';
+import { listPlannedKinds } from '../explore/findings/scenarios.ts';
+import type { Scenario } from '../run/repro/scenario.ts';
+import type { Testbed } from '../run/testbed.ts';
+import { targetFrom } from '../run/checkout.ts';
+import { findKind } from '../run/kind.ts';
+import { isPath } from '../run/load-target.ts';
+import { ANY_FAULT, FAILOVER, type Requirement, isFault, metByPlan } from '../run/checks/requirements.ts';
+import type { Entry } from './entries.ts';
+import type { JournalEntry } from './journal.ts';
+import { OPTION_ROWS, type RunOptions, hasFlag, toArguments } from '../plan/options.ts';
+import { type Runs, type Subject, loadSubject, requireSimulator } from '../plan/plan.ts';
+import { planSearch } from '../plan/search.ts';
+import { planTest } from '../plan/test.ts';
+import { duration, seedAfter } from '../plan/values.ts';
 
 export interface PlannedEntry {
   readonly about: JournalEntry;

@@ -1,12 +1,20 @@
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
-import { app, defineTarget, httpMock, mysql, postgres, running, service } from '../../../../harness/index.ts';
-import { assertCanRace, planRaces } from '../../../../harness/plan/races.ts';
-import { planTest } from '../../../../harness/plan/test.ts';
-import { requireTarget } from '../../../../harness/run/load-target.ts';
-import { parseScenario } from '../../../../harness/run/repro/scenario.ts';
-import { stockTestbed } from '../../../../harness/stock/testbed.ts';
-import { register } from '../../../../targets/workloads/index.ts';
+import {
+  app,
+  defineTarget,
+  httpMock,
+  mysql,
+  postgres,
+  running,
+  service,
+} from '../../../../../harness/index.ts';
+import { assertCanRace, planRaces } from '../../../../../harness/races/kind/plan.ts';
+import { planTest } from '../../../../../harness/plan/test.ts';
+import { requireTarget } from '../../../../../harness/run/load-target.ts';
+import { parseScenario } from '../../../../../harness/run/repro/scenario.ts';
+import { stockTestbed } from '../../../../../harness/stock/testbed.ts';
+import { register } from '../../../../../targets/workloads/index.ts';
 
 const SEARCH = { budgetMs: 60_000 };
 const RUNTIME = { name: 'process', nodes: ['db', 'app'], services: ['db'], abilities: new Map() };

@@ -1,5 +1,5 @@
 /**
- * The time with the cluster in a run of `splitbrain races`, in place of drive.ts. The search (harness/races) sends the
+ * The time with the cluster in a run of `splitbrain races`, in place of clients and nemesis. The search sends the
  * requests. The history gets only the users' credentials, which reports must know to hide them, and the report.
  */
 import { existsSync } from 'node:fs';
@@ -11,28 +11,24 @@ import { type Json, defined } from '../../base/json.ts';
 import { hideInTexts } from '../../base/passwords.ts';
 import { quoted } from '../../base/shell.ts';
 import { fromNow, sleep } from '../../base/time.ts';
-import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
 import { CREDENTIALS, SERVICES } from '../../history/external/background.ts';
-import { RACES, type RaceFinding, type RaceReport, type RaceSettings } from '../../history/external/races.ts';
+import {
+  RACES,
+  type RaceFinding,
+  type RaceReport,
+  type RaceSettings,
+  readRaceSettings,
+} from '../../history/external/races.ts';
 import type { Recorder } from '../../history/recorder.ts';
+import { createEmptyOutcome, type DriveOutcome } from '../../run/drive/request.ts';
+import type { Driver, StartedRun } from '../../run/run.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
-import { assertHealthy } from '../cluster-health.ts';
-import type { DriveOutcome, RunSetup } from './request.ts';
-import { findUnchanged } from '../repro/race-repro.ts';
-import type { RunLog } from '../run-log.ts';
-import { listDataInvariants } from '../target.ts';
-import { findServiceUse } from '../application/background.ts';
-
-export interface RaceRun extends Pick<RunSetup, 'plan' | 'target' | 'signal'> {
-  readonly settings: RaceSettings;
-  readonly targetModule: string;
-  readonly runtime: Runtime;
-  readonly clusterPlan: ClusterPlan;
-  readonly log: RunLog;
-  /** When the budget began, by `performance.now()`. */
-  readonly begunMs: number;
-}
+import { assertHealthy } from '../../run/cluster-health.ts';
+import { findUnchanged, writeRaceRepro } from './repro.ts';
+import { listDataInvariants } from '../../run/target.ts';
+import { findServiceUse } from '../../run/application/background.ts';
 
 /** A log without a terminal gets no routine lines, so one of them stays this often. */
 const PROGRESS_MS = 60_000;
@@ -40,9 +36,24 @@ const PROGRESS_MS = 60_000;
 const WIND_UP_MS = 2000;
 const NOTHING_TRIED = { requests: [], pairs: [], breaks: 0, noise: [], notes: [] };
 
-export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome> {
-  const { plan, target, settings, log } = run;
-  const { searchRaces } = await import('../../races/search.ts');
+/** @param begunMs when the budget began, by `performance.now()` */
+export function createRaceDriver(begunMs: number): Driver {
+  return {
+    needs: { tracesOrigins: true },
+    drive: (run, cluster, recorder) => driveRaces(run, cluster, recorder, begunMs),
+    writeRepro: writeRaceRepro,
+  };
+}
+
+async function driveRaces(
+  run: StartedRun,
+  cluster: Cluster,
+  recorder: Recorder,
+  begunMs: number,
+): Promise<DriveOutcome> {
+  const { plan, target, log } = run;
+  const settings = readRaceSettings(plan);
+  const { searchRaces } = await import('../search.ts');
   const time = fromNow(cluster.time);
   const startedMs = cluster.time.wall();
   log.note({ startedMs });
@@ -80,8 +91,8 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
       requests: target.requests,
       invariants: listDataInvariants(target),
       ignore: target.ignore,
-      settings: withRecordingDirectory(run),
-      begunMs: run.begunMs,
+      settings: withRecordingDirectory(settings, run),
+      begunMs,
       timeoutMs: plan.operationTimeoutMs,
       directory: run.clusterPlan.directory,
       signal: run.signal,
@@ -108,7 +119,7 @@ export async function driveRaces(run: RaceRun, cluster: Cluster, recorder: Recor
     await Promise.allSettled(freshWork);
   }
   record(SERVICES, (await findServiceUse(cluster.system?.application)) ?? {});
-  return { startedMs, faults: [], happened: [], problems: [], notes: cluster.notes ?? [], keyPrefix: '' };
+  return { ...createEmptyOutcome(startedMs), notes: cluster.notes ?? [] };
 }
 
 /** An interruption cannot wait for a long statement, or for the target's code. Stopping the cluster ends those. */
@@ -123,7 +134,7 @@ async function unlessStuck<T>(work: Promise<T>, signal: AbortSignal): Promise<T>
 }
 
 /** The command that sends the requests runs where it first ran, wherever its run is repeated from. */
-function withRecordingDirectory({ settings, plan, targetModule }: RaceRun): RaceSettings {
+function withRecordingDirectory(settings: RaceSettings, { plan, targetModule }: StartedRun): RaceSettings {
   const field = settings.tests === undefined ? 'record' : 'tests';
   const command = settings[field];
   if (typeof command !== 'string' || plan.recordedIn === undefined) return settings;
@@ -138,7 +149,7 @@ function withRecordingDirectory({ settings, plan, targetModule }: RaceRun): Race
 }
 
 async function withFreshCluster<T>(
-  { runtime, clusterPlan, signal, log }: RaceRun,
+  { runtime, clusterPlan, signal, log }: StartedRun,
   number: number,
   work: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {

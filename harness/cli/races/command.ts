@@ -1,18 +1,19 @@
-/** `splitbrain races`: finds the races of an application. plan/races.ts plans the run, which is made like a test's. */
+/** `splitbrain races`: finds the races of an application. races/kind plans the run, which is made like a test's. */
 import { existsSync } from 'node:fs';
 import { Command } from 'commander';
-import { UsageError } from '../base/errors.ts';
-import { defined } from '../base/json.ts';
-import { quoted } from '../base/shell.ts';
-import type { RaceSettings } from '../history/external/races.ts';
-import { DEFAULT_RACES_BUDGET, loadRaceSubject, planRaces } from '../plan/races.ts';
-import { duration } from '../plan/values.ts';
-import { parseShard } from '../suite/shards.ts';
-import { adaptToSuite } from '../tasks/common/suite-run.ts';
-import { addRunOptions } from './common/options.ts';
-import { collect } from './common/repeatable.ts';
-import { verboseOption } from './common/verbose.ts';
-import { type TestOptions, runAndPrint } from './test.ts';
+import { UsageError } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
+import { quoted } from '../../base/shell.ts';
+import type { RaceSettings } from '../../history/external/races.ts';
+import { loadRaceSubject, planRaces } from '../../races/kind/plan.ts';
+import { duration } from '../../plan/values.ts';
+import { DEFAULT_RACES_BUDGET } from '../../suite/config.ts';
+import { parseShard } from '../../suite/shards.ts';
+import { adaptToSuite } from '../../tasks/common/suite-run.ts';
+import { addRunOptions } from '../common/options.ts';
+import { collect } from '../common/repeatable.ts';
+import { verboseOption } from '../common/verbose.ts';
+import { type TestOptions, runAndPrint } from '../test.ts';
 
 interface RacesOptions extends TestOptions {
   readonly budget: string;
@@ -77,10 +78,9 @@ export function racesCommand(): Command {
     .action(async (_first: unknown, options: RacesOptions, command: Command) => {
       const { target, tests } = parseArguments(command, options);
       const races = parseSettings({ ...options, ...defined({ tests }) });
-      const planned = planRaces(await loadRaceSubject(target, options, races), options, races);
-      const test = adaptToSuite(planned);
       // `performance.now()` counts from the start of the process.
-      await runAndPrint({ ...test, begunMs: 0 }, options);
+      const planned = planRaces(await loadRaceSubject(target, options, races), options, races, 0);
+      await runAndPrint(adaptToSuite(planned), options);
     });
 }
 
@@ -112,16 +112,8 @@ function parseArguments(
   return { target: PROJECT, tests };
 }
 
-function parseSettings({
-  budget,
-  record,
-  tests,
-  migrate,
-  database,
-  only,
-  shard,
-  strict,
-}: RacesOptions): RaceSettings {
+function parseSettings(options: RacesOptions): RaceSettings {
+  const { budget, record, tests, migrate, database, only, shard, strict } = options;
   for (const [flag, command, example] of [
     ['--record', record, 'npm run test:e2e'],
     ['--tests', tests, 'npm test'],

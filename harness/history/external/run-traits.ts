@@ -1,0 +1,80 @@
+/**
+ * What stored data tells about the kind of a run: a test, or a search for races. Checks, journals and reports ask for
+ * the trait that they need, and not for the kind. suite/run-kind.ts has the contract for making such runs.
+ *
+ * The script of the suite page imports this file, so it imports nothing that a browser lacks.
+ */
+import {
+  RACES,
+  type RaceSettings,
+  describeRaceSettings,
+  listFailingRaces,
+  readRaceSettings,
+} from './races.ts';
+import type { KeptFinding } from '../findings/finding.ts';
+import type { History } from '../operation.ts';
+
+/** The kinds beside tests. Each name is also that of a command, a checker, and a report's entry in the history. */
+export const SEARCH_NAMES = [RACES] as const;
+
+/** The fields by which a plan or a scenario tells its kind. */
+export interface RunKindSettings {
+  /** Present if the run is a search for races. It then has no clients and no faults. */
+  readonly races?: RaceSettings;
+  /** The directory in which the command of `races.record` or `races.tests` runs, from that of the target's file. */
+  readonly recordedIn?: string;
+}
+
+/** The fields by which journals, verdicts of suites and lists of runs tell it. */
+export interface RunKindMark {
+  /** Present if a search for races has found it. `seed` then names the part of the pairs: `2/3`. */
+  readonly isRaces?: true;
+}
+
+export interface RunTraits {
+  readonly name: 'test' | (typeof SEARCH_NAMES)[number];
+  readonly mark: RunKindMark;
+  /** Whether clients run a workload under faults that a seed picks. Only such a run has claims, and can be shrunk. */
+  readonly hasClients: boolean;
+  /** Whether a run tries every case of its part. A repetition then ends alike, and no other run can stand in for it. */
+  readonly isExhaustive: boolean;
+  /** Present if the run is a search that reports its own findings. Each of them is a failure by itself. */
+  readonly search?: {
+    /** The standard checkers that judge the run. No other checker does. */
+    readonly checkers: readonly string[];
+    /** The start of the run's summary, the doubt without a report, and what a repro contains. */
+    readonly words: Readonly<Record<'passed' | 'failed' | 'noReport' | 'repro', string>>;
+    readonly describeSettings: (plan: RunKindSettings) => { facts: string[]; budgetMs: number };
+    /** Undefined unless the search has failed. */
+    readonly listFindings: (history: History) => readonly KeptFinding[] | undefined;
+  };
+}
+
+const TEST: RunTraits = { name: 'test', mark: {}, hasClients: true, isExhaustive: false };
+
+const RACE_SEARCH: RunTraits = {
+  name: RACES,
+  mark: { isRaces: true },
+  hasClients: false,
+  isExhaustive: true,
+  search: {
+    // The others judge the operations of clients, or take the errors that a search provokes for findings.
+    checkers: [RACES, 'startup'],
+    words: {
+      passed: 'The search found no race',
+      failed: 'The search found a bug',
+      noReport: 'the search for races left no report',
+      repro: 'the pairs that failed',
+    },
+    describeSettings: (plan) => describeRaceSettings(readRaceSettings(plan)),
+    listFindings: listFailingRaces,
+  },
+};
+
+export function findRunTraits(stored: RunKindSettings & { isRaces?: boolean | undefined }): RunTraits {
+  return stored.races !== undefined || stored.isRaces === true ? RACE_SEARCH : TEST;
+}
+
+export function isSearchName(name: string | undefined): boolean {
+  return SEARCH_NAMES.some((search) => search === name);
+}
