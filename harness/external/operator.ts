@@ -7,10 +7,10 @@ import type { Access } from '../cluster/access.ts';
 import { type Runtime, native } from '../cluster/cluster.ts';
 import type { MemberGroup, Operator } from '../cluster/operator.ts';
 import type { NodeId } from '../node/program.ts';
-import type { Deployment } from './deployment.ts';
+import type { ClusterParts } from './cluster/parts.ts';
 import { FIRST_STAGE, type Stage } from './launch.ts';
 import { ANSWER_MS, type Readiness } from './readiness.ts';
-import { type SystemSpec, findRole } from './roles.ts';
+import { findRole } from './roles.ts';
 import type { Protocol, Service, System } from './system.ts';
 
 const MAINTENANCE_MS = 30_000;
@@ -41,24 +41,14 @@ export function withOperator(runtime: Runtime, system: System): Runtime {
   return { ...runtime, abilities, lacks: { ...runtime.lacks, upgrade } };
 }
 
-export interface SystemParts {
-  readonly spec: SystemSpec;
-  readonly deployment: Deployment;
-  readonly readiness: Readiness;
-  /** Calls a function of the user's. Undefined if there is none. */
-  readonly ask: <T>(
-    question: ((node: Access) => T | Promise<T>) | undefined,
-    node: NodeId,
-    ms: number,
-  ) => Promise<T | undefined>;
-}
-
 export class SystemOperator implements Operator {
-  readonly #options: SystemParts;
+  readonly #parts: ClusterParts;
+  readonly #readiness: Readiness;
   readonly #stages = new Map<NodeId, Stage>();
 
-  constructor(options: SystemParts) {
-    this.#options = options;
+  constructor(parts: ClusterParts, readiness: Readiness) {
+    this.#parts = parts;
+    this.#readiness = readiness;
   }
 
   listActions(node: NodeId): string[] {
@@ -70,12 +60,12 @@ export class SystemOperator implements Operator {
   }
 
   findGroup(node: NodeId): MemberGroup | undefined {
-    const { spec, deployment, readiness } = this.#options;
+    const { spec, deployment } = this.#parts;
     const { nodes = [], spec: { members } = {} } = findRole(spec.roles, node) ?? {};
     if (members === undefined) return undefined;
     return {
       nodes,
-      isReady: async (member) => (await readiness.whyUnready(member, ANSWER_MS)) === undefined,
+      isReady: async (member) => (await this.#readiness.whyUnready(member, ANSWER_MS)) === undefined,
       startsFirst: members.startsFirst === true,
       list: async (at) => parseMembers(await this.#ask(members.list, at, ANSWER_MS), nodes),
       change: (how, at, member) =>
@@ -89,31 +79,31 @@ export class SystemOperator implements Operator {
 
   /** The node must be down. It keeps the new version, because few systems can go back. */
   async upgrade(node: NodeId): Promise<void> {
-    const hasUpgrade = findRole(this.#options.spec.roles, node)?.spec.upgrade !== undefined;
+    const hasUpgrade = findRole(this.#parts.spec.roles, node)?.spec.upgrade !== undefined;
     if (hasUpgrade && this.#stages.get(node)?.isUpgraded !== true)
       await this.#advance(node, { isUpgraded: true });
   }
 
   async #advance(node: NodeId, change: Partial<Stage>): Promise<void> {
     const stage = { ...FIRST_STAGE, ...this.#stages.get(node), ...change };
-    await this.#options.deployment.reinstall?.(node, stage);
+    await this.#parts.deployment.reinstall?.(node, stage);
     this.#stages.set(node, stage);
   }
 
   #findActions(node: NodeId): NonNullable<Protocol['maintenance']> {
-    const { roles, protocol } = this.#options.spec;
+    const { roles, protocol } = this.#parts.spec;
     return findRole(roles, node)?.spec.maintenance ?? protocol.maintenance ?? {};
   }
 
   /** A role's functions see only its nodes. Those of a whole system see all. */
   #ask(question: (node: Access) => unknown, node: NodeId, timeoutMs: number): Promise<unknown> {
-    const { roles, protocol } = this.#options.spec;
+    const { roles, protocol } = this.#parts.spec;
     const own = protocol.maintenance === undefined ? findRole(roles, node)?.nodes : undefined;
     const narrow = (access: Access): Access => ({
       ...access,
       nodes: access.nodes.filter(({ id }) => own?.includes(id) ?? true),
     });
-    return this.#options.ask((access) => question(narrow(access)), node, timeoutMs);
+    return this.#parts.access.ask((access) => question(narrow(access)), node, timeoutMs);
   }
 }
 

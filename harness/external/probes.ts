@@ -4,8 +4,8 @@ import type { Json, JsonObject } from '../base/json.ts';
 import { describeThrown, isProgrammingError } from '../base/mistake.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
-import type { SystemParts } from './operator.ts';
-import { ANSWER_MS } from './readiness.ts';
+import type { ClusterParts } from './cluster/parts.ts';
+import { ANSWER_MS, type Readiness } from './readiness.ts';
 import { findRole } from './roles.ts';
 import type { Protocol } from './system.ts';
 
@@ -22,54 +22,56 @@ const NO_LEADS =
 export class Probes {
   notes: readonly string[] = [];
   readonly #cluster: Cluster;
-  readonly #options: SystemParts;
-  readonly #usesFaketime: boolean;
+  readonly #parts: ClusterParts;
+  readonly #readiness: Readiness;
   /** The shortest silence that shows a node to be unavailable. On a working node, `ready` can take almost this long. */
   #silenceMs = 0;
 
-  constructor(cluster: Cluster, options: SystemParts, usesFaketime: boolean) {
+  constructor(cluster: Cluster, parts: ClusterParts, readiness: Readiness) {
     this.#cluster = cluster;
-    this.#options = options;
-    this.#usesFaketime = usesFaketime;
+    this.#parts = parts;
+    this.#readiness = readiness;
   }
 
   answer(node: NodeId, probe: string, body: JsonObject, timeoutMs: number): Json | Promise<Json> {
     if (probe === 'health') return this.#health(node, timeoutMs);
     if (probe === 'status') return this.#status(node, timeoutMs);
-    return this.#options.deployment.probe(node, probe, body, timeoutMs);
+    return this.#parts.deployment.probe(node, probe, body, timeoutMs);
   }
 
   /** Tests the user's probes while no fault is in force. Later, a fault would mask their errors and delays. */
   async tryOut(): Promise<void> {
-    const { deployment, readiness, ask } = this.#options;
+    const { deployment, access, usesFaketime } = this.#parts;
     const { nodes, system } = this.#cluster;
     const leading = nodes.filter((node) => this.#findFunction('leads', node) !== undefined);
     const asked = leading.find((node) => system?.entries.includes(node)) ?? leading.at(0) ?? nodes[0];
     const leads = this.#findFunction('leads', asked);
-    await ask(leads, asked, ANSWER_MS).catch((error: unknown) => {
+    await access.ask(leads, asked, ANSWER_MS).catch((error: unknown) => {
       if (isProgrammingError(error))
         throw new UsageError(`system.leads: ${describeThrown(error, leads)}`, { cause: error });
     });
-    if (this.#usesFaketime)
+    if (usesFaketime)
       for (const node of nodes)
-        await tryClock(this.#cluster, node, () => ask(this.#findFunction('clock', node), node, ANSWER_MS));
+        await tryClock(this.#cluster, node, () =>
+          access.ask(this.#findFunction('clock', node), node, ANSWER_MS),
+        );
     if (deployment.isBorrowed !== true) return;
     const begun = performance.now();
-    await Promise.all(nodes.map((node) => readiness.whyUnready(node, ANSWER_MS)));
+    await Promise.all(nodes.map((node) => this.#readiness.whyUnready(node, ANSWER_MS)));
     this.#silenceMs = Math.ceil(3 * (performance.now() - begun));
   }
 
   /** Also asks a node that should be paused or down: an answer shows that the fault had no effect. */
   async #health(node: NodeId, timeoutMs: number): Promise<JsonObject> {
-    const { deployment, readiness, ask } = this.#options;
+    const { deployment, access, usesFaketime } = this.#parts;
     const isRunning = (await deployment.state(node)) === 'running';
-    if (!isRunning || !(await readiness.isListening(node))) {
-      const reason = await readiness.whyUnready(node, Math.max(timeoutMs, this.#silenceMs));
+    if (!isRunning || !(await this.#readiness.isListening(node))) {
+      const reason = await this.#readiness.whyUnready(node, Math.max(timeoutMs, this.#silenceMs));
       if (reason !== undefined) throw new Error(reason);
     }
     if (deployment.readClock) return { healthy: true, wall: deployment.readClock(node) };
-    const clock = this.#usesFaketime ? this.#findFunction('clock', node) : undefined;
-    return { healthy: true, wall: (await ask(clock, node, timeoutMs).catch(() => null)) ?? null };
+    const clock = usesFaketime ? this.#findFunction('clock', node) : undefined;
+    return { healthy: true, wall: (await access.ask(clock, node, timeoutMs).catch(() => null)) ?? null };
   }
 
   async #status(node: NodeId, timeoutMs: number): Promise<JsonObject> {
@@ -77,14 +79,14 @@ export class Probes {
       this.notes = [NO_LEADS];
       return {};
     }
-    const leads = await this.#options.ask(this.#findFunction('leads', node), node, timeoutMs);
+    const leads = await this.#parts.access.ask(this.#findFunction('leads', node), node, timeoutMs);
     if (typeof leads === 'number') return { role: 'leader', epoch: leads };
     return { role: leads ? 'leader' : 'follower' };
   }
 
   #findFunction<Name extends 'leads' | 'clock'>(name: Name, node: NodeId): Protocol[Name] {
-    const own: Protocol = findRole(this.#options.spec.roles, node)?.spec ?? {};
-    return own[name] ?? this.#options.spec.protocol[name];
+    const own: Protocol = findRole(this.#parts.spec.roles, node)?.spec ?? {};
+    return own[name] ?? this.#parts.spec.protocol[name];
   }
 }
 

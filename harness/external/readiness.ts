@@ -3,8 +3,9 @@ import { UsageError, messageOf } from '../base/errors.ts';
 import { describeThrown, isProgrammingError } from '../base/mistake.ts';
 import { sleep } from '../base/time.ts';
 import type { NodeId } from '../node/program.ts';
-import type { Deployment, Site, Unready } from './deployment.ts';
-import type { Protocol } from './system.ts';
+import type { ClusterParts } from './cluster/parts.ts';
+import type { Unready } from './deployment.ts';
+import { READY_MS, findRole } from './roles.ts';
 import { describeExit } from '../history/recovery.ts';
 
 export const ANSWER_MS = 2000;
@@ -12,34 +13,22 @@ export const POLL_MS = 100;
 /** Interval of the progress lines about a node that is not ready. */
 const PROGRESS_MS = 5000;
 
-export interface ReadinessOptions extends Pick<Site, 'log'> {
-  readonly deployment: Deployment;
-  readonly timeoutMs: number;
-  /** The user's check of this node. Without one, a node is ready when it listens. */
-  readonly findCheck: (node: NodeId) => Protocol['ready'];
-  readonly ask: (check: Protocol['ready'], node: NodeId, timeoutMs: number) => Promise<unknown>;
-  /** False for a worker. */
-  readonly needsPort: (node: NodeId) => boolean;
-  readonly hasStarted: () => boolean;
-  /** Whether this node, which is down, is restarted. During the first start, this function does that. */
-  readonly comesBack: (node: NodeId) => Promise<boolean>;
-  readonly progress: (waiting: readonly NodeId[], reason: string) => void;
-}
-
 export class Readiness {
-  readonly #options: ReadinessOptions;
+  readonly #parts: ClusterParts;
+  readonly #hasStarted: () => boolean;
 
-  constructor(options: ReadinessOptions) {
-    this.#options = options;
+  constructor(parts: ClusterParts, hasStarted: () => boolean) {
+    this.#parts = parts;
+    this.#hasStarted = hasStarted;
   }
 
   /** Waits until all these nodes are ready. If one is not, says which and why. */
   async awaitAll(
     nodes: readonly NodeId[],
     signal: AbortSignal,
-    timeoutMs = this.#options.timeoutMs,
+    timeoutMs = this.#parts.spec.protocol.readyTimeoutMs ?? READY_MS,
   ): Promise<Unready | undefined> {
-    const { deployment, log, comesBack, progress } = this.#options;
+    const { plan, deployment, output, usesFaketime } = this.#parts;
     const begun = performance.now();
     let waiting = nodes;
     let told = 0;
@@ -48,50 +37,67 @@ export class Readiness {
       waiting = waiting.filter((_, index) => reasons[index] !== undefined);
       if (waiting.length === 0) return undefined;
       for (const node of waiting)
-        if ((await deployment.state(node)) === 'down' && !(await comesBack(node)))
+        if ((await deployment.state(node)) === 'down' && !(await this.#comesBack(node)))
           return { node, isLate: false, message: await this.describeExit(node) };
       await sleep(POLL_MS);
       const waitedMs = performance.now() - begun;
       if (waitedMs < Math.min(told + PROGRESS_MS, timeoutMs)) continue;
       const reason = [reasons.find(Boolean), await deployment.hint?.(waiting[0])].filter(Boolean).join('; ');
       if (waitedMs >= timeoutMs) {
-        const output = deployment.isBorrowed === true ? '' : `. ${log(waiting[0]).lastWords()}`;
+        const words = deployment.isBorrowed === true ? '' : `. ${output.log(waiting[0]).lastWords()}`;
         const late = `${waiting[0]} was not ready within ${timeoutMs / 1000} s (readyTimeoutMs)`;
-        return { node: waiting[0], isLate: true, message: `${late}: ${reason}${output}` };
+        return { node: waiting[0], isLate: true, message: `${late}: ${reason}${words}` };
       }
       told = waitedMs;
-      progress(waiting, reason);
+      const how = usesFaketime ? ' under libfaketime' : '';
+      // A simulated wait takes no time that a person would notice.
+      if (deployment.simulation === undefined)
+        plan.progress(`waiting for ${waiting.join(' ')} to be ready${how}: ${reason}`);
     }
     return { node: waiting[0], isLate: false, message: 'the cluster was stopped before it was ready' };
   }
 
-  /** Whether the node listens on its first port. A node that needs no port only has to run. */
+  /** Whether the node listens on its first port. A worker only has to run. */
   async isListening(node: NodeId): Promise<boolean> {
-    const { deployment, needsPort } = this.#options;
-    return needsPort(node) ? deployment.isListening(node) : (await deployment.state(node)) === 'running';
+    const { deployment } = this.#parts;
+    return this.#isWorker(node) ? (await deployment.state(node)) === 'running' : deployment.isListening(node);
   }
 
+  /** Without a `ready` function of the user, a node is ready when it listens. */
   async whyUnready(node: NodeId, timeoutMs: number): Promise<string | undefined> {
-    const { deployment, findCheck, ask, needsPort, hasStarted } = this.#options;
-    const ready = findCheck(node);
+    const { spec, deployment, access } = this.#parts;
+    const systemCheck = access.entries.includes(node) ? spec.protocol.ready : undefined;
+    const ready = findRole(spec.roles, node)?.spec.ready ?? systemCheck;
     if (ready === undefined) {
       const listens = (await deployment.state(node)) === 'running' && (await this.isListening(node));
       if (listens) return undefined;
-      return needsPort(node) ? 'it does not listen on its first port' : 'it is not running';
+      return this.#isWorker(node) ? 'it is not running' : 'it does not listen on its first port';
     }
     try {
-      return (await ask(ready, node, timeoutMs)) === false ? '`ready` returned false' : undefined;
+      return (await access.ask(ready, node, timeoutMs)) === false ? '`ready` returned false' : undefined;
     } catch (error) {
       // Only a ReferenceError is surely a bug. A TypeError, for example, may come from an incomplete response.
-      if (error instanceof ReferenceError && !hasStarted())
+      if (error instanceof ReferenceError && !this.#hasStarted())
         throw new UsageError(`system.ready: ${describeThrown(error, ready)}`, { cause: error });
       return isProgrammingError(error) ? describeThrown(error) : messageOf(error);
     }
   }
 
   async describeExit(node: NodeId): Promise<string> {
-    const { deployment, log } = this.#options;
+    const { deployment, output } = this.#parts;
     const ending = await deployment.ending(node);
-    return `${describeExit(node)} (${ending}). ${log(node).lastWords()}`;
+    return `${describeExit(node)} (${ending}). ${output.log(node).lastWords()}`;
+  }
+
+  #isWorker(node: NodeId): boolean {
+    return findRole(this.#parts.spec.roles, node)?.spec.runs === 'background';
+  }
+
+  /** Whether this node, which is down, is restarted. During the first start, this method does that. */
+  async #comesBack(node: NodeId): Promise<boolean> {
+    const { supervisor, deployment } = this.#parts;
+    if (!supervisor.covers(node)) return false;
+    if (!this.#hasStarted()) await supervisor.retryStart(node, deployment);
+    return true;
   }
 }

@@ -12,6 +12,9 @@ import { type Ability, type Runtime, type Way, emulated } from '../cluster/clust
 import type { NodeId } from '../node/program.ts';
 import type { Placement, Protocol, Role, Roles, Service } from './system.ts';
 
+/** The default of `readyTimeoutMs`. */
+export const READY_MS = 60_000;
+
 /** What a cluster knows of a role. */
 export type Behaviour = Protocol &
   Pick<Role, 'after' | 'clients' | 'supervised' | 'protocol' | 'start' | 'members' | 'upgrade'> &

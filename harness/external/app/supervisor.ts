@@ -10,7 +10,6 @@
 import { sleep } from '../../base/time.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Deployment } from '../deployment.ts';
-import type { Readiness } from '../readiness.ts';
 
 const POLL_MS = 250;
 /** The longest wait before another try of a start. */
@@ -81,7 +80,7 @@ export class Supervisor {
   /** Watches until the signal aborts. Never rejects: a node that stays down shows when the run ends. */
   async watch(
     deployment: Deployment,
-    readiness: Pick<Readiness, 'isListening'>,
+    readiness: Pick<Deployment, 'isListening'>,
     isKilled: (node: NodeId) => boolean,
     stopped: AbortSignal,
   ): Promise<void> {

@@ -9,11 +9,9 @@ import type { Deployment } from '../deployment.ts';
 import { HttpClient } from '../http/client.ts';
 import { Users, duringVisit } from '../http/users.ts';
 import { launchOf, strictly } from '../launch.ts';
-import { type SystemSpec, findRole, listPeers, listPorts } from '../roles.ts';
+import { READY_MS, type SystemSpec, findRole, listPeers, listPorts } from '../roles.ts';
 import { createRequestError } from '../sockets.ts';
 import type { Role } from '../system.ts';
-
-export const READY_MS = 60_000;
 
 interface AccessOptions {
   readonly nodes: readonly NodeId[];

@@ -31,7 +31,7 @@ import type { Deployment, Site } from '../deployment.ts';
 import { SystemOperator } from '../operator.ts';
 import { Probes } from '../probes.ts';
 import { POLL_MS } from '../readiness.ts';
-import { type SystemSpec, isMock, splitApplication } from '../roles.ts';
+import { type SystemSpec, findRole, isMock, listNodes, splitApplication } from '../roles.ts';
 import { ClientWatch, WatchedSockets } from '../sockets.ts';
 import { describeUncaught } from '../uncaught.ts';
 import { ClusterAccess } from './access.ts';
@@ -81,7 +81,7 @@ export class OutsideCluster implements Cluster {
     this.#plan = plan;
     this.#spec = spec;
     this.nodes = plan.nodes;
-    const supervised = spec.roles.flatMap((role) => (role.spec.supervised === true ? role.nodes : []));
+    const supervised = listNodes(spec.roles, (role) => role.supervised === true);
     const supervisor = new Supervisor(supervised, (node) => this.#output.noteRestart(node));
     this.#supervisor = supervisor;
     const output = new ClusterOutput(plan, spec, supervisor, () => this.#start.hasStarted);
@@ -104,27 +104,17 @@ export class OutsideCluster implements Cluster {
       this.#proxies = new ClientProxies(this.#watch, plan.seed, (...link) =>
         deployment.tracer?.origins.relay(...link),
       );
-    const common = { spec, deployment, proxies: this.#proxies };
+    const common = { plan, spec, deployment, proxies: this.#proxies, output, supervisor, stopped };
     const report = output.report.bind(output);
-    const access = new ClusterAccess({ ...common, nodes: plan.nodes, killed: this.#killed, report });
-    this.#access = access;
+    this.#access = new ClusterAccess({ ...common, nodes: plan.nodes, killed: this.#killed, report });
     const application = this.#createApplication();
     this.#application = application;
-    const workers = application && new Workers(spec.roles, application);
-    this.#workers = workers;
-    this.#start = new ClusterStart({
-      ...common,
-      plan,
-      supervisor,
-      application,
-      workers,
-      access,
-      output,
-      stopped,
-    });
-    const system = { spec, deployment, readiness: this.#start.readiness, ask: access.ask.bind(access) };
-    this.#probes = new Probes(this, system, this.#start.usesFaketime);
-    this.#operator = new SystemOperator(system);
+    this.#workers = application && new Workers(spec.roles, application);
+    const usesFaketime = plan.abilities?.has('clock') === true && deployment.readClock === undefined;
+    const parts = { ...common, application, workers: this.#workers, access: this.#access, usesFaketime };
+    this.#start = new ClusterStart(parts);
+    this.#probes = new Probes(this, parts, this.#start.readiness);
+    this.#operator = new SystemOperator(parts, this.#start.readiness);
     this.system = this.#createSystem(supervised);
   }
 
@@ -302,11 +292,11 @@ export class OutsideCluster implements Cluster {
       ...nodes,
       proxy,
       locate: (node) => ({
-        wire: this.#spec.roles.find((role) => role.nodes.includes(node))?.spec.protocol ?? 'bytes',
+        wire: findRole(this.#spec.roles, node)?.spec.protocol ?? 'bytes',
         address: this.endpoint(node),
       }),
       access: (node, timeoutMs) => this.#access.to(node, timeoutMs),
-      stepping: this.#spec.roles.flatMap((role) => (role.spec.start === undefined ? [] : role.nodes)),
+      stepping: listNodes(this.#spec.roles, ({ start }) => start !== undefined),
       directory: this.#plan.directory,
       findTracer: () => this.#deployment.tracer,
     });

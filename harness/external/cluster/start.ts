@@ -8,64 +8,45 @@ import { HarnessError, UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { describeThrown } from '../../base/mistake.ts';
 import { settledWithin } from '../../base/settle.ts';
-import type { ClusterPlan } from '../../cluster/cluster.ts';
 import { NotStarted } from '../../cluster/not-started.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { ApplicationControl } from '../app/control.ts';
-import { awaitMigration } from '../app/migration-job.ts';
 import { DisturbedStart } from '../app/start-trouble.ts';
-import type { Supervisor } from '../app/supervisor.ts';
-import type { Workers } from '../app/workers.ts';
-import type { ClientProxies } from '../client-proxies.ts';
-import type { Deployment, Site, Unready } from '../deployment.ts';
+import type { Site, Unready } from '../deployment.ts';
 import { type Probes, notUnderFaketime } from '../probes.ts';
 import { Readiness } from '../readiness.ts';
-import { type SystemSpec, findRole, splitApplication } from '../roles.ts';
+import { READY_MS, splitApplication } from '../roles.ts';
 import type { Protocol } from '../system.ts';
-import { type ClusterAccess, READY_MS } from './access.ts';
-import type { ClusterOutput } from './output.ts';
+import { awaitMigration } from './migration-job.ts';
+import type { ClusterParts } from './parts.ts';
 import { StartOrder } from './start-order.ts';
 
 const SETTLE_MS = 20_000;
-
-interface StartParts {
-  readonly plan: ClusterPlan;
-  readonly spec: SystemSpec;
-  readonly deployment: Deployment;
-  readonly supervisor: Supervisor;
-  readonly application: ApplicationControl | undefined;
-  readonly workers: Workers | undefined;
-  readonly proxies: ClientProxies | undefined;
-  readonly access: ClusterAccess;
-  readonly output: ClusterOutput;
-  readonly stopped: AbortSignal;
-}
 
 export class ClusterStart {
   readonly readiness: Readiness;
   /** Whether a program has been started. The statement proxies are open by then. */
   hasLaunched = false;
   hasStarted = false;
-  readonly #parts: StartParts;
+  readonly #parts: ClusterParts;
   readonly #order: StartOrder;
   readonly #disturbed: DisturbedStart | undefined;
   #starting: Promise<void> | undefined;
   /** Whether all nodes have been ready once. A trial of one instance ends there, and cannot show a later exit. */
   #wasReady = false;
 
-  constructor(parts: StartParts) {
+  constructor(parts: ClusterParts) {
     const { plan, spec, application, supervisor, stopped } = parts;
     this.#parts = parts;
     this.#order = new StartOrder(
       spec,
       async (role) => {
-        if (role.spec.runs === 'once') return this.#requireSuccess(role.nodes[0]);
+        if (role.spec.runs === 'once') return awaitMigration(role.nodes[0], parts);
         await this.#requireReady(role.nodes);
         if (role.spec.initialData === undefined) await this.#setUp(role.spec.setup, role.nodes[0]);
       },
       plan.trial?.alone,
     );
-    this.readiness = this.#createReadiness();
+    this.readiness = new Readiness(parts, () => this.hasStarted);
     if (plan.startTrouble !== undefined && application !== undefined)
       this.#disturbed = new DisturbedStart(plan.startTrouble, application, supervisor, stopped);
   }
@@ -74,11 +55,6 @@ export class ClusterStart {
   get serving(): NodeId[] {
     const { plan, access } = this.#parts;
     return [...new Set([...plan.nodes, ...access.entries])].filter((node) => this.#order.starts(node));
-  }
-
-  get usesFaketime(): boolean {
-    const { plan, deployment } = this.#parts;
-    return plan.abilities?.has('clock') === true && deployment.readClock === undefined;
   }
 
   readonly launch: Site['launch'] = (node, start) => {
@@ -115,10 +91,10 @@ export class ClusterStart {
     { node, isLate, message }: Unready,
     isUnderTest = splitApplication(this.#parts.spec.roles)?.services.includes(node) !== true,
   ): Error {
-    const { deployment, supervisor, output, stopped } = this.#parts;
+    const { deployment, supervisor, output, stopped, usesFaketime } = this.#parts;
     const { isBorrowed = false, isExclusive = false, simulation } = deployment;
     if (isBorrowed || stopped.aborted) return new HarnessError(message);
-    if (this.usesFaketime) return notUnderFaketime(message);
+    if (usesFaketime) return notUnderFaketime(message);
     const exit = isLate && supervisor.hasOutlivedExit(node) ? undefined : output.log(node).lastExit;
     return new NotStarted(message, {
       failure: isUnderTest ? { node, message, ...defined({ exit }) } : undefined,
@@ -129,49 +105,11 @@ export class ClusterStart {
     });
   }
 
-  #createReadiness(): Readiness {
-    const { plan, spec, deployment, supervisor, access, output } = this.#parts;
-    const how = this.usesFaketime ? ' under libfaketime' : '';
-    return new Readiness({
-      deployment,
-      timeoutMs: spec.protocol.readyTimeoutMs ?? READY_MS,
-      findCheck: (node) =>
-        findRole(spec.roles, node)?.spec.ready ??
-        (access.entries.includes(node) ? spec.protocol.ready : undefined),
-      ask: (check, node, timeoutMs) => access.ask(check, node, timeoutMs),
-      needsPort: (node) => findRole(spec.roles, node)?.spec.runs !== 'background',
-      log: (node) => output.log(node),
-      hasStarted: () => this.hasStarted,
-      comesBack: async (node) => {
-        if (!supervisor.covers(node)) return false;
-        if (!this.hasStarted) await supervisor.retryStart(node, deployment);
-        return true;
-      },
-      progress: (nodes, reason) => {
-        // A simulated wait takes no time that a person would notice.
-        if (deployment.simulation === undefined)
-          plan.progress(`waiting for ${nodes.join(' ')} to be ready${how}: ${reason}`);
-      },
-    });
-  }
-
   async #requireReady(nodes: readonly NodeId[]): Promise<void> {
     const { stopped } = this.#parts;
     const starting = nodes.filter((node) => this.#order.starts(node));
     const unready = await this.readiness.awaitAll(starting, stopped);
     if (unready !== undefined) throw this.explain(unready);
-  }
-
-  #requireSuccess(job: NodeId): Promise<void> {
-    const { plan, spec, deployment, application, output, stopped } = this.#parts;
-    return awaitMigration(job, {
-      spec,
-      deployment,
-      application,
-      log: output.log(job),
-      progress: plan.progress,
-      stopped,
-    });
   }
 
   /** A program may listen first, and exit later in its start. */

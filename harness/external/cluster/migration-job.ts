@@ -2,27 +2,16 @@
 import { UsageError } from '../../base/errors.ts';
 import { formatDuration, sleep } from '../../base/time.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { Deployment } from '../deployment.ts';
-import type { OutputLog } from '../output-log.ts';
 import { POLL_MS } from '../readiness.ts';
-import type { SystemSpec } from '../roles.ts';
-import type { ApplicationControl } from './control.ts';
+import type { ClusterParts } from './parts.ts';
 
 const LIMIT_MS = 300_000;
 const PROGRESS_MS = 5000;
 
-interface JobOptions {
-  readonly spec: SystemSpec;
-  readonly deployment: Deployment;
-  readonly application: ApplicationControl | undefined;
-  readonly log: OutputLog;
-  readonly progress: (line: string) => void;
-  readonly stopped: AbortSignal;
-}
-
 /** Rejects with a UsageError unless the job, which has been started, succeeds. */
-export async function awaitMigration(job: NodeId, options: JobOptions): Promise<void> {
-  const { spec, deployment, application, log, progress, stopped } = options;
+export async function awaitMigration(job: NodeId, parts: ClusterParts): Promise<void> {
+  const { plan, spec, deployment, application, output, stopped } = parts;
+  const log = output.log(job);
   const fail = (why: string): UsageError => new UsageError(`system.${job} ${why}. ${log.lastWords()}`);
   const limitMs = spec.protocol.readyTimeoutMs ?? LIMIT_MS;
   const begunMs = performance.now();
@@ -37,7 +26,7 @@ export async function awaitMigration(job: NodeId, options: JobOptions): Promise<
       );
     if (waitedMs < toldMs + PROGRESS_MS) continue;
     toldMs = waitedMs;
-    progress(`waiting for ${job} to end: ${log.tellingLine ?? 'it has printed nothing'}`);
+    plan.progress(`waiting for ${job} to end: ${log.tellingLine ?? 'it has printed nothing'}`);
   }
   if ((await deployment.hasSucceeded?.(job)) !== true) throw fail(`failed (${await deployment.ending(job)})`);
   // Another service may have been reached through a port without a proxy.
