@@ -2,41 +2,18 @@
  * The runtimes of an outside system. The faults that a system can suffer depend on both the system and the place where
  * it runs, so each pair is a runtime of its own, with its own abilities. They keep the usual names, such as `docker`.
  */
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Runtime } from '../cluster/cluster.ts';
 import { UsageError } from '../base/errors.ts';
 import { type Machine, inspectMachine } from '../platform/docker/machine.ts';
-import { loadsTarget, withInstancePrograms } from './app/instance-program.ts';
-import { nameMigration, withMigration } from './app/migration.ts';
+import { type TargetSource, findBase, loadsTarget, withInstancePrograms } from './app/instance-program.ts';
+import { type ServiceMaker, withMigration } from './app/migration.ts';
 import { withClientProxies } from './client-proxies.ts';
 import { withOperator } from './operator.ts';
 import { canRunAsProcesses, placeRoles } from './roles.ts';
 import { startsNode } from './simulated/command.ts';
 import type { Role, Roles, Service, System } from './system.ts';
 
-/** Makes a runtime. `base` is the directory at which relative paths start. */
-type Maker = (
-  base: string,
-  target: { readonly targetModule: string; readonly variant: string },
-) => Promise<Runtime>;
-
-type ServiceMaker = (system: Service | Roles, ...place: Parameters<Maker>) => Promise<Runtime>;
-
-/** @param where the runtime on which a migration runs, and which `makeReal` makes */
-function migrating(
-  system: Service | Roles,
-  where: 'process' | 'docker',
-  make: ServiceMaker,
-  makeReal?: ServiceMaker,
-): Maker {
-  return (base, target) =>
-    withMigration(system, {
-      name: nameMigration(where, target.targetModule, target.variant),
-      make: (own) => make(own, base, target),
-      makeReal: makeReal && ((own) => makeReal(own, base, target)),
-    });
-}
+type Maker = (target: TargetSource) => Promise<Runtime>;
 
 function seemsSimulable(role: Role): boolean {
   const { runs, findServer, command = '' } = role;
@@ -50,31 +27,33 @@ function listServiceMakers(
   machine?: Machine,
 ): Partial<Record<string, Maker>> {
   const roles = placeRoles(system).map(({ spec }) => spec);
-  const inPods = migrating(system, 'docker', async (own, base, target) =>
-    (await import('./pods/service.ts')).serviceInPods(withInstancePrograms(own, target, 'docker'), base),
-  );
+  const makePods: ServiceMaker = async (given, target) => {
+    const { serviceInPods } = await import('./pods/service.ts');
+    return serviceInPods(withInstancePrograms(given, target, 'docker'), findBase(target));
+  };
+  const inPods: Maker = (target) => withMigration(system, target, 'docker', makePods);
   // The `command` of instances that have an image may be meant for that image, so Docker then takes all nodes.
   const mayMix =
     asked !== undefined || roles.some(({ image, start }) => image === undefined || start !== undefined);
-  const makeProcesses: ServiceMaker = async (own, base, target) => {
+  const makeProcesses: ServiceMaker = async (given, target) => {
     const { serviceAsProcesses } = await import('./processes/runtime.ts');
-    const programs = withInstancePrograms(own, target, 'process');
+    const programs = withInstancePrograms(given, target, 'process');
     try {
-      return serviceAsProcesses(programs, base);
+      return serviceAsProcesses(programs, findBase(target));
     } catch (error) {
       if (!mayMix) throw error;
       // Only now does Docker matter. A connection to its socket can start its daemon.
-      return serviceAsProcesses(programs, base, machine ?? (await inspectMachine()));
+      return serviceAsProcesses(programs, findBase(target), machine ?? (await inspectMachine()));
     }
   };
-  const asProcesses = migrating(system, 'process', makeProcesses);
+  const asProcesses: Maker = (target) => withMigration(system, target, 'process', makeProcesses);
   const docker = roles.every(({ image, start }) => (image ?? start) !== undefined) && { docker: inPods };
   const process = canRunAsProcesses(roles) && { process: asProcesses };
-  const simulate: ServiceMaker = async (own, base, target) => ({
-    ...(await (await import('./simulated/runtime.ts')).simulateSystem(own, target)),
-    createReal: () => asProcesses(base, target),
+  const simulate: ServiceMaker = async (given, target) => ({
+    ...(await (await import('./simulated/runtime.ts')).simulateSystem(given, target)),
+    createReal: () => asProcesses(target),
   });
-  const simulated = migrating(system, 'process', simulate, makeProcesses);
+  const simulated: Maker = (target) => withMigration(system, target, 'process', simulate, makeProcesses);
   // The simulator looks closer, and names the role that it cannot run.
   const sim = (asked === 'sim' || roles.every(seemsSimulable)) && { sim: simulated };
   // Processes start faster, and are the default wherever splitbrain itself finds the programs.
@@ -93,14 +72,18 @@ function makersOf(
     case 'roles':
       return listServiceMakers(system, asked, machine);
     case 'compose':
-      return { docker: async (base) => (await import('./compose/runtime.ts')).composeRuntime(system, base) };
+      return {
+        docker: async (target) =>
+          (await import('./compose/runtime.ts')).composeRuntime(system, findBase(target)),
+      };
     case 'running':
       return { running: async () => (await import('./running.ts')).runningRuntime(system) };
     case 'kubernetes':
       return { running: async () => (await import('./kubernetes/runtime.ts')).kubernetesRuntime(system) };
     case 'maelstrom':
       return {
-        process: async (base) => (await import('./maelstrom/runtime.ts')).maelstromRuntime(system, base),
+        process: async (target) =>
+          (await import('./maelstrom/runtime.ts')).maelstromRuntime(system, findBase(target)),
       };
   }
 }
@@ -137,12 +120,11 @@ export function runtimeOfSystem(
   const chosen = name ?? names[0];
   const make = makers.get(chosen);
   if (make !== undefined) {
-    const create = (maker: Maker): Promise<Runtime> =>
-      maker(dirname(fileURLToPath(targetModule)), { targetModule, variant });
+    const target = { targetModule, variant };
     const inPods = name === undefined && chosen === 'process' ? makers.get('docker') : undefined;
-    const runtime = create(make).catch(async (error: unknown) => {
+    const runtime = make(target).catch(async (error: unknown) => {
       if (inPods === undefined || !(error instanceof UsageError)) throw error;
-      const docker = await create(inPods).catch((second: unknown) => {
+      const docker = await inPods(target).catch((second: unknown) => {
         if (!(second instanceof UsageError)) throw second;
         throw new UsageError(`${error.message}\nDocker cannot be used either: ${second.message}`);
       });

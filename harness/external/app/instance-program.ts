@@ -21,6 +21,11 @@ const CONTAINER_CACHE = '/tmp/splitbrain-compile-cache';
 
 export type TargetSource = Pick<InstanceConfig, 'targetModule' | 'variant'>;
 
+/** The directory at which the target's relative paths start. */
+export function findBase({ targetModule }: TargetSource): string {
+  return dirname(fileURLToPath(targetModule));
+}
+
 /** Whether splitbrain runs a function of the target in place of the role's command. */
 export function loadsTarget({ start, main }: Role): boolean {
   return (start ?? main) !== undefined;

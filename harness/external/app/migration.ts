@@ -16,20 +16,13 @@ import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
 import { RunMarks } from '../../platform/process/marks.ts';
 import { isMock } from '../roles.ts';
 import type { Role, Roles, Service } from '../system.ts';
+import type { TargetSource } from './instance-program.ts';
 
 const SHUTDOWN_MS = 120_000;
 
-type Maker = (system: Service | Roles) => Promise<Runtime>;
+export type ServiceMaker = (system: Service | Roles, target: TargetSource) => Promise<Runtime>;
 /** Resolves to the directory with the result. */
 type Migration = (watch: Preparation) => Promise<string>;
-
-export interface MigrationOptions {
-  /** Of `nameMigration`. */
-  readonly name: string;
-  readonly make: Maker;
-  /** Makes the runtime that migrates. Default: `make`. */
-  readonly makeReal?: Maker | undefined;
-}
 
 const migrations = new Map<string, Migration>();
 let marks: RunMarks | undefined;
@@ -49,26 +42,34 @@ export function adoptMigrated(name: string, directory: string): void {
   migrations.set(name, () => Promise.resolve(directory));
 }
 
+/**
+ * @param where the runtime on which the migration runs
+ * @param makeReal makes that runtime, if `make` does not
+ */
 export async function withMigration(
   system: Service | Roles,
-  { name, make, makeReal }: MigrationOptions,
+  target: TargetSource,
+  where: 'process' | 'docker',
+  make: ServiceMaker,
+  makeReal?: ServiceMaker,
 ): Promise<Runtime> {
   const roles = 'roles' in system ? system.roles : {};
   const job = Object.keys(roles).find((role) => roles[role].runs === 'once');
   const isOurs = (role: Role): boolean => role.locate !== undefined || isMock(role);
   const services = Object.values(roles).filter(({ protocol }) => protocol !== undefined);
-  const plain = await make(system);
+  const plain = await make(system, target);
   if (job === undefined || !services.every(isOurs)) return plain;
   const databases = Object.keys(roles).filter((role) => roles[role].locate !== undefined);
   let result: Promise<string> | undefined;
   const migrateOnce: Migration = (watch) =>
-    (result ??= (async () => migrate((await makeReal?.(system)) ?? plain, job, databases, watch))());
+    (result ??= (async () => migrate((await makeReal?.(system, target)) ?? plain, job, databases, watch))());
+  const name = nameMigration(where, target.targetModule, target.variant);
   const migration = getOrInsert(migrations, name, () => migrateOnce);
   let prepared: Runtime | undefined;
   return {
     ...plain,
     async prepare(watch) {
-      prepared ??= await make(startFrom(await migration(watch), roles, job, databases));
+      prepared ??= await make(startFrom(await migration(watch), roles, job, databases), target);
     },
     create: (plan) => (prepared ?? plain).create(plan),
   };

@@ -1,9 +1,8 @@
 /** What a simulated instance runs: the script of its `command`, or its `start` function as a real instance would. */
 import fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { InstanceProgram } from '../../simulator/application/instance.ts';
-import { type TargetSource, describeInstance, loadsTarget } from '../app/instance-program.ts';
+import { type TargetSource, describeInstance, findBase, loadsTarget } from '../app/instance-program.ts';
 import { runInstance } from '../app/instance.ts';
 import { type Launch, inheritVariables, launchOf } from '../launch.ts';
 import type { PlacedRole } from '../roles.ts';
@@ -26,8 +25,7 @@ export function createInstanceProgram(
 ): InstanceProgram {
   const { command = '', stopSignal = 'SIGTERM' } = role;
   const launch = launchOf(role, placement);
-  const file = fileURLToPath(target.targetModule);
-  const place = { env: { ...inheritVariables(), ...launch.env }, cwd: dirname(file) };
+  const place = { env: { ...inheritVariables(), ...launch.env }, cwd: findBase(target) };
   if (loadsTarget(role)) {
     const config = describeInstance(target, name, placement);
     const main = withFiles(launch, (modules, own) =>

@@ -1,6 +1,4 @@
 /** The runtime `sim` of an external system: ordinary Node programs, and an application's real PostgreSQL and Redis. */
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { UsageError } from '../../base/errors.ts';
 import { importUserModule } from '../../base/loading/loader.ts';
 import { type Ability, type ClusterPlan, type Runtime, native } from '../../cluster/cluster.ts';
@@ -9,7 +7,7 @@ import { LINK_ABILITIES, Simulation, testSimulator } from '../../simulator/appli
 import { BAD_LOSS, SIM_ABILITIES, type SimulatedCluster } from '../../simulator/cluster.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import type { World } from '../../simulator/world.ts';
-import { type TargetSource, loadsTarget } from '../app/instance-program.ts';
+import { type TargetSource, findBase, loadsTarget } from '../app/instance-program.ts';
 import { type LoadedTarget, forwardsOperations } from '../app/instance.ts';
 import { OutsideCluster } from '../cluster/cluster.ts';
 import { requireVolumesInPlace } from '../launch.ts';
@@ -40,7 +38,7 @@ const USE_PROCESSES = 'use --runtime process';
 /** Rejects with a UsageError if this system, or this machine, does not allow a simulation. */
 export async function simulateSystem(system: Service | Roles, target: TargetSource): Promise<Runtime> {
   const roles = placeRoles(system);
-  const base = dirname(fileURLToPath(target.targetModule));
+  const base = findBase(target);
   // A released application with other volumes runs here, if it can do without their files.
   if (splitApplication(roles) === undefined)
     for (const { name, spec } of roles)
