@@ -46,16 +46,6 @@ export function placeRoles(system: Service | Roles, nodes: readonly NodeId[] = [
   });
 }
 
-/** The same system with other settings for each role. */
-export function mapRoles(
-  system: Service | Roles,
-  change: (role: Role, name: string) => Role,
-): Service | Roles {
-  if (!('roles' in system)) return change(system, '');
-  const roles = Object.entries(system.roles).map(([name, role]) => [name, change(role, name)] as const);
-  return { roles: Object.fromEntries(roles) };
-}
-
 /** The settings that hold for a whole cluster. Each role keeps its own functions. */
 export function mergeProtocols(roles: readonly PlacedRole[]): Protocol {
   const timeouts = roles.flatMap(({ spec }) => spec.readyTimeoutMs ?? []);

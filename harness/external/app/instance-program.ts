@@ -10,7 +10,6 @@ import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { hostAndPort } from '../../cluster/access.ts';
-import { mapRoles } from '../roles.ts';
 import type { Placement, Role, Roles, Service } from '../system.ts';
 import { CONFIG_VARIABLE, CONTROL_PORT, type InstanceConfig } from './instance-protocol.ts';
 import { describePlace } from './place.ts';
@@ -41,7 +40,8 @@ export function withInstancePrograms(
   target: TargetSource,
   runtime: 'process' | 'docker',
 ): Service | Roles {
-  return mapRoles(system, (role, name): Role => {
+  if (!('roles' in system)) return system;
+  const withProgram = (role: Role, name: string): Role => {
     if (!loadsTarget(role)) return role;
     const { env = {} } = role;
     const cache = runtime === 'process' ? process.env['NODE_COMPILE_CACHE'] : CONTAINER_CACHE;
@@ -57,7 +57,9 @@ export function withInstancePrograms(
         [CONFIG_VARIABLE]: JSON.stringify(describeInstance(target, name, node)),
       }),
     };
-  });
+  };
+  const roles = Object.entries(system.roles).map(([name, role]) => [name, withProgram(role, name)] as const);
+  return { roles: Object.fromEntries(roles) };
 }
 
 function inContainer(role: Role, name: string, targetModule: string): Partial<Role> {
