@@ -29,21 +29,17 @@ export async function runSetup(
   // If even the first line ends so, Windows or git has changed all lines, also those inside values.
   const script = /^[^\n]*\r\n/.test(text) ? text.replaceAll('\r\n', '\n') : text;
   const refuse = (line: number | undefined, problem: string): never => {
-    throw new UsageError(
-      `${name}${line === undefined ? '' : `${isText ? ': line ' : ':'}${line}`}: ${problem}`,
-    );
+    const place = line === undefined ? '' : `${isText ? ': line ' : ':'}${line}`;
+    throw new UsageError(`${name}${place}: ${problem}`);
   };
   const connect: Connect = (work) => withPostgres(address, timeoutMs, work);
   const parts = splitScript(script);
   if (isText && parts.every(({ kind, rows }) => kind === 'statement' && rows === undefined)) {
     const failure = (await connect((client) => send(client, { text }))) as Failure | undefined;
     if (failure === undefined) return;
+    const line = failure.position === undefined ? undefined : findLine(text, { text, index: 0 }, failure);
     // A dump has left nothing behind, and may only lack a role or a setting.
-    if (!isDump(script))
-      refuse(
-        failure.position === undefined ? undefined : findLine(text, { text, index: 0 }, failure),
-        describe(failure),
-      );
+    if (!isDump(script)) refuse(line, describe(failure));
   }
   if (!isText && parts.length === 0)
     refuse(undefined, 'the file has no SQL; did the command that wrote it fail?');
@@ -111,15 +107,9 @@ function findLine(
 ): number {
   const row = /^COPY .*?, line (\d+)/m.exec(where)?.[1];
   if (rows !== undefined && row !== undefined) return countLines(script, rows.index) + Number(row) - 1;
-  let length = 0;
-  for (let left = Number(position) - 1; left > 0; left--)
-    length += (text.codePointAt(length) ?? 0) > 0xffff ? 2 : 1;
-  return countLines(script, index + length);
+  const before = Array.from(text).slice(0, Number(position) - 1);
+  return countLines(script, index + before.join('').length);
 }
 
 /** The number of the line that has this index. */
-function countLines(script: string, index: number): number {
-  let line = 1;
-  for (let at = script.indexOf('\n'); at !== -1 && at < index; at = script.indexOf('\n', at + 1)) line += 1;
-  return line;
-}
+const countLines = (script: string, index: number): number => script.slice(0, index).split('\n').length;

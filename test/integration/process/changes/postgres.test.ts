@@ -1,84 +1,10 @@
 /** The log of changes of PostgreSQL. All cases share a real server, and each begins with an empty schema. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync } from 'node:fs';
-import pg from 'pg';
-import { choosePort } from '../../../../harness/cluster/ports.ts';
-import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { openPostgresLog } from '../../../../harness/external/databases/postgres/log/server.ts';
-import { findLocalUser } from '../../../../harness/platform/process/user.ts';
-import { temporaryDirectory } from '../../../support/e2e/cli.ts';
-import { requirePrograms } from '../../../support/programs.ts';
+import { usePostgresLog } from '../../../support/postgres-log.ts';
 import { until } from '../../../support/until.ts';
 
 describe('the log of changes of PostgreSQL', () => {
-  const directory = temporaryDirectory();
-  const opened = [];
-  let port, stop, app;
-
-  async function connect(login = {}) {
-    const client = new pg.Client({
-      host: '127.0.0.1',
-      port,
-      user: 'postgres',
-      database: 'postgres',
-      ...login,
-    });
-    await client.connect();
-    opened.push(() => client.end());
-    const run = async (text) => [await client.query({ text, rowMode: 'array' })].flat().at(-1).rows.flat();
-    return Object.assign(run, { backend: client.processID });
-  }
-
-  async function open(setup, lockTimeoutMs = 120_000) {
-    await app(setup);
-    const log = await openPostgresLog(
-      { name: 'db', wire: 'postgres', address: `127.0.0.1:${port}` },
-      { lockTimeoutMs },
-    );
-    opened.push(() => log.close());
-    return log;
-  }
-
-  /** The exact text of all rows. */
-  const dump = () =>
-    app(`SELECT query_to_xml(format('SELECT (r.*)::text FROM ONLY %s r ORDER BY 1', oid::regclass), true, true, '')
-      FROM pg_class WHERE relkind = 'r' AND relpersistence = 'p' AND oid >= 16384 ORDER BY oid`);
-
-  /** Returns the changes of the statements, and asserts that an undo takes them back. */
-  async function tryOut(log, statements, client = app) {
-    const [start, position] = [await dump(), await log.mark()];
-    await client(statements);
-    assert.notDeepEqual(await dump(), start);
-    const changes = await log.read(position);
-    await log.undo(position);
-    assert.deepEqual(await dump(), start);
-    assert.deepEqual(await log.read(position), []);
-    return changes.map(({ table, before, after }) => [table, before, after]);
-  }
-
-  before(async function () {
-    requirePrograms(this, 'pg_createcluster');
-    chmodSync(directory.path, 0o777);
-    port = await choosePort();
-    const reach = { db: `127.0.0.1:${port}` };
-    const system = postgres({ settings: { fsync: 'off', autovacuum: 'off' } });
-    const { args, user } = system.locate();
-    const node = { listen: reach, data: directory.path };
-    const env = { PATH: process.env.PATH, ...system.env(node) };
-    const server = spawn('sh', args(node), { ...findLocalUser(user), env, cwd: '/', stdio: 'ignore' });
-    const exit = once(server, 'exit');
-    stop = () => server.kill('SIGINT') && exit;
-    await until(() => system.ready({ reach, timeoutMs: 60_000 }).catch(() => false));
-  });
-  beforeEach(async () => {
-    app = await connect();
-    await app('DROP SCHEMA IF EXISTS _splitbrain, public, "Odd ""one" CASCADE; CREATE SCHEMA public');
-  });
-  afterEach(() => Promise.all(opened.splice(0).map((close) => close())));
-  after(() => stop?.());
-  after(directory.remove);
+  const { app, connect, open, dump, tryOut } = usePostgresLog();
 
   it('should report the net effect on each row, and nothing of a rollback', async () => {
     const log = await open(
@@ -496,6 +422,16 @@ describe('the log of changes of PostgreSQL', () => {
     await app('COMMIT');
     await log.undo(position);
     assert.deepEqual(await app('TABLE t'), [0]);
+  });
+
+  it('should lose nothing when a new table cannot get its triggers at first', async () => {
+    const log = await open('CREATE TABLE t (id int)', 200);
+    const other = await connect();
+    await app('CREATE TABLE late (id int)');
+    await other('BEGIN; INSERT INTO late VALUES (1)');
+    await assert.rejects(log.mark(), /still holds a lock/);
+    await other('ROLLBACK');
+    assert.deepEqual(await tryOut(log, 'INSERT INTO late VALUES (2)'), [['late', null, { id: 2 }]]);
   });
 
   it('should also undo a write that commits while the undo waits for it', async () => {

@@ -1,4 +1,4 @@
-/** The log of changes of Redis. All cases share a real server, and each begins without keys. */
+/** The log of changes of Redis. The cases share real servers, and each begins without keys. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,46 +7,48 @@ import { choosePort } from '../../../../harness/cluster/ports.ts';
 import { redis } from '../../../../harness/external/databases/redis/service.ts';
 import { openRedisLog } from '../../../../harness/external/databases/redis/log.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
-import { requirePrograms } from '../../../support/programs.ts';
+import { requirePrograms, requireRedis } from '../../../support/programs.ts';
 import { until } from '../../../support/until.ts';
 
-describe('the log of changes of Redis', () => {
+let address, app, log;
+
+/** Commands are separated by semicolons. Returns the last reply. */
+async function run(commands) {
+  let reply;
+  for (const command of commands.split(';')) reply = await app.call(...command.trim().split(' '));
+  return reply;
+}
+
+const countCalls = async (command) =>
+  Number(new RegExp(`cmdstat_${command}:calls=(\\d+)`).exec(await run('INFO commandstats'))?.[1] ?? 0);
+
+async function open(setup) {
+  await run(setup);
+  log = await openRedisLog({ name: 'cache', wire: 'redis', address });
+}
+
+/** Returns the changes of the work, and asserts that an undo takes them back. */
+async function tryOut(work) {
+  const [digest, position] = [await run('DEBUG DIGEST'), await log.mark()];
+  await (typeof work === 'string' ? run(work) : work());
+  assert.notEqual(await run('DEBUG DIGEST'), digest);
+  const changes = await log.read(position);
+  await log.undo(position);
+  assert.equal(await run('DEBUG DIGEST'), digest);
+  assert.deepEqual(await log.read(position), []);
+  return Object.fromEntries(
+    changes.map(({ table, before, after }) => [table, [before?.value, after?.value]]),
+  );
+}
+
+function useServer(version) {
   const directory = temporaryDirectory();
-  let address, stop, app, log;
-
-  /** Commands are separated by semicolons. Returns the last reply. */
-  async function run(commands) {
-    let reply;
-    for (const command of commands.split(';')) reply = await app.call(...command.trim().split(' '));
-    return reply;
-  }
-
-  const countCalls = async (command) =>
-    Number(new RegExp(`cmdstat_${command}:calls=(\\d+)`).exec(await run('INFO commandstats'))?.[1] ?? 0);
-
-  async function open(setup) {
-    await run(setup);
-    log = await openRedisLog({ name: 'cache', wire: 'redis', address });
-  }
-
-  /** Returns the changes of the work, and asserts that an undo takes them back. */
-  async function tryOut(work) {
-    const [digest, position] = [await run('DEBUG DIGEST'), await log.mark()];
-    await (typeof work === 'string' ? run(work) : work());
-    assert.notEqual(await run('DEBUG DIGEST'), digest);
-    const changes = await log.read(position);
-    await log.undo(position);
-    assert.equal(await run('DEBUG DIGEST'), digest);
-    assert.deepEqual(await log.read(position), []);
-    return Object.fromEntries(
-      changes.map(({ table, before, after }) => [table, [before?.value, after?.value]]),
-    );
-  }
-
+  let stop;
   before(async function () {
-    requirePrograms(this, 'redis-server');
+    if (version === undefined) requirePrograms(this, 'redis-server');
+    else requireRedis(this, version);
     address = `127.0.0.1:${await choosePort()}`;
-    const system = redis({ settings: { appendonly: 'no', 'enable-debug-command': 'yes' } });
+    const system = redis({ version, settings: { appendonly: 'no', 'enable-debug-command': 'yes' } });
     const { command, args } = system.locate();
     const server = spawn(command, args({ listen: { db: address }, data: directory.path }), {
       stdio: 'ignore',
@@ -65,6 +67,10 @@ describe('the log of changes of Redis', () => {
   });
   after(() => stop?.());
   after(directory.remove);
+}
+
+describe('the log of changes of Redis', () => {
+  useServer();
 
   it('should redo what it has undone, and keep an expiry', async () => {
     await open('SET changed 1; SET deleted 1');
@@ -184,5 +190,114 @@ describe('the log of changes of Redis', () => {
       name: 'HarnessError',
       message: /^cache: could not read changes: /,
     });
+  });
+});
+
+describe('the log of changes of Redis, with hash fields that expire', () => {
+  useServer('7.4');
+
+  const readValues = async (position) =>
+    (await log.read(position)).map(({ before, after }) => [before?.value, after?.value]);
+  const readExpiry = async (field) => (await run(`HPEXPIRETIME h FIELDS 1 ${field}`))[0];
+  const readTime = async () => Number((await run('TIME'))[0]) * 1000;
+
+  /** Returns a position at which the field `short` was alive. On a busy machine, a short life may end before that. */
+  async function markShortLife() {
+    for (let ttlMs = 200; ; ttlMs *= 2) {
+      await run(`HSET h short 1; HPEXPIRE h ${ttlMs} FIELDS 1 short`);
+      const position = await log.mark();
+      if ((await run('HEXISTS h short')) === 1) return position;
+    }
+  }
+  const awaitExpiry = () => until(async () => (await run('HEXISTS h short')) === 0);
+
+  /** The field may expire again before a test can read it, so this returns the hash as the undo has written it. */
+  async function watchUndo(position) {
+    const monitor = await app.monitor();
+    const commands = [];
+    monitor.on('monitor', (_time, words) => commands.push(words.join(' ')));
+    await log.undo(position);
+    await until(() => commands.includes('exec'));
+    monitor.disconnect();
+    return commands.find((command) => command.startsWith('HSET'));
+  }
+
+  it('should give each field and its key the time to live that it had at the position', async () => {
+    await open(
+      'HSET h a 1 b 2 c 3 d 4; HEXPIRE h 9000 FIELDS 2 a b; HEXPIRE h 5000 FIELDS 1 c; EXPIRE h 20000',
+    );
+    const [position, order, expiry] = [await log.mark(), await run('HGETALL h'), await readExpiry('a')];
+    const markedBy = (await readTime()) + 1000;
+    await until(async () => (await readTime()) > markedBy);
+    for (const commands of ['HDEL h a', 'HPERSIST h FIELDS 1 b; HEXPIRE h 7000 FIELDS 2 c d', 'SET h text']) {
+      await run(commands);
+      await log.undo(position);
+      assert.deepEqual(await run('HGETALL h'), order);
+      assert.ok((await readExpiry('a')) > expiry + 500, 'the time since the position does not count');
+      const lives = [...(await run('HTTL h FIELDS 4 a b c d')), await run('TTL h')];
+      assert.deepEqual(
+        lives.map((life) => (life < 0 ? life : Math.round(life / 1000))),
+        [9, 9, 5, -1, 20],
+      );
+      assert.deepEqual(await log.read(position), []);
+    }
+  });
+
+  for (const [title, setup, written] of [
+    ['a field', 'HSET h long 1', 'HSET h short 1 long 1'],
+    ['the last field', 'PING', 'HSET h short 1'],
+  ])
+    it(`should not report ${title} that expires, and bring it back`, async () => {
+      await open(setup);
+      const position = await markShortLife();
+      for (let trial = 0; trial < 2; trial++) {
+        await awaitExpiry();
+        assert.deepEqual(await log.read(position), []);
+        assert.equal(await watchUndo(position), written);
+      }
+    });
+
+  it('should report only the writes beside a field that expires', async () => {
+    await open('HSET h n 1 gone 1; HEXPIRE h 9000 FIELDS 1 gone');
+    const position = await markShortLife();
+    await awaitExpiry();
+    await run('HINCRBY h n 1');
+    await log.read(position);
+    await run('HDEL h gone');
+    assert.deepEqual(await readValues(position), [
+      [
+        { n: 1, gone: 1, short: 1 },
+        { n: 2, short: 1 },
+      ],
+    ]);
+  });
+
+  it('should bring a field back only to the positions at which it was alive', async () => {
+    await open('HSET h n 1');
+    const alive = await markShortLife();
+    await awaitExpiry();
+    const dead = await log.mark();
+    await run('HINCRBY h n 1');
+    assert.deepEqual(await readValues(dead), [[{ n: 1 }, { n: 2 }]]);
+    assert.equal(await watchUndo(dead), 'HSET h n 1');
+    assert.equal(await watchUndo(alive), 'HSET h short 1 n 1');
+  });
+
+  it('should say that a hash expires if all its fields do, and redo their expiry', async () => {
+    await open('HSET h a 1 b 2');
+    const position = await log.mark();
+    await run('HEXPIRE h 9000 FIELDS 1 a');
+    assert.deepEqual(await log.read(position), []);
+    await run('HEXPIRE h 5000 FIELDS 1 b');
+    const [{ before, after }] = await log.read(position);
+    assert.deepEqual([before.expires, after.expires], [false, true]);
+    const redo = await log.prepareRedo(position);
+    await log.undo(position);
+    assert.deepEqual(await run('HTTL h FIELDS 2 a b'), [-1, -1]);
+    await redo();
+    assert.deepEqual(
+      (await run('HTTL h FIELDS 2 a b')).map((life) => Math.round(life / 1000)),
+      [9, 5],
+    );
   });
 });

@@ -2,14 +2,12 @@
  * The log of a MySQL or MariaDB server. For each look at the data (mirror.ts), it keeps the patch that leads back. No
  * read or undo may reach back beyond a table that is new, gone or different.
  */
-import assert from 'node:assert/strict';
 import { getOrInsert } from '../../../../base/collections.ts';
-import { UsageError } from '../../../../base/errors.ts';
 import { asPromise, oneAtATime } from '../../../../base/settle.ts';
 import type { DatabaseAddress } from '../../../../cluster/application.ts';
 import type { Change, IdRange, LogOptions, Schema, SqlLog } from '../../change.ts';
 import { listChanges, sumEffect } from '../../rows.ts';
-import { LOCK_TIMEOUT_MS, SCHEMA_REMEDY, UNDO_ATTEMPTS, explainFailure, startLog } from '../../sql-log.ts';
+import { Barrier, LOCK_TIMEOUT_MS, UNDO_ATTEMPTS, explainFailure, startLog } from '../../sql-log.ts';
 import { MYSQL_DATABASE } from '../client.ts';
 import { type Table, describeSchema, readCatalog } from './catalog.ts';
 import { type Counters, readCounters, setCounters } from './counters.ts';
@@ -33,22 +31,19 @@ class ServerLog implements SqlLog {
   readonly #session: Session;
   readonly #mirror: Mirror;
   readonly #inTurn = oneAtATime();
+  readonly #barrier = new Barrier();
   /** The counters at each position. */
-  readonly #marks = new Map<number, Counters>();
+  readonly #marks: Counters[] = [];
   /** Each patch takes back something that happened after its position. */
   #journal: { readonly position: number; readonly patch: Patch }[] = [];
-  /** The last thing that cannot be undone. */
-  #barrier = { position: -1, deed: '', rest: '' };
   #tables: readonly Table[] = [];
   #counters: Counters = new Map();
   /** The result of `countDdl` for which the tables are known. */
   #ddlCount: number | undefined;
   #position = 0;
 
-  constructor(
-    { name, address }: DatabaseAddress,
-    { lockTimeoutMs = LOCK_TIMEOUT_MS, hasShortNames = false }: LogOptions,
-  ) {
+  constructor({ name, address }: DatabaseAddress, options: LogOptions) {
+    const { lockTimeoutMs = LOCK_TIMEOUT_MS, hasShortNames = false } = options;
     this.#service = name;
     this.#lockTimeoutMs = lockTimeoutMs;
     this.#nameTable = (table) =>
@@ -59,7 +54,7 @@ class ServerLog implements SqlLog {
 
   mark(): Promise<number> {
     return this.#update('log changes', () => {
-      this.#marks.set(++this.#position, this.#counters);
+      this.#marks[++this.#position] = this.#counters;
       return this.#position;
     });
   }
@@ -75,7 +70,7 @@ class ServerLog implements SqlLog {
 
   undo(to: number): Promise<void> {
     return this.#update('undo changes', async () => {
-      await this.#restore(this.#sumPatches(to), this.#findMark(to));
+      await this.#restore(this.#sumPatches(to), this.#marks[to]);
       this.#journal = this.#journal.filter(({ position }) => position < to);
     });
   }
@@ -96,11 +91,11 @@ class ServerLog implements SqlLog {
   }
 
   findBarrier(position: number): string | undefined {
-    return this.#barrier.position >= position ? this.#barrier.deed : undefined;
+    return this.#barrier.find(position);
   }
 
   listIds(since: number): IdRange[] {
-    return [...this.#findMark(since)].flatMap(([sequence, marked]) => {
+    return [...this.#marks[since]].flatMap(([sequence, marked]) => {
       const next = this.#counters.get(sequence) ?? marked;
       // After TRUNCATE, the counter has begun again.
       const first = next < marked ? 1n : marked;
@@ -162,12 +157,12 @@ class ServerLog implements SqlLog {
     if (!staysStale) this.#ddlCount = ddlCount;
     for (const table of this.#tables)
       if (table.obstacle !== undefined && patch.has(table.id))
-        this.#barrier = {
+        this.#barrier.raise(
           position,
-          deed: `wrote to ${this.#nameTable(table)}, a table with ${table.obstacle}`,
-          rest: 'which cannot be undone; make it a plain table of InnoDB, or leave out the request that does it',
-        };
-    if (this.#barrier.position === position) this.#journal = [];
+          `wrote to ${this.#nameTable(table)}, a table with ${table.obstacle}`,
+          'make it a plain table of InnoDB, or leave out the request that does it',
+        );
+    if (this.#barrier.find(position) !== undefined) this.#journal = [];
     else if (patch.size > 0) this.#journal.push({ position, patch });
     this.#counters = await readCounters(this.#session);
   }
@@ -181,8 +176,7 @@ class ServerLog implements SqlLog {
     if (changed !== undefined) {
       const wasThere = this.#tables.some(({ sqlName }) => sqlName === changed.sqlName);
       const verb = fresh === undefined ? 'dropped' : wasThere ? 'altered' : 'created';
-      const deed = `${verb} the table ${this.#nameTable(changed)}`;
-      this.#barrier = { position: this.#position, deed, rest: SCHEMA_REMEDY };
+      this.#barrier.raise(this.#position, `${verb} the table ${this.#nameTable(changed)}`);
     }
     this.#tables = catalog.tables;
     this.schema = describeSchema(catalog, this.#nameTable);
@@ -191,8 +185,7 @@ class ServerLog implements SqlLog {
 
   /** The rows that have changed since the position, as they were then. */
   #sumPatches(since: number): Patch {
-    if (this.#barrier.position >= since)
-      throw new UsageError(`${this.#service}: the application ${this.#barrier.deed}, ${this.#barrier.rest}`);
+    this.#barrier.assertReachable(this.#service, since);
     const total: Patch = new Map();
     for (const { patch } of this.#journal.filter(({ position }) => position >= since))
       for (const [id, rows] of patch) {
@@ -209,14 +202,8 @@ class ServerLog implements SqlLog {
       ...splitRows(this.#mirror.get(id, own)).map((text) => ({ kind: 'added', text })),
     ]);
     if (entries.length === 0) return [];
-    const effect = {
-      service: this.#service,
-      table: this.#nameTable(table),
-      key,
-      roles,
-      ...(await sumEffect(entries)),
-    };
-    return listChanges([effect], ({ text }) => {
+    const common = { service: this.#service, table: this.#nameTable(table), key, roles };
+    return listChanges([{ ...common, ...(await sumEffect(entries)) }], ({ text }) => {
       const values = JSON.parse(text) as Value[];
       return Object.fromEntries(columns.map((column, at) => [column.name, toJson(column, values[at])]));
     });
@@ -225,11 +212,5 @@ class ServerLog implements SqlLog {
   async #restore(patch: Patch, counters: Counters): Promise<void> {
     await this.#mirror.write(this.#tables, patch);
     await setCounters(this.#session, this.#counters, counters);
-  }
-
-  #findMark(position: number): Counters {
-    const marked = this.#marks.get(position);
-    assert.ok(marked !== undefined, 'the position comes from a mark');
-    return marked;
   }
 }

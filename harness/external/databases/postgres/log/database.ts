@@ -1,120 +1,110 @@
 /** The log of one database of a PostgreSQL server. Its entries are kept here, so the server's queue stays short. */
 import assert from 'node:assert/strict';
 import type pg from 'pg';
-import { UsageError } from '../../../../base/errors.ts';
+import type { JsonObject } from '../../../../base/json.ts';
 import { LIMITS } from '../../../../base/limits.ts';
 import { oneAtATime } from '../../../../base/settle.ts';
 import { formatCount } from '../../../../base/words.ts';
 import type { Change } from '../../change.ts';
+import { parseExactly } from '../../exact-json.ts';
 import { listChanges, sumEffect } from '../../rows.ts';
-import { SCHEMA_REMEDY, UNDO_ATTEMPTS } from '../../sql-log.ts';
-import { type Entry, invert, parseRow } from './rows.ts';
+import { type Barrier, UNDO_ATTEMPTS } from '../../sql-log.ts';
+import * as catalog from './catalog.ts';
+import { INSTALL_ORDER } from './order.ts';
 import * as sequences from './sequences.ts';
-import { SHAPES, type Shape, type Shapes, listAltered } from './shapes.ts';
 import * as sql from './sql.ts';
-import { type Table, Undoer } from './undo.ts';
+import { INSTALL_TIMESCALE, TIMESCALE_REMEDY } from './timescale.ts';
+import { Undoer, invert } from './undo.ts';
 
-const LOCK_TIMEOUT = '55P03';
+type Entry = sql.Entry;
+type Relation = catalog.Relation;
+
+const INT8 = 20;
+export const LOCK_TIMEOUT = '55P03';
 const DEADLOCK = '40P01';
 
+export const findCode = (error: unknown): string | undefined => (error as Partial<pg.DatabaseError>).code;
+
 export class DatabaseLog {
-  relations: ReadonlyMap<number, sql.Relation> = new Map();
+  readonly client: pg.Client;
+  /** A new list after any DDL. */
+  relations: readonly Relation[] = [];
   functions: readonly string[] = [];
   /** Of the whole server, at the last `drain`. */
   databaseNames: readonly string[] = [];
-  /** Whether any DDL has run since `attach`. */
-  isStale = true;
   readonly #service: string;
-  readonly #client: pg.Client;
+  readonly #barrier: Barrier;
   readonly #inTurn = oneAtATime();
-  readonly #undoer = new Undoer(async (text) => {
-    const results = await this.#inTurn(() => this.#client.query(text));
-    return [results].flat().flatMap(({ rows }) => rows as never[]);
-  });
+  readonly #undoer = new Undoer((text) => this.query(text));
   /** The rows that each `drain` has found. */
   readonly #batches: { readonly position: number; readonly entries: readonly Entry[] }[] = [];
-  /** The last thing that cannot be undone. */
-  #barrier = { position: -1, deed: '', rest: '' };
-  /** As of the last `attach`. */
-  #shapes: Shapes = new Map();
   /** The sequences at each position. */
-  readonly #marks = new Map<number, readonly sequences.Sequence[]>();
+  readonly #marks: (readonly sequences.Sequence[])[] = [];
+  #tables: catalog.Tables = new Map();
+  /** What has left the server's queue and is not yet recorded, because an `attach` may fail. */
+  #fetched: Entry[] = [];
+  /** These three are of the last `drain`. */
   #lastValues: sequences.LastValues = new Map();
-  /** Of the last `drain`. */
+  #chunkFiles: string | undefined;
   #position = 0;
 
-  constructor(service: string, client: pg.Client) {
+  constructor(service: string, client: pg.Client, barrier: Barrier) {
     this.#service = service;
-    this.#client = client;
+    this.client = client;
+    this.#barrier = barrier;
   }
 
-  async query<Result extends pg.QueryResultRow>(text: string, values?: unknown[]): Promise<Result[]> {
-    return (await this.#inTurn(() => this.#client.query<Result>(text, values))).rows;
+  async open(lockTimeoutMs: number): Promise<void> {
+    this.client.setTypeParser(INT8, BigInt);
+    await this.client.connect();
+    await this.query(`${sql.SESSION} SET lock_timeout = ${lockTimeoutMs}`);
+    await this.query([sql.INSTALL, sequences.INSTALL_SEQUENCES, INSTALL_ORDER, INSTALL_TIMESCALE].join(';'));
   }
 
-  /** Puts the triggers on the tables that lack them. One transaction for all could deadlock with the application. */
-  async attach(): Promise<void> {
-    await this.query(sql.WIDEN_SEARCH_PATH);
-    this.#shapes = await this.#readShapes();
-    const relations = await this.query<sql.Relation>(sql.RELATIONS);
-    for (const table of relations)
-      if (this.#shapes.get(table.oid)?.isLogged === false) await this.query(sql.writeTriggers(table));
-    this.relations = new Map(relations.map((relation) => [relation.oid, relation]));
-    this.functions = (await this.query<{ proname: string }>(sql.FUNCTIONS)).map(({ proname }) => proname);
-    this.isStale = false;
+  /** Returns the rows of all the statements. */
+  async query<Result>(text: string, values: unknown[] = [], name = ''): Promise<Result[]> {
+    const results = await this.#inTurn(() => this.client.query({ text, values, name }));
+    return [results].flat().flatMap(({ rows }) => rows as Result[]);
   }
 
   /** Fetches what has been committed, and returns whether there was anything. */
   async drain(position: number): Promise<boolean> {
-    const { rows } = await this.#inTurn(() => this.#client.query<Entry>({ name: 'drain', text: sql.DRAIN }));
-    this.databaseNames = rows.flatMap(({ kind, text }) => (kind === 'database' ? text : [])).sort();
-    const lasts = rows.filter(({ kind }) => kind === 'sequence');
-    this.#lastValues = new Map(
-      lasts.map(({ relation, text }) => [relation, text === '' ? null : BigInt(text)]),
-    );
+    const rows = await this.query<Entry>(sql.DRAIN, [], 'drain');
+    const { database = [], sequence = [], chunk = [] } = Object.groupBy(rows, ({ kind }) => kind);
+    this.databaseNames = database.map(({ text }) => text).sort();
+    this.#lastValues = new Map(sequence.map(({ relation, text }) => [relation, text ? BigInt(text) : null]));
     this.#position = position;
-    const entries = rows.filter(({ kind }) => kind === 'added' || kind === 'removed');
-    if (entries.length > 0) this.#batches.push({ position, entries });
-    const commands = rows.filter(({ kind }) => kind === 'ddl' || kind === 'rewrite');
-    if (commands.length > 0) await this.#noteCommands(commands);
-    const excess = rows.find(({ kind }) => kind === 'excess');
-    if (excess !== undefined) {
-      const { name } = this.#findTable(excess.relation);
-      this.#barrier = {
-        position,
-        deed: `changed ${formatCount(Number(excess.text))} rows, most of them in ${name}`,
-        rest: `but at most ${LIMITS.changes.words} can be undone; let the request work on less data, or leave it out`,
-      };
-    }
-    return entries.length + commands.length > 0 || excess !== undefined;
+    this.#fetched = this.#fetched.concat(rows);
+    const written = this.#fetched.filter(({ kind }) => ['added', 'removed', 'excess'].includes(kind));
+    const commands = this.#fetched.filter(({ kind }) => kind === 'ddl' || kind === 'rewrite');
+    const chunkFiles = String(chunk.map(({ text }) => text).sort());
+    const hasOtherChunks =
+      chunkFiles !== this.#chunkFiles || written.some(({ relation }) => !this.#tables.has(relation));
+    if (commands.length > 0 || hasOtherChunks) await this.#attach(commands);
+    this.#chunkFiles = chunkFiles;
+    this.#fetched = [];
+    this.#record(written);
+    return written.length + commands.length > 0;
   }
 
   async mark(position: number): Promise<void> {
-    const rows = await this.query<sequences.SequenceRow>(sequences.LIST_SEQUENCES);
-    this.#marks.set(position, rows.map(sequences.toSequence));
+    this.#marks[position] = await this.query(sequences.LIST_SEQUENCES);
   }
 
   listIds(since: number): sequences.Range[] {
-    return sequences.listRanges(this.#findMark(since), this.#lastValues);
+    return sequences.listRanges(this.#marks[since], this.#lastValues);
   }
 
   async skipIds(findRanges: (sequence: string) => sequences.Range[]): Promise<void> {
-    const latest = [...this.#marks.values()].at(-1) ?? [];
-    for (const statement of sequences.writeSkip(latest, this.#lastValues, findRanges))
-      await this.query(statement);
+    const statement = sequences.writeSkip(this.#marks.at(-1) ?? [], this.#lastValues, findRanges);
+    if (statement !== '') await this.query(statement);
   }
 
   async read(since: number, qualify: (table: string) => string): Promise<Change[]> {
     const effects = [];
-    for (const [{ name, key, roles }, entries] of this.#listEntries(since))
-      effects.push({
-        service: this.#service,
-        table: qualify(name),
-        key,
-        roles,
-        ...(await sumEffect(entries)),
-      });
-    return listChanges(effects, parseRow);
+    for (const [{ name, key, roles }, rows] of this.#listEntries(since))
+      effects.push({ service: this.#service, table: qualify(name), key, roles, ...(await sumEffect(rows)) });
+    return listChanges(effects, ({ json }) => parseExactly(json) as JsonObject);
   }
 
   async undo(to: number): Promise<void> {
@@ -123,19 +113,16 @@ export class DatabaseLog {
   }
 
   /** Takes the entries back, and the sequences to the position. */
-  async #revert(list: () => Map<Table, Entry[]>, to: number): Promise<void> {
+  async #revert(list: () => Map<Relation, Entry[]>, to: number): Promise<void> {
     let scans = false;
     for (let attempt = 1; ; attempt++) {
       const entries = list();
+      const restore = sequences.writeRestore(this.#marks[to], this.#lastValues);
       try {
-        await this.#undoer.revert(
-          entries,
-          sequences.writeRestore(this.#findMark(to), this.#lastValues),
-          scans,
-        );
+        await this.#undoer.revert(entries, restore, scans);
         return;
       } catch (error) {
-        const { code } = error as Partial<pg.DatabaseError>;
+        const code = findCode(error);
         if (code === LOCK_TIMEOUT || attempt === UNDO_ATTEMPTS) throw error;
         if ((await this.drain(this.#position)) || code === DEADLOCK) continue;
         if (code !== sql.ROW_IS_MISSING || scans) throw error;
@@ -148,10 +135,10 @@ export class DatabaseLog {
   /** Call after a `mark` of the present. */
   async prepareRedo(since: number, present: number): Promise<() => Promise<void>> {
     const batches = this.#batches.slice(this.#findBatch(since));
-    const inverse = new Map<Table, Entry[]>();
+    const inverse = new Map<Relation, Entry[]>();
     for (const [table, entries] of this.#listEntries(since)) {
-      const own = invert(await sumEffect(entries));
-      if (own.length > 0) inverse.set(table, own);
+      const inverted = invert(await sumEffect(entries));
+      if (inverted.length > 0) inverse.set(table, inverted);
     }
     return async () => {
       await this.#revert(() => inverse, present);
@@ -159,46 +146,56 @@ export class DatabaseLog {
     };
   }
 
-  findBarrier(position: number): string | undefined {
-    return this.#barrier.position >= position ? this.#barrier.deed : undefined;
+  /** Puts the triggers on the tables that lack them. One transaction for all could deadlock with the application. */
+  async #attach(commands: readonly Entry[]): Promise<void> {
+    await this.query(sql.WIDEN_SEARCH_PATH);
+    const relations = await this.query<Relation>(catalog.RELATIONS);
+    const tables = new Map(relations.filter(catalog.isTable).map((table) => [table.oid, table]));
+    if (this.#chunkFiles !== undefined) this.#noteAltered(tables, commands);
+    for (const table of tables.values()) if (!table.isLogged) await this.query(catalog.writeTriggers(table));
+    this.#tables = tables;
+    this.relations = relations;
+    this.functions = (await this.query<{ proname: string }>(catalog.FUNCTIONS)).map(({ proname }) => proname);
   }
 
-  async #readShapes(): Promise<Shapes> {
-    return new Map((await this.query<Shape>(SHAPES)).map((shape) => [shape.oid, shape]));
-  }
-
-  async #noteCommands(commands: readonly Entry[]): Promise<void> {
-    this.isStale = true;
+  #noteAltered(present: catalog.Tables, commands: readonly Entry[]): void {
     const rewritten = commands.flatMap(({ kind, relation }) => (kind === 'rewrite' ? relation : []));
-    const altered = [...listAltered(this.#shapes, await this.#readShapes()), ...rewritten];
+    const altered = [...catalog.listAltered(this.#tables, present), ...rewritten];
     if (altered.length === 0) return;
-    const { text } = commands.findLast(({ relation }) => altered.includes(relation)) ?? commands[0];
-    this.#barrier = { position: this.#position, deed: `ran ${text}`, rest: SCHEMA_REMEDY };
+    const chunks = altered.map((oid) => this.#tables.get(oid)).filter((table) => table?.isChunk);
+    const command = commands.findLast(({ relation }) => altered.includes(relation)) ?? commands.at(0);
+    const chunkDeed = `dropped, emptied or compressed a chunk of ${chunks.at(0)?.name}`;
+    if (chunks.length === altered.length) this.#barrier.raise(this.#position, chunkDeed, TIMESCALE_REMEDY);
+    else this.#barrier.raise(this.#position, command ? `ran ${command.text}` : 'changed a table');
   }
 
-  #listEntries(since: number): Map<Table, Entry[]> {
-    if (this.#barrier.position >= since)
-      throw new UsageError(`${this.#service}: the application ${this.#barrier.deed}, ${this.#barrier.rest}`);
+  #record(written: readonly Entry[]): void {
+    const position = this.#position;
+    for (const { kind, relation, text } of written) {
+      const { name = 'a dropped table', obstacle } = this.#tables.get(relation) ?? {};
+      if (obstacle) this.#barrier.raise(position, `wrote to ${obstacle} ${name}`, TIMESCALE_REMEDY);
+      if (kind !== 'excess') continue;
+      const deed = `changed ${formatCount(Number(text))} rows, most of them in ${name}`;
+      const why = `but at most ${LIMITS.changes.words} can be undone`;
+      this.#barrier.raise(position, deed, 'let the request work on less data, or leave it out', why);
+    }
+    // A table that is gone lies behind the barrier, unless it is a chunk that came and went since the last drain.
+    const entries = written.filter(({ kind, relation }) => kind !== 'excess' && this.#tables.has(relation));
+    if (entries.length > 0) this.#batches.push({ position, entries });
+  }
+
+  #listEntries(since: number): Map<Relation, Entry[]> {
+    this.#barrier.assertReachable(this.#service, since);
     const entries = this.#batches.slice(this.#findBatch(since)).flatMap((batch) => batch.entries);
-    const tables = Map.groupBy(entries, ({ relation }) => relation);
-    return new Map([...tables].map(([oid, own]) => [this.#findTable(oid), own]));
+    return Map.groupBy(entries, ({ relation }) => {
+      const table = this.#tables.get(relation);
+      assert.ok(table !== undefined, 'a table that is gone lies behind the barrier');
+      return table;
+    });
   }
 
   /** The index of the first batch after the position. */
   #findBatch(since: number): number {
     return this.#batches.findLastIndex(({ position }) => position < since) + 1;
-  }
-
-  #findMark(position: number): readonly sequences.Sequence[] {
-    const marked = this.#marks.get(position);
-    assert.ok(marked !== undefined, 'the position comes from a mark');
-    return marked;
-  }
-
-  #findTable(oid: number): Table {
-    const table = this.relations.get(oid);
-    const shape = this.#shapes.get(oid);
-    assert.ok(table !== undefined && shape !== undefined, 'only known tables have the triggers');
-    return { ...table, ...shape };
   }
 }

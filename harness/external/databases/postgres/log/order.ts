@@ -3,7 +3,8 @@
  * the rows that come back wherever there is room, so a small table is then written again in its earlier order. That
  * order follows from the log, which has the old place of each row that has moved.
  */
-import { type Relation, quote, writeInsert } from './sql.ts';
+import type { Relation } from './catalog.ts';
+import { quote } from './sql.ts';
 
 /** Sorting a larger table would cost more than a trial. */
 export const ORDERED = { rows: 200, bytes: 64 * 1024 };
@@ -31,9 +32,16 @@ export const INSTALL_ORDER = `
     UPDATE pg_class SET relpages = earlier.relpages, reltuples = earlier.reltuples WHERE oid = id;
   EXCEPTION WHEN lock_not_available THEN END $$;`;
 
+/** Inserts the texts $1. */
+export function writeInsert({ sqlName, insertName, columns }: Relation): string {
+  const target = columns.length === 0 ? '' : `(${columns.join()}) OVERRIDING SYSTEM VALUE`;
+  return `INSERT INTO ${insertName} ${target} SELECT ${columns.join()} FROM unnest($1::${sqlName}[])`;
+}
+
 /**
  * What follows the name of a function for one table, whose plans are then cached. It gets the texts of the rows that
- * have moved, and their old places. It returns whether it has moved any row.
+ * have moved, and their old places. It returns whether it has moved any row. A chunk is never compacted, because its
+ * new file would look like a TRUNCATE.
  */
 export function writeSort(table: Relation): string {
   const { oid, sqlName } = table;
@@ -56,7 +64,7 @@ export function writeSort(table: Relation): string {
         EXIT WHEN pg_table_size(${oid}) > ${BLOATED_BYTES};
         IF $1 = ${present} THEN RETURN true; END IF;
       END LOOP;
-      PERFORM _splitbrain.compact(${oid}, $1);
+      PERFORM _splitbrain.compact(${oid}, $1) WHERE NOT ${table.isChunk};
       RETURN true;
     EXCEPTION WHEN lock_not_available THEN RETURN false; END`;
   return `(text[], tid[]) RETURNS boolean LANGUAGE plpgsql

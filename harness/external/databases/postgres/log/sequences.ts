@@ -4,8 +4,10 @@
  * steps in memory, as Hibernate does, and would then hand them out twice.
  */
 import type { IdRange } from '../../change.ts';
+import { TIMESCALE_SCHEMAS } from './timescale.ts';
 
-const LASTING = `pg_sequence JOIN pg_class c ON c.oid = seqrelid AND relpersistence <> 't'`;
+const LASTING = `pg_sequence JOIN pg_class c ON c.oid = seqrelid AND relpersistence <> 't'
+  AND relnamespace::regnamespace::text !~ '${TIMESCALE_SCHEMAS}'`;
 
 /** Part of each round trip. The value is empty until the first use. */
 export const LAST_VALUES = `SELECT 'sequence', seqrelid, concat(pg_sequence_last_value(seqrelid)), NULL, NULL
@@ -32,18 +34,14 @@ export const INSTALL_SEQUENCES = `
     busy := ARRAY(SELECT relation FROM pg_locks WHERE relation = ANY (ids) AND pid <> pg_backend_pid()
       AND database = (SELECT oid FROM pg_database WHERE datname = current_database()));
     busy := busy || ARRAY(SELECT objid FROM _splitbrain.queue JOIN pg_depend ON classid = 'pg_class'::regclass
-      AND objid = ANY (ids) AND refobjid IN (relation, pg_partition_root(relation)) WHERE kind = 'added');
+      AND objid = ANY (ids) AND refobjid = ANY (ARRAY[relation, pg_partition_root(relation)]::oid[]
+        || ARRAY(SELECT inhparent FROM pg_inherits WHERE inhrelid = relation)) WHERE kind = 'added');
     PERFORM setval(id, goal, is_used) FROM unnest(ids, seen, goals, are_used) s (id, last, goal, is_used)
       WHERE id <> ALL (busy) AND pg_sequence_last_value(id) IS NOT DISTINCT FROM last;
   END $$;`;
 
-export const LIST_SEQUENCES = 'SELECT * FROM _splitbrain.list_sequences()';
-
-/** A row of `LIST_SEQUENCES`. */
-export type SequenceRow = Record<'name' | 'step' | 'least_value' | 'greatest_value' | 'value', string> & {
-  readonly id: number;
-  readonly is_used: boolean;
-};
+export const LIST_SEQUENCES = `
+  SELECT * FROM _splitbrain.list_sequences() s (oid, name, step, min, max, value, "isUsed")`;
 
 /** A sequence as it was at a position. */
 export interface Sequence {
@@ -61,13 +59,8 @@ export interface Sequence {
 export type LastValues = ReadonlyMap<number, bigint | null>;
 export type Range = Omit<IdRange, 'service'>;
 
-export function toSequence(row: SequenceRow): Sequence {
-  const [step, min, max, value] = [row.step, row.least_value, row.greatest_value, row.value].map(BigInt);
-  return { oid: row.id, name: row.name, step, min, max, value, isUsed: row.is_used };
-}
-
-/** The statement that puts back the sequences that have moved, if any has. */
-export function writeRestore(marked: readonly Sequence[], lasts: LastValues): string[] {
+/** The statement that puts back the sequences that have moved. It is empty if none has. */
+export function writeRestore(marked: readonly Sequence[], lasts: LastValues): string {
   const moved = marked.filter((sequence) => {
     const last = lasts.get(sequence.oid);
     if (last === undefined || last === (sequence.isUsed ? sequence.value : null)) return false;
@@ -82,7 +75,7 @@ export function writeSkip(
   marked: readonly Sequence[],
   lasts: LastValues,
   findRanges: (sequence: string) => Range[],
-): string[] {
+): string {
   const goals = marked.flatMap((sequence) => {
     const own = findRanges(sequence.name);
     const last = lasts.get(sequence.oid);
@@ -99,39 +92,37 @@ export function writeSkip(
 }
 
 export function listRanges(marked: readonly Sequence[], lasts: LastValues): Range[] {
-  return marked.flatMap((sequence) =>
-    listSpans(sequence, lasts.get(sequence.oid) ?? null).map((span) => ({
-      sequence: sequence.name,
-      first: Math.min(...span.map(Number)),
-      last: Math.max(...span.map(Number)),
-    })),
-  );
+  return marked.flatMap((sequence) => {
+    const span = findSpan(sequence, lasts.get(sequence.oid) ?? null).map(Number);
+    if (span.length === 0) return [];
+    return { sequence: sequence.name, first: Math.min(...span), last: Math.max(...span) };
+  });
 }
 
-function listSpans(sequence: Sequence, last: bigint | null): [from: bigint, to: bigint][] {
+function findSpan(sequence: Sequence, last: bigint | null): [from: bigint, to: bigint] | [] {
   const { step, min, max, value, isUsed } = sequence;
   if (last === null) return [];
   if (hasBlocks(sequence)) {
     // A value is the first of its block or the last, and the block that was in use at the position still is.
     const rest = step - (step > 0 ? 1n : -1n);
-    return [[isUsed ? value - rest : value, last + rest]];
+    return [isUsed ? value - rest : value, last + rest];
   }
   if (isUsed && last === value) return [];
   const next = isUsed ? value + step : value;
-  if (!isAhead(sequence, next, last)) return [[next, last]];
+  if (!isAhead(sequence, next, last)) return [next, last];
   // It has begun again, by CYCLE or RESTART.
-  return [[step > 0 ? min : max, last]];
+  return [step > 0 ? min : max, last];
 }
 
-function writeSet(goals: readonly Sequence[], lasts: LastValues): string[] {
-  if (goals.length === 0) return [];
+function writeSet(goals: readonly Sequence[], lasts: LastValues): string {
+  if (goals.length === 0) return '';
   const lists = [
     goals.map(({ oid }) => oid),
     goals.map(({ oid }) => lasts.get(oid) ?? 'NULL'),
     goals.map(({ value }) => value),
     goals.map(({ isUsed }) => isUsed),
   ];
-  return [`SELECT _splitbrain.set_sequences(${lists.map((list) => `'{${list.join()}}'`).join()})`];
+  return `SELECT _splitbrain.set_sequences(${lists.map((list) => `'{${list.join()}}'`).join()})`;
 }
 
 const hasBlocks = ({ step }: Sequence): boolean => step > 1 || step < -1;

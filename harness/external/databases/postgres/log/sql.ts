@@ -2,9 +2,9 @@
  * The SQL of PostgreSQL's log. Triggers add each row that appears or disappears to a queue, which the harness empties.
  * The application only inserts there, and the queue has no index, so transactions neither wait nor conflict over it.
  */
-import type { ColumnRoles } from '../../change.ts';
 import { LIMITS } from '../../../../base/limits.ts';
 import { LAST_VALUES } from './sequences.ts';
+import { TIMESCALE_SCHEMAS } from './timescale.ts';
 
 /** The first half of the advisory lock that holds a backend. The second is the backend's id. */
 export const HOLD_LOCK = 0x73_70_6c_74;
@@ -17,7 +17,7 @@ const FORMATS = `
   SET extra_float_digits = 3; SET bytea_output = hex; SET lc_monetary = 'C';`;
 const AS_HARNESS = `LANGUAGE plpgsql SECURITY DEFINER ${FORMATS.replaceAll(';', '')}
   SET search_path = pg_catalog, pg_temp SET lock_timeout = 0`;
-export const IS_USERS = `nspname !~ '^pg_' AND nspname NOT IN ('information_schema', '_splitbrain')`;
+export const IS_USERS = `nspname !~ '^pg_|^information_schema$|^_splitbrain$|${TIMESCALE_SCHEMAS}'`;
 
 export const quote = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
@@ -102,113 +102,25 @@ export const WIDEN_SEARCH_PATH = `
     concat_ws(',', current_setting('search_path'), string_agg(quote_ident(nspname), ',')), false)
   FROM pg_namespace WHERE ${IS_USERS} AND nspname <> ALL (current_schemas(false))`;
 
-/** No trigger fires for a new database or a sequence, so each round trip lists them all. */
+/** A row of `DRAIN`. */
+export interface Entry {
+  readonly relation: number;
+  /** PostgreSQL's own text of the row, which is exact. */
+  readonly text: string;
+  readonly json: string;
+  /**
+   * The text of a `sequence` is its last value, and that of an `excess` the number of rows that were not fetched. That
+   * of a `chunk` changes when it is emptied or compressed. That of the others without a row names what was found.
+   */
+  readonly kind: 'added' | 'removed' | 'sequence' | 'database' | 'chunk' | 'ddl' | 'rewrite' | 'excess';
+  /** The row's `ctid`. */
+  readonly place: string;
+}
+
+/** No trigger fires for a new database, a sequence or a chunk, so each round trip lists them all. */
 export const DRAIN = `
   SELECT * FROM _splitbrain.drain()
   UNION ALL ${LAST_VALUES}
+  UNION ALL SELECT 'chunk', id, concat(id, ' ', pg_relation_filenode(id), obstacle), NULL, NULL
+    FROM _splitbrain.list_parts()
   UNION ALL SELECT 'database', oid, datname, NULL, NULL FROM pg_database WHERE datallowconn AND NOT datistemplate`;
-
-/** A table, a partitioned table or a view. */
-export interface Relation {
-  readonly oid: number;
-  readonly kind: 'r' | 'p' | 'f' | 'v' | 'm';
-  readonly schema: string;
-  readonly bareName: string;
-  /** Qualified and quoted. */
-  readonly sqlName: string;
-  /** As `Change.table`. */
-  readonly name: string;
-  readonly key: string[];
-  readonly roles: ColumnRoles;
-  /** Quoted, and without the generated ones. */
-  readonly columns: string[];
-  /** The bare names of its ancestors, and of the tables that its foreign keys refer to. */
-  readonly related: string[];
-  readonly rootName: string;
-  /** The application's triggers and rules, such as `TRIGGER audit`. The modes `A` and `R` fire on a replica. */
-  readonly hooks: { readonly name: string; readonly mode: string }[];
-}
-
-export const RELATIONS = `
-  SELECT c.oid, c.relkind AS kind, c.relname AS "bareName", format('%I.%I', nspname, c.relname) AS "sqlName",
-    nspname AS schema, root.relname AS "rootName",
-    concat((SELECT nullif(nspname, 'public') || '.' FROM pg_namespace WHERE oid = root.relnamespace), root.relname)
-      AS name,
-    ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((
-      SELECT conkey FROM pg_constraint WHERE conrelid = c.oid AND contype IN ('p', 'u')
-        AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (conkey) AND NOT attnotnull)
-      ORDER BY contype, conname LIMIT 1)::int2[]) ORDER BY attname) AS key,
-    (SELECT coalesce(json_strip_nulls(json_object_agg(attname, CASE
-      WHEN attidentity <> '' OR EXISTS (
-        SELECT FROM pg_attrdef, regexp_matches(adbin::text, ':funcid ([0-9]+)', 'g') called, pg_proc p
-        WHERE adrelid = c.oid AND adnum = attnum AND p.oid = called[1]::oid AND provolatile = 'v') THEN 'generated'
-      WHEN EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f' AND attnum = ANY (conkey))
-        THEN 'reference'
-      WHEN atttypid = ANY ('{numeric,real,double precision,money}'::regtype[]) THEN 'amount' END)), '{}')
-      FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS roles,
-    ARRAY(SELECT quote_ident(attname) FROM pg_attribute
-      WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum) AS columns,
-    ARRAY(SELECT relname::text FROM pg_class WHERE oid <> c.oid AND oid = ANY (root.oid || ARRAY(
-      SELECT confrelid FROM pg_constraint WHERE conrelid = c.oid
-      UNION SELECT inhparent FROM pg_inherits WHERE inhrelid = c.oid)) ORDER BY 1) AS related,
-    (SELECT coalesce(json_agg(hook), '[]') FROM (
-      SELECT format('TRIGGER %I', tgname) AS name, tgenabled AS mode FROM pg_trigger
-        WHERE tgrelid = c.oid AND NOT tgisinternal AND tgname !~ '^~splitbrain'
-      UNION ALL SELECT format('RULE %I', rulename), ev_enabled FROM pg_rewrite
-        WHERE ev_class = c.oid AND ev_type <> '1') hook) AS hooks
-  FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-    JOIN pg_class root ON root.oid = coalesce(pg_partition_root(c.oid), c.oid)
-  WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND ${IS_USERS} ORDER BY 4`;
-
-export const FUNCTIONS = `
-  SELECT DISTINCT proname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE ${IS_USERS}
-    AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = p.tableoid AND objid = p.oid AND deptype = 'e')`;
-
-/** Triggers fire by name, and a TRUNCATE must be logged after the application's own triggers have written. */
-export function writeTriggers({ sqlName }: Relation): string {
-  const action = `WHEN (current_setting('splitbrain.is_harness', true) IS NULL)
-    EXECUTE FUNCTION _splitbrain.log_rows()`;
-  return `
-    DROP TRIGGER IF EXISTS "~splitbrain" ON ${sqlName};
-    DROP TRIGGER IF EXISTS "~splitbrain truncate" ON ${sqlName};
-    CREATE TRIGGER "~splitbrain" AFTER INSERT OR UPDATE OR DELETE ON ${sqlName} FOR EACH ROW ${action};
-    CREATE TRIGGER "~splitbrain truncate" BEFORE TRUNCATE ON ${sqlName} ${action};
-    ALTER TABLE ONLY ${sqlName} ENABLE ALWAYS TRIGGER "~splitbrain", ENABLE ALWAYS TRIGGER "~splitbrain truncate"`;
-}
-
-/**
- * Deletes one row for each of the texts $1. It looks only at the places $2, unless it scans the table. A join would
- * take quadratic time, because the plan is made for a few rows.
- */
-export function writeDelete({ sqlName, name, columns }: Relation, scans: boolean): string {
-  const text = `ROW(${columns.map((column) => `r.${column}`).join()})::text COLLATE "C"`;
-  return `
-    WITH deleted AS (
-      DELETE FROM ONLY ${sqlName} WHERE ctid = ANY (ARRAY(
-        SELECT place FROM (
-          SELECT place, count(place) OVER so_far AS copy, count(*) OVER so_far AS seen FROM (
-            SELECT ${text}, NULL::tid FROM unnest($1::${sqlName}[]) r
-            UNION ALL SELECT ${text}, ctid FROM ONLY ${sqlName} r ${scans ? '' : 'WHERE ctid = ANY ($2)'}
-          ) wanted_and_found (text, place)
-          WINDOW so_far AS (PARTITION BY text ORDER BY place DESC NULLS FIRST ROWS UNBOUNDED PRECEDING)) counted
-        WHERE copy BETWEEN 1 AND seen - copy))
-      RETURNING 1)
-    SELECT _splitbrain.expect(count(*) = cardinality($1), ${quote(name)}) FROM deleted`;
-}
-
-/** Inserts the texts $1. */
-export function writeInsert({ sqlName, columns }: Relation): string {
-  const target = columns.length === 0 ? '' : `(${columns.join()}) OVERRIDING SYSTEM VALUE`;
-  return `INSERT INTO ${sqlName} ${target} SELECT ${columns.join()} FROM unnest($1::${sqlName}[])`;
-}
-
-/** Switches off the application's triggers and rules that fire even on a replica. No other session sees that. */
-export function writeWithoutHooks({ sqlName, hooks }: Relation, statements: string): string {
-  const active = hooks.filter(({ mode }) => mode === 'A' || mode === 'R');
-  const alter = `ALTER TABLE ONLY ${sqlName}`;
-  return [
-    ...active.map(({ name }) => `${alter} DISABLE ${name}`),
-    statements,
-    ...active.map(({ name, mode }) => `${alter} ENABLE ${mode === 'A' ? 'ALWAYS' : 'REPLICA'} ${name}`),
-  ].join(';');
-}

@@ -1,0 +1,129 @@
+/**
+ * The application's tables and views, and what DDL has done to them. Many applications make sure of their schema at
+ * each start, so a command counts only if the catalogue differs afterwards. Indexes, functions and the application's
+ * triggers do not matter to an undo.
+ */
+import type { ColumnRoles } from '../../change.ts';
+import { IS_USERS } from './sql.ts';
+
+/** A table, a partitioned table or a view. */
+export interface Relation {
+  readonly oid: number;
+  readonly kind: 'r' | 'p' | 'f' | 'v' | 'm';
+  readonly schema: string;
+  readonly bareName: string;
+  /** Qualified and quoted. */
+  readonly sqlName: string;
+  /** Likewise, but the hypertable of a chunk: TimescaleDB mixes up the columns of a direct insertion. */
+  readonly insertName: string;
+  /** As `Change.table`. */
+  readonly name: string;
+  readonly key: string[];
+  readonly roles: ColumnRoles;
+  /** Quoted, and without the generated ones. */
+  readonly columns: string[];
+  /** The bare names of its ancestors, and of the tables that its foreign keys refer to. */
+  readonly related: string[];
+  readonly rootName: string;
+  /** Why a write to it cannot be undone, as in `wrote to a compressed chunk of readings`. */
+  readonly obstacle: 'a compressed chunk of' | 'the continuous aggregate' | null;
+  /** The application's triggers and rules, such as `TRIGGER audit`. The modes `A` and `R` fire on a replica. */
+  readonly hooks: { readonly name: string; readonly mode: string }[];
+  /** Its name, columns, constraints and parents, and the file of a chunk. */
+  readonly shape: string;
+  /** Whether our triggers are on. `DISABLE TRIGGER ALL` ends that, and `ENABLE TRIGGER ALL` leaves a trace. */
+  readonly isLogged: boolean;
+  /** A chunk gets the trigger for rows from its hypertable when it is created, and has no trigger for TRUNCATE. */
+  readonly isChunk: boolean;
+  /** The publications that would refuse to delete its rows, each with what it publishes besides. */
+  readonly publications: { readonly name: string; readonly others: string[] }[];
+}
+
+export const isTable = ({ kind }: Relation): boolean => kind === 'r' || kind === 'p';
+
+/** Before PostgreSQL 15, a publication has no filters and no lists of columns. A chunk follows its hypertable. */
+export const RELATIONS = `
+  WITH published AS MATERIALIZED (
+    SELECT format('%I.%I', schemaname, tablename)::regclass AS id, quote_ident(pubname) AS name,
+      array_remove(ARRAY[CASE WHEN pubinsert THEN 'insert' END, CASE WHEN pubupdate THEN 'update' END,
+        CASE WHEN pubtruncate THEN 'truncate' END], NULL) AS others,
+      EXISTS (SELECT FROM pg_publication_rel r WHERE prpubid = p.oid
+        AND coalesce(to_json(r) ->> 'prqual', to_json(r) ->> 'prattrs') IS NOT NULL) AS is_partial
+    FROM pg_publication p JOIN pg_publication_tables USING (pubname) WHERE pubdelete)
+  SELECT c.oid, c.relkind AS kind, c.relname AS "bareName", format('%I.%I', nspname, c.relname) AS "sqlName",
+    nspname AS schema, root.relname AS "rootName", obstacle,
+    (pg_identify_object('pg_class'::regclass, coalesce(part.root, c.oid), 0)).identity AS "insertName",
+    concat((SELECT nullif(nspname, 'public') || '.' FROM pg_namespace WHERE oid = root.relnamespace), root.relname)
+      AS name,
+    ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((
+      SELECT conkey FROM pg_constraint WHERE conrelid = c.oid AND contype IN ('p', 'u')
+        AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (conkey) AND NOT attnotnull)
+      ORDER BY contype, conname LIMIT 1)::int2[]) ORDER BY attname) AS key,
+    (SELECT coalesce(json_strip_nulls(json_object_agg(attname, CASE
+      WHEN attidentity <> '' OR EXISTS (
+        SELECT FROM pg_attribute a WHERE a.attrelid = part.root AND a.attname = col.attname AND a.attidentity <> ''
+      ) OR EXISTS (
+        SELECT FROM pg_attrdef, regexp_matches(adbin::text, ':funcid ([0-9]+)', 'g') called, pg_proc p
+        WHERE adrelid = c.oid AND adnum = attnum AND p.oid = called[1]::oid AND provolatile = 'v') THEN 'generated'
+      WHEN EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f' AND attnum = ANY (conkey))
+        THEN 'reference'
+      WHEN atttypid = ANY ('{numeric,real,double precision,money}'::regtype[]) THEN 'amount' END)), '{}')
+      FROM pg_attribute col WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS roles,
+    ARRAY(SELECT quote_ident(attname) FROM pg_attribute
+      WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum) AS columns,
+    ARRAY(SELECT relname::text FROM pg_class WHERE oid <> c.oid AND oid = ANY (root.oid || ARRAY(
+      SELECT confrelid FROM pg_constraint WHERE conrelid = c.oid
+      UNION SELECT inhparent FROM pg_inherits WHERE inhrelid = c.oid)) ORDER BY 1) AS related,
+    (SELECT coalesce(json_agg(hook), '[]') FROM (
+      SELECT format('TRIGGER %I', tgname) AS name, tgenabled AS mode FROM pg_trigger
+        WHERE tgrelid = c.oid AND NOT tgisinternal AND tgname !~ '^~splitbrain'
+      UNION ALL SELECT format('RULE %I', rulename), ev_enabled FROM pg_rewrite
+        WHERE ev_class = c.oid AND ev_type <> '1') hook) AS hooks,
+    ROW(nspname, c.relname, pg_get_expr(c.relpartbound, c.oid), CASE WHEN is_chunk THEN c.relfilenode END, obstacle,
+      ARRAY(SELECT ROW(attnum, attname, atttypid, atttypmod, attnotnull, attgenerated) FROM pg_attribute
+        WHERE attrelid = c.oid AND attnum > 0 ORDER BY attnum),
+      ARRAY(SELECT pg_get_expr(adbin, adrelid) || adnum FROM pg_attrdef WHERE adrelid = c.oid ORDER BY adnum),
+      ARRAY(SELECT DISTINCT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = c.oid AND contype <> 't'
+        AND conparentid = 0 ORDER BY 1),
+      ARRAY(SELECT inhparent FROM pg_inherits WHERE inhrelid = c.oid ORDER BY 1))::text AS shape,
+    c.relkind = 'p' OR CASE WHEN is_chunk THEN 1 ELSE 2 END = (SELECT count(*) FROM pg_trigger
+      WHERE tgrelid = c.oid AND tgname ~ '^~splitbrain' AND tgenabled = 'A') AS "isLogged",
+    is_chunk IS TRUE AS "isChunk",
+    (SELECT coalesce(json_agg(json_build_object('name', name, 'others', others)), '[]') FROM published
+      WHERE (id = c.oid OR id IN (SELECT pg_partition_ancestors(c.oid)))
+        AND (is_partial OR c.relreplident <> 'f' AND pg_get_replica_identity_index(c.oid) IS NULL)) AS publications
+  FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN _splitbrain.list_parts() part ON id = c.oid
+    JOIN pg_class root ON root.oid = coalesce(part.root, pg_partition_root(c.oid), c.oid)
+  WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND (${IS_USERS} OR id IS NOT NULL) ORDER BY "isChunk", "sqlName"`;
+
+export const FUNCTIONS = `
+  SELECT DISTINCT proname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace WHERE ${IS_USERS}
+    AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = p.tableoid AND objid = p.oid AND deptype = 'e')`;
+
+export type Tables = ReadonlyMap<number, Relation>;
+
+/** The tables that are new, gone or different, or that may have been written without a trace. A chunk may be new. */
+export function listAltered(before: Tables, after: Tables): number[] {
+  return [...new Set([...before.keys(), ...after.keys()])].filter((oid) => {
+    const [old, present] = [before.get(oid), after.get(oid)];
+    if (old === undefined) return present?.isChunk !== true;
+    return present?.isLogged !== true || present.shape !== old.shape;
+  });
+}
+
+/** Triggers fire by name, and a TRUNCATE must be logged after the application's own triggers have written. */
+export function writeTriggers({ oid, sqlName, isChunk }: Relation): string {
+  // TimescaleDB refuses ENABLE ALWAYS TRIGGER. The write to pg_class makes other sessions read the triggers again.
+  const enableAlways = `
+    UPDATE pg_trigger SET tgenabled = 'A' WHERE tgrelid = ${oid} AND tgname ~ '^~splitbrain';
+    UPDATE pg_class SET relhastriggers = true WHERE oid = ${oid}`;
+  if (isChunk) return enableAlways;
+  const action = `WHEN (current_setting('splitbrain.is_harness', true) IS NULL)
+    EXECUTE FUNCTION _splitbrain.log_rows()`;
+  return `
+    DROP TRIGGER IF EXISTS "~splitbrain" ON ${sqlName};
+    DROP TRIGGER IF EXISTS "~splitbrain truncate" ON ${sqlName};
+    CREATE TRIGGER "~splitbrain" AFTER INSERT OR UPDATE OR DELETE ON ${sqlName} FOR EACH ROW ${action};
+    CREATE TRIGGER "~splitbrain truncate" BEFORE TRUNCATE ON ${sqlName} ${action};
+    ${enableAlways}`;
+}
