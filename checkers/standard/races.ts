@@ -1,6 +1,6 @@
 /**
  * The verdict of `splitbrain races`. The search has compared the data already, and has left its report in the history.
- * A finding fails the run. Without one, the run passes only if the search has tried something, and has no doubt.
+ * A finding fails the run. Otherwise, the run passes only if the search has tried something, and nothing is unknown.
  */
 import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
 import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
@@ -9,8 +9,10 @@ import {
   type Race,
   type RaceEntry,
   countSchedules,
+  findPlace,
   findRaceEntry,
   groupRaces,
+  listExcused,
   listFurtherFaults,
   RACES,
 } from '../../harness/history/external/races.ts';
@@ -34,15 +36,15 @@ function judge(entry: RaceEntry, history: History): Verdict {
   const groups = groupRaces(entry);
   // Each is a problem of its own, also if it follows from another, because each needs its own excuse.
   const failing = groups.flat().filter(({ fails }) => fails);
-  const doubts = listDoubts(entry, history);
+  const reasons = listUnknownReasons(entry, history);
   const notes = [...groups.flatMap(describeWarnings), ...entry.notes];
   if (failing.length > 0) {
     const others = groups.filter(([{ fails }]) => fails).length - 1;
     const more = others === 0 ? '' : ` The search has ${plural(others, 'more finding')}.`;
     const summary = withFullStop(failing[0].sentence) + more;
-    return { valid: false, summary, problems: failing.map(explain), notes: [...doubts, ...notes] };
+    return { valid: false, summary, problems: failing.map(explain), notes: [...reasons, ...notes] };
   }
-  if (doubts.length > 0) return { ...withhold(doubts), notes };
+  if (reasons.length > 0) return { ...withhold(reasons), notes };
   const judged = entry.pairs.length + entry.breaks;
   // A shard that has got nothing passes, or a suite with few pairs could not.
   const examined = judged > 0 && { examined: { judged, what: 'pairs and broken connections' } };
@@ -59,7 +61,7 @@ function describeWarnings(group: readonly Race[]): string[] {
 }
 
 function explain({ kind, origin, sentence, remedy, statements }: Race): Problem {
-  const place = statements.find(({ event }) => event !== undefined && event !== 'waited')?.place;
+  const place = findPlace({ statements });
   return {
     title: origin === '' ? capitalized(kind) : `${capitalized(kind)}: ${origin}`,
     kind,
@@ -70,17 +72,17 @@ function explain({ kind, origin, sentence, remedy, statements }: Race): Problem 
   };
 }
 
-function withhold(doubts: readonly string[]): Verdict {
-  const more = doubts.length === 1 ? '' : ` The search has ${plural(doubts.length - 1, 'more doubt')}.`;
+function withhold(reasons: readonly string[]): Verdict {
+  const more = reasons.length === 1 ? '' : ` The search has ${plural(reasons.length - 1, 'more gap')}.`;
   const title = 'The search is incomplete';
-  const problems = doubts.map((sentence) => ({ title, sentence, explanation: sentence }));
-  return { valid: 'unknown', summary: doubts[0] + more, problems };
+  const problems = reasons.map((sentence) => ({ title, sentence, explanation: sentence }));
+  return { valid: 'unknown', summary: reasons[0] + more, problems };
 }
 
-/** The search's own doubts. If it has none, any other reason why its report proves nothing. */
-function listDoubts(entry: RaceEntry, history: History): string[] {
-  const { doubts, pairs, breaks, findings, only, part } = entry;
-  if (doubts.length > 0) return doubts.map(({ sentence }) => withFullStop(sentence));
+/** Why the search is incomplete. If it gives no reason, any other reason why its report proves nothing. */
+function listUnknownReasons(entry: RaceEntry, history: History): string[] {
+  const { doubts: reasons, pairs, breaks, findings, only, part } = entry;
+  if (reasons.length > 0) return reasons.map(({ sentence }) => withFullStop(sentence));
   const open = pairs.find(
     ({ state }) => state === 'unknown' || (state === 'failed' && findings.length === 0),
   );
@@ -100,12 +102,14 @@ function listDoubts(entry: RaceEntry, history: History): string[] {
 function describeCoverage(entry: RaceEntry): string {
   const { pairs, breaks, noise, ignored = [] } = entry;
   const further = listFurtherFaults(entry);
+  const excused = listExcused(entry);
   const independent = pairs.filter(({ state }) => state === 'independent').length;
   return (
     `Tried ${plural(pairs.length, 'pair')} of requests (${formatCount(independent)} independent) in ` +
     `${plural(countSchedules(entry), 'schedule')}, and broke ${plural(breaks, 'connection')}. ` +
     (further.length === 0 ? '' : `Further faults: ${further.join(', ')}. `) +
     (noise.length === 0 ? 'No column was treated as noise.' : `Treated as noise: ${noise.join(', ')}.`) +
-    (ignored.length === 0 ? '' : ` Ignored: ${ignored.join(', ')}.`)
+    (ignored.length === 0 ? '' : ` Ignored: ${ignored.join(', ')}.`) +
+    (excused.length === 0 ? '' : ` Excused: ${excused.join(', ')}.`)
   );
 }

@@ -174,6 +174,6 @@ export function defined<T extends object>(fields: T): Defined<T> {
 }
 
 /** The field with a name that a user chose. A name such as `constructor` must not find what all objects inherit. */
-export function ownField(object: JsonObject, name: string): Json | undefined {
+export function ownField<Value>(object: Readonly<Record<string, Value>>, name: string): Value | undefined {
   return Object.hasOwn(object, name) ? object[name] : undefined;
 }

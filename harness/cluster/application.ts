@@ -2,7 +2,7 @@
  * The contract of an application: a system in which some nodes, its *instances*, depend on others, its *databases*.
  * Faults and the phases of a run see it through this file. harness/external/app implements it.
  */
-import type { Reading, Statement } from '../history/external/statement.ts';
+import type { Reading, Reply, Statement, Traits } from '../history/external/statement.ts';
 import type { NodeId } from '../node/program.ts';
 
 /** What a database speaks. `bytes` is any other protocol: the proxy then knows requests and replies, but no more. */
@@ -55,7 +55,7 @@ export interface StatementTally {
 }
 
 /** Names one statement that is still to come, and says what its proxy does to it. */
-export interface Cue {
+export interface Breakpoint {
   readonly service: NodeId;
   readonly template: string;
   /** Among the statements with this template from now on. The first is 1. */
@@ -65,7 +65,7 @@ export interface Cue {
   /** With `lose`: whether only the statements count that find something, because workers also send it while idle. */
   readonly isClaim?: boolean;
   /** Whether a broken connection ends with RST, or with FIN. Default: by chance. */
-  readonly resets?: boolean;
+  readonly resets?: boolean | undefined;
 }
 
 /** Where a statement lies in the stream of its connection. */
@@ -81,16 +81,20 @@ export interface Position {
 export interface TracedStatement extends Statement, Position {
   /** Unique in its proxy. */
   readonly id: number;
-  /** The text without its values (external/statements/steering.ts). Empty if the statement runs nothing. */
+  /** That of its traits. A commit is named after the last write of its transaction. */
   readonly template: string;
+  /** See `Traits.pollName`. */
+  readonly pollName: string;
+  readonly traits: Traits;
   readonly reading: Reading;
+  readonly reply: Reply;
   /** Equal for replies with equal data. Absent while it is open. */
   readonly checksum?: number | undefined;
   /** The database that its connection has chosen within the service. Absent for the default of Redis. */
   readonly database?: string | undefined;
   /** The id that an SQL server has for the connection. */
   readonly backend?: number | undefined;
-  readonly isCued: boolean;
+  readonly isAtBreakpoint: boolean;
   /** Whether it awaits its reply. */
   readonly isOpen: boolean;
   /** Whether it waits for `Application.admit`. */
@@ -130,9 +134,9 @@ export interface Application {
   turnAway(instance: NodeId): Promise<() => Promise<number>>;
   /** Makes the proxy of a database accept or refuse connections. Ignores other nodes. */
   setReachable(node: NodeId, isUp: boolean): Promise<void>;
-  /** Releases any statement that is held, and sets the next cue. From the first call on, statements are not saved. */
-  steer(cue?: Cue): Promise<void>;
-  /** Makes the polls with these names (external/statements/polls.ts) wait at their proxies, and lets all others go. */
+  /** Releases any statement that is held, and sets the next breakpoint. From the first call on, statements are not saved. */
+  steer(breakpoint?: Breakpoint): Promise<void>;
+  /** Makes the polls with these names wait at their proxies, and lets all others go. */
   gate(names: readonly string[]): Promise<void>;
   /** Lets the poll with this id go on. */
   admit(service: NodeId, id: number): Promise<void>;

@@ -1,47 +1,49 @@
 /**
  * The search for races. An application is its own model: two requests that run at once must leave the data as one of
  * their serial orders would. This is the idea of Line-Up (Burckhardt and others, PLDI 2010), applied to databases.
- *
- * - The target's `requests` (written.ts), or a recording (record/, in-tests/), give starting states with their pairs.
- * - scene.ts and pair.ts try them on a running application (stage.ts), with the holds that points.ts has picked.
- * - single.ts adds the faults, and jobs/ follows the work that requests leave to workers.
- * - judge/ compares each trial with the serial runs, and findings.ts repeats what differs after a fresh start.
+ * README.md has the pipeline.
  */
 import { formatDuration } from '../base/time.ts';
 import type { RaceReport } from '../history/external/races.ts';
-import { searchInTests } from './in-tests/search.ts';
-import { OutOfTime, type RaceSearch, Racer } from './racer.ts';
-import { searchRecorded } from './record/search.ts';
-import { FailedRestart } from './stage.ts';
-import { WrittenSearch } from './written.ts';
+import { FailedRestart } from './execution/app-session.ts';
+import { toLine } from './judge/show.ts';
+import { OutOfTime, type RaceSearch, SearchContext } from './search/context.ts';
+import { searchInTests } from './sources/in-tests/search.ts';
+import { searchRecorded } from './sources/record/search.ts';
+import { WrittenSearch } from './sources/written.ts';
 
 /** Rejects with a UsageError if the target's `requests` or invariants are wrong. */
-export async function searchRaces(search: RaceSearch): Promise<RaceReport> {
-  const { settings, signal, ignore = [] } = search;
-  const racer = new Racer(search);
-  const { tally, findings, noise } = racer;
-  const budget = `The budget of ${formatDuration(settings.budgetMs)}`;
-  const start = formatDuration(performance.now() - search.begunMs);
+export async function searchRaces(options: RaceSearch): Promise<RaceReport> {
+  const { settings, signal, ignore = [] } = options;
+  const search = new SearchContext(options);
+  const { tally, findings, profile } = search;
+  const startTook = formatDuration(performance.now() - options.begunMs);
+  const explainEnd = (error: unknown): string => {
+    if (signal.aborted) return 'The search was interrupted';
+    if (error instanceof OutOfTime)
+      return (
+        `The budget of ${formatDuration(settings.budgetMs)} ended with ${tally.describeRest()}; ` +
+        `the start took ${startTook} of it. Raise --budget`
+      );
+    if (!(error instanceof FailedRestart)) throw error;
+    return (
+      `The application did not start again after a kill, so the search ended with ${tally.describeRest()}. ` +
+      `Let its start clear what a crash leaves, such as a lock. ${error.message}`
+    );
+  };
   try {
-    racer.checkTime();
-    if (settings.tests !== undefined) await searchInTests(racer, settings.tests);
-    else if (settings.record !== undefined) await searchRecorded(racer, settings.record);
-    else await new WrittenSearch(racer).run();
+    search.checkTime();
+    if (settings.tests !== undefined) await searchInTests(search, settings.tests);
+    else if (settings.record !== undefined) await searchRecorded(search, settings.record);
+    else await new WrittenSearch(search).run();
   } catch (error) {
-    if (signal.aborted) tally.doubt([], 'The search was interrupted');
-    else if (error instanceof OutOfTime)
-      tally.doubt(
-        [],
-        `${budget} ended with ${tally.describeRest()}; the start took ${start} of it. Raise --budget`,
-      );
-    else if (error instanceof FailedRestart)
-      tally.doubt(
-        [],
-        `The application did not start again after a kill, so the search ended with ${tally.describeRest()}. ` +
-          `Let its start clear what a crash leaves, such as a lock. ${error.message}`,
-      );
-    else throw error;
+    tally.markUnknown([], explainEnd(error));
   }
-  const report = tally.toReport(findings.confirmed, findings.doubts, noise.columns);
-  return { ...report, ...(ignore.length > 0 && { ignored: ignore }) };
+  const noise = [...profile.data.noiseColumns].map(toLine).sort();
+  const report = {
+    ...tally.toReport(findings.confirmed, findings.unknownReasons),
+    noise,
+    excused: findings.excuses,
+  };
+  return ignore.length === 0 ? report : { ...report, ignored: ignore };
 }

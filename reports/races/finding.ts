@@ -30,6 +30,7 @@ const EVENTS = {
   'reply lost': 'This statement arrived, and its reply was lost',
   killed: 'Its process was killed before this statement arrived, and started again',
 };
+const STALE = 'Acted on this reply, which the other request made outdated';
 /** For each fault: the heading of the rows that it has left, and what became of its statement. */
 const FAULTS: Partial<Record<string, readonly [string, string]>> = {
   broken: ['Connection broken', 'was broken off'],
@@ -41,6 +42,9 @@ const OUTCOMES = { ok: 'succeeded', refused: 'was refused', failed: 'failed' };
 export function findingCard(finding: ShownFinding): Markup {
   const { number, sentence, name, requests, pairs, remedy, fails, place, followers } = finding;
   const others = pairs.filter((pair) => describePair(pair.toSorted()) !== describePair(requests.toSorted()));
+  const isOfStaleRead = finding.statements.some((statement) => statement.isStale && statement.place);
+  const role = isOfStaleRead ? 'read outdated data' : (findFault(finding)?.[1] ?? 'was held');
+  const ignoreLine = formatIgnore(finding);
   return markup`
     <article class="problem ${verdictClass(fails ? false : 'unknown')}" id="finding-${number}">
       <h3>${number}. ${withCode(sentence)}</h3>
@@ -50,8 +54,9 @@ export function findingCard(finding: ShownFinding): Markup {
       ${dataFigures(finding)}
       ${followers.length === 0 ? '' : followerList(finding)}
       ${statementsFigure(finding)}
-      ${codeFrame(place, Infinity, `sent the statement that ${findFault(finding)?.[1] ?? 'was held'}`)}
+      ${codeFrame(place, Infinity, `sent the statement that ${role}`)}
       <p class="remedy"><strong>Usual remedy:</strong> ${withCode(remedy)}</p>
+      ${ignoreLine && markup`<p class="hint">${IF_BOOKKEEPING} <code>${ignoreLine}</code></p>`}
     </article>`;
 }
 
@@ -80,11 +85,7 @@ function findFault({ statements }: NamedRace): readonly [string, string] | undef
 function dataFigures(race: NamedRace): Child {
   const fault = findFault(race);
   const sides = fault === undefined ? ['At once', 'One after the other'] : [fault[0], 'Without a fault'];
-  const line = formatIgnore(race);
-  return [
-    race.rows.map((difference) => rowsTable(difference, sides)),
-    line && markup`<p class="hint">${IF_BOOKKEEPING} <code>${line}</code></p>`,
-  ];
+  return race.rows.map((difference) => rowsTable(difference, sides));
 }
 
 export function findingBadge({ fails }: NamedRace): Markup {
@@ -158,11 +159,12 @@ function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean
   const tables = rows.map(({ table }) => splitWords(table.slice(table.indexOf('.') + 1)));
   const runs: ReturnType<typeof splitIntoRuns> = [];
   for (const statement of statements) {
-    const { text, kind, event, outcome, by } = statement;
+    const { text, kind, event, isStale, outcome, by } = statement;
     const words = new Set(splitWords(text));
     const namesTable = tables.some((table) => table.every((word) => words.has(word)));
     const isWrite = kind === undefined ? WRITE.test(text) : kind !== 'read' && kind !== 'other';
-    const isRelated = namesTable || event !== undefined || outcome.startsWith('error') || isWrite;
+    const isRelated =
+      namesTable || (event ?? isStale) !== undefined || outcome.startsWith('error') || isWrite;
     const last = runs.at(-1);
     if (last?.isRelated === isRelated && last.run[0].by === by) last.run.push(statement);
     else runs.push({ isRelated, run: [statement] });
@@ -171,12 +173,13 @@ function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean
 }
 
 function statementItem(statement: RaceStatement): Markup {
-  const { by, isJob, instance, service, text, outcome, event, place } = statement;
+  const { by, isJob, isStale, instance, service, text, outcome, event, place } = statement;
   const about = [
     `${service} → ${outcome || 'no reply'}`,
     ...(place === undefined ? [] : [placeWords(place)]),
   ];
   return markup`<li class="${sideClass(statement)}">${event && markup`<mark>${EVENTS[event]}</mark>`}
+    ${isStale === true ? markup`<mark>${STALE}</mark>` : ''}
     <b>${label(by)}${isJob === true ? `'s job on ${instance}` : ''}</b>
     <code>${text}</code> <small>${about.join(' · ')}</small></li>`;
 }

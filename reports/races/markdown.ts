@@ -1,6 +1,7 @@
 /** The body of summary.md for a search for races. */
 import { capitalized, plural } from '../../harness/base/words.ts';
 import { placeWords } from '../../harness/history/code-place.ts';
+import { listExcused } from '../../harness/history/external/races.ts';
 import { formatProblem } from '../../harness/store/results.ts';
 import { ROWS_MAX, escaped, paragraph } from '../markdown-text.ts';
 import { type ShownSearch, listRemarks } from './search.ts';
@@ -14,11 +15,10 @@ export function listRaceBlocks(search: ShownSearch): string[] {
       ? texts
       : [...texts.slice(0, ROWS_MAX), `The report has ${texts.length - ROWS_MAX} more.`];
   const items = findings.slice(0, FINDINGS_MAX).flatMap((finding) => {
-    const { fails, sentence, name, place, remedy } = finding;
+    const { fails, sentence, name, place } = finding;
     const facts = [
       place === undefined ? name : `${name} at ${placeWords(place)}`,
-      ...first(listRemarks(finding)),
-      `Usual remedy: ${remedy}`,
+      ...listRemarks({ ...finding, followers: finding.followers.slice(0, ROWS_MAX) }),
     ];
     return [
       `- **${fails ? 'FAIL' : 'WARNING'}** ${escaped(sentence)}`,
@@ -33,6 +33,7 @@ export function listRaceBlocks(search: ShownSearch): string[] {
     paragraph('Unknown', first(doubts.map(({ sentence }) => sentence))),
     paragraph(`Noise (${plural(noise.length, 'column')})`, noise.length === 0 ? [] : [noise.join(', ')]),
     paragraph('Ignored', ignored.length === 0 ? [] : [ignored.join(', ')]),
+    paragraph('Excused', first(listExcused(search))),
     paragraph('Notes', first(notes)),
   ];
 }

@@ -24,16 +24,21 @@ const BREAKS = `Each request also runs alone, with its connection broken at each
 const NOISE =
   'These columns differ between equal serial runs, so a race that shows only in them is not found.';
 const IGNORED = "The target's ignore names this data, so a race that shows only in it is not found.";
+const EXCUSED =
+  'This data differed from every serial run, and a rule has accepted that. An invariant would check it.';
 
 export function renderRacesPage(record: RunRecord, search: ShownSearch): string {
   const { plan, results } = record;
-  const { findings, doubts, noise, ignored, notes } = search;
+  const { findings, doubts, noise, ignored, excused = [], notes } = search;
   const problems = search.problems.map(
     (problem) =>
       markup`<h3>${problemSentence(problem)}</h3><pre>${problem.explanation}</pre>${codeFrame(problem.place)}`,
   );
   const doubtItems = doubts.map(
     ({ sentence }, at) => markup`<li id="doubt-${at + 1}">${withCode(sentence)}</li>`,
+  );
+  const excuses = excused.map(
+    ({ table, rule, reason }) => markup`<li><code>${table}</code>: ${rule}. ${reason}</li>`,
   );
   const codeItem = (name: string): Markup => markup`<li><code>${name}</code></li>`;
   const all: [id: string, title: string, content: Child][] = [
@@ -43,6 +48,7 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
     ['doubts', 'What is unknown', list(doubtItems)],
     ['noise', `Noise: ${plural(noise.length, 'column')}`, list(noise.map(codeItem), NOISE)],
     ['ignored', 'Ignored', list(ignored.map(codeItem), IGNORED)],
+    ['excused', 'Excused', list(excuses, EXCUSED)],
     ['notes', 'Notes', list(notes.map((note) => markup`<li>${withCode(note)}</li>`))],
   ];
   const sections = all.filter(([, , content]) => content !== undefined);

@@ -6,6 +6,7 @@ import type { CodePlace } from '../../harness/history/code-place.ts';
 import {
   type Race,
   countSchedules,
+  findPlace,
   findRaceEntry,
   groupRaces,
   listFurtherFaults,
@@ -26,7 +27,6 @@ export interface NamedRace extends Race {
 export interface ShownFinding extends NamedRace {
   /** Its position in the reports, from 1. */
   readonly number: number;
-  /** The user's line behind the statement that was held or broken. */
   readonly place: CodePlace | undefined;
   readonly followers: readonly NamedRace[];
   /** For each request that has failed with one: `pay threw TypeError: …`. */
@@ -86,10 +86,13 @@ export function readSearch({ plan, results, history }: RunRecord): ShownSearch |
 }
 
 function toShownFinding(group: readonly Race[], number: number): ShownFinding {
-  const [first, ...followers] = group.map(({ ignore, ...race }, at): NamedRace => {
-    const isOffered = group.slice(0, at).some((earlier) => earlier.ignore === ignore);
-    return { ...race, name: formatName(race.key), ...(!isOffered && defined({ ignore })) };
-  });
+  // To ignore one table would hide a part of a bug that also spoils data which requests read.
+  const mayIgnore = group.every(({ ignore, rows }) => ignore !== undefined || rows.length === 0);
+  const [first, ...followers] = group.map(({ ignore, ...race }): NamedRace => ({
+    ...race,
+    name: formatName(race.key),
+    ...(mayIgnore && defined({ ignore })),
+  }));
   const exceptions = group.flatMap(({ requests, outcomes }) =>
     outcomes.flatMap(({ exception }, by) =>
       exception === undefined ? [] : `${requests[by]} threw ${exception}`,
@@ -99,32 +102,28 @@ function toShownFinding(group: readonly Race[], number: number): ShownFinding {
   return {
     ...first,
     number,
-    place: first.statements.find(({ event, place }) => event && event !== 'waited' && place)?.place,
+    place: findPlace(first),
     followers,
     exceptions: [...new Set(exceptions)],
     pairs: [...new Map(pairs.map((pair) => [JSON.stringify(pair.toSorted()), pair])).values()],
   };
 }
 
-export const IF_BOOKKEEPING = 'If this data is only bookkeeping, add to the target:';
+export const IF_BOOKKEEPING = 'No request reads this data. If it is only bookkeeping, add to the target:';
 
-/** The line of the target that leaves out the data of a finding: `ignore: ['stats.clicks']`. Empty if none can. */
-export function formatIgnore({ ignore }: Race): string {
+/** The line of the target that leaves out the data of a cause: `ignore: ['access_log']`. Empty if there is none. */
+export function formatIgnore({ ignore }: ShownFinding): string {
   return ignore === undefined ? '' : `ignore: ['${ignore.replaceAll(/['\\]/g, '\\$&')}']`;
 }
 
 /** What the reports in plain text say after a finding's sentence, one line each. */
 export function listRemarks(finding: ShownFinding): string[] {
-  const offer = (race: Race): string[] =>
-    race.ignore === undefined ? [] : [`${IF_BOOKKEEPING} ${formatIgnore(race)}`];
   return [
     ...describeTest(finding),
     ...finding.exceptions,
-    ...offer(finding),
-    ...finding.followers.flatMap((race) => [
-      `${labelFollower(race)} ${race.name}: ${race.sentence}`,
-      ...offer(race),
-    ]),
+    ...finding.followers.map((race) => `${labelFollower(race)} ${race.name}: ${race.sentence}`),
+    `Usual remedy: ${finding.remedy}`,
+    ...(finding.ignore === undefined ? [] : [`${IF_BOOKKEEPING} ${formatIgnore(finding)}`]),
   ];
 }
 

@@ -1,5 +1,6 @@
 /** The parts of the terminal summary for a search for races. If space is short, sentences are dropped before names. */
-import { plural, printable } from '../../harness/base/words.ts';
+import { formatList, plural, printable } from '../../harness/base/words.ts';
+import { listExcused } from '../../harness/history/external/races.ts';
 import { formatProblem } from '../../harness/store/results.ts';
 import { plain, wrap } from '../terminal/layout.ts';
 import type { Part } from '../terminal/parts.ts';
@@ -13,12 +14,22 @@ import {
   labelFollower,
 } from './search.ts';
 
-export const RACES_SHORTENED_FIRST = ['Noise', 'Ignored', 'Note', 'Warning', 'Unknown', 'Problem', 'Failure'];
+export const RACES_SHORTENED_FIRST = [
+  'Noise',
+  'Ignored',
+  'Excused',
+  'Note',
+  'Warning',
+  'Unknown',
+  'Problem',
+  'Failure',
+];
 
 export function listRaceParts(search: ShownSearch, room: number): Part[] {
   const { findings, doubts, problems, noise, ignored, notes, tried, reason } = search;
   const failures = findings.filter(({ fails }) => fails).map((finding) => findingLines(finding, room));
   const warnings = findings.filter(({ fails }) => !fails).map((finding) => findingLines(finding, room));
+  const excused = failures.length === 0 ? listExcused(search) : [];
   const sentences = (texts: readonly string[]): Item[] =>
     texts.map((text) => [wrap(text, room, 1), wrap(text, room, 4)]);
   return [
@@ -32,6 +43,7 @@ export function listRaceParts(search: ShownSearch, room: number): Part[] {
     ]),
     { label: 'Tried', lines: () => wrap(tried, room, 2), size: [2, 2] },
     omittedPart('Ignored', `${plural(ignored.length, 'name')} in the target's ignore`, ignored, room),
+    omittedPart('Excused', `differences in ${plural(excused.length, 'table')}`, excused, room),
     omittedPart('Noise', `${plural(noise.length, 'column')} not compared`, noise, room),
     listPart('Note', sentences(notes), [6, 1]),
   ];
@@ -50,22 +62,30 @@ function findingLines(finding: ShownFinding, room: number): Item {
   };
   const [first, ...rest] = join(plain(name), at, room);
   const indent = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
-  const offer = (race: NamedRace): string[] =>
-    race.ignore === undefined ? [] : join(IF_BOOKKEEPING, [plain(formatIgnore(race))], room - 4);
+  const offer =
+    finding.ignore === undefined ? [] : join(IF_BOOKKEEPING, [plain(formatIgnore(finding))], room - 4);
   const title = (race: NamedRace): string => `${labelFollower(race)} ${plain(race.name)}`;
   const story = [
     ...wrap(sentence, room - 2, 3),
     ...rest,
-    ...[...describeTest(finding), ...exceptions].flatMap((one) => wrap(one, room - 2, 2)),
+    ...[...describeTest(finding), ...exceptions].flatMap((line) => wrap(line, room - 2, 2)),
   ];
   const told = (race: NamedRace): string[] => [title(race), ...indent(wrap(race.sentence, room - 4, 2))];
-  const counted = followers.length === 0 ? [] : [`${plural(followers.length, 'more name')} in the report`];
+  const tables = new Set(
+    followers.flatMap(({ table = finding.table }) => (table === finding.table ? [] : `\`${table}\``)),
+  );
+  const more =
+    tables.size === 0
+      ? plural(followers.length, 'more name') + ' in the report'
+      : `Also affects ${formatList([...tables])}`;
+  const summary = followers.length === 0 ? [] : wrap(more, room - 2, 2);
+  const remedy = wrap(`Remedy: ${finding.remedy}`, room - 2, 3);
   return [
     [],
-    [...story, ...counted],
-    [...story, ...followers.map(title)],
-    [...story, ...followers.flatMap(told)],
-    [...story, ...offer(finding), ...followers.flatMap((race) => [...told(race), ...indent(offer(race))])],
+    [...story, ...summary],
+    [...story, ...summary, ...remedy],
+    [...story, ...followers.map(title), ...remedy, ...offer],
+    [...story, ...followers.flatMap(told), ...remedy, ...offer],
   ].map((lines) => [first, ...indent(lines)]);
 }
 

@@ -10,7 +10,7 @@ import { sleep } from '../../base/time.ts';
 import type { Access } from '../../cluster/access.ts';
 import type {
   Application,
-  Cue,
+  Breakpoint,
   DatabaseAddress,
   StatementTally,
   StatementTrouble,
@@ -20,7 +20,7 @@ import type { Remote } from '../../platform/agents/agent.ts';
 import { STATEMENTS_FILE } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Tracer } from '../origins/tracer.ts';
-import { findReadingToSave } from '../statements/decode.ts';
+import { listFactsToSave } from '../statements/decode.ts';
 import type { StatementProxy } from '../statements/proxy.ts';
 import { findKind } from '../databases/databases.ts';
 import { CONTROL, CONTROL_PORT, type InstanceInfo } from './instance-protocol.ts';
@@ -108,9 +108,11 @@ export class ApplicationControl implements Application {
     return async () => sum(await this.#atEachProxy((proxy) => proxy('letIn', instance)));
   }
 
-  async steer(cue?: Cue): Promise<void> {
+  async steer(breakpoint?: Breakpoint): Promise<void> {
     const { proxy } = this.#options;
-    await Promise.all(this.services.map((one) => proxy(one)('steer', one === cue?.service ? cue : null)));
+    await Promise.all(
+      this.services.map((id) => proxy(id)('steer', id === breakpoint?.service ? breakpoint : null)),
+    );
   }
 
   async gate(names: readonly string[]): Promise<void> {
@@ -181,7 +183,7 @@ export class ApplicationControl implements Application {
     if (flushing !== undefined) await flushing;
     const all = this.services.flatMap((to, at) => {
       const { wire } = this.#options.locate(to);
-      return taken[at].map((one) => Object.assign(one, { to, reading: findReadingToSave(one, wire) }));
+      return taken[at].map((one) => Object.assign(one, { to }, listFactsToSave(one, wire)));
     });
     const text = (tracer?.origins.join(all, isLast) ?? all.map((statement) => [statement, {}] as const))
       .map(([statement, origin]) => `${JSON.stringify({ ...statement, ...origin })}\n`)

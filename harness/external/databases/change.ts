@@ -13,6 +13,8 @@ export type ColumnRoles = Readonly<Partial<Record<string, 'generated' | 'referen
 
 /** The net effect on one row. A row that ends as it began has none. */
 export interface Change {
+  /** A key has the columns `key`, `value` and `expires`. A call to a mock is always an insertion. */
+  readonly kind: 'row' | 'key' | 'call';
   /** The name in the application's `uses`. */
   readonly service: string;
   /**

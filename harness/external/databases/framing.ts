@@ -2,7 +2,7 @@
  * What the statement proxy knows of a connection's protocol. A framing only reads: it sees the bytes of both directions
  * in chunks of any size, and says which statements and replies they complete.
  */
-import type { Reading } from '../../history/external/statement.ts';
+import type { Reading, Reply, Traits } from '../../history/external/statement.ts';
 
 /** Characters of a statement that are kept. */
 export const TEXT_MAX = 500;
@@ -20,13 +20,21 @@ export interface Framed {
   readonly database?: string | undefined;
 }
 
-export interface Reply {
+/** A reply for the logic, and for people. */
+export interface Outcome {
+  readonly reply: Reply;
   /** In a few words: `UPDATE 1`, `error: deadlock detected`. */
   readonly outcome: string;
+}
+
+export interface Effect {
   /** Whether it acknowledges a change that is now permanent. */
   readonly isCommit: boolean;
   /** Present if it may acknowledge such a change, but need not. Says why, such as `add_charge()`, without values. */
   readonly doubt?: string | undefined;
+}
+
+export interface FramedReply extends Outcome, Effect {
   /** Of all the data in it, if the caller has asked. */
   readonly checksum?: number | undefined;
 }
@@ -41,7 +49,7 @@ export interface Framing {
   /** The statements that these bytes of the client complete. Throws if they are malformed. */
   sent(bytes: Buffer): Framed[];
   /** One reply for each statement, in order. Throws if the server's bytes are malformed. */
-  received(bytes: Buffer, wantsChecksums?: boolean): Reply[];
+  received(bytes: Buffer, wantsChecksums?: boolean): FramedReply[];
   /** Whether the replies so far leave the connection inside a transaction. */
   readonly isInTransaction: boolean;
   /** The id that an SQL server has for the connection. */
@@ -50,6 +58,27 @@ export interface Framing {
 
 /** The reading of a request in an unknown protocol. */
 export const UNKNOWN: Reading = { kind: 'other', isPartial: true };
+export const OK: Reply = { status: 'ok' };
+export const NO_REPLIES = { pending: '', missing: 'no reply', unsent: 'never arrived', skipped: 'skipped' };
+
+export function withoutReply(status: keyof typeof NO_REPLIES): Outcome {
+  return { outcome: NO_REPLIES[status], reply: { status } };
+}
+
+export function toFailure(message: string, missingTable?: string): Outcome {
+  return { outcome: `error: ${message}`, reply: { status: 'error', missingTable } };
+}
+
+export const withoutIds = (text: string): string =>
+  text.replaceAll(/[\w-]+/g, (word) => (/\d/.test(word) ? '*' : word));
+
+/** The template is a command with the first part of its key, or the method of a call. The rest may be random. */
+export function readCommandTraits(text: string): Traits {
+  return {
+    template: /^\S+(?: [a-z]+:)?/i.exec(text)?.[0] ?? '',
+    pollName: withoutIds(text.split(' ', 2).join(' ')),
+  };
+}
 
 /**
  * The fallback for unknown and encrypted protocols. A request is what the client sends after the server has last
@@ -65,11 +94,11 @@ export class ByteFraming implements Framing {
     return [{ text: `a request of ${bytes.length} bytes`, reading: UNKNOWN }];
   }
 
-  received(bytes: Buffer): Reply[] {
+  received(bytes: Buffer): FramedReply[] {
     if (!this.#isAsking) return [];
     this.#isAsking = false;
     this.isInTransaction = true;
-    return [{ outcome: `${bytes.length} bytes`, isCommit: true }];
+    return [{ outcome: `${bytes.length} bytes`, reply: OK, isCommit: true }];
   }
 }
 

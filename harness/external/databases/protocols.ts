@@ -1,6 +1,6 @@
 /** The table of the protocols. */
 import type { Wire } from '../../cluster/application.ts';
-import { ByteFraming, UNKNOWN } from './framing.ts';
+import { ByteFraming, OK, UNKNOWN, readCommandTraits } from './framing.ts';
 import { HTTP_PROTOCOL } from './http/protocol.ts';
 import { MYSQL_PROTOCOL } from './mysql/protocol.ts';
 import { POSTGRES_PROTOCOL } from './postgres/protocol.ts';
@@ -12,5 +12,12 @@ export const PROTOCOLS: Readonly<Record<Wire, WireProtocol>> = {
   mysql: MYSQL_PROTOCOL,
   redis: REDIS_PROTOCOL,
   http: HTTP_PROTOCOL,
-  bytes: { isSql: false, createFraming: () => new ByteFraming(), decode: () => UNKNOWN },
+  bytes: {
+    isSql: false,
+    dataKind: 'call',
+    createFraming: () => new ByteFraming(),
+    readTraits: readCommandTraits,
+    decode: () => UNKNOWN,
+    decodeReply: () => OK,
+  },
 };

@@ -36,7 +36,7 @@ export async function sumEffect<Entry extends { readonly kind: string; readonly 
 
 /** A removed and an added row with one key are an update, also in two partitions. */
 export async function listChanges<Entry>(
-  effects: readonly (Effect<Entry> & Omit<Change, 'before' | 'after'>)[],
+  effects: readonly (Effect<Entry> & Omit<Change, 'kind' | 'before' | 'after'>)[],
   parse: (entry: Entry) => JsonObject,
 ): Promise<Change[]> {
   const changes: { -readonly [Field in keyof Change]: Change[Field] }[] = [];
@@ -48,10 +48,10 @@ export async function listChanges<Entry>(
         const identify = (): string => canonical([table, ...key.map((column) => row[column])]);
         const deletion = kind === 'added' && deletions.size > 0 ? deletions.get(identify()) : undefined;
         if (kind === 'removed') {
-          changes.push({ service, table, key, roles, before: row, after: null });
+          changes.push({ kind: 'row', service, table, key, roles, before: row, after: null });
           if (key.length > 0) deletions.set(identify(), changes[changes.length - 1]);
         } else if (deletion?.after === null) deletion.after = row;
-        else changes.push({ service, table, key, roles, before: null, after: row });
+        else changes.push({ kind: 'row', service, table, key, roles, before: null, after: row });
       });
   return changes;
 }

@@ -2,7 +2,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { HIDDEN, hidePasswords, isSecret, listSecretSettings } from '../../base/passwords.ts';
 import type { Columns, Reading } from '../../history/external/statement.ts';
-import { type Framed, TEXT_MAX } from './framing.ts';
+import { type Framed, type Outcome, TEXT_MAX } from './framing.ts';
 import type { ReadSql } from './sql-reader.ts';
 
 /** Characters of all texts that a cache remembers. Some ORMs write the values into the text. */
@@ -20,6 +20,24 @@ export interface SqlStatement extends Pick<ReadSql, 'reading' | 'slots'> {
 /** What has a text, but runs no SQL. */
 export function label(text: string): SqlStatement {
   return { text, reading: { kind: 'other' }, slots: [], secrets: [] };
+}
+
+/**
+ * Takes one of PostgreSQL's command tags, such as `UPDATE 1` or `COMMIT`. MySQL's results are put into that form.
+ *
+ * @param firstRow its columns have no names here, so any text among them could be a secret
+ */
+export function readCommandTag(tag: string, firstRow: readonly string[] = []): Outcome {
+  const isShown =
+    firstRow.length > 0 && firstRow.every((value) => /^(?:-?\d{1,5}(?:\.\d+)?|[tf]|null)$/.test(value));
+  const count = /(?<= )\d+$|^\d+(?= rows$)/.exec(tag)?.[0];
+  const reply = {
+    status: tag === 'ROLLBACK' ? 'rolled back' : 'ok',
+    rows: count === undefined ? undefined : Number(count),
+    isNoOp: /^(?:INSERT(?: 0)?|UPDATE|DELETE|MERGE|REPLACE|LOAD) 0$/.test(tag),
+    values: isShown ? firstRow : undefined,
+  } as const;
+  return { outcome: isShown ? `${tag}: ${firstRow.join(', ')}` : tag, reply };
 }
 
 /** An application sends the same few texts again and again, and reading them is most of the proxy's work. */

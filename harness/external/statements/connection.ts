@@ -11,9 +11,9 @@ import { nameAccepted } from '../../cluster/links/connection-name.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
-import { ByteFraming, type Framing, type GetEffects } from '../databases/framing.ts';
+import { ByteFraming, type Framing, type GetEffects, withoutReply } from '../databases/framing.ts';
 import { PROTOCOLS } from '../databases/protocols.ts';
-import type { Sent, Steerable, Steering } from './steering.ts';
+import type { LiveStatement, Sent, Steerable, Steering } from './steering.ts';
 
 /** The pause between a part of a reply and the end. If both arrive together, the driver may never read the part. */
 const PART_MS = 20;
@@ -22,7 +22,7 @@ const SILENT_MS = 1000;
 const LEADING_COMMENTS = /^(?:\/\*.*?\*\/ ?)+/;
 const NOTHING = { bytes: Buffer.alloc(0), delayMs: 0 };
 
-type Draft = { -readonly [Field in keyof Statement]: Statement[Field] };
+type Draft = { -readonly [Field in keyof LiveStatement]: LiveStatement[Field] };
 
 export interface ConnectionOptions {
   readonly from: NodeId;
@@ -40,7 +40,7 @@ export interface ConnectionOptions {
     doubt?: string,
   ) => StatementTrouble | undefined;
   /** Called when a statement has got its reply, or never will. */
-  readonly record: (statement: Statement, checksum?: number, source?: string) => void;
+  readonly record: (statement: LiveStatement, checksum?: number, source?: string) => void;
 }
 
 /** Kept apart from the statements, which are stored. */
@@ -116,8 +116,8 @@ export class DatabaseConnection extends Relay implements Steerable {
   /** Records the statements that have no reply. */
   flush(): void {
     for (const { statement, end } of this.#open.splice(0)) {
-      const outcome = end > this.#forwardedBytes ? 'never arrived' : 'no reply';
-      this.#options.record(Object.assign(statement, { outcome }));
+      const status = end > this.#forwardedBytes ? 'unsent' : 'missing';
+      this.#options.record(Object.assign(statement, withoutReply(status)));
     }
   }
 
@@ -147,7 +147,16 @@ export class DatabaseConnection extends Relay implements Steerable {
     const steering = getSteering();
     const isAlone = this.#open.length + framed.length === 1;
     for (const { text, reading, source, database } of framed) {
-      const statement = { atMs: now(), from, connection, text, reading, outcome: '', continues, fault };
+      const statement = {
+        atMs: now(),
+        from,
+        connection,
+        text,
+        reading,
+        ...withoutReply('pending'),
+        continues,
+        fault,
+      };
       const position = { ports: this.#ports, bytes: span };
       positions.set(statement, position);
       const sent = { reading, source, database, backend: this.#framing.backend, ...position };
@@ -167,7 +176,7 @@ export class DatabaseConnection extends Relay implements Steerable {
     let isLost = false;
     for (const [at, { statement }] of this.#open.slice(0, replies.length).entries()) {
       this.#verbs.add(statement.text.replace(LEADING_COMMENTS, '').split(' ', 1)[0]);
-      if (getSteering()?.receive(statement, replies[at].outcome, this) === true) isLost = true;
+      if (getSteering()?.receive(statement, replies[at].reply, this) === true) isLost = true;
     }
     const hasCommit = replies.some(({ isCommit }) => isCommit);
     const doubts = hasCommit ? [] : [...new Set(replies.flatMap(({ doubt }) => doubt ?? []))];
@@ -176,11 +185,15 @@ export class DatabaseConnection extends Relay implements Steerable {
     if (mayHaveCommit || !this.#framing.isInTransaction) this.#verbs.clear();
     const isCut = !isLost && replies.length > 0 && bytes.length > 1 && take('reply') !== undefined;
     const fault = isLost ? 'reply lost' : isCut ? 'reply cut' : undefined;
-    for (const { outcome, checksum } of replies) {
+    for (const { outcome, reply, checksum } of replies) {
       const { statement, sent } = this.#open.shift() ?? {};
       if (statement === undefined) continue;
       if (fault === undefined) (positions.get(statement) as Position).received = this.#receivedBytes;
-      record(Object.assign(statement, { outcome, fault: fault ?? statement.fault }), checksum, sent?.source);
+      record(
+        Object.assign(statement, { outcome, reply, fault: fault ?? statement.fault }),
+        checksum,
+        sent?.source,
+      );
     }
     if (fault === undefined) return { bytes, delayMs: 0 };
     this.#isEnding = true;

@@ -13,7 +13,7 @@ import type { Socket } from 'node:net';
 import { createRandom, type Random } from '../../base/random.ts';
 import type {
   Catalog,
-  Cue,
+  Breakpoint,
   StatementTally,
   StatementTrouble,
   Trace,
@@ -26,7 +26,7 @@ import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { DatabaseConnection, findPosition } from './connection.ts';
 import type { Effects } from '../databases/framing.ts';
-import { foundNothing, namePoll, takesWork } from './polls.ts';
+import { PROTOCOLS } from '../databases/protocols.ts';
 import { Steering } from './steering.ts';
 import { Turns } from './turns.ts';
 
@@ -71,8 +71,7 @@ export class StatementProxy {
   readonly #callers = new Set<NodeId>();
   /** The instances that are turned away, each with the number of connections that it has lost by that. */
   readonly #turnedAway = new Map<NodeId, number>();
-  /** Their sources, by their texts. */
-  readonly #earlyPolls = new Map<string, string | undefined>();
+  readonly #earlyPolls = new Set<string>();
   #effects: Effects | undefined;
   #steering: Steering | undefined;
   #hasWrites = false;
@@ -188,8 +187,8 @@ export class StatementProxy {
     return this.#statements.splice(0);
   }
 
-  steer(cue: Cue | null): void {
-    this.#beginSteering().setCue(cue ?? undefined);
+  steer(breakpoint: Breakpoint | null): void {
+    this.#beginSteering().setBreakpoint(breakpoint ?? undefined);
   }
 
   gate(names: readonly string[]): void {
@@ -205,9 +204,7 @@ export class StatementProxy {
   }
 
   listEarlyPolls(): string[] {
-    return [...this.#earlyPolls].map(([text, source]) =>
-      namePoll(this.#wire, { text, template: this.#beginSteering().findTemplate(text, source) }),
-    );
+    return [...this.#earlyPolls];
   }
 
   takeTrace(): Trace {
@@ -227,10 +224,14 @@ export class StatementProxy {
   }
 
   #keep(statement: Statement, source: string | undefined): void {
-    const { text, outcome } = statement;
     this.#statements.push(statement);
-    if (this.#earlyPolls.size < EARLY_POLLS_MAX && takesWork(source ?? text) && foundNothing(outcome))
-      this.#earlyPolls.set(text, source);
+    if (statement.reply?.rows !== 0 || this.#earlyPolls.size >= EARLY_POLLS_MAX) return;
+    const {
+      takesWork,
+      template,
+      pollName = template,
+    } = PROTOCOLS[this.#wire].readTraits(statement.text, source);
+    if (takesWork === true) this.#earlyPolls.add(pollName);
   }
 
   #connectionsOf(from: NodeId): DatabaseConnection[] {

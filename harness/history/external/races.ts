@@ -62,6 +62,8 @@ export interface RaceStatement {
    * before it arrived.
    */
   readonly event?: 'held' | 'held inside' | 'waited' | 'broken' | 'reply lost' | 'killed';
+  /** Whether it is the read on whose outdated reply its request has acted. */
+  readonly isStale?: boolean;
   /** The user's line that sent it. Only a Node application tells. */
   readonly place?: CodePlace;
 }
@@ -92,7 +94,7 @@ export interface Anomaly {
   readonly rows: readonly RowDifference[];
   /** The table, pattern of keys or call that it is about, if it is about one. */
   readonly table?: string;
-  /** The entry of the target's `ignore` that leaves it out, such as `stats.clicks`. */
+  /** If no request reads its data: the entry of the target's `ignore` that leaves it out, such as `access_log`. */
   readonly ignore?: string;
   /** What earlier releases have called it. Known failures and regressions with such a name mean it too. */
   readonly formerNames?: readonly Pick<Anomaly, 'kind' | 'origin'>[];
@@ -132,11 +134,18 @@ export interface PairResult {
 }
 
 /** Why the search cannot pass. */
-export interface RaceDoubt {
+export interface UnknownReason {
   /** Empty if it concerns the whole search. */
   readonly requests: readonly string[];
   /** Names the requests, the likely cause and the remedy. */
   readonly sentence: string;
+}
+
+/** A difference that a rule of the judge has let pass (harness/races/judge/exemptions.ts). */
+export interface RaceExcuse {
+  readonly table: string;
+  readonly rule: string;
+  readonly reason: string;
 }
 
 export interface RaceReport {
@@ -151,9 +160,11 @@ export interface RaceReport {
   readonly jobSchedules?: number;
   /** In the order in which they were found. */
   readonly findings: readonly RaceFinding[];
-  readonly doubts: readonly RaceDoubt[];
+  readonly doubts: readonly UnknownReason[];
   /** The columns that differ between equal serial runs, as `table.column`. */
   readonly noise: readonly string[];
+  /** Absent in releases. */
+  readonly excused?: readonly RaceExcuse[];
   /** The target's `ignore`. */
   readonly ignored?: readonly string[];
   /** The tables, patterns of keys and calls that the requests have changed when they ran serially. */
@@ -238,4 +249,17 @@ export function describeRaceSettings(settings: RaceSettings): { facts: string[];
     ...(strict === true ? ['warnings fail'] : []),
   ];
   return { facts, budgetMs };
+}
+
+/** The line of the read that has decided wrongly, or else of the statement that was held or has met the fault. */
+export function findPlace({ statements }: Pick<RaceFinding, 'statements'>): CodePlace | undefined {
+  const placed = statements.filter(({ place }) => place !== undefined);
+  return (placed.find(({ isStale }) => isStale) ?? placed.find(({ event = 'waited' }) => event !== 'waited'))
+    ?.place;
+}
+
+/** `rate:* (bookkeeping of the loser)`, one for each table. */
+export function listExcused({ excused = [] }: Pick<RaceReport, 'excused'>): string[] {
+  const tables = Map.groupBy(excused, ({ table }) => table);
+  return [...tables].map(([table, excuses]) => `${table} (${excuses.map(({ rule }) => rule).join('; ')})`);
 }

@@ -23,6 +23,48 @@ export interface Reading {
   readonly sets?: Columns;
 }
 
+/** What became of a statement. Its database's folder tells (external/databases), so that nothing else reads words. */
+export interface Reply {
+  /** `skipped`: an earlier statement of its batch has failed. `missing`: it has arrived, and got no reply. */
+  readonly status: 'pending' | 'ok' | 'error' | 'rolled back' | 'skipped' | 'missing' | 'unsent';
+  /** Returned or changed. Redis has a row for each value but nil and 0. Absent if the reply does not tell. */
+  readonly rows?: number | undefined;
+  /** Whether it is a write that has changed nothing, such as an UPDATE of no row or a SETNX that has lost. */
+  readonly isNoOp?: boolean | undefined;
+  /** The beginning of its first row, unless that could be a secret. */
+  readonly values?: readonly string[] | undefined;
+  /** The message of an error that a table does not exist. */
+  readonly missingTable?: string | undefined;
+}
+
+/** What the form of a statement tells a search for races, whatever its values are. What is false is left out. */
+export interface Traits {
+  /** The statement without its values. Empty if it runs nothing. */
+  readonly template: string;
+  /** The same for each repetition of a poll, if that is not the template. That of a plain command lacks its key. */
+  readonly pollName?: string | undefined;
+  /** `lock` is the lock of a whole table. */
+  readonly verb?: 'insert' | 'update' | 'delete' | 'lock' | 'script' | undefined;
+  /** Whether it only sets up or checks its connection. */
+  readonly isKeepAlive?: boolean;
+  /** Whether it only serves to take work from a queue, as SKIP LOCKED does. */
+  readonly takesWork?: boolean;
+  /** Whether it looks for work whose lease has ended. */
+  readonly reclaimsWork?: boolean;
+  /** Present if the server keeps it until there is work: for how long at most. */
+  readonly blocksMs?: number | undefined;
+  /** Whether it counts or adds up rows. */
+  readonly aggregates?: boolean;
+  /** Whether it has a `<` or a `>`, as a search for old rows does. */
+  readonly hasRange?: boolean;
+  /** The columns that it sets or compares. */
+  readonly operands?: readonly string[];
+  /** The columns that it changes relative to their old values, as `SET n = n + 1` and INCR do. */
+  readonly increments?: readonly string[];
+  /** Whether it creates, alters or drops a whole database. */
+  readonly changesDatabase?: boolean;
+}
+
 /** A statement that an instance sent to a database. `statements.jsonl` in a run's directory has one on each line. */
 export interface Statement {
   /** When it reached the database, in milliseconds since the epoch. */
@@ -35,8 +77,10 @@ export interface Statement {
   readonly text: string;
   /** A log may leave it to the text, so ask `findReading` (external/statements/decode.ts). */
   readonly reading?: Reading | undefined;
-  /** The database's reply in a few words. */
+  /** The database's reply in a few words, for people. */
   readonly outcome: string;
+  /** A log may leave it to the words, so ask `findReply`. */
+  readonly reply?: Reply | undefined;
   /** Whether it continues a transaction that an earlier statement began. */
   readonly continues: boolean;
   /** What a fault did to it. Empty if nothing. */

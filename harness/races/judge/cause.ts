@@ -5,18 +5,27 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { Anomaly } from '../../history/external/races.ts';
-import { type Observation, type ObservedStatement, isOk, listStatements } from '../observation.ts';
-import { reads, writes } from './bookkeeping.ts';
+import { type Observation, isOk, listStatements } from '../observation/observation.ts';
 import {
+  type InTable,
   type Mismatch,
   type Row,
-  type State,
+  filterTable,
   findRow,
-  isCall,
-  isRedisKey,
+  hasTable,
+  isDeleted,
+  isExtraRow,
+  isInserted,
   isSameTable,
-  pickRow,
-} from './state.ts';
+} from '../observation/state.ts';
+import {
+  type ObservedStatement,
+  hasFailed,
+  listUsedTables,
+  reads,
+  writes,
+} from '../observation/statement.ts';
+import { type Evidence, findStaleRead } from './evidence.ts';
 
 /** The remedy for each kind, from the most telling kind to the least. */
 const REMEDIES = {
@@ -58,84 +67,115 @@ const NUMBERED = /^"[\w/-]{0,20}\d"$/;
 export interface Cause {
   readonly kind: Kind;
   readonly row: Row;
-  readonly column?: string;
+  readonly column?: string | undefined;
+  /** For a lost update or an exceeded limit: the wrong columns that both requests write. */
+  readonly contestedColumns?: readonly string[];
+  /** Present if the row was written correctly, but after a stale read of this table. The cause is named after it. */
+  readonly checked?: InTable;
   /** Whether a request reads the table before a serial order refuses it. */
   readonly isChecked?: boolean;
   /** Other readings of the same difference, by which releases have named it. */
   readonly formerly?: readonly Cause[];
 }
 
-export interface Evidence {
-  readonly trial: Observation;
-  readonly orders: readonly Observation[];
-  readonly found: State;
-  /** The states of the serial orders, and of each request alone. */
-  readonly serial: readonly State[];
-  readonly alone: readonly State[];
+/** The evidence, with the checks that the race has got around. */
+interface Race extends Evidence {
+  /** Whether fewer requests succeed in a serial order than in the trial. */
+  readonly isRefused: boolean;
+  /** The queries of the requests that a serial order turns away. */
+  readonly checks: readonly ObservedStatement[];
 }
 
-export function formatOrigin({ row, column }: Pick<Cause, 'row' | 'column'>): string {
-  return column === undefined || isRedisKey(row) || isCall(row) ? row.table : `${row.table}.${column}`;
+export function nameCause({ kind, row, column, checked }: Cause): Pick<Anomaly, 'kind' | 'origin'> {
+  const hasColumn = column !== undefined && row.kind === 'row';
+  return { kind, origin: checked?.table ?? (hasColumn ? `${row.table}.${column}` : row.table) };
 }
 
-export function nameCause(cause: Cause): Pick<Anomaly, 'kind' | 'origin'> {
-  return { kind: cause.kind, origin: formatOrigin(cause) };
-}
-
-export function suggestRemedy({ kind, row }: Cause): string {
-  if (!isRedisKey(row)) return REMEDIES[kind](`\`${row.table}\``);
+export function suggestRemedy({ kind, row, checked }: Cause): string {
+  if (checked !== undefined)
+    return (
+      `Let a write to \`${checked.table}\` make the check, such as a conditional UPDATE, an INSERT with a unique key ` +
+      `or SET NX. Change \`${row.table}\` only if that write took effect.`
+    );
+  if (row.kind !== 'key') return REMEDIES[kind](`\`${row.table}\``);
   return `Change \`${row.table}\` with one atomic command (INCR, RPUSH, SET NX, GETDEL), a script, or under a lock.`;
 }
 
 /** The likeliest first. Empty only if there is no mismatch, and no row that both requests claim. */
 export function listCauses(evidence: Evidence, mismatches: readonly Mismatch[]): Cause[] {
-  const { trial, orders } = evidence;
+  const { trial, serialRuns } = evidence;
   const isQuery = ({ footprint }: ObservedStatement): boolean => footprint.reads.length > 0;
-  // A request that is refused in a serial order makes the checks that the race has got around. The last one refuses it.
-  const checks = orders.flatMap((run) =>
-    run.outcomes.flatMap((outcome, at) => (isOk(outcome) ? [] : [listStatements(run, at).filter(isQuery)])),
+  const checksByRefusal = serialRuns.flatMap((run) =>
+    run.outcomes.flatMap((outcome, position) =>
+      isOk(outcome) ? [] : [listStatements(run, position).filter(isQuery)],
+    ),
   );
-  const lastChecks = checks.flatMap((own) => own.slice(-1));
   const countSuccesses = ({ outcomes }: Observation): number => outcomes.filter(isOk).length;
-  const isRefused = orders.some((run) => countSuccesses(run) < countSuccesses(trial));
-  const isRepeated = mismatches.some(
-    ({ found, expected }) => found?.before === null && expected === undefined,
-  );
-  const onlyCalls = mismatches.length > 0 && mismatches.every(isCall);
+  const isRefused = serialRuns.some((run) => countSuccesses(run) < countSuccesses(trial));
+  const race = { ...evidence, isRefused, checks: checksByRefusal.flat() };
+  const isDoneTwice = isRefused || mismatches.some(isExtraRow);
+  const hasOnlyCalls = mismatches.length > 0 && mismatches.every(({ row }) => row.kind === 'call');
   const suspects = [
-    ...((isRefused || isRepeated) && !onlyCalls ? listClaims(evidence, isRefused) : []),
-    ...joinDuplicates(sample(mismatches).map((one) => classify(one, evidence, isRefused, checks.flat()))),
+    ...(isDoneTwice && !hasOnlyCalls ? listClaims(race) : []),
+    ...joinDuplicates(sample(mismatches).map((mismatch) => classify(mismatch, race))),
   ];
-  const rank = ({ kind, row }: Cause): number => {
-    const isDecisive =
-      kind === 'orphaned row' || (!isRedisKey(row) && lastChecks.some((one) => reads(one, row)));
-    return (isDecisive ? 0 : KINDS.length) + KINDS.indexOf(kind);
+  // The last check of a request is the check that refuses it.
+  const lastChecks = checksByRefusal.flatMap((checks) => checks.slice(-1));
+  const isDecisive = ({ kind, row }: Cause): boolean => {
+    if (kind === 'orphaned row') return true;
+    return row.kind !== 'key' && lastChecks.some((check) => reads(check, row));
   };
+  const rank = (cause: Cause): number => (isDecisive(cause) ? 0 : KINDS.length) + KINDS.indexOf(cause.kind);
   // Comments and feeds, which only follow the cause, tend to have more columns than it has.
   const width = ({ row }: Cause): number => Object.keys(row.after ?? row.before ?? {}).length;
-  const byName = (a: Cause, b: Cause): number => (formatOrigin(a) < formatOrigin(b) ? -1 : 1);
+  const byName = (a: Cause, b: Cause): number => (nameCause(a).origin < nameCause(b).origin ? -1 : 1);
   return suspects
     .sort((a, b) => rank(a) - rank(b) || width(a) - width(b) || byName(a, b))
-    .map((cause) => ({ ...cause, isChecked: checks.flat().some((one) => reads(one, cause.row)) }));
+    .map((cause) => ({
+      ...blameCheck(cause, evidence),
+      isChecked: race.checks.some((check) => reads(check, cause.row)),
+    }));
+}
+
+/** An atomic `n = n + 500` loses no update. If its result is wrong, the read that let it happen is the cause. */
+function blameCheck(cause: Cause, evidence: Evidence): Cause {
+  const { row, column, contestedColumns = [] } = cause;
+  const writers = evidence.trial.sent.filter((statement) => writes(statement, row));
+  const increments = writers.flatMap(({ traits }) => traits.increments ?? []);
+  // A command of Redis names no column.
+  const overwritten = writers.flatMap(({ reading }) =>
+    Object.keys(reading.sets ?? {}).map((name) => name || 'value'),
+  );
+  const isAtomic = (name: string): boolean => increments.includes(name) && !overwritten.includes(name);
+  if (contestedColumns.length === 0 || !contestedColumns.every((name) => isAtomic(name.toLowerCase())))
+    return cause;
+  const staleRead = findStaleRead(evidence);
+  const checked = staleRead && (reads(staleRead, row) ? row : listUsedTables(staleRead).at(0));
+  const formerly = [cause, ...(cause.formerly ?? [])];
+  if (checked !== undefined && checked !== row)
+    return { kind: 'stale check', row, column, checked, formerly };
+  if (cause.kind === 'limit exceeded') return cause;
+  return { kind: checked === undefined ? 'inconsistent data' : 'stale check', row, column, formerly };
 }
 
 /** The rows that each request alone uses up or moves to another state. The data may look right afterwards. */
-function listClaims({ alone, found }: Evidence, isRefused: boolean): Cause[] {
-  return sample(alone[0]).flatMap((row): Cause[] => {
-    if (row.before === null) return [];
-    const [other, left] = [alone[1], found].map((state) => findRow(state, row));
-    if (other === undefined) return [];
-    if (row.after === null || other.after === null)
-      return [{ kind: row.after === other.after ? 'used twice' : 'stale check', row }];
+function listClaims({ aloneStates, found, isRefused }: Race): Cause[] {
+  return sample(aloneStates[0]).flatMap((row): Cause[] => {
+    const ofOther = isInserted(row) ? undefined : findRow(aloneStates[1], row);
+    if (ofOther === undefined) return [];
+    const deletions = [row, ofOther].filter(isDeleted).length;
+    if (deletions > 0) return [{ kind: deletions === 2 ? 'used twice' : 'stale check', row }];
     return [...row.cells.keys()]
-      .filter((column) => other.cells.has(column))
+      .filter((column) => ofOther.cells.has(column))
       .flatMap((column): Cause[] => {
         const was = row.before?.[column];
         if (was === null || typeof was === 'boolean') return [{ kind: 'used twice', row, column }];
         if (typeof was === 'string' && /^[a-z][\w -]*$/i.test(was))
           return [{ kind: 'stale check', row, column }];
-        // Both have taken the last item, and both have set the stock to 0.
-        const isOverwritten = [row, other].some(({ cells }) => cells.get(column) === left?.cells.get(column));
+        // Both requests have taken the last item, and have set the stock to 0.
+        const isOverwritten = [row, ofOther].some(
+          ({ cells }) => cells.get(column) === findRow(found, row)?.cells.get(column),
+        );
         return isRefused && isOverwritten ? [{ kind: 'lost update', row, column }] : [];
       });
   });
@@ -143,69 +183,60 @@ function listClaims({ alone, found }: Evidence, isRefused: boolean): Cause[] {
 
 /** Where a row is added twice, the other rows of its table are renumbered twice too. That exceeds no limit. */
 function joinDuplicates(causes: readonly Cause[]): Cause[] {
-  const follows = (one: Cause, lead: Cause): boolean =>
-    lead.kind === 'duplicate row' && one.kind === 'limit exceeded' && isSameTable(one.row, lead.row);
+  const listFollowers = ({ kind, row }: Cause): Cause[] =>
+    kind === 'duplicate row'
+      ? causes.filter((cause) => cause.kind === 'limit exceeded' && isSameTable(cause.row, row))
+      : [];
+  const followers = causes.flatMap(listFollowers);
   return causes
-    .filter((one) => !causes.some((lead) => follows(one, lead)))
-    .map((lead) => ({
-      ...lead,
-      formerly: [...(lead.formerly ?? []), ...causes.filter((one) => follows(one, lead))],
-    }));
+    .filter((cause) => !followers.includes(cause))
+    .map((cause) => ({ ...cause, formerly: [...(cause.formerly ?? []), ...listFollowers(cause)] }));
 }
 
-function classify(
-  mismatch: Mismatch,
-  evidence: Evidence,
-  isRefused: boolean,
-  checks: readonly ObservedStatement[],
-): Cause {
-  const row = pickRow(mismatch);
-  const isExtra = row.before === null && mismatch.expected === undefined;
-  if (isCall(row)) return { kind: isExtra ? 'repeated call' : 'inconsistent data', row };
-  const isCounted = checks.some((one) => reads(one, row) && /\b(?:count|sum) \(/.test(one.template));
-  const plain: Cause = isExtra
-    ? { kind: isCounted && isRefused ? 'limit exceeded' : classifyExtraRow(row, evidence), row }
-    : classifyValues(mismatch, evidence, isRefused);
-  if (mismatch.found === undefined || !refersToDeleted(mismatch.found, evidence)) return plain;
+function classify(mismatch: Mismatch, race: Race): Cause {
+  const { row, found, columns } = mismatch;
+  if (row.kind === 'call') return { kind: isExtraRow(mismatch) ? 'repeated call' : 'inconsistent data', row };
+  const plain: Cause = isExtraRow(mismatch)
+    ? { kind: classifyExtraRow(row, race), row }
+    : classifyValues(mismatch, race);
+  if (found === undefined || !refersToDeleted(found, race)) return plain;
   const orphan: Cause = { kind: 'orphaned row', row };
   // Small ids are equal by chance. But no serial order leaves an orphan, and a number that goes up or down is a count.
-  const isCount = mismatch.columns.some((column) => typeof row.before?.[column] === 'number');
-  const isAlsoSerial = evidence.serial.some((state) => state.some(({ text }) => text === row.text));
+  const isCount = columns.some((column) => typeof row.before?.[column] === 'number');
+  const isAlsoSerial = race.serialStates.some((state) => state.some(({ text }) => text === row.text));
   return isAlsoSerial || isCount
     ? { ...plain, formerly: [orphan] }
     : { ...orphan, formerly: [plain, ...(plain.formerly ?? [])] };
 }
 
-function classifyExtraRow(row: Row, { found, alone }: Evidence): Kind {
+function classifyExtraRow(row: Row, { found, aloneStates, isRefused, checks }: Race): Kind {
+  const counts = checks.filter(({ traits }) => traits.aggregates);
+  if (isRefused && counts.some((count) => reads(count, row))) return 'limit exceeded';
   const listValues = ({ cells }: Row): string => [...cells.values()].sort().join();
   // No unique constraint keeps A from depending on B while B depends on A.
-  const isMirror = (each: Row): boolean => each.text !== row.text && listValues(each) === listValues(row);
-  if (sample(found).some((each) => isSameTable(each, row) && isMirror(each))) return 'write skew';
-  const isCleared = alone.some((state) =>
-    state.some((each) => each.after === null && isSameTable(each, row)),
-  );
-  return isCleared ? 'phantom row' : 'duplicate row';
+  const isMirror = (other: Row): boolean => other.text !== row.text && listValues(other) === listValues(row);
+  if (filterTable(sample(found), row).some(isMirror)) return 'write skew';
+  return aloneStates.some((state) => hasTable(state.filter(isDeleted), row))
+    ? 'phantom row'
+    : 'duplicate row';
 }
 
-function classifyValues(mismatch: Mismatch, evidence: Evidence, isRefused: boolean): Cause {
-  const { found, columns } = mismatch;
-  const row = pickRow(mismatch);
+function classifyValues({ row, found, columns }: Mismatch, race: Race): Cause {
+  const { aloneStates, isRefused } = race;
   if (row.id === undefined) {
-    const hasSameNumber = (other: Row): boolean =>
-      columns.some(
-        (name) => NUMBERED.test(row.cells.get(name) ?? '') && other.cells.get(name) === row.cells.get(name),
-      );
-    const isTaken = evidence.found.some(
-      (each) => each !== found && each.before === null && isSameTable(each, row) && hasSameNumber(each),
+    const numbered = columns.filter((name) => NUMBERED.test(row.cells.get(name) ?? ''));
+    const others = filterTable(race.found, row).filter((other) => other !== found && isInserted(other));
+    const isTaken = others.some(({ cells }) =>
+      numbered.some((name) => cells.get(name) === row.cells.get(name)),
     );
     return { kind: isTaken ? 'duplicate row' : 'inconsistent data', row };
   }
-  const written = evidence.alone.flatMap((state) => findRow(state, row) ?? []);
+  const written = aloneStates.flatMap((state) => findRow(state, row) ?? []);
   // One rule can be broken by an update and by a deletion, so write skew has no column.
   if (written.length < 2) return { kind: isRefused ? 'write skew' : 'inconsistent data', row };
   if (columns.length === 0) return { kind: 'inconsistent data', row };
   const shared = columns.filter((name) => written.every(({ cells }) => cells.has(name)));
-  // Each request has got its own columns into the row, although the other's should have stopped it.
+  // Each request has got its own columns into the row, although those of the other request should have stopped it.
   if (shared.length === 0 && columns.every((name) => found?.cells.has(name)))
     return { kind: 'stale check', row, formerly: [{ kind: 'lost update', row }] };
   const addsUp = shared.some((name) =>
@@ -213,41 +244,39 @@ function classifyValues(mismatch: Mismatch, evidence: Evidence, isRefused: boole
   );
   const kind = isRefused && addsUp ? 'limit exceeded' : 'lost update';
   // If several columns are saved together, it depends on the pair and the schedule which of them are lost.
-  return shared.length === 1 && columns.length === 1 ? { kind, row, column: shared[0] } : { kind, row };
+  return { kind, row, column: columns.length === 1 ? shared.at(0) : undefined, contestedColumns: shared };
 }
 
 /** Whether one request has written the key of a row that only the other deletes. A foreign key would prevent that. */
-function refersToDeleted(row: Row, { found, alone }: Evidence): boolean {
+function refersToDeleted(row: Row, { found, aloneStates }: Evidence): boolean {
   const values = new Set([...row.cells.keys()].map((column) => row.after?.[column]));
-  const deleted = sample(found).filter(
-    ({ after, key, before }) => after === null && key.length === 1 && values.has(before?.[key[0]]),
-  );
-  const writers = alone.filter((state) =>
-    state.some((each) => isSameTable(each, row) && each.after !== null),
-  );
-  return deleted.some(({ text }) => writers.some((state) => !state.some((each) => each.text === text)));
+  const deleted = sample(found).filter(isDeleted);
+  const parents = deleted.filter(({ key, before }) => key.length === 1 && values.has(before?.[key[0]]));
+  const writers = aloneStates.filter((state) => !filterTable(state, row).every(isDeleted));
+  return parents.some((parent) => writers.some((state) => !state.some(({ text }) => text === parent.text)));
 }
 
-const samples = new WeakMap<object, (Row | Mismatch)[]>();
+const samples = new WeakMap<object, InTable[]>();
 
-/** A few of each table, since looking at one takes a pass over all rows. */
-function sample<Item extends Row | Mismatch>(items: readonly Item[]): Item[] {
+/** A few of each table, since looking at a row takes a pass over all rows. */
+function sample<Item extends InTable>(items: readonly Item[]): Item[] {
   const counts = new Map<string, number>();
-  return getOrInsert(samples, items, () =>
-    items.filter(({ table }) => {
-      counts.set(table, (counts.get(table) ?? 0) + 1);
-      return (counts.get(table) as number) <= SAMPLES_MAX;
-    }),
-  ) as Item[];
+  const isEarly = ({ table }: Item): boolean => {
+    const count = counts.get(table) ?? 0;
+    counts.set(table, count + 1);
+    return count < SAMPLES_MAX;
+  };
+  return getOrInsert(samples, items, () => items.filter(isEarly)) as Item[];
 }
 
-/** The table at which a request has failed. One that misses its row fails after a statement that has succeeded. */
+/** The table at which a request has failed. A request that misses its row fails after a successful statement. */
 export function findFailedTable(
-  own: readonly ObservedStatement[],
+  statements: readonly ObservedStatement[],
   written: readonly Row[],
 ): string | undefined {
-  const tables = sample(written).filter((row) => !isRedisKey(row) && !isCall(row));
-  const suspects = [...own.filter(({ footprint }) => footprint.hasFailed), ...own.toReversed()];
-  return suspects.flatMap((one) => tables.find((row) => reads(one, row) || writes(one, row)) ?? []).at(0)
-    ?.table;
+  const rows = sample(written).filter(({ kind }) => kind === 'row');
+  const suspects = [...statements.filter(hasFailed), ...statements.toReversed()];
+  return suspects
+    .flatMap((suspect) => rows.find((row) => reads(suspect, row) || writes(suspect, row)) ?? [])
+    .at(0)?.table;
 }

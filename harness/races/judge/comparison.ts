@@ -1,130 +1,98 @@
 /**
  * Holds the data of a trial against each outcome that two requests may have: a serial order, one request without the
- * other if that one was turned away, or nothing at all. It sets aside the differences that are no fault of a race.
+ * other if that other request was turned away, or nothing at all.
  */
-import { messageTemplate } from '../../history/failure-name.ts';
-import type { RequestOutcome } from '../../history/external/races.ts';
-import { type Observation, type SerialRuns, isOk, listStatements } from '../observation.ts';
-import { type Bookkeeping, findContest, isEntryOrCount, isPrelude, writes } from './bookkeeping.ts';
-import type { Evidence } from './cause.ts';
-import type { Noise } from './noise.ts';
+import { isOk, listStatements } from '../observation/observation.ts';
 import {
   type Mismatch,
-  type Row,
   type State,
   expires,
-  findRow,
-  isRedisKey,
+  groupByTable,
+  isEntryOrCount,
   listMismatches,
   listTables,
   nameTable,
-  pickRow,
-} from './state.ts';
+} from '../observation/state.ts';
+import { type ObservedStatement, writes } from '../observation/statement.ts';
+import { isWrittenBeforeReads, listLosingStatements } from './conditions.ts';
+import { type Evidence, hasSerialOutcome } from './evidence.ts';
+import { Excuses, findExemption } from './exemptions.ts';
 
-export interface Knowledge {
-  readonly noise: Noise;
-  readonly bookkeeping: Bookkeeping;
-}
-
-export interface Comparison {
+interface Outcome {
   readonly expected: State;
   /** Which requests succeed in leaving that data. */
   readonly succeeded: readonly boolean[];
   /** The positions of the requests that have no part in it. */
   readonly losers: readonly number[];
+}
+
+export interface Comparison extends Outcome {
   readonly mismatches: readonly Mismatch[];
-  /** Further differences, which only the order of the statements shows to be bookkeeping. */
-  readonly doubtful: readonly Mismatch[];
+  /** Further differences, which an exemption turns into a warning. */
+  readonly warned: readonly Mismatch[];
+  readonly excuses: Excuses;
 }
 
-export function compareWithSerial(
-  trial: Observation,
-  runs: SerialRuns,
-  { noise, bookkeeping }: Knowledge,
-): { evidence: Evidence; comparisons: Comparison[] } {
-  const [found, first, second, ...serial] = noise.mask([trial, ...runs.alone, ...runs.orders]);
-  const evidence = { trial, orders: runs.orders, found, serial, alone: [first, second] };
-  const outcomes = listOutcomes(evidence, runs).map((outcome) => ({
-    ...outcome,
-    all: listMismatches(found, outcome.expected).filter((one) => !isEmptyCache(one, serial)),
-  }));
-  const differing = outcomes.map(({ all }) => new Set(all.map(nameTable)));
+export function compareWithOutcomes(evidence: Evidence): Comparison[] {
+  const { trial, profile, found, serialStates, alone, aloneStates } = evidence;
+  const candidates = listOutcomes(evidence).map((outcome) => {
+    const excuses = new Excuses();
+    const differences = listMismatches(found, outcome.expected).filter(
+      (mismatch) => !excuses.grant(mismatch.table, 'cache', { mismatch, serialStates }),
+    );
+    return { outcome, excuses, differences, differingTables: new Set(differences.map(nameTable)) };
+  });
   const changed = listTables(found).filter((row) => !expires(row));
+  const lasting = aloneStates.flatMap(listTables).filter((row) => !expires(row));
 
-  const comparisons = outcomes.map(({ all, ...outcome }, index): Comparison => {
-    const contests = outcome.losers.map((at) => {
-      const contested = evidence.alone
-        .flatMap(listTables)
-        .filter((one) => !expires(one) && !differing[index].has(nameTable(one)));
-      const own = listStatements(trial, at);
-      return { own, contest: findContest(own, listStatements(runs.alone[at], 0), contested) };
-    });
-    const sorted = [...Map.groupBy(all, nameTable)].map(([table, own]) => {
-      // Bookkeeping may come in another order than the rest, but a lost count is a race of its own.
-      const fitsAnother = differing.some((tables) => !tables.has(table));
-      const writers = contests.filter((loser) => loser.own.some((one) => writes(one, own[0])));
-      const isKnown = (one: Mismatch): boolean =>
-        (fitsAnother || writers.length > 0 || isOtherEntry(one)) && bookkeeping.covers(one, trial.requests);
-      const isDoubtful =
-        writers.length > 0
-          ? own.every(isEntryOrCount) &&
-            !writers.some(({ contest }) => contest.some((one) => writes(one, own[0])))
-          : fitsAnother && isPrelude(own[0], trial, changed);
-      return { left: own.filter((one) => !isKnown(one)), isDoubtful };
-    });
-    return {
-      ...outcome,
-      mismatches: sorted.flatMap(({ left, isDoubtful }) => (isDoubtful ? [] : left)),
-      doubtful: sorted.flatMap(({ left, isDoubtful }) => (isDoubtful ? left : [])),
-    };
+  return candidates.map(({ outcome, excuses, differences, differingTables }) => {
+    const contested = lasting.filter((row) => !differingTables.has(nameTable(row)));
+    const ofLosers = outcome.losers.map((position) => listStatements(trial, position));
+    const losing = outcome.losers.flatMap((position, at) =>
+      listLosingStatements(ofLosers[at], alone[position].sent, contested),
+    );
+    const comparison = { ...outcome, excuses, mismatches: [] as Mismatch[], warned: [] as Mismatch[] };
+    for (const tableMismatches of groupByTable(differences)) {
+      const [place] = tableMismatches;
+      const writesTable = (statement: ObservedStatement): boolean => writes(statement, place);
+      const isWrittenByLoser = ofLosers.flat().some(writesTable);
+      const facts = {
+        trial,
+        profile,
+        isWrittenByLoser,
+        fitsOtherOutcome: candidates.some((other) => !other.differingTables.has(nameTable(place))),
+        isEntryOfLoser:
+          isWrittenByLoser && !losing.some(writesTable) && tableMismatches.every(isEntryOrCount),
+        precedesReads: isWrittenBeforeReads(place, trial, changed),
+      };
+      for (const mismatch of tableMismatches) {
+        const rule = findExemption('pair', { mismatch, ...facts });
+        if (rule?.verdict === 'pass') excuses.set(place.table, rule);
+        else (rule === undefined ? comparison.mismatches : comparison.warned).push(mismatch);
+      }
+    }
+    return comparison;
   });
-  return { evidence, comparisons };
 }
 
-function listOutcomes(evidence: Evidence, runs: SerialRuns): Omit<Comparison, 'mismatches' | 'doubtful'>[] {
-  const { requests, outcomes } = evidence.trial;
-  const all = evidence.serial.flatMap((expected, at) => {
-    const succeeded = runs.orders[at].outcomes.map(isOk);
-    const mirrored = requests[0] === requests[1] ? [succeeded.toReversed()] : [];
-    return [succeeded, ...mirrored].map((each) => ({ expected, succeeded: each, losers: [] as number[] }));
+function listOutcomes(evidence: Evidence): Outcome[] {
+  const { trial, serialRuns, serialStates, alone, aloneStates } = evidence;
+  const hasSucceeded = trial.outcomes.map(isOk);
+  const outcomes = serialStates.flatMap((expected, at): Outcome[] => {
+    const succeeded = serialRuns[at].outcomes.map(isOk);
+    const mirrored = trial.requests[0] === trial.requests[1] ? [succeeded.toReversed()] : [];
+    return [succeeded, ...mirrored].map((each) => ({ expected, succeeded: each, losers: [] }));
   });
-  if (!outcomes.some(isOk)) {
-    const losers = [0, 1].filter((at) => !isUsual(evidence, at));
-    all.push({ expected: [], succeeded: [false, false], losers });
+  const isTurnedAwayByRace = (position: number): boolean => !hasSerialOutcome(evidence, position);
+  if (!hasSucceeded.includes(true))
+    outcomes.push({ expected: [], succeeded: [false, false], losers: [0, 1].filter(isTurnedAwayByRace) });
+  for (const [position, expected] of aloneStates.entries()) {
+    const loser = 1 - position;
+    if (hasSucceeded[loser]) continue;
+    // Two wrong passwords must count two attempts. A request that only the race has turned away need not count any.
+    if (!hasSucceeded[position] && !isTurnedAwayByRace(loser)) continue;
+    const succeeded = [false, false].with(position, isOk(alone[position].outcomes[0]));
+    outcomes.push({ expected, succeeded, losers: [loser] });
   }
-  for (const [at, expected] of evidence.alone.entries()) {
-    // Two wrong passwords must count two attempts. A request that only the race has turned away need not count one.
-    if (isOk(outcomes[1 - at]) || (!isOk(outcomes[at]) && isUsual(evidence, 1 - at))) continue;
-    const succeeded = [false, false].with(at, isOk(runs.alone[at].outcomes[0]));
-    all.push({ expected, succeeded, losers: [1 - at] });
-  }
-  return all;
-}
-
-/** Whether the request fails in a serial order too, or is refused there for the same reason. */
-export function isUsual(evidence: Evidence, at: number): boolean {
-  const summarize = ({ type, message = '' }: RequestOutcome): string =>
-    type === 'refused' ? `${type} ${messageTemplate(message)}` : type;
-  return listSerialOutcomes(evidence, at).some(
-    (one) => summarize(one) === summarize(evidence.trial.outcomes[at]),
-  );
-}
-
-export function listSerialOutcomes({ trial, orders }: Evidence, at: number): RequestOutcome[] {
-  return orders.flatMap(({ outcomes }) =>
-    outcomes.filter((_, each) => trial.requests[each] === trial.requests[at]),
-  );
-}
-
-/** A cache may always be empty. A key is a cache if it expires, or if a serial order does without it. */
-export function isEmptyCache(mismatch: Mismatch, serial: readonly State[]): boolean {
-  const row = pickRow(mismatch);
-  const isLeft = (own: Row | undefined): boolean => (own === undefined ? row.before : own.after) !== null;
-  if (!isRedisKey(row) || isLeft(mismatch.found)) return false;
-  return expires(row) || (row.id !== undefined && serial.some((state) => !isLeft(findRow(state, row))));
-}
-
-/** A log tells how each request has ended, so its new rows differ when the outcomes do. */
-function isOtherEntry({ found, expected }: Mismatch): boolean {
-  return found !== undefined && expected !== undefined && found.id === undefined;
+  return outcomes;
 }

@@ -1,168 +1,87 @@
 /**
- * Judges two requests that ran at once. Each table is judged by itself, so that a known race in one excuses nothing in
- * another. The tables that are right by themselves must then fit one outcome together, and the responses must fit it
- * too (responses.ts).
+ * The judge: a function from an experiment and the application's profile to anomalies. It runs nothing and learns
+ * nothing, so it gives a stored experiment the same verdict again.
  */
+import { isJsonObject } from '../../base/json.ts';
 import type { Anomaly } from '../../history/external/races.ts';
-import { type Observation, type SerialRuns, isOk, listStatements } from '../observation.ts';
-import {
-  type Cause,
-  type Evidence,
-  HANDLE_CONFLICT,
-  ONE_TRANSACTION,
-  findFailedTable,
-  listCauses,
-  nameCause,
-  suggestRemedy,
-} from './cause.ts';
-import { type Comparison, type Knowledge, compareWithSerial, isUsual } from './comparison.ts';
-import { judgeErrors, judgeSuccesses } from './responses.ts';
-import { describeMismatch, describeOutcome, describePair, locate, showRows, toLines } from './show.ts';
-import { type Mismatch, isSameTable, measureDistance, nameTable, pickRow } from './state.ts';
+import { type Experiment, type Violation, describeFault } from '../observation/observation.ts';
+import type { AppProfile } from '../profile/profile.ts';
+import { type Evidence, type JudgedAnomaly, gatherEvidence } from './evidence.ts';
+import { Excuses } from './exemptions.ts';
+import { judgeFault } from './fault.ts';
+import { judgeOwnJobs } from './own-jobs.ts';
+import { judgePair } from './pair.ts';
+import { judgeSerialError } from './responses.ts';
+import { toLine } from './show.ts';
 
-/** A table may have several races of these kinds, each in rows or columns of its own. */
-const SEPARATE = new Set<Cause['kind']>(['lost update', 'duplicate row']);
-
-/** The first anomaly is the likeliest cause of the others. */
-export function judgeSchedule(trial: Observation, runs: SerialRuns, knowledge: Knowledge): Anomaly[] {
-  const { evidence, comparisons } = compareWithSerial(trial, runs, knowledge);
-  const isRight = comparisons.some(({ mismatches }) => mismatches.length === 0);
-  const winner = trial.outcomes.findIndex(isOk);
-  const hasLoser = winner >= 0 && !isOk(trial.outcomes[1 - winner]) && !isUsual(evidence, 1 - winner);
-  const lost = hasLoser ? comparisons.find(({ losers }) => losers.includes(1 - winner)) : undefined;
-  if (!isRight && lost !== undefined) return toLines(reportPartialCommit(evidence, lost, 'failure'));
-
-  const tables = comparisons.map(({ mismatches }) => new Set(mismatches.map(nameTable)));
-  const wrong = new Set([...tables[0]].filter((table) => tables.every((each) => each.has(table))));
-  const rest = comparisons.map((one) => keepTables(one, (table) => !wrong.has(table)));
-  const fitting = rest.filter(({ mismatches }) => mismatches.length === 0);
-  const anomalies = isRight ? [] : reportWrongData(evidence, comparisons, wrong);
-  // A cause that lies in no wrong table is already about the rest.
-  if (fitting.length === 0 && wrong.size > 0 && !anomalies.some(({ table }) => isAmong(rest, table)))
-    anomalies.push(...reportWrongData(evidence, rest, new Set()));
-
-  const explaining = fitting.filter(({ succeeded }) =>
-    trial.outcomes.every((one, at) => !isOk(one) || succeeded[at]),
-  );
-  if (fitting.length > 0 && explaining.length === 0) {
-    const [found, ...alone] = [evidence.found, ...evidence.alone].map((state) => {
-      const own = knowledge.bookkeeping.strip(state, trial.requests);
-      // If there is nothing else, a counter is the data under test.
-      return (own.length > 0 ? own : state).filter(
-        (row) => !anomalies.some(({ table }) => table === row.table),
-      );
-    });
-    anomalies.push(...judgeSuccesses({ ...evidence, found, alone }, anomalies.length > 0));
-  }
-  if (isRight && explaining.length > 0 && explaining.every(({ doubtful }) => doubtful.length > 0))
-    anomalies.push(...reportDoubtful(evidence, explaining));
-  return toLines([...anomalies, ...judgeErrors(evidence)]);
+export interface Judgement {
+  /** Failures come before warnings, and the likeliest cause of the others comes first. */
+  readonly anomalies: readonly JudgedAnomaly[];
+  readonly excuses: Excuses;
 }
 
-function isAmong(comparisons: readonly Comparison[], table: string | undefined): boolean {
-  return comparisons.some(({ mismatches }) => mismatches.some((one) => one.table === table));
+export function judge(experiment: Experiment, profile: AppProfile): Judgement {
+  const { schedule, trial } = experiment;
+  const evidence = schedule.breakpoint && gatherEvidence(experiment, profile);
+  const anomalies = [
+    ...(evidence === undefined ? [] : judgeData(evidence)),
+    ...trial.violations.map((violation) => reportViolation(violation, experiment)),
+    ...(trial.hasCrashed ? [reportCrash(experiment)] : []),
+    ...(evidence === undefined ? judgeSerialError(experiment) : []),
+  ];
+  const named = [...Map.groupBy(anomalies, ({ kind, origin }) => `${kind}\n${origin}`).values()].map(merge);
+  named.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
+  return { anomalies: named, excuses: evidence?.excuses ?? new Excuses() };
 }
 
-function keepTables(comparison: Comparison, isKept: (table: string) => boolean): Comparison {
-  return { ...comparison, mismatches: comparison.mismatches.filter((one) => isKept(nameTable(one))) };
+function judgeData(evidence: Evidence): JudgedAnomaly[] {
+  const { fault, order } = evidence.schedule;
+  if (fault !== undefined) return judgeFault(evidence, fault);
+  return order.length === 1 ? judgeOwnJobs(evidence) : judgePair(evidence);
 }
 
-/** Among the serial orders. */
-function findNearest(evidence: Evidence, comparisons: readonly Comparison[]): Comparison {
-  return comparisons
-    .filter(({ expected }) => evidence.serial.includes(expected))
-    .toSorted((a, b) => measureDistance(a.mismatches) - measureDistance(b.mismatches))[0];
+/** Takes anomalies with one name. Names and values come from the application, and may have line breaks. */
+function merge(alike: readonly JudgedAnomaly[]): JudgedAnomaly {
+  const { origin, sentence, remedy, ignore, formerNames: _, ...rest } = alike[0];
+  const formerNames = alike.flatMap((anomaly) => anomaly.formerNames ?? []);
+  const isUnread = ignore !== undefined && `${ignore}.`.startsWith(`${origin}.`);
+  // Data that a stale read has spoilt shows a bug, even if no request reads that data.
+  const offer = isUnread && rest.decidedBy === undefined ? { ignore: toLine(ignore) } : {};
+  const lines = { origin: toLine(origin), sentence: toLine(sentence), remedy: toLine(remedy) };
+  return { ...rest, ...lines, ...offer, isUnread, ...(formerNames.length === 0 ? {} : { formerNames }) };
 }
 
-/** The likeliest cause, and then each table that is wrong by itself. */
-function reportWrongData(
-  evidence: Evidence,
-  comparisons: readonly Comparison[],
-  wrong: ReadonlySet<string>,
-): Anomaly[] {
-  const nearest = findNearest(evidence, comparisons);
-  const causes = listCauses(evidence, nearest.mismatches);
-  const named = causes.slice(0, 1);
-  for (const cause of causes.slice(1).filter(({ row }) => wrong.has(nameTable(row)))) {
-    const earlier = named.filter(({ row }) => isSameTable(row, cause.row));
-    const isOwn = nearest.mismatches.some((one) => pickRow(one) === cause.row);
-    const isElsewhere = ({ row, column }: Cause): boolean =>
-      row.id !== cause.row.id || (column !== undefined && column !== cause.column);
-    if (earlier.length === 0 || (isOwn && SEPARATE.has(cause.kind) && earlier.every(isElsewhere)))
-      named.push(cause);
-  }
-  // Releases have missed some orphans, and have named those races by the next cause.
-  const next = causes.find(({ kind }) => kind !== 'orphaned row');
-  if (next !== undefined && !named.includes(next))
-    named[0] = { ...named[0], formerly: [...(named[0].formerly ?? []), next] };
-  named.sort((a, b) => Number(b.isChecked) - Number(a.isChecked));
-  return named.map((cause, at) =>
-    reportCause(
-      evidence,
-      at === 0 || !wrong.has(nameTable(cause.row)) ? nearest : keepTable(nearest, cause),
-      cause,
-    ),
-  );
+function describeTrial({ schedule: { order, breakpoint, fault }, trial: { requests } }: Experiment): string {
+  const [first, second] = order.map((position) => requests[position]);
+  if (fault !== undefined) return `${first} with ${describeFault(fault)}`;
+  if (requests.length === 1)
+    return breakpoint === undefined ? `${first} alone` : `${first} beside its own jobs`;
+  return breakpoint === undefined ? `${first} and then ${second}` : `${requests.join(' and ')} at once`;
 }
 
-function keepTable(comparison: Comparison, { row }: Cause): Comparison {
-  return keepTables(comparison, (table) => table === nameTable(row));
-}
-
-function reportCause(
-  { trial, found }: Evidence,
-  { expected, mismatches }: Comparison,
-  cause: Cause,
-): Anomaly {
-  const shown =
-    mismatches.find((each) => pickRow(each) === cause.row) ??
-    mismatches.find((each) => isSameTable(each, cause.row)) ??
-    mismatches[0];
-  const { did, instead, verb } = describeMismatch(shown, found, expected, cause.column);
-  const formerNames = (cause.formerly ?? []).map(nameCause);
+function reportViolation({ invariant, rows }: Violation, experiment: Experiment): Anomaly {
+  const found = rows.filter((row) => row !== false).map((row) => (isJsonObject(row) ? row : { value: row }));
   return {
     severity: 'failure',
-    ...nameCause(cause),
-    sentence: `${describePair(trial)} ${did}; one after the other, they ${verb} ${instead}`,
-    remedy: suggestRemedy(cause),
-    rows: showRows([shown, ...mismatches], found, expected),
-    ...locate(shown),
-    table: cause.row.table,
-    ...(formerNames.length > 0 && { formerNames }),
+    kind: 'violated invariant',
+    origin: invariant,
+    sentence: `${describeTrial(experiment)} violated the invariant "${invariant}"`,
+    remedy:
+      'Check the condition in the transaction that writes, under a row lock, or let a constraint enforce it.',
+    rows: found.length === 0 ? [] : [{ service: '', table: invariant, found, expected: [], columns: [] }],
   };
 }
 
-/** The data is right if these writes are only bookkeeping, which is likely. */
-function reportDoubtful(evidence: Evidence, explaining: readonly Comparison[]): Anomaly[] {
-  const comparison = explaining.find(({ losers }) => losers.length > 0) ?? explaining[0];
-  const shown = { ...comparison, mismatches: comparison.doubtful };
-  if (comparison.losers.length > 0) return reportPartialCommit(evidence, shown, 'warning');
-  const cause = { kind: 'inconsistent data', row: pickRow(shown.mismatches[0]) } as const;
-  return [{ ...reportCause(evidence, shown, cause), severity: 'warning' }];
-}
-
-function reportPartialCommit(
-  evidence: Evidence,
-  comparison: Comparison,
-  severity: Anomaly['severity'],
-): Anomaly[] {
-  const { trial, found, alone } = evidence;
-  const { expected, mismatches, losers } = comparison;
-  const [loser] = losers;
-  const outcome = `${trial.requests[loser]} ${describeOutcome(trial.outcomes[loser])}`;
-  const failedAt = findFailedTable(listStatements(trial, loser), [...alone[loser], ...found]);
-  const report = (own: readonly Mismatch[], at: number): Anomaly => {
-    const { did, instead, verb } = describeMismatch(own[0], found, expected);
-    const usual = losers.length === 1 ? `; ${trial.requests[1 - loser]} alone ${verb}s ${instead}` : '';
-    return {
-      severity,
-      kind: 'partial commit',
-      origin: (at === 0 && severity === 'failure' ? failedAt : undefined) ?? own[0].table,
-      sentence: `${describePair(trial)} ${did}, although ${outcome}${usual}`,
-      remedy: `${ONE_TRANSACTION} ${HANDLE_CONFLICT}`,
-      rows: showRows(at === 0 ? mismatches : own, found, expected),
-      ...locate(own[0]),
-    };
+function reportCrash(experiment: Experiment): Anomaly {
+  const { fault, breakpoint } = experiment.schedule;
+  return {
+    severity: 'warning',
+    kind: 'crash',
+    origin: fault ? `connection to ${breakpoint?.service}` : '',
+    sentence: `${describeTrial(experiment)} made an instance exit`,
+    remedy: fault
+      ? "Handle the errors of the driver's connections, also of a connection that is taken from a pool."
+      : 'Catch the error, and respond with it.',
+    rows: [],
   };
-  return [...Map.groupBy(mismatches, nameTable).values()].map(report);
 }

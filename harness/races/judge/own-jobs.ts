@@ -1,21 +1,22 @@
 /** Judges a request that was held while its own jobs ran, or whose job was held while the other workers ran. */
 import type { Anomaly } from '../../history/external/races.ts';
-import { type Observation, isOk } from '../observation.ts';
+import { findDisturbed, hasSucceeded } from '../observation/observation.ts';
+import { listMismatches } from '../observation/state.ts';
 import { HANDLE_CONFLICT } from './cause.ts';
-import { type Knowledge, isEmptyCache } from './comparison.ts';
-import { describeMismatch, describeOutcome, locate, showRows, toLines } from './show.ts';
-import { type Mismatch, type State, listMismatches, nameTable } from './state.ts';
+import { type Evidence, groupContestedFirst } from './evidence.ts';
+import { Excuses } from './exemptions.ts';
+import { describeMismatch, describeOutcome, showData } from './show.ts';
 
 const KINDS = {
   'early job': {
     how: 'when its job overtook it',
-    usual: 'when the job runs afterwards',
+    serially: 'when the job runs afterwards',
     remedy:
       'Let the job become visible only with the last write: store it in the same transaction (an outbox).',
   },
   'concurrent jobs': {
     how: 'with two workers at once',
-    usual: 'with one after the other',
+    serially: 'with one after the other',
     remedy:
       'Claim a job with one atomic statement (FOR UPDATE SKIP LOCKED), and lock what several jobs change.',
   },
@@ -23,18 +24,14 @@ const KINDS = {
 /** Releases have found these races in pairs. */
 const FORMER_KINDS = ['inconsistent data', 'duplicate row', 'repeated call'];
 
-/** @param serial the request alone, and then the other orders of its jobs */
-export function judgeOwnJobs(
-  trial: Observation,
-  serial: readonly Observation[],
-  knowledge: Knowledge,
-): Anomaly[] {
+export function judgeOwnJobs(evidence: Evidence): Anomaly[] {
+  const { trial, profile, found, serialStates } = evidence;
   const [request] = trial.requests;
-  const kind = trial.sent.some(({ isCued, isLate }) => isCued && isLate) ? 'concurrent jobs' : 'early job';
-  const { how, usual, remedy } = KINDS[kind];
-  if (!isOk(trial.outcomes[0])) {
-    const sentence = `${how}, ${request} ${describeOutcome(trial.outcomes[0])}; ${usual}, it succeeds`;
-    return toLines([
+  const kind = findDisturbed(trial)?.isJob === true ? 'concurrent jobs' : 'early job';
+  const { how, serially, remedy } = KINDS[kind];
+  if (!hasSucceeded(trial)) {
+    const sentence = `${how}, ${request} ${describeOutcome(trial.outcomes[0])}; ${serially}, it succeeds`;
+    return [
       {
         severity: 'warning',
         kind: 'concurrent error',
@@ -43,28 +40,29 @@ export function judgeOwnJobs(
         remedy: HANDLE_CONFLICT,
         rows: [],
       },
-    ]);
+    ];
   }
-  const [found, ...states] = knowledge.noise.mask([trial, ...serial]);
-  const compare = (state: State): Mismatch[] =>
-    listMismatches(found, state).filter(
-      (one) => !isEmptyCache(one, states) && !knowledge.bookkeeping.covers(one, trial.requests),
-    );
-  if (states.some((state) => compare(state).length === 0)) return [];
-  const [expected] = states;
-  const report = (own: readonly Mismatch[]): Anomaly => {
-    const { did, instead, verb } = describeMismatch(own[0], found, expected);
-    const origin = own[0].table;
+  const comparisons = serialStates.map((expected) => {
+    const excuses = new Excuses();
+    const mismatches = listMismatches(found, expected)
+      .filter((mismatch) => !excuses.grant(mismatch.table, 'cache', { mismatch, serialStates }))
+      .filter((mismatch) => !excuses.grant(mismatch.table, 'single', { mismatch, trial, profile, expected }));
+    return { expected, mismatches, excuses };
+  });
+  const { expected, mismatches, excuses } =
+    comparisons.find((each) => each.mismatches.length === 0) ?? comparisons[0];
+  for (const [table, rule] of excuses) evidence.excuses.set(table, rule);
+  return groupContestedFirst(mismatches, evidence).map((ofTable) => {
+    const { did, instead, verb } = describeMismatch(ofTable[0], found, expected);
+    const origin = ofTable[0].table;
     return {
       severity: 'failure',
       kind,
       origin,
-      sentence: `${how}, ${request} ${did}; ${usual}, it ${verb}s ${instead}`,
+      sentence: `${how}, ${request} ${did}; ${serially}, it ${verb}s ${instead}`,
       remedy,
-      rows: showRows(own, found, expected),
-      ...locate(own[0]),
+      ...showData(ofTable, expected, evidence),
       formerNames: FORMER_KINDS.map((former) => ({ kind: former, origin })),
     };
-  };
-  return toLines([...Map.groupBy(compare(expected), nameTable).values()].map(report));
+  });
 }

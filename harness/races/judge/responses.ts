@@ -1,124 +1,151 @@
-/** Judges what the requests have responded, once their data has been compared (judge.ts). */
+/** Judges what the requests have responded, once their data has been compared (pair.ts). */
 import type { Json } from '../../base/json.ts';
 import type { Anomaly } from '../../history/external/races.ts';
-import { type Observation, isOk, listStatements } from '../observation.ts';
+import { type Experiment, isOk, listStatements } from '../observation/observation.ts';
+import {
+  type Row,
+  type State,
+  filterTable,
+  isInserted,
+  isSameState,
+  toMismatch,
+} from '../observation/state.ts';
+import { hasFailed, mayWrite, tookEffect } from '../observation/statement.ts';
+import { FRESH, UNKNOWN, isNumber, isTime, maskTimes } from '../observation/words.ts';
+import { HANDLE_CONFLICT, findFailedTable, listCauses, nameCause } from './cause.ts';
 import {
   type Evidence,
-  HANDLE_CONFLICT,
-  findFailedTable,
-  formatOrigin,
-  listCauses,
-  nameCause,
-} from './cause.ts';
-import { isUsual, listSerialOutcomes } from './comparison.ts';
-import { describeMismatch, describeOutcome, describePair, locate, toLines } from './show.ts';
-import { type Row, isSameState, isSameTable, toMismatch } from './state.ts';
-import { FRESH, UNKNOWN } from './variation.ts';
-import { WORD, isNumber, isTime } from './words.ts';
+  type JudgedAnomaly,
+  findStaleRead,
+  hasSerialOutcome,
+  listSerialOutcomes,
+} from './evidence.ts';
+import type { Subjects } from './exemptions.ts';
+import { describeMismatch, describeOutcome, describePair } from './show.ts';
 
 /**
  * For a trial whose data is that of an order in which one of its successes is a refusal.
  *
- * @param evidence without bookkeeping, and without the tables that have findings already
- * @param isExplained whether those findings can account for the successes
+ * @param succeeded which requests succeed in that order
+ * @param reported the anomalies in the data. They may account for the successes.
  */
-export function judgeSuccesses(evidence: Evidence, isExplained: boolean): Anomaly[] {
-  const { trial, found } = evidence;
-  const winners = trial.requests.filter((_, at) => isOk(trial.outcomes[at]));
+export function judgeSuccesses(
+  whole: Evidence,
+  succeeded: readonly boolean[],
+  reported: readonly Anomaly[],
+): JudgedAnomaly[] {
+  const { trial, profile, excuses } = whole;
+  const narrow = (state: State): State => {
+    const data = profile.bookkeeping.strip(state, trial.requests);
+    // If there is nothing else, a counter is the data under test.
+    return (data.length > 0 ? data : state).filter(
+      (row) => !reported.some(({ table }) => table === row.table),
+    );
+  };
+  const evidence = { ...whole, found: narrow(whole.found), aloneStates: whole.aloneStates.map(narrow) };
+  const { found, aloneStates } = evidence;
   const cause = listCauses(evidence, []).at(0);
-  const row = cause?.row ?? (isExplained ? undefined : [...found, ...evidence.alone.flat()].at(0));
-  if (row === undefined || (winners.length === 2 && didTheSame(evidence, row))) return [];
-  const [claim, loser] =
-    winners.length === 2 ? ['both succeeded', 'one'] : [`let ${winners[0]} succeed`, 'it'];
-  const left = found.find((each) => each.id === row.id && isSameTable(each, row));
-  const shown = left === undefined ? toMismatch(undefined, row) : toMismatch(left, undefined);
-  const { did } = describeMismatch(shown, found, [], cause?.column);
+  const row = cause?.row ?? (reported.length > 0 ? undefined : [...found, ...aloneStates.flat()].at(0));
+  if (row === undefined) return [];
+  const haveBothSucceeded = trial.outcomes.every(isOk);
+  if (haveBothSucceeded && excuses.grant(row.table, 'doubleSuccess', compareSuccesses(evidence, row)))
+    return [];
+  const left = filterTable(found, row).find(({ id }) => id === row.id);
+  const { did } = describeMismatch(
+    left === undefined ? toMismatch(undefined, row) : toMismatch(left),
+    found,
+    [],
+    cause?.column,
+  );
+  const overruled = trial.requests.find(
+    (_, position) => isOk(trial.outcomes[position]) && !succeeded[position],
+  );
+  const successes = haveBothSucceeded ? 'both succeeded' : `let ${overruled} succeed`;
+  const loser =
+    trial.requests[0] === trial.requests[1] && haveBothSucceeded ? 'the second request' : overruled;
   return [
     {
       severity: 'failure',
       kind: 'unexplained success',
-      origin: formatOrigin(cause ?? { row }),
-      sentence: `${describePair(trial)} ${claim}, and ${did}; in the order that does so, ${loser} does not succeed`,
+      origin: cause === undefined ? row.table : nameCause(cause).origin,
+      sentence: `${describePair(trial)} ${successes}, but ${did}, as if ${loser} had been turned away`,
       remedy:
-        'If only one may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
+        'If only one request may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
       rows: [],
-      ...locate(shown),
+      table: row.table,
       // Other schedules of the same race spoil the data, and releases have failed only those.
-      ...(cause && { formerNames: [nameCause(cause)] }),
+      formerNames: cause === undefined ? [] : [nameCause(cause)],
+      decidedBy: findStaleRead(evidence, row),
     },
   ];
 }
 
-/**
- * Two logouts are as good as one. Two requests that each take the last item, or each set a new token, are not.
- *
- * @param claimed the row that decides. An amount elsewhere only follows it, as the number of a post's comments does.
- */
-function didTheSame({ trial, alone }: Evidence, claimed: Row): boolean {
-  const [first, second] = trial.results.map((text) =>
-    text.replaceAll(WORD, (word) => (isTime(word) ? '' : word)),
-  );
+/** @param claimed the row that decides. An amount elsewhere only follows it, as the number of a post's comments does. */
+function compareSuccesses({ trial, aloneStates }: Evidence, claimed: Row): Subjects['doubleSuccess'] {
+  const [firstResult, secondResult] = trial.results.map(maskTimes);
   const isAmount = (value: Json | undefined): boolean =>
     typeof value !== 'object' && isNumber(String(value)) && !isTime(String(value));
-  const takesAmount = [...claimed.cells.keys()].some(
-    (column) => claimed.roles?.[column] !== 'reference' && isAmount(claimed.before?.[column]),
-  );
-  const setsToken = ({ before, cells }: Row): boolean =>
-    before !== null && [...cells.values()].some((text) => text.includes(FRESH) || text.includes(UNKNOWN));
-  return first === second && isSameState(alone[0], alone[1]) && !takesAmount && !alone[0].some(setsToken);
+  const columns = [...claimed.cells.keys()].filter((column) => claimed.roles?.[column] !== 'reference');
+  const hasToken = ({ cells }: Row): boolean =>
+    [FRESH, UNKNOWN].some((mask) => [...cells.values()].join().includes(mask));
+  const tokenRows = aloneStates[0].filter((row) => !isInserted(row) && hasToken(row));
+  const [fewer, more] = [0, 1]
+    .map((position) =>
+      listStatements(trial, position).filter((statement) =>
+        tokenRows.some((row) => mayWrite(statement, row)),
+      ),
+    )
+    .sort((a, b) => a.length - b.length);
+  const hasStopped = fewer.length < more.length && !fewer.some(tookEffect);
+  return {
+    areAlike: firstResult === secondResult && isSameState(aloneStates[0], aloneStates[1]),
+    takesAmount: columns.some((column) => isAmount(claimed.before?.[column])),
+    setsToken: tokenRows.length > 0,
+    hasSecondStopped: trial.requests[0] === trial.requests[1] && hasStopped,
+  };
 }
 
 /** Warns about an error that no serial order has, also if the application passes it on as a refusal. */
 export function judgeErrors(evidence: Evidence): Anomaly[] {
-  const { trial, found, alone } = evidence;
-  return trial.outcomes.flatMap((outcome, at): Anomaly[] => {
-    const own = listStatements(trial, at);
-    const isLeaked =
-      outcome.type === 'refused' &&
-      own.some(({ footprint }) => footprint.hasFailed) &&
-      listSerialOutcomes(evidence, at).every(isOk);
-    if (!isLeaked && (outcome.type !== 'failed' || isUsual(evidence, at))) return [];
-    const table = findFailedTable(own, [...alone[at], ...found]);
-    const ending = `with ${describePair(trial)}, ${trial.requests[at]} ${describeOutcome(outcome)}`;
-    return [
-      {
-        severity: 'warning',
-        kind: isLeaked ? 'concurrent refusal' : 'concurrent error',
-        origin: table ?? trial.requests[at],
-        sentence: isLeaked
-          ? `${ending} after an error of the database; one after the other, it succeeds`
-          : `${ending}; one after the other, it does not`,
-        remedy: isLeaked
-          ? 'The request was valid. Retry it after the error, or write with INSERT … ON CONFLICT.'
-          : HANDLE_CONFLICT,
-        rows: [],
-        ...(table !== undefined && { table }),
-      },
-    ];
+  const { trial, found, aloneStates } = evidence;
+  return trial.outcomes.flatMap((outcome, position): Anomaly[] => {
+    const statements = listStatements(trial, position);
+    const isValid = listSerialOutcomes(evidence, position).every(isOk);
+    const isLeaked = outcome.type === 'refused' && isValid && statements.some(hasFailed);
+    const isNewError = outcome.type === 'failed' && !hasSerialOutcome(evidence, position);
+    if (!isLeaked && !isNewError) return [];
+    const table = findFailedTable(statements, [...aloneStates[position], ...found]);
+    const ending = `with ${describePair(trial)}, ${trial.requests[position]} ${describeOutcome(outcome)}`;
+    const anomaly = {
+      severity: 'warning',
+      kind: isLeaked ? 'concurrent refusal' : 'concurrent error',
+      origin: table ?? trial.requests[position],
+      sentence: isLeaked
+        ? `${ending} after an error of the database; one after the other, it succeeds`
+        : `${ending}; one after the other, it does not`,
+      remedy: isLeaked
+        ? 'The request was valid. Retry it after the error, or write with INSERT … ON CONFLICT.'
+        : HANDLE_CONFLICT,
+      rows: [],
+    } as const;
+    return [table === undefined ? anomaly : { ...anomaly, table }];
   });
 }
 
-/**
- * Warns about a request that fails whenever it follows the other. The comparison with serial orders accepts that.
- *
- * @param order the positions of the requests, as they ran
- */
-export function judgeOrder(
-  run: Observation,
-  order: readonly number[],
-  alone: readonly Observation[],
-): Anomaly[] {
-  const [first, second] = order;
-  if (run.outcomes[second].type !== 'failed' || alone[second].outcomes[0].type === 'failed') return [];
-  const name = run.requests[second];
-  return toLines([
+/** Warns about a request that fails whenever it follows the other. The comparison with serial orders accepts that. */
+export function judgeSerialError({ schedule, trial: { requests, outcomes }, alone }: Experiment): Anomaly[] {
+  if (schedule.order.length === 1) return [];
+  const [first, second] = schedule.order;
+  if (outcomes[second].type !== 'failed' || alone[second].outcomes[0].type === 'failed') return [];
+  const name = requests[second];
+  return [
     {
       severity: 'warning',
       kind: 'serial error',
       origin: name,
-      sentence: `after ${run.requests[first]}, ${name} ${describeOutcome(run.outcomes[second])}; alone, it does not`,
-      remedy: `Let ${name} expect the data that ${run.requests[first]} leaves, and refuse with a 4xx if need be.`,
+      sentence: `after ${requests[first]}, ${name} ${describeOutcome(outcomes[second])}; alone, it does not`,
+      remedy: `Let ${name} expect the data that ${requests[first]} leaves, and refuse with a 4xx if need be.`,
       rows: [],
     },
-  ]);
+  ];
 }

@@ -10,7 +10,7 @@ import { hidePasswords } from '../../base/passwords.ts';
 import { formatList } from '../../base/words.ts';
 import {
   RACES,
-  type RaceDoubt,
+  type UnknownReason,
   type RaceReport,
   type RaceSettings,
   listFailingRaces,
@@ -74,7 +74,7 @@ function readData({ key: { kind, origin = '' }, requests }: KeptFinding): string
 export function findUnchanged(
   { mustChange = [] }: RaceSettings,
   { reached, ignored }: RaceReport,
-): RaceDoubt[] {
+): UnknownReason[] {
   const unchanged = mustChange.filter(
     (data) => reached?.some((table) => data === table || data.startsWith(`${table}.`)) === false,
   );

@@ -4,8 +4,8 @@
  */
 import { crc32 } from 'node:zlib';
 import { hidePasswords } from '../../../base/passwords.ts';
-import type { Reading } from '../../../history/external/statement.ts';
-import { type Framed, type Framing, type Reply, TEXT_MAX } from '../framing.ts';
+import type { Reading, Reply } from '../../../history/external/statement.ts';
+import { type Framed, type FramedReply, type Framing, TEXT_MAX } from '../framing.ts';
 
 const REQUEST_LINE = /^([A-Z]+) (\S+) HTTP\/1\.\d$/;
 const STATUS_LINE = /^HTTP\/1\.\d (\d{3})\b/;
@@ -111,12 +111,13 @@ export class HttpFraming implements Framing {
     return statements;
   }
 
-  received(bytes: Buffer): Reply[] {
-    const replies: Reply[] = [];
+  received(bytes: Buffer): FramedReply[] {
+    const replies: FramedReply[] = [];
     this.#responses.read(bytes, ({ firstLine, checksum }) => {
       const [status] = match(STATUS_LINE, firstLine);
       if (status.startsWith('1')) return;
-      replies.push({ outcome: status, checksum, isCommit: !READS.includes(this.#methods.shift() ?? 'GET') });
+      const isCommit = !READS.includes(this.#methods.shift() ?? 'GET');
+      replies.push({ outcome: status, reply: readStatus(status), checksum, isCommit });
     });
     return replies;
   }
@@ -126,6 +127,9 @@ export function readRequest(method: string, path: string): Reading {
   const table = `${method} ${path.split('?', 1)[0]}`.slice(0, TEXT_MAX);
   return READS.includes(method) ? { kind: 'read' } : { kind: 'write', tables: [['request', table]] };
 }
+
+/** A service that refuses a call has not carried it out. After a 5xx, it may have. */
+export const readStatus = (status: string): Reply => ({ status: 'ok', isNoOp: status.startsWith('4') });
 
 function match(pattern: RegExp, line: string): string[] {
   const found = pattern.exec(line);

@@ -65,7 +65,11 @@ export function openMockLog({ name, address }: DatabaseAddress): Promise<Service
     }
     if (identity !== undefined) identities.add(identity);
     const content = IDEMPOTENT_METHODS.includes(method) ? canonical([method, call]) : undefined;
-    effects.push({ identity, content, change: { service: name, table, key: [], before: null, after } });
+    effects.push({
+      identity,
+      content,
+      change: { kind: 'call', service: name, table, key: [], before: null, after },
+    });
   }
 
   const mark = (): Promise<number> =>

@@ -7,9 +7,16 @@
  */
 import { crc32 } from 'node:zlib';
 import { HIDDEN, hidePasswords } from '../../../base/passwords.ts';
-import type { Framed, Framing, GetEffects, Reply } from '../framing.ts';
+import {
+  type Framed,
+  type FramedReply,
+  type Framing,
+  type GetEffects,
+  type Outcome,
+  toFailure,
+} from '../framing.ts';
 import type { Part } from '../sql-reader.ts';
-import { toFramed } from '../sql-statement.ts';
+import { readCommandTag, toFramed } from '../sql-statement.ts';
 import { FULL_BYTES, Fields, PROTOCOL_VERSION, type Packet, Packets, UNSIGNED, hasBit } from './packets.ts';
 import { type Prepared, type Request, Requests, readDatabase } from './requests.ts';
 import type { Sql } from './sql.ts';
@@ -32,6 +39,7 @@ const IMPLICIT_COMMIT =
 /** The server commits before it runs one of these, so also if that fails. */
 const SCHEMA_CHANGE = /^(?:create|alter|drop|rename|truncate) (?!(?:or replace )?temporary|prepare)/;
 const SYNTAX_ERROR = 1064;
+const NO_SUCH_TABLE = 1146;
 /** Where the user's name begins in a client's first packet. */
 const USER_OFFSET = 32;
 const UNSIGNED_COLUMN = 0x20;
@@ -67,7 +75,7 @@ export class MysqlFraming implements Framing {
   readonly #requests = new Requests();
   readonly #writes: MysqlWrites;
   readonly #waiting: Request[] = [];
-  #response: Reading<string> | undefined;
+  #response: Reading<Outcome> | undefined;
   /** The server's capabilities, and those that both sides have. */
   #offered: number | undefined;
   #agreed: number | undefined;
@@ -100,7 +108,7 @@ export class MysqlFraming implements Framing {
     return statements;
   }
 
-  received(bytes: Buffer, wantsChecksums = false): Reply[] {
+  received(bytes: Buffer, wantsChecksums = false): FramedReply[] {
     this.#server.hasChecksums = wantsChecksums;
     return [...this.#server.read(bytes)].flatMap((packet) => {
       if (this.#offered !== undefined) return this.#receive(packet) ?? [];
@@ -134,7 +142,7 @@ export class MysqlFraming implements Framing {
     return ((this.#agreed ?? 0) & CAPABILITY.deprecateEof) === 0;
   }
 
-  #receive(packet: Packet): Reply | undefined {
+  #receive(packet: Packet): FramedReply | undefined {
     const request = this.#waiting.at(0);
     const refused = packet.body[0] === HEAD.error ? new Refused(packet.body) : undefined;
     // A server that closes an idle connection says why.
@@ -147,31 +155,31 @@ export class MysqlFraming implements Framing {
     const verdict = this.#writes.judge();
     if (refused === undefined) this.#database = (request.sql ?? request).database ?? this.#database;
     const checksum = this.#server.hasChecksums && { checksum: this.#checksum };
-    return request.sql && { outcome: step.value, ...verdict, ...checksum };
+    return request.sql && { ...step.value, ...verdict, ...checksum };
   }
 
-  /** Returns the outcome. */
-  *#readResponse({ awaits, sql, prepared, rollsBack }: Request): Reading<string> {
+  *#readResponse({ awaits, sql, prepared, rollsBack }: Request): Reading<Outcome> {
     const parts = [...(sql?.parts ?? [])];
     this.#checksum = 0;
     if (rollsBack === true) this.#writes.rollBack();
     try {
       if (awaits === 'results') return yield* this.#readResults(parts, prepared);
-      if (awaits === 'rows') return `${(yield* this.#readRows(yield, () => [])).rows} rows`;
+      if (awaits === 'rows') return readCommandTag(`${(yield* this.#readRows(yield, () => [])).rows} rows`);
       if (awaits === 'login') while ((yield).body[0] !== HEAD.ok);
       else if (prepared === undefined) yield;
       else yield* this.#readPrepared(prepared);
-      return 'ok';
+      return readCommandTag('ok');
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       this.#writes.fail(parts.at(0) ?? NO_SQL, ROLLED_BACK.includes(error.code));
       if (error.code !== SYNTAX_ERROR && SCHEMA_CHANGE.test(sql?.source ?? '')) this.#writes.commit();
-      return `error: ${hideQuotedSecrets(error.message, sql?.secrets ?? [])}`;
+      const message = hideQuotedSecrets(error.message, sql?.secrets ?? []);
+      return toFailure(message, error.code === NO_SUCH_TABLE ? message : undefined);
     }
   }
 
   /** Removes each part but the last when it has succeeded. */
-  *#readResults(parts: Part[], prepared: Prepared | undefined): Reading<string> {
+  *#readResults(parts: Part[], prepared: Prepared | undefined): Reading<Outcome> {
     for (;;) {
       const result = yield* this.#readResult(prepared);
       const part = parts.at(0) ?? NO_SQL;
@@ -270,11 +278,13 @@ function readBinaryRow(row: Buffer, types: readonly number[]): string[] {
 }
 
 /** In the words of PostgreSQL: `UPDATE 1`, `COMMIT`, or `SELECT 1: 5`. */
-function describeResult({ verb }: Part, { rows, values }: Result): string {
-  if (values === undefined && !countsRows(verb)) return verb.toUpperCase() || 'ok';
-  const isShown =
-    values !== undefined && values.length > 0 && values.every((value) => SMALL_NUMBER.test(value));
-  return `${countsRows(verb) ? verb.toUpperCase() : 'SELECT'} ${rows}${isShown ? `: ${values.join(', ')}` : ''}`;
+function describeResult({ verb }: Part, { rows, values }: Result): Outcome {
+  if (values === undefined && !countsRows(verb)) return readCommandTag(verb.toUpperCase() || 'ok');
+  const isNumeric = values?.every((value) => SMALL_NUMBER.test(value)) === true;
+  return readCommandTag(
+    `${countsRows(verb) ? verb.toUpperCase() : 'SELECT'} ${rows}`,
+    isNumeric ? values : [],
+  );
 }
 
 /** The server quotes a duplicate entry and the text near a syntax error, and may cut both. */

@@ -3,7 +3,7 @@
  * open, but not which kind of statement it belongs to. That comes from the text. Procedures, stored functions and
  * changes of the schema are in doubt.
  */
-import type { Effects, GetEffects, Reply } from '../framing.ts';
+import type { Effect, Effects, GetEffects } from '../framing.ts';
 import type { Part } from '../sql-reader.ts';
 import { UNSEEN } from './sql.ts';
 
@@ -67,7 +67,7 @@ export class MysqlWrites {
   }
 
   /** Call after the last result of a command. */
-  judge(): Omit<Reply, 'outcome'> {
+  judge(): Effect {
     const isCommit = this.#isCommit;
     const doubt = [...this.#committedDoubts].sort().join(', ');
     this.#isCommit = false;

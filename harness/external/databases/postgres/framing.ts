@@ -6,8 +6,16 @@
  * and each Sync during a COPY. So every request waits in a queue until its response comes, or is known not to.
  */
 import { HIDDEN, hidePasswords } from '../../../base/passwords.ts';
-import type { Framed, Framing, GetEffects, Reply } from '../framing.ts';
-import { addValues, label, toFramed } from '../sql-statement.ts';
+import {
+  type Framed,
+  type FramedReply,
+  type Framing,
+  type GetEffects,
+  type Outcome,
+  toFailure,
+  withoutReply,
+} from '../framing.ts';
+import { addValues, label, readCommandTag, toFramed } from '../sql-statement.ts';
 import { Messages, readValues } from './messages.ts';
 import { type Sql, readMessage } from './sql.ts';
 import { PostgresWrites } from './writes.ts';
@@ -27,7 +35,7 @@ interface Request {
   readonly type: string;
   /** Present if the request is a statement. */
   readonly sql: Sql | undefined;
-  outcome?: string;
+  outcome?: Outcome;
   checksum?: number | undefined;
 }
 
@@ -50,7 +58,7 @@ export class PostgresFraming implements Framing {
   #answered = 0;
   /** What the server has said since it was last ready. */
   readonly #outcomes: string[] = [];
-  #firstValue = '';
+  #firstRow: string[] | undefined;
 
   constructor(getEffects: GetEffects = () => undefined) {
     this.#writes = new PostgresWrites(getEffects);
@@ -71,7 +79,7 @@ export class PostgresFraming implements Framing {
     return statements.map((sql) => ({ ...toFramed(sql), source: sql.source, database: this.#database }));
   }
 
-  received(bytes: Buffer, wantsChecksums = false): Reply[] {
+  received(bytes: Buffer, wantsChecksums = false): FramedReply[] {
     if (wantsChecksums) this.#server.checksum ??= 0;
     if (this.#awaitsEncryption) {
       if (bytes[0] !== REFUSED) throw new RangeError('the connection is encrypted');
@@ -105,20 +113,20 @@ export class PostgresFraming implements Framing {
     return undefined;
   }
 
-  #readResponse(type: string, body: Buffer): Reply[] {
+  #readResponse(type: string, body: Buffer): FramedReply[] {
     while (this.#requests.at(this.#answered)?.type === COPY_END) this.#answered++;
     const request = this.#requests.at(this.#answered);
     if (type === 'Z') return this.#finish(request, body.toString() !== 'I');
     if (type === 'K') this.backend = body.readInt32BE(0);
     if (request === undefined) return [];
-    if (type === 'D' && this.#firstValue === '' && body.readInt16BE(0) > 0)
-      this.#firstValue = `: ${readValues(body, 0).slice(0, 4).join(', ')}`;
+    if (type === 'D' && body.readInt16BE(0) > 0) this.#firstRow ??= readValues(body, 0).slice(0, 4);
     else if (type === 'G') this.#beginCopy();
     else if (type === 'E') this.#isCopying = false;
     const outcome = type === 'E' ? this.#readError(body) : this.#readTag(type, body);
     if (outcome !== undefined) {
-      this.#outcomes.push((request.outcome = outcome));
-      this.#firstValue = '';
+      request.outcome = outcome;
+      this.#outcomes.push(outcome.outcome);
+      this.#firstRow = undefined;
       request.checksum = this.#server.checksum;
       // The results of one text count together.
       if (request.type !== 'Q') this.#server.checksum &&= 0;
@@ -134,21 +142,24 @@ export class PostgresFraming implements Framing {
     if (!this.#isCopying) this.#requests.splice(next, 1);
   }
 
-  #readTag(type: string, body: Buffer): string | undefined {
+  #readTag(type: string, body: Buffer): Outcome | undefined {
     const tag = type === 'C' ? body.toString().slice(0, -1) : UNTAGGED[type];
-    return tag && tag + onlyNumbers(this.#firstValue);
+    return tag === undefined ? undefined : readCommandTag(tag, this.#firstRow);
   }
 
-  #readError(body: Buffer): string {
+  #readError(body: Buffer): Outcome {
     const secrets = this.#requests.flatMap(({ sql }) => sql?.secrets ?? []);
     const message = hidePasswords(/(?:^|\0)M([^\0]*)/.exec(body.toString())?.[1] ?? '');
-    return `error: ${message}`.replaceAll(/"(.*?)"/g, (quoted, value: string) =>
-      secrets.some((secret) => value.startsWith(secret.replace(/…$/, ''))) ? `"${HIDDEN}"` : quoted,
+    const isSecret = (value: string): boolean =>
+      secrets.some((secret) => value.startsWith(secret.replace(/…$/, '')));
+    const shown = message.replaceAll(/"(.*?)"/g, (quoted, value: string) =>
+      isSecret(value) ? `"${HIDDEN}"` : quoted,
     );
+    return toFailure(shown, /^relation .* does not exist/.exec(shown)?.[0]);
   }
 
   /** @param current the first request that was not answered in full */
-  #finish(current: Request | undefined, isInside: boolean): Reply[] {
+  #finish(current: Request | undefined, isInside: boolean): FramedReply[] {
     this.isInTransaction = isInside;
     this.#server.checksum &&= 0;
     // The end of the login belongs to no request.
@@ -167,9 +178,9 @@ export class PostgresFraming implements Framing {
     if (!isInside && this.#requests.length === 0) this.#portals.clear();
     const suspects = statements.flatMap(({ sql }) => sql?.suspects ?? []);
     const verdict = this.#writes.judge(suspects, this.#outcomes.splice(0), isInside);
-    const otherwise = current.outcome === undefined ? 'ok' : 'skipped';
+    const otherwise = current.outcome === undefined ? readCommandTag('ok') : withoutReply('skipped');
     return statements.map(({ outcome = otherwise, checksum }, at) => ({
-      outcome,
+      ...outcome,
       checksum,
       ...(at === statements.length - 1 ? verdict : { isCommit: false }),
     }));
@@ -193,11 +204,6 @@ function byName(name: string): Sql {
     suspects: { clauses: ['execute'], functions: [] },
     names: new Map(),
   };
-}
-
-/** The columns of a row have no names here, so any text among them could be a secret. */
-function onlyNumbers(values: string): string {
-  return /^: (?:(?:-?\d{1,5}(?:\.\d+)?|[tf]|null)(?:, |$))+$/.test(values) ? values : '';
 }
 
 /** The statement with the values of this Bind message: `SELECT $1 -- 5`. */

@@ -2,11 +2,11 @@
 import { tokenizeSql } from '../../../base/sql.ts';
 import type { WireProtocol } from '../protocol.ts';
 import { readSql } from '../sql-reader.ts';
-import { createDecoder } from '../sql-text.ts';
+import { SQL_PROTOCOL, createDecoder } from '../sql-text.ts';
 import { PostgresFraming } from './framing.ts';
 
 export const POSTGRES_PROTOCOL: WireProtocol = {
-  isSql: true,
+  ...SQL_PROTOCOL,
   showsLogin: true,
   createFraming: (getEffects) => new PostgresFraming(getEffects),
   decode: createDecoder((sql) => readSql(tokenizeSql(sql), 'postgres', false)),

@@ -4,7 +4,7 @@
  * doubt.
  */
 import type { SqlToken } from '../../../base/sql.ts';
-import type { Effects, GetEffects, Reply } from '../framing.ts';
+import type { Effect, Effects, GetEffects } from '../framing.ts';
 
 const WRITES = /^(?:INSERT \d+|UPDATE|DELETE|MERGE) [1-9]/;
 /** Outcomes after which only the statement's text can tell of a write. Those in lower case are the framing's own. */
@@ -62,11 +62,7 @@ export class PostgresWrites {
   }
 
   /** Call whenever the server is ready again, with all that it has run since it last was. */
-  judge(
-    suspects: readonly Suspects[],
-    outcomes: readonly string[],
-    isInside: boolean,
-  ): Omit<Reply, 'outcome'> {
+  judge(suspects: readonly Suspects[], outcomes: readonly string[], isInside: boolean): Effect {
     const effects = this.#getEffects();
     const doubts = [
       ...suspects.flatMap(({ clauses }) => clauses),

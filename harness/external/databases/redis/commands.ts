@@ -1,7 +1,7 @@
 /** What a command of Redis means to the proxy: whether it writes, its keys, and its secret words. */
 import { HIDDEN, hidePasswords, isSecret, namesSecret } from '../../../base/passwords.ts';
-import type { Action, Reading, StatementKind } from '../../../history/external/statement.ts';
-import { type Effects, type Framed, type Reply, TEXT_MAX } from '../framing.ts';
+import type { Action, Reading, Reply, StatementKind, Traits } from '../../../history/external/statement.ts';
+import { type Effect, type Effects, type Framed, TEXT_MAX, readCommandTraits } from '../framing.ts';
 
 /** Commands whose arguments can include a password that has no name. */
 const LOGINS = /^(?:AUTH|HELLO|ACL|CONFIG|MIGRATE)$/;
@@ -17,6 +17,10 @@ const LIKE_READS =
 const UNLIKE_READS = /REM|SET|STORE/;
 /** With the reply nil, these have found nothing to take. An idle worker sends them all the time. */
 const TAKES = /POP|MOVE|^XREADGROUP$/;
+/** With the reply 0, these have changed nothing. */
+const COUNTS_CHANGES = /^(?:(?!H?GETDEL)\w*(?:DEL|UNLINK|REM|NX)|SADD)$/;
+/** An idle worker stays in one of these for as long as it likes. */
+const BLOCKING = /^(?:B[LRZ]M?(?:POP|MOVE)|XREAD.* BLOCK )/i;
 export const SCRIPTS = /^(?:EVAL|EVALSHA|FCALL)$/;
 const CONTROLS: Readonly<Partial<Record<string, StatementKind>>> = {
   MULTI: 'begin',
@@ -49,8 +53,6 @@ export interface Command {
   readonly count: number;
 }
 
-export type Effect = Omit<Reply, 'outcome'>;
-
 /** What a command that has succeeded has done to the data. */
 export function findEffect({ name, words }: Command, isNil: boolean, effects: Effects | undefined): Effect {
   if (SESSION.test(name)) return { isCommit: false };
@@ -61,6 +63,42 @@ export function findEffect({ name, words }: Command, isNil: boolean, effects: Ef
   const effect = effects.get(`${name}|${words.at(0)}`.toLowerCase()) ?? effects.get(name.toLowerCase());
   if (effect !== undefined) return { isCommit: effect === 'write' && !(isNil && TAKES.test(name)) };
   return { isCommit: false, doubt: SCRIPTS.test(name) ? `${name} ${words.at(0)}` : name };
+}
+
+/** Takes the first values of a reply that is not an error. */
+export function readReply(
+  { name, words }: Omit<Command, 'count'>,
+  strings: readonly string[],
+  isShown: boolean,
+): Reply {
+  const whole = strings.join(' ');
+  if (name === 'EXEC' && whole === 'nil') return { status: 'rolled back', rows: 0 };
+  const values = strings.filter((value) => value !== 'OK');
+  const isOnlyAcknowledged = strings.length > 0 && values.length === 0;
+  // With GET, the nil is the old value.
+  const isPlainSet = name === 'SET' && !words.slice(2).some((word) => /^get$/i.test(word));
+  const isNoOpIfNil = isPlainSet || TAKES.test(name) || name === 'GETDEL';
+  return {
+    status: 'ok',
+    rows: isOnlyAcknowledged ? undefined : values.filter((value) => !/^(?:0|nil)$/.test(value)).length,
+    isNoOp: whole === 'nil' ? isNoOpIfNil : whole === '0' && COUNTS_CHANGES.test(name),
+    values: isShown ? values : undefined,
+  };
+}
+
+/** @param script names a script by its digest */
+export function readTraits(text: string, script: string | undefined): Traits {
+  if (script !== undefined) return { template: script, verb: 'script' };
+  // Most blocking commands end with their timeout in seconds, and 0 means none.
+  const timeoutMs = 1000 * Number(text.split(' ').at(-1)) || Number.MAX_SAFE_INTEGER;
+  return {
+    ...readCommandTraits(text),
+    isKeepAlive: /^(?:PING|INFO|HELLO|CLIENT|AUTH|SELECT)/.test(text),
+    takesWork: /^(?:[LRZ]M?POP|LMOVE)/.test(text),
+    reclaimsWork: /^X(?:AUTOCLAIM|PENDING)/.test(text),
+    blocksMs: BLOCKING.test(text) ? timeoutMs : undefined,
+    increments: /^[HZ]?(?:IN|DE)CR/.test(text) ? ['value'] : [],
+  };
 }
 
 export function frameCommand(command: Command): Framed {

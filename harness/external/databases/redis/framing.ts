@@ -5,8 +5,16 @@
  * connection and never on the content alone, because a list can hold what looks like a published message.
  */
 import { hidePasswords } from '../../../base/passwords.ts';
-import type { Framed, Framing, GetEffects, Reply } from '../framing.ts';
-import { SCRIPTS, type Command, type Effect, findEffect, frameCommand, mentionsSecret } from './commands.ts';
+import {
+  type Effect,
+  type Framed,
+  type FramedReply,
+  type Framing,
+  type GetEffects,
+  toFailure,
+  withoutReply,
+} from '../framing.ts';
+import { SCRIPTS, type Command, findEffect, frameCommand, mentionsSecret, readReply } from './commands.ts';
 import { type Value, Values } from './resp.ts';
 
 const SUBSCRIPTION = /^([PS]?)(UN)?SUBSCRIBE$/;
@@ -58,7 +66,7 @@ export class RedisFraming implements Framing {
     });
   }
 
-  received(bytes: Buffer, wantsChecksums = false): Reply[] {
+  received(bytes: Buffer, wantsChecksums = false): FramedReply[] {
     return this.#server.read(bytes, wantsChecksums).flatMap((value) => {
       const replies = this.#takeUnanswered();
       const command = this.#commands.at(0);
@@ -70,14 +78,20 @@ export class RedisFraming implements Framing {
       const { type, strings, checksum } = value;
       const isPlain = type === '+' || isError || strings.every((one) => /^(?:-?\d{1,5}|nil|OK)$/.test(one));
       const mayBeSecret = mentionsSecret(command) && type !== ':' && !/^(?:OK|QUEUED|nil)$/.test(strings[0]);
-      const words = isPlain && !mayBeSecret ? hidePasswords(strings.join(' ')) : '…';
-      return [...replies, { outcome: `${isError ? 'error: ' : ''}${words}`, checksum, ...effect }];
+      const isShown = isPlain && !mayBeSecret;
+      const words = isShown ? hidePasswords(strings.join(' ')) : '…';
+      // A status such as `+secret` is shown only with its passwords hidden.
+      const reply = readReply(command, isShown ? words.split(' ').filter(Boolean) : strings, isShown);
+      return [
+        ...replies,
+        { ...(isError ? toFailure(words) : { outcome: words, reply }), checksum, ...effect },
+      ];
     });
   }
 
   /** Takes the first commands for as long as CLIENT REPLY keeps the server from responding. */
-  #takeUnanswered(): Reply[] {
-    const replies: Reply[] = [];
+  #takeUnanswered(): FramedReply[] {
+    const replies: FramedReply[] = [];
     for (const command of this.#commands) {
       const before = this.#replies;
       const asked = this.#isOnlySubscriber || this.#state === 'queueing' ? undefined : readReplyMode(command);
@@ -86,7 +100,7 @@ export class RedisFraming implements Framing {
       if (changesReplies(command) && asked === undefined) throw new RangeError('its effect is unknown');
       this.#apply(command, undefined);
       this.#replies = before === 'OFF' ? before : (asked ?? 'ON');
-      replies.push({ outcome: 'no reply', isCommit: false });
+      replies.push({ ...withoutReply('missing'), ...NO_EFFECT });
     }
     this.#commands.splice(0, replies.length);
     return replies;

@@ -75,7 +75,9 @@ class RedisLog implements ServiceLog {
           keys.toRow(keys.findAlive(state, time)),
         );
         const table = `${database === 0 ? '' : `db${database}.`}${toKeyPattern(keys.toText(keys.toBytes(name)))}`;
-        return equal(before, after) ? [] : { service: this.#service, table, key: ['key'], before, after };
+        return equal(before, after)
+          ? []
+          : { kind: 'key', service: this.#service, table, key: ['key'], before, after };
       });
     });
   }

@@ -7,7 +7,7 @@ import { attempt, tryParseJson } from '../../../base/attempt.ts';
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
 import type { Wire } from '../../../cluster/application.ts';
 import { nameMessage, readRequestLine, readStatus } from '../../../simulator/application/message-names.ts';
-import { type Framing, UNKNOWN } from '../../databases/framing.ts';
+import { type Framing, OK, UNKNOWN } from '../../databases/framing.ts';
 import { PROTOCOLS } from '../../databases/protocols.ts';
 
 export interface Said {
@@ -26,7 +26,8 @@ export function readOutcome(bytes: Buffer): Json {
 const HTTP: Framing = {
   isInTransaction: false,
   sent: (bytes) => [readRequestLine(bytes) ?? []].flat().map((text) => ({ text, reading: UNKNOWN })),
-  received: (bytes) => [readStatus(bytes) ?? []].flat().map((outcome) => ({ outcome, isCommit: false })),
+  received: (bytes) =>
+    [readStatus(bytes) ?? []].flat().map((outcome) => ({ outcome, reply: OK, isCommit: false })),
 };
 
 /** The two directions of a connection between nodes. Each write says at least one thing. */

@@ -6,10 +6,9 @@
  * violation's values. Most of those are still innocent, so what sets a write apart decides: a lost update, another
  * race, or a request that was interrupted. Without any of these, the last write has made the offending row.
  */
-import { type Json, listScalars } from '../../../base/json.ts';
+import { type Json, listScalars, ownField } from '../../../base/json.ts';
 import { formatList, plural } from '../../../base/words.ts';
 import { SLACK_NS, listValues, measureMentions } from './attribute.ts';
-import { mayOverlap } from './footprint.ts';
 import {
   type Access,
   type Race,
@@ -18,6 +17,7 @@ import {
   isLostUpdate,
   isWrite,
   listAll,
+  mayOverlap,
 } from './writes.ts';
 
 /** More requests than these do not fit side by side. */
@@ -88,7 +88,7 @@ function mentions({ picks, sets, statement }: Access, fields: Fields): boolean {
   const plain = (name: string): string => name.toLowerCase().replaceAll('_', '');
   const isAlike = (a: string, b: string): boolean =>
     plain(a).includes(plain(b)) || plain(b).includes(plain(a));
-  const columns = [...picks, ...sets];
+  const columns = [picks, sets].flatMap((given) => Object.entries(given));
   return fields.some(([name, value]) =>
     COMMON.test(value) && columns.length > 0
       ? columns.some(([column, values]) => isAlike(name, column) && values.includes(value))
@@ -100,7 +100,7 @@ function mentions({ picks, sets, statement }: Access, fields: Fields): boolean {
 function contradicts({ picks }: Access, fields: Fields): boolean {
   const isKnown = (own: string): boolean =>
     fields.some(([, value]) => value.startsWith(own.replace(/…$/, '')));
-  return fields.some(([name]) => picks.get(name.toLowerCase())?.some(isKnown) === false);
+  return fields.some(([name]) => ownField(picks, name.toLowerCase())?.some(isKnown) === false);
 }
 
 function senderMentions({ sender: { call, statements }, transaction }: Access, value: string): boolean {

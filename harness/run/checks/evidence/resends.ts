@@ -3,7 +3,7 @@
  * commands when they have reconnected, and a correct library above them then fails. Only a trace can tell that from a
  * retry by the application (external/origins).
  */
-import { findReading } from '../../../external/statements/decode.ts';
+import { findReading, findReply } from '../../../external/statements/decode.ts';
 import type { Problem } from '../../../history/checker.ts';
 import { wasBroken } from '../../../history/external/statement.ts';
 import { type History, callsAt } from '../../../history/operation.ts';
@@ -20,7 +20,7 @@ export interface Resend {
 
 /** @param statements in order of time */
 export function findResends(statements: readonly AttributedStatement[]): Resend[] {
-  const arrived = statements.filter((one) => one.outcome !== 'never arrived' && mayWrite(one));
+  const arrived = statements.filter((one) => mayWrite(one) && findReply(one).status !== 'unsent');
   const resends: Resend[] = [];
   for (const alike of Map.groupBy(arrived, ({ from, to, operation, text }) =>
     [from, to, operation, text].join(),
@@ -28,7 +28,7 @@ export function findResends(statements: readonly AttributedStatement[]): Resend[
     for (let at = 1; at < alike.length; at++) {
       const [first, second] = [alike[at - 1], alike[at]];
       if (first.connection === second.connection) continue;
-      const isLost = wasBroken(first) || first.outcome === 'no reply';
+      const isLost = wasBroken(first) || findReply(first).status === 'missing';
       // Only a trace gives lines, and it shows that the first call had ended.
       const sender = first.line && second.line ? 'application' : 'unknown';
       if (second.copyOf !== undefined && (isLost || second.copyOf === first.connection))

@@ -2,9 +2,7 @@
  * Finds the requests that wrote the rows which other requests have read. Ids travel through `state`, cookies and the
  * database, where no history shows them. The statements do.
  */
-import { foundNothing } from '../../../external/statements/polls.ts';
-import { mayOverlap } from './footprint.ts';
-import { type Access, isWrite, listAll } from './writes.ts';
+import { type Access, countColumns, isWrite, listAll, mayOverlap } from './writes.ts';
 
 /**
  * These requests and their sources, by the indexes of their invocations. A row that one insert alone can have made
@@ -19,7 +17,7 @@ export function findSources(
   const listWriters = (request: number): Access[][] =>
     accesses
       .filter((one) => one.statement.operation === request && one.kind !== 'insert')
-      .filter(({ statement }) => !foundNothing(statement.outcome))
+      .filter(({ reply }) => reply.rows !== 0)
       .map((read) => writes.filter((write) => mayHaveRead(read, write)));
   const addInserters = (found: Set<number>): Set<number> => {
     for (const request of found)
@@ -37,5 +35,5 @@ function mayHaveRead(read: Access, write: Access): boolean {
   const { to, time } = read.statement;
   if (write.sender === read.sender || write.statement.to !== to || write.commitNs > time) return false;
   const isWritten = (value: string): boolean => listAll(write.picks).includes(value);
-  return mayOverlap(read, write) && (read.picks.size === 0 || listAll(read.picks).some(isWritten));
+  return mayOverlap(read, write) && (countColumns(read.picks) === 0 || listAll(read.picks).some(isWritten));
 }

@@ -2,12 +2,18 @@
  * The committed writes to an invariant's tables, and the races among them. Two writes have raced if one of them rests
  * on a read that the other has made stale. No serial order of their requests has that.
  */
-import { findReading } from '../../../external/statements/decode.ts';
+import { ownField } from '../../../base/json.ts';
+import { findProtocol, findReading, findReply } from '../../../external/statements/decode.ts';
 import { type InvariantReads, roleOf } from '../../../history/external/background.ts';
-import { wasBroken } from '../../../history/external/statement.ts';
+import {
+  type Action,
+  type Columns,
+  type Reading,
+  type Reply,
+  wasBroken,
+} from '../../../history/external/statement.ts';
 import { type Call, type History, pairCalls } from '../../../history/operation.ts';
 import { type AttributedStatement, groupTransactions } from './attribute.ts';
-import { type Footprint, listFootprints, mayOverlap } from './footprint.ts';
 
 /** A request, or else the other work on one connection. */
 interface Sender {
@@ -17,7 +23,11 @@ interface Sender {
   readonly accesses: Access[];
 }
 
-export interface Access extends Footprint {
+/** What a statement does to one table. A call to a mock inserts a row. */
+export interface Access extends Required<Pick<Reading, 'picks' | 'sets'>> {
+  readonly table: string;
+  readonly kind: Exclude<Action, 'request'>;
+  readonly reply: Reply;
   readonly statement: AttributedStatement;
   readonly transaction: readonly AttributedStatement[];
   readonly sender: Sender;
@@ -36,12 +46,49 @@ export interface Race {
   readonly isSure: boolean;
 }
 
-const NO_EFFECT = /^(?:(?:INSERT(?: \d+)?|UPDATE|DELETE|MERGE) 0$|nil$|4\d\d\b)/;
-const UNDONE = /^(?:error|ROLLBACK|skipped|never arrived)/;
-const isRead = ({ kind }: Footprint): boolean => kind === 'read' || kind === 'lock';
+const UNDONE: readonly Reply['status'][] = ['error', 'rolled back', 'skipped', 'unsent'];
+const isRead = ({ kind }: Pick<Access, 'kind'>): boolean => kind === 'read' || kind === 'lock';
 
-export const isWrite = (access: Access): boolean =>
-  !isRead(access) && !NO_EFFECT.test(access.statement.outcome);
+export const isWrite = (access: Access): boolean => !isRead(access) && access.reply.isNoOp !== true;
+export const listAll = (columns: Columns): string[] => Object.values(columns).flat();
+export const countColumns = (columns: Columns): number => Object.keys(columns).length;
+
+/** Whether the two may mean the same row: they do not give different values to one column. */
+export function mayOverlap(a: Access, b: Access): boolean {
+  const agrees = ([column, values]: [string, readonly string[]]): boolean => {
+    const hasNoNames = countColumns(a.picks) === 1 && countColumns(b.picks) === 1;
+    const others = ownField(b.picks, column) ?? (hasNoNames ? ownField(b.picks, '') : undefined) ?? [];
+    return others.length === 0 || values.length === 0 || values.some((value) => others.includes(value));
+  };
+  return a.table === b.table && Object.entries(a.picks).every(agrees);
+}
+
+/** Without `tables`, all tables count. */
+function listTableUses(
+  statement: AttributedStatement,
+  { wire, tables }: Partial<InvariantReads[string]> = {},
+): Pick<Access, 'table' | 'kind' | 'picks' | 'sets' | 'reply'>[] {
+  const { kind, tables: uses = [], picks = {}, sets = {} } = findReading(statement, wire);
+  const reply = findReply(statement, wire);
+  if (UNDONE.includes(reply.status)) return [];
+  if (wire === 'bytes')
+    return [{ table: statement.text.split(' ', 2).join(' '), kind: 'insert', picks, sets, reply }];
+  // LOCK TABLE reads nothing.
+  if (kind === 'other') return [];
+  const { isSql } = findProtocol(statement.text, wire);
+  // What RETURNING gave, such as a new id.
+  const returned = isSql && uses.at(0)?.[0] === 'insert' ? reply.values : undefined;
+  const values = {
+    picks: returned ? { ...picks, '': [...(ownField(picks, '') ?? []), ...returned] } : picks,
+    sets,
+    reply,
+  };
+  return uses.flatMap(([action, name]) => {
+    if (action === 'request') return { table: name, kind: 'insert', ...values };
+    const table = isSql ? name.toLowerCase() : name;
+    return tables?.includes(table) === false ? [] : { table, kind: action, ...values };
+  });
+}
 
 /** In the order of their commits. Without `reads`, all tables count. */
 export function listAccesses(
@@ -60,12 +107,12 @@ export function listAccesses(
       if (reads !== undefined && !Object.hasOwn(reads, service)) continue;
       const [begun, ended] = [transaction[0], last].map((one) => findReading(one, reads?.[service].wire));
       const isOpen = (begun.control ?? begun.kind) === 'begin' && (ended.control ?? ended.kind) !== 'commit';
-      const isUndone = isOpen || UNDONE.test(last.outcome) || (last.continues && last.outcome === 'nil');
+      const isUndone = isOpen || UNDONE.includes(findReply(last, reads?.[service].wire).status);
       const doneNs = Math.max(last.time, followers.get(last)?.time ?? sender.call?.completion?.time ?? 0);
       const about = { transaction, sender, commitNs: last.time, doneNs };
-      for (const statement of transaction.filter(({ outcome }) => !UNDONE.test(outcome)))
-        for (const footprint of listFootprints(statement, reads?.[service]))
-          if (isRead(footprint) || !isUndone) sender.accesses.push({ ...footprint, ...about, statement });
+      for (const statement of transaction)
+        for (const use of listTableUses(statement, reads?.[service]))
+          if (isRead(use) || !isUndone) sender.accesses.push({ ...use, ...about, statement });
     }
     return sender.accesses;
   });
@@ -76,7 +123,7 @@ export function listAccesses(
 export function findRaces(writes: readonly Access[], all: readonly Access[]): Race[] {
   return writes.flatMap((late) =>
     listPremises(late).flatMap((read) => {
-      const { time, outcome } = read.statement;
+      const { time } = read.statement;
       const rivals = all.filter(
         (one) =>
           one.sender !== late.sender &&
@@ -85,20 +132,18 @@ export function findRaces(writes: readonly Access[], all: readonly Access[]): Ra
           mayOverlap(read, one),
       );
       // A read that has returned the value of a write has come after it, whatever the times say.
-      const returned = /(?:^|: )([-\d., ]+)$/.exec(outcome)?.[1].split(', ') ?? [];
+      const returned = read.reply.values?.filter((value) => /^-?\d/.test(value)) ?? [];
       const seen = rivals.findLastIndex(
         ({ sets, commitNs }) =>
           commitNs <= read.doneNs && listAll(sets).some((value) => returned.includes(value)),
       );
       return rivals.slice(seen + 1).map((missed) => {
-        const hasOtherValue = returned.length > 0 && missed.sets.size > 0;
+        const hasOtherValue = returned.length > 0 && countColumns(missed.sets) > 0;
         return { late, missed, isSure: hasOtherValue || missed.commitNs >= time };
       });
     }),
   );
 }
-
-export const listAll = (columns: Footprint['sets']): string[] => [...columns.values()].flat();
 
 /** The reads on which the write rests. A DELETE counts as one, because it misses the rows that come after it. */
 function listPremises(write: Access): Access[] {
@@ -119,7 +164,7 @@ const isSameRead = (a: Access, b: Access): boolean =>
 
 /** Whether the write has replaced a value that its request never saw. */
 export function isLostUpdate({ late, missed }: Race): boolean {
-  return late.sets.size > 0 && missed.kind === 'update' && mayOverlap(late, missed);
+  return countColumns(late.sets) > 0 && missed.kind === 'update' && mayOverlap(late, missed);
 }
 
 /** Whether its sender was disturbed, had not made all its writes by that time, or has repeated this one. */

@@ -9,7 +9,7 @@ import { sum } from '../../../../harness/base/collections.ts';
 import { quoted } from '../../../../harness/base/shell.ts';
 import { toArguments } from '../../../../harness/plan/options.ts';
 import { loadRaceSubject } from '../../../../harness/races/kind/plan.ts';
-import { runSender } from '../../../../harness/races/record/senders.ts';
+import { runSender } from '../../../../harness/races/sources/record/senders.ts';
 import { TcpProxy } from '../../../../harness/cluster/links/tcp-proxy.ts';
 import { Relay } from '../../../../harness/cluster/links/relay.ts';
 import { hostAndPort } from '../../../../harness/cluster/access.ts';

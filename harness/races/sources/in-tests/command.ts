@@ -1,0 +1,161 @@
+/** Runs the user's test command with the preloaded script, and keeps the connections to its processes. */
+import { randomUUID } from 'node:crypto';
+import { mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { type Socket, createServer } from 'node:net';
+import { delimiter, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { moduleBeside } from '../../../base/module-url.ts';
+import { settledWithin } from '../../../base/settle.ts';
+import { quoted } from '../../../base/shell.ts';
+import type { InstanceSettings } from '../../../cluster/access.ts';
+import { listenOnLoopback } from '../../../cluster/ports.ts';
+import { PRELOAD_FILE } from '../../../external/origins/frames.ts';
+import { bundlePreload } from '../../../external/origins/tracer.ts';
+import { socketsOf } from '../../../external/processes/socket-table.ts';
+import type { Foreign } from '../../../external/project/foreign.ts';
+import { findOnPath } from '../../../platform/executable.ts';
+import { RunMarks } from '../../../platform/process/marks.ts';
+import { BODY_MIB_MAX } from '../record/proxy.ts';
+import { listSearchPath, runSender } from '../record/senders.ts';
+import { PATIENT_MS } from '../../profile/profile.ts';
+import {
+  type Caller,
+  type HarnessCalls,
+  type ProcessCalls,
+  RACING_FILE,
+  type Settings,
+  listEvents,
+  openChannel,
+} from './protocol.ts';
+
+const MAIN = fileURLToPath(moduleBeside(import.meta.url, './preload/preload-main'));
+/** A process that waits for its child with `execSync` does not respond. */
+const RESPONSE_MS = 10_000;
+
+export type TestProcess = Caller<ProcessCalls>;
+
+export interface CommandOptions
+  extends InstanceSettings, Pick<Settings, 'files' | 'timeoutMsMin' | 'tracer'> {
+  readonly command: string;
+  readonly outputFile: string;
+  readonly signal: AbortSignal;
+  readonly createCalls: (from: TestProcess) => Omit<HarnessCalls, 'greet'>;
+}
+
+export class TestCommand {
+  readonly #marks = new RunMarks(`tests-${randomUUID()}`);
+  readonly #directory = realpathSync(this.#marks.privateDirectory());
+  readonly #secret = randomUUID();
+  readonly #server = createServer();
+  readonly #sockets = new Set<Socket>();
+  /** Those that have served a request, with their ids. */
+  readonly #serving = new Map<TestProcess, number>();
+  #ownPorts: readonly number[] = [];
+  #native: Foreign | undefined;
+
+  /** Whether any process has loaded the script. */
+  get wasLoaded(): boolean {
+    return listEvents(this.#directory, 'loaded').length > 0;
+  }
+
+  /** Returns the exit code, or the name of the signal. */
+  async run(options: CommandOptions): Promise<number | string> {
+    const { command, env, ports, files, timeoutMsMin, tracer, outputFile, signal } = options;
+    const port = await listenOnLoopback(
+      this.#server.on('connection', (socket) => this.#accept(socket, options)),
+    );
+    this.#ownPorts = [port, tracer?.port ?? port, ...ports];
+    const settings: Settings = {
+      directory: this.#directory,
+      port,
+      secret: this.#secret,
+      ownPorts: this.#ownPorts,
+      bodyBytesMax: BODY_MIB_MAX * 2 ** 20,
+      lateMsMax: PATIENT_MS,
+      files,
+      timeoutMsMin,
+      tracer,
+    };
+    const script = join(this.#directory, PRELOAD_FILE);
+    writeFileSync(script, `const SETTINGS = ${JSON.stringify(settings)};\n${await bundlePreload(MAIN)}`);
+    const option = `--require ${JSON.stringify(script)}`;
+    const { NODE_OPTIONS: own = '', PATH: path } = { ...process.env, ...env };
+    const PATH = this.#wrapNode(option, listSearchPath(path));
+    return runSender(command, { ...env, PATH, NODE_OPTIONS: `${option} ${own}`.trim() }, outputFile, signal);
+  }
+
+  close(): void {
+    this.#server.close();
+    for (const socket of this.#sockets) socket.destroy();
+    this.#marks.remove();
+  }
+
+  /** After an error the guard stays, because a copy may still be at work. */
+  async whileRacing(work: () => Promise<void>): Promise<void> {
+    const flag = join(this.#directory, RACING_FILE);
+    writeFileSync(flag, '');
+    await this.tellAll('beginRace');
+    await work();
+    rmSync(flag);
+  }
+
+  tellAll(name: 'beginRace' | 'endSegment'): Promise<void> {
+    return settledWithin(
+      Promise.allSettled([...this.#serving.keys()].map((call) => call(name))),
+      RESPONSE_MS,
+    );
+  }
+
+  /** A native driver, such as Prisma's engine, connects past the guard. Only the system knows such connections. */
+  async findForeign(): Promise<Foreign | undefined> {
+    const sockets = await socketsOf([...this.#serving.values()], true);
+    const listening = new Set(listEvents(this.#directory, 'listens').map(Number));
+    const known = new Set([
+      ...this.#ownPorts,
+      ...listening,
+      ...listEvents(this.#directory, 'dials').map(Number),
+    ]);
+    for (const [call, own] of this.#serving)
+      for (const { pid, port, peerPort } of sockets) {
+        if (pid !== own || peerPort === undefined || listening.has(port) || known.has(peerPort)) continue;
+        const variables = await call('findVariables', peerPort).catch(() => []);
+        this.#native ??= { kind: 'a server', address: `port ${peerPort}`, variables };
+      }
+    return listEvents(this.#directory, 'foreign').at(0) ?? this.#native;
+  }
+
+  /** Many scripts replace NODE_OPTIONS. Returns a PATH whose `node` adds the option again. */
+  #wrapNode(option: string, path: string): string {
+    const node = findOnPath('node', path);
+    if (node === undefined) return path;
+    const directory = join(this.#directory, 'bin');
+    const lines = [
+      '#!/bin/sh',
+      `case $NODE_OPTIONS in *${quoted(option)}*) ;; *) export NODE_OPTIONS=${quoted(option)}" $NODE_OPTIONS" ;; esac`,
+      `exec ${quoted(node)} "$@"\n`,
+    ];
+    mkdirSync(directory);
+    writeFileSync(join(directory, 'node'), lines.join('\n'), { mode: 0o700 });
+    return [directory, path].join(delimiter);
+  }
+
+  #accept(socket: Socket, { createCalls }: CommandOptions): void {
+    const calls: Partial<HarnessCalls> = {
+      greet: (secret, pid) => {
+        if (secret !== this.#secret) return void socket.destroy();
+        const own = createCalls(from);
+        Object.assign(calls, own);
+        calls.request = (...args) => {
+          this.#serving.set(from, pid);
+          return own.request(...args);
+        };
+      },
+    };
+    const from = openChannel<ProcessCalls>(socket, calls);
+    this.#sockets.add(socket);
+    socket.on('close', () => {
+      this.#sockets.delete(socket);
+      this.#serving.delete(from);
+    });
+  }
+}

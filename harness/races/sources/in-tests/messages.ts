@@ -1,0 +1,50 @@
+/** Says why a run of the tests is not enough for a pass, and what to do about it. */
+import { plural } from '../../../base/words.ts';
+import { suggestRemedy } from '../../../external/project/foreign.ts';
+import type { RaceSettings } from '../../../history/external/races.ts';
+import { explainNoWrites } from '../record/recorder.ts';
+import { describeExit } from '../record/senders.ts';
+import type { RunResult } from './run.ts';
+
+const NO_RUNNER =
+  'No hook into Jest, Vitest, Mocha or node:test took effect. So the requests were raced in a second run, and ' +
+  'findings name no test.';
+const NOT_LOADED =
+  "No Node process of the tests has loaded splitbrain's script. Let their command keep NODE_OPTIONS, or use " +
+  '--record for tests in another language or in a container';
+const NO_REQUEST =
+  "No request reached a server of node:http or Fastify's inject in the tests. Name a command that runs API tests, " +
+  'and keeps NODE_OPTIONS. For tests of a separate server, use --record';
+
+export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSettings): string[] {
+  const { exit, outputFile, recorder, foreign, wasLoaded, hasRaced, missingTable } = result;
+  if (foreign !== undefined)
+    return [
+      `The tests connect to ${foreign.kind} at ${foreign.address}, which splitbrain has not started, so it sent no ` +
+        `${hasRaced ? 'further ' : ''}copies. ${suggestRemedy(foreign, result.variables, tests)}`,
+    ];
+  if (exit !== 0) {
+    const when = hasRaced ? 'in every run' : 'with no copy sent';
+    const remedy = migrate === undefined ? "; create the tables with --migrate '<command>'" : '';
+    const hint =
+      missingTable === undefined || recorder.writes > 0
+        ? ''
+        : `The database said: ${missingTable}${remedy}. `;
+    return [
+      `The tests' command ${describeExit(exit)} ${when}, so requests may be missing. ` +
+        `${hint}Its output is in ${outputFile}`,
+    ];
+  }
+  if (!wasLoaded) return [NOT_LOADED];
+  if (recorder.requests === 0) return [NO_REQUEST];
+  return recorder.writes === 0 ? [explainNoWrites(recorder)] : [];
+}
+
+export function listNotes({ exit, recorder, hasEndedTest, failedTests }: RunResult): string[] {
+  if (recorder.requests > 0 && !hasEndedTest) return [NO_RUNNER];
+  if (exit !== 0 || failedTests.length === 0) return [];
+  return [
+    `The command succeeded, but ${plural(failedTests.length, 'test')} failed, so requests may be missing. ` +
+      `The first is "${failedTests[0]}".`,
+  ];
+}

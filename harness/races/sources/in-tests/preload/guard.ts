@@ -1,0 +1,169 @@
+/**
+ * Keeps copies of requests from reaching anything but splitbrain's services and the servers that the tests have started
+ * themselves. Another port on loopback may be a tunnel or a real mail server. The guard holds in all processes during a
+ * race, and afterwards for whatever a copy has left to do. It lies below all clients, so mocks such as nock still work.
+ */
+import childProcess from 'node:child_process';
+import dgram from 'node:dgram';
+import http2 from 'node:http2';
+import { syncBuiltinESMExports } from 'node:module';
+import { Server, Socket } from 'node:net';
+import { constants } from 'node:os';
+import { type Settings, addEvent, isRacing, listEvents } from '../protocol.ts';
+import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
+import {
+  type Destination,
+  formatDestination,
+  isAmong,
+  isLocal,
+  readDestination,
+} from '../../../../external/project/destination.ts';
+import { context } from './context.ts';
+import { connectPlainly } from './own-network.ts';
+
+// Tests may fake their timers.
+const { setImmediate } = globalThis;
+
+/** @param onDial gets each connection that is allowed */
+export function installGuard(
+  { directory, ownPorts }: Settings,
+  onDial: (socket: Socket, to: Destination) => void,
+): void {
+  const isActive = (): boolean => context.getStore()?.copy !== undefined || isRacing(directory);
+  const refuseDeed = (deed: string): Error | undefined => {
+    const copy = context.getStore()?.copy;
+    if (!isActive()) return undefined;
+    if (copy !== undefined) copy.obstacle ??= deed;
+    return Object.assign(new Error(`splitbrain has stopped a copy of a request that ${deed}`), {
+      code: 'ECONNREFUSED',
+    });
+  };
+  const listening = new Set<string>();
+  const refuse = (to: Destination | undefined): Error | undefined => {
+    if (to === undefined || isAmong(to, ownPorts) || !isActive()) return undefined;
+    if (isLocal(to) && !listening.has(to.endpoint))
+      for (const endpoint of listEvents(directory, 'listens')) listening.add(endpoint);
+    return isLocal(to) && listening.has(to.endpoint)
+      ? undefined
+      : refuseDeed(`calls ${formatDestination(to)}`);
+  };
+
+  wrapMethod(Server.prototype, 'listen', (server, _, listen) => {
+    const note = (): void => {
+      const address = server.address();
+      if (address === null) return;
+      const endpoint = typeof address === 'string' ? address : String(address.port);
+      if (!listening.has(endpoint)) addEvent(directory, 'listens', endpoint);
+      listening.add(endpoint);
+    };
+    server.prependOnceListener('listening', note);
+    const result = listen();
+    // supertest connects without waiting for the event.
+    note();
+    return result;
+  });
+  guardSockets(refuse, onDial);
+  guardOtherWays(refuse, refuseDeed);
+}
+
+type Refuse<What> = (what: What) => Error | undefined;
+
+function guardSockets(
+  refuse: Refuse<Destination | undefined>,
+  onDial: (socket: Socket, to: Destination) => unknown,
+): void {
+  const destinations = new WeakMap<object, Destination>();
+  let reached: ReadonlySet<string> | undefined;
+  wrapMethod(Socket.prototype, 'connect', (socket, args, connect) => {
+    const to = readDestination(args);
+    const { lookup } = Object(args.flat()[0]) as { lookup?: unknown };
+    // The mocks of nock and MSW come this far too, with a lookup of their own, and only pretend to connect.
+    if (lookup !== undefined && to.host !== '' && (reached ??= guardHandles(refuse)) !== undefined) {
+      socket.prependOnceListener('connect', () => {
+        if (reached?.has(`${socket.remoteAddress} ${socket.remotePort}`) !== true) return;
+        destinations.set(socket, to);
+        onDial(socket, to);
+      });
+      return connect();
+    }
+    destinations.set(socket, to);
+    const error = refuse(to);
+    if (error === undefined) {
+      onDial(socket, to);
+      return connect();
+    }
+    // As with a refusal of the network, the caller gets time to add its listeners.
+    Reflect.set(socket, 'connecting', true);
+    setImmediate(() => socket.destroy(error));
+    return socket;
+  });
+  // A test's own request may have left a connection open, with TLS on top of it or not.
+  const findDestination = (socket: object | null | undefined): Destination | undefined =>
+    socket
+      ? (destinations.get(socket) ?? findDestination(Reflect.get(socket, '_parent') as object | null))
+      : undefined;
+  for (const name of ['_write', '_writev'])
+    wrapMethod(Socket.prototype, name, (socket, args, write) => {
+      const error = socket.connecting ? undefined : refuse(findDestination(socket));
+      return error === undefined ? write() : (args.at(-1) as (failure: Error) => unknown)(error);
+    });
+}
+
+/** Guards the system call itself. Returns the addresses that it is made for, or undefined if this Node hides it. */
+function guardHandles(refuse: Refuse<Destination>): ReadonlySet<string> | undefined {
+  // A lookup that never ends leaves a handle that is not connected.
+  const probe = connectPlainly({ port: 1, host: 'localhost', lookup: () => undefined });
+  const handles = Object.getPrototypeOf(Object(Reflect.get(probe, '_handle'))) as object;
+  probe.destroy();
+  const names = ['connect', 'connect6'];
+  if (!names.every((name) => Object.getOwnPropertyDescriptor(handles, name)?.writable)) return undefined;
+  const reached = new Set<string>();
+  for (const name of names)
+    wrapMethod(handles, name, (_, args, connect) => {
+      const [host, endpoint] = args.slice(1).map(String);
+      if (refuse({ host, endpoint }) !== undefined) return -constants.errno.ECONNREFUSED;
+      reached.add(`${host} ${endpoint}`);
+      return connect();
+    });
+  return reached;
+}
+
+function guardOtherWays(refuse: Refuse<Destination>, refuseDeed: Refuse<string>): void {
+  const guard = (owner: object, name: string, check: Refuse<unknown[]>): unknown =>
+    wrapMethod(owner, name, (_, args, proceed) => {
+      const error = check(args);
+      if (error !== undefined) throw error;
+      return proceed();
+    });
+  // A session of HTTP/2 writes past its socket.
+  wrapMethod(http2, 'connect', (_, [authority], connect) => {
+    const session = connect() as http2.ClientHttp2Session;
+    const {
+      hostname: host,
+      port,
+      protocol,
+    } = typeof authority === 'string' ? new URL(authority) : (authority as URL);
+    const check = (): Error | undefined =>
+      refuse({ host, endpoint: port || (protocol === 'http:' ? '80' : '443') });
+    guard(session, 'request', check);
+    wrapMethod(session, 'request', (_session, _args, request) => {
+      const stream = request() as object;
+      guard(stream, 'write', check);
+      return stream;
+    });
+    return session;
+  });
+  wrapMethod(dgram.Socket.prototype, 'send', (_, args, send) => {
+    const error = refuseDeed('sends a UDP datagram');
+    const done = args.at(-1);
+    return error === undefined
+      ? send()
+      : typeof done === 'function' && setImmediate(done as (failure: Error) => void, error);
+  });
+  // Another program, such as curl, has no guard. But the test runner may start its next worker during a race.
+  const refuseProgram = (): Error | undefined =>
+    context.getStore()?.copy && refuseDeed('starts another program');
+  guard(childProcess.ChildProcess.prototype, 'spawn', refuseProgram);
+  for (const name of ['spawnSync', 'execSync', 'execFileSync']) guard(childProcess, name, refuseProgram);
+  syncBuiltinESMExports();
+}

@@ -1,0 +1,66 @@
+/** Every Node process and thread of the user's test command loads this before its own code. */
+import { connectToTracer } from '../../../../external/origins/client.ts';
+import { learnSourceMaps } from '../../../../external/origins/frames.ts';
+import { formatDestination, isAmong } from '../../../../external/project/destination.ts';
+import { findVariables, watchForDatabase } from '../../../../external/project/foreign.ts';
+import {
+  type Caller,
+  type HarnessCalls,
+  type ProcessCalls,
+  type Settings,
+  addEvent,
+  openChannel,
+} from '../protocol.ts';
+import { Copies } from './copies.ts';
+import { installGuard } from './guard.ts';
+import { connectPlainly } from './own-network.ts';
+import { hookRunners } from './runners/hook.ts';
+import { Servers } from './servers.ts';
+
+declare const SETTINGS: Settings;
+
+const copies = new Copies();
+let hasForeign = false;
+installGuard(SETTINGS, (socket, to) => {
+  const { dialled } = copies.mocks;
+  if (!dialled.has(formatDestination(to))) addEvent(SETTINGS.directory, 'dials', to.endpoint);
+  dialled.add(formatDestination(to));
+  if (isAmong(to, SETTINGS.ownPorts)) return;
+  watchForDatabase(socket, to, (foreign) => {
+    if (!hasForeign) addEvent(SETTINGS.directory, 'foreign', foreign);
+    hasForeign = true;
+  });
+});
+
+let harness: Caller<HarnessCalls> | undefined;
+
+/** Without the harness, the tests go on by themselves. */
+async function call<Name extends keyof HarnessCalls>(
+  name: Name,
+  ...args: Parameters<HarnessCalls[Name]>
+): Promise<void> {
+  if (harness === undefined) {
+    harness = openChannel<HarnessCalls>(connectPlainly({ port: SETTINGS.port }), calls);
+    void call('greet', SETTINGS.secret, process.pid);
+    if (SETTINGS.tracer !== undefined) connectToTracer(SETTINGS.tracer);
+  }
+  await harness(name, ...args).catch(() => undefined);
+}
+
+const servers = new Servers(SETTINGS, copies, (id, head) => call('request', id, head));
+const calls: ProcessCalls = {
+  serve: (id) => servers.serve(id),
+  copy: (id) => copies.send(id),
+  beginRace() {
+    if (SETTINGS.tracer !== undefined) learnSourceMaps();
+    return copies.begin();
+  },
+  endSegment: () => copies.release(),
+  findVariables,
+};
+
+hookRunners(SETTINGS, {
+  enterFile: (file) => call('enterFile', file),
+  endTest: (...args) => call('endTest', ...args),
+});
+addEvent(SETTINGS.directory, 'loaded', true);

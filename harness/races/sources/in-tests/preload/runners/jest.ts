@@ -1,0 +1,42 @@
+/** Jest's `testRunner`: jest-circus, with a `handleTestEvent` on whichever environment the tests have. */
+import { createRequire } from 'node:module';
+import { tests } from '../../../../../external/project/foreign.ts';
+import { type Named, type Runner, isWanted, listTitles } from './runner.ts';
+
+interface JestEvent {
+  readonly name: string;
+  readonly test: Named & { timeout?: number };
+  readonly hook: { timeout?: number };
+}
+
+interface JestEnvironment {
+  readonly global: typeof globalThis;
+  handleTestEvent?: (event: JestEvent, state: { readonly testTimeout: number }) => unknown;
+}
+
+type JestRunner = (...args: [unknown, unknown, JestEnvironment, unknown, string]) => Promise<unknown>;
+
+export function createJestRunner(runner: Runner, circus: string): JestRunner {
+  const load = createRequire(circus);
+  const loaded = load(circus) as JestRunner & { default?: JestRunner };
+  return async (...args) => {
+    const [, , environment, , file] = args;
+    if (!isWanted(runner, file)) {
+      const results = load('@jest/test-result') as { createEmptyTestResult(): object };
+      const skipped = { title: '', ancestorTitles: [], failureMessages: [], status: 'pending' };
+      return { ...results.createEmptyTestResult(), numPendingTests: 1, testResults: [skipped] };
+    }
+    tests.global = environment.global;
+    const own = environment.handleTestEvent?.bind(environment);
+    environment.handleTestEvent = async (event, state) => {
+      const { name, test, hook } = event;
+      const timed = name === 'hook_start' ? hook : name === 'test_start' && test;
+      if (timed) timed.timeout = Math.max(timed.timeout ?? state.testTimeout, runner.timeoutMsMin);
+      if (name === 'test_fn_success' || name === 'test_fn_failure')
+        await runner.endTest(listTitles(test).join(' > '), name === 'test_fn_failure');
+      await own?.(event, state);
+    };
+    await runner.enterFile(file);
+    return (loaded.default ?? loaded)(...args);
+  };
+}

@@ -1,0 +1,144 @@
+/**
+ * How the harness talks with the script that the tests preload (preload/). A process with tests or a server has a
+ * connection. What must hold at once in every process, also in one that is only starting, lies in a shared directory.
+ */
+import fs from 'node:fs';
+import type { Socket } from 'node:net';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { tryParseJson } from '../../../base/attempt.ts';
+import type { HttpResponse } from '../../../cluster/access.ts';
+import type { TracerSettings } from '../../../external/origins/client.ts';
+import type { Foreign } from '../../../external/project/foreign.ts';
+import type { SentRequest } from '../record/proxy.ts';
+
+// Tests may replace these later.
+const { appendFileSync, existsSync, readFileSync } = fs;
+
+/** This file exists while copies are sent. */
+export const RACING_FILE = 'racing';
+
+export interface Settings {
+  readonly directory: string;
+  readonly port: number;
+  /** Keeps other programs of this machine out. */
+  readonly secret: string;
+  /** Where the harness and its services listen, on loopback. */
+  readonly ownPorts: readonly number[];
+  readonly bodyBytesMax: number;
+  /** A timer that a request sets for longer is not a part of its work. */
+  readonly lateMsMax: number;
+  /** The test files to run. Default: all. */
+  readonly files?: readonly string[] | undefined;
+  /** Shorter timeouts of tests and hooks are raised to this. */
+  readonly timeoutMsMin: number;
+  readonly tracer?: TracerSettings | undefined;
+}
+
+/** An endpoint is a port, or the path of a socket. */
+interface Events {
+  readonly loaded: true;
+  /** The process of a test runner, in the order in which they may run. */
+  readonly runner: number;
+  readonly listens: string;
+  readonly dials: string;
+  readonly foreign: Foreign;
+}
+
+export function addEvent<Name extends keyof Events>(
+  directory: string,
+  name: Name,
+  event: Events[Name],
+): void {
+  appendFileSync(join(directory, name), `${JSON.stringify(event)}\n`);
+}
+
+export function listEvents<Name extends keyof Events>(directory: string, name: Name): Events[Name][] {
+  const lines = existsSync(join(directory, name))
+    ? readFileSync(join(directory, name), 'utf8').split('\n')
+    : [];
+  return lines.slice(0, -1).map((line) => JSON.parse(line) as Events[Name]);
+}
+
+export const isRacing = (directory: string): boolean => existsSync(join(directory, RACING_FILE));
+
+export type Head = Omit<SentRequest, 'body'>;
+
+export interface Served {
+  /** In Base64. */
+  readonly body: string;
+  /** Absent for a stream, and if a body is too large. */
+  readonly response?: HttpResponse | undefined;
+  readonly lateMs: number;
+}
+
+export interface HarnessCalls {
+  /** The first call. */
+  greet(secret: string, pid: number): void;
+  /** Resolves when the client may have its response. A request that was not served by then goes on unrecorded. */
+  request(id: number, head: Head): Promise<void>;
+  enterFile(file: string): Promise<void>;
+  /** Resolves when the requests of the test have been raced. */
+  endTest(title: string, hasFailed: boolean): Promise<void>;
+}
+
+export interface ProcessCalls {
+  serve(id: number): Promise<Served>;
+  /** `obstacle`: what the copy was not allowed to do. */
+  copy(id: number): Promise<{ readonly response: HttpResponse; readonly obstacle?: string | undefined }>;
+  beginRace(): Promise<void>;
+  /** No earlier request will be copied any more. */
+  endSegment(): void;
+  findVariables(port: number): string[];
+}
+
+type Calls<Methods> = Record<keyof Methods, (...args: never[]) => unknown>;
+export type Caller<Methods extends Calls<Methods>> = <Name extends keyof Methods>(
+  name: Name,
+  ...args: Parameters<Methods[Name]>
+) => Promise<Awaited<ReturnType<Methods[Name]>>>;
+
+type Message =
+  | { readonly id: number; readonly name: string; readonly args: unknown[] }
+  | { readonly id: number; readonly result?: unknown; readonly error?: string };
+
+/** Calls in both directions, one line of JSON each. Only an open call keeps the process alive. */
+export function openChannel<Theirs extends Calls<Theirs>>(socket: Socket, own: object): Caller<Theirs> {
+  const open = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
+  const send = (message: Message): unknown => socket.writable && socket.write(`${JSON.stringify(message)}\n`);
+  const rejectAll = (): void => {
+    for (const call of open.values()) call.reject(new Error('its process has exited'));
+    open.clear();
+  };
+  async function receive(message: Message): Promise<void> {
+    const { id } = message;
+    if ('name' in message) {
+      try {
+        const method = Reflect.get(own, message.name) as (...args: unknown[]) => unknown;
+        send({ id, result: await method.apply(own, message.args) });
+      } catch (error) {
+        send({ id, error: String(error) });
+      }
+      return;
+    }
+    if (message.error === undefined) open.get(id)?.resolve(message.result);
+    else open.get(id)?.reject(new Error(message.error));
+    open.delete(id);
+    if (open.size === 0) socket.unref();
+  }
+  socket
+    .setNoDelay()
+    .on('error', () => undefined)
+    .on('close', rejectAll);
+  createInterface(socket)
+    .on('error', () => undefined)
+    .on('line', (line) => void receive(Object(tryParseJson(line)) as Message));
+  let count = 0;
+  return (name, ...args) =>
+    new Promise((resolve, reject) => {
+      open.set(++count, { resolve, reject });
+      socket.ref();
+      send({ id: count, name: String(name), args });
+      if (socket.destroyed) rejectAll();
+    });
+}

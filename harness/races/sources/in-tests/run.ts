@@ -1,0 +1,270 @@
+/**
+ * One run of the user's tests. Their requests are recorded one at a time. At the end of each test, its requests are
+ * raced, and the data is brought back to where the test has left it.
+ */
+import assert from 'node:assert/strict';
+import { relative } from 'node:path';
+import { oneAtATime } from '../../../base/settle.ts';
+import { sleep } from '../../../base/time.ts';
+import { ProcessTracer } from '../../../external/origins/tracer.ts';
+import type { Foreign } from '../../../external/project/foreign.ts';
+import type { SearchContext } from '../../search/context.ts';
+import { type Coverage, withRedo } from '../record/coverage.ts';
+import { BODY_MIB_MAX, type Exchange } from '../record/proxy.ts';
+import { Recorder, type Segment } from '../record/recorder.ts';
+import type { RecordedState } from '../record/states.ts';
+import type { Step } from '../record/steps.ts';
+import type { AppSession } from '../../execution/app-session.ts';
+import { TestCommand, type TestProcess } from './command.ts';
+import type { Head } from './protocol.ts';
+import { TestStatements } from './statements.ts';
+
+/** Recorded requests are slower, and in a pause a whole race takes place inside the test. */
+const TIMEOUT_MS = { recorded: 30_000, paused: 2 ** 30 };
+/** How long a request keeps others waiting. It may be waiting for one of them. */
+const PATIENCE_MS = 1500;
+/** PostgreSQL gives other connections five seconds to leave a database that is dropped or copied. */
+const IDLE_POLL_MS = 25;
+const REASONS = {
+  transaction: 'its writes stay in an open transaction. Let the test commit, and clean up afterwards',
+  unfinished: `it streamed, kept other requests waiting, or had a body above ${BODY_MIB_MAX} MiB`,
+  outsideTest: 'no test ended after it, and another run of the tests did not send it again',
+};
+
+/** What a run does with the requests. */
+export interface Task {
+  /** Default: all. */
+  readonly files?: readonly string[] | undefined;
+  /** The ends of the segments that are raced at once, before their test gets the response. */
+  readonly pauses?: ReadonlySet<string>;
+  readonly tracesOrigins?: boolean;
+  /** What to do for each state that is worth it, the latest first. */
+  readonly plan: (
+    segment: Segment,
+    session: AppSession,
+  ) => { readonly state: RecordedState; work(): Promise<void> }[];
+  /** Ends the command early. */
+  readonly isDone?: () => boolean;
+  readonly onStep?: (step: Step) => void;
+}
+
+export interface RunOptions extends Task {
+  readonly search: SearchContext;
+  /** Absent if what this run cannot race is of no interest. */
+  readonly coverage: Coverage | undefined;
+  readonly command: string;
+  readonly outputFile: string;
+  /** The titles of the tests in which segments have ended, by their `end`. All runs share them. */
+  readonly titles: Map<string, string>;
+}
+
+export interface RunResult {
+  readonly exit: number | string;
+  readonly outputFile: string;
+  readonly recorder: Recorder;
+  readonly variables: readonly string[];
+  readonly foreign: Foreign | undefined;
+  readonly wasLoaded: boolean;
+  readonly hasEndedTest: boolean;
+  readonly failedTests: readonly string[];
+  readonly hasRaced: boolean;
+  /** The first error of the database about a table that is missing. */
+  readonly missingTable: string | undefined;
+}
+
+export class TestRun {
+  readonly #session: AppSession;
+  readonly #options: RunOptions;
+  readonly #command = new TestCommand();
+  readonly #recorder: Recorder;
+  readonly #enqueue = oneAtATime();
+  readonly #ended = new AbortController();
+  /** The ends of the segments of the present test. */
+  readonly #ends: string[] = [];
+  readonly #failedTests: string[] = [];
+  readonly #statements: TestStatements;
+  #error: Error | undefined;
+  #waiting = 0;
+  #serving: TestProcess | undefined;
+  #requestsBefore = 0;
+  #secretsTold = 0;
+  #hasEndedTest = false;
+  #hasRaced = false;
+
+  constructor(session: AppSession, options: RunOptions) {
+    const { search, coverage } = options;
+    this.#session = session;
+    this.#statements = new TestStatements(session);
+    this.#options = options;
+    this.#recorder = new Recorder({
+      log: session.log,
+      noise: search.profile.noise,
+      isCutByTests: true,
+      settle: () => this.#statements.settle(),
+      onLost: (segment, reason) => {
+        this.#ends.push(segment.end);
+        coverage?.noteLost(segment, reason);
+      },
+      onUnraced: (name, reason) => coverage?.noteUnraced(name, reason),
+    });
+  }
+
+  async run(): Promise<RunResult> {
+    const { search, command, outputFile, files, pauses, tracesOrigins } = this.#options;
+    const { system } = this.#session;
+    const instance = system.describeInstance?.();
+    assert(instance !== undefined && system.tracer instanceof ProcessTracer, 'the cluster is one for tests');
+    const limit = search.limitTime();
+    const watching = this.#watch();
+    try {
+      const exit = await this.#command.run({
+        ...instance,
+        command,
+        outputFile,
+        files,
+        timeoutMsMin: pauses?.size ? TIMEOUT_MS.paused : TIMEOUT_MS.recorded,
+        tracer: tracesOrigins ? system.tracer.settings : undefined,
+        signal: AbortSignal.any([limit, this.#ended.signal]),
+        createCalls: (from) => ({
+          // A request to another process than the one that has the turn is a call of a stub.
+          request: async (id, head) => {
+            if ((this.#serving ?? from) === from) await this.#inTurn(() => this.#record(from, id, head));
+          },
+          enterFile: (file) => this.#inTurn(() => this.#enterFile(file)),
+          endTest: (...args) => this.#inTurn(() => this.#endTest(...args)),
+        }),
+      });
+      await this.#inTurn(() => this.#statements.take());
+      if (this.#error !== undefined) throw this.#error;
+      limit.throwIfAborted();
+      this.#recorder.lose(REASONS.outsideTest);
+      return {
+        exit,
+        outputFile,
+        recorder: this.#recorder,
+        variables: Object.keys(instance.env),
+        foreign: await this.#command.findForeign(),
+        wasLoaded: this.#command.wasLoaded,
+        hasEndedTest: this.#hasEndedTest,
+        failedTests: this.#failedTests,
+        hasRaced: this.#hasRaced,
+        missingTable: this.#statements.missingTable,
+      };
+    } finally {
+      this.#ended.abort();
+      await watching;
+      this.#tellSecrets();
+      this.#command.close();
+      // The next run may need the same port.
+      const { application } = this.#session;
+      for (const database of application.databases) await application.setReachable(database, false);
+    }
+  }
+
+  /** An error ends the run. */
+  #inTurn(work: () => unknown, isAwaited = true): Promise<void> {
+    this.#waiting += Number(isAwaited);
+    return this.#enqueue(async () => {
+      this.#waiting -= Number(isAwaited);
+      try {
+        if (!this.#ended.signal.aborted) await work();
+      } catch (error) {
+        this.#error = error as Error;
+        this.#ended.abort();
+      }
+    });
+  }
+
+  async #watch(): Promise<void> {
+    const { signal } = this.#ended;
+    while (!signal.aborted) {
+      await this.#inTurn(() => this.#statements.take(), false);
+      await sleep(IDLE_POLL_MS, signal);
+    }
+  }
+
+  async #record(from: TestProcess, id: number, head: Head): Promise<void> {
+    const { search, coverage, pauses, titles, onStep } = this.#options;
+    const recorder = this.#recorder;
+    const isLogged = await this.#statements.isCommitted();
+    const step = await recorder.record(() => this.#serve(from, id, head), isLogged);
+    const isInside = isLogged ? this.#statements.hasOpenWrites && step.tables.length === 0 : step.mayWrite;
+    if (isInside && step.outcome === 'ok') coverage?.noteUnraced(step.name, REASONS.transaction);
+    else if (step.outcome === 'unfinished' && step.mayWrite)
+      coverage?.noteUnraced(step.name, REASONS.unfinished);
+    onStep?.(step);
+    search.options.say(`running the tests: ${recorder.progress}; ${search.tally.progress}`, 'routine');
+    if (pauses?.has(recorder.end) === true) await this.#race(titles.get(recorder.end) ?? '');
+  }
+
+  async #serve(from: TestProcess, id: number, head: Head): Promise<Exchange> {
+    const over = new AbortController();
+    const losePatience = async (): Promise<undefined> => {
+      do await sleep(PATIENCE_MS, over.signal);
+      while (this.#waiting === 0 && !over.signal.aborted);
+    };
+    this.#serving = from;
+    const served = await Promise.race([from('serve', id).catch(() => undefined), losePatience()]);
+    this.#serving = undefined;
+    over.abort();
+    let obstacle: string | undefined;
+    return {
+      request: { ...head, body: Buffer.from(served?.body ?? '', 'base64') },
+      response: served?.response,
+      lateMs: await this.#statements.awaitTimers(head, served?.lateMs ?? 0),
+      findObstacle: () => obstacle,
+      async resend() {
+        const copy = await from('copy', id);
+        obstacle = copy.obstacle && `it ${copy.obstacle}, which copies may not do; mock that in the test`;
+        if (obstacle !== undefined) throw new Error(obstacle);
+        return copy.response;
+      },
+    };
+  }
+
+  #enterFile(file: string): void {
+    const recorder = this.#recorder;
+    if (file === recorder.file) return;
+    // The requests of a global hook are raced with the first test.
+    if (recorder.file !== '') recorder.lose(REASONS.outsideTest);
+    this.#ends.length = 0;
+    recorder.enterFile(file);
+  }
+
+  async #endTest(title: string, hasFailed: boolean): Promise<void> {
+    if (hasFailed) this.#failedTests.push(title);
+    this.#hasEndedTest = true;
+    if (this.#recorder.requests > this.#requestsBefore) await this.#race(title);
+    for (const end of this.#ends.splice(0)) this.#options.titles.set(end, title);
+  }
+
+  async #race(title: string): Promise<void> {
+    const { plan, isDone } = this.#options;
+    const recorder = this.#recorder;
+    this.#requestsBefore = recorder.requests;
+    if (!(await this.#statements.isCommitted())) recorder.lose(REASONS.transaction);
+    const segment = await recorder.cut();
+    this.#ends.push(segment.end);
+    const { file } = segment;
+    const test = { file: file && relative('', file), title };
+    const states = segment.states.map((state) => {
+      const id = JSON.stringify([file, title, state.step.name, state.pairs]);
+      return { ...state, source: { id, test } };
+    });
+    const jobs =
+      (await this.#command.findForeign()) === undefined ? plan({ ...segment, states }, this.#session) : [];
+    if (jobs.length > 0) {
+      this.#hasRaced = true;
+      this.#tellSecrets();
+      await this.#command.whileRacing(() => withRedo(this.#session, jobs, (job) => job.work()));
+    }
+    await this.#command.tellAll('endSegment');
+    if (isDone?.() === true) this.#ended.abort();
+  }
+
+  #tellSecrets(): void {
+    const fresh = [...this.#recorder.secrets].slice(this.#secretsTold);
+    this.#secretsTold += fresh.length;
+    if (fresh.length > 0) this.#options.search.options.onCredentials(fresh);
+  }
+}

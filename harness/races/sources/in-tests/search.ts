@@ -1,0 +1,191 @@
+/**
+ * `races -- npm test`: races the requests of tests that run the application inside their own process. Its memory cannot
+ * be taken back, and its process cannot be restarted. So whatever a run leaves open is settled by another run of the
+ * tests (run.ts), on fresh databases:
+ *
+ * - A copy may use up a rate limit, or add a call to a spy, and so fail a later test. No pair is raced twice, so the
+ *   next run comes further.
+ * - A test may close its application, restore a mock or drop a table before it ends. The next run pauses before that.
+ * - An anomaly must occur again when its test file runs anew.
+ */
+import { join, resolve } from 'node:path';
+import { UsageError } from '../../../base/errors.ts';
+import { fromHere } from '../../../base/shell.ts';
+import { formatList } from '../../../base/words.ts';
+import { wakesSoon } from '../../execution/idle-watch.ts';
+import { PATIENT_MS } from '../../profile/profile.ts';
+import { noteLimits } from '../../search/limits.ts';
+import type { SearchContext } from '../../search/context.ts';
+import { Coverage, type RecordedSelection } from '../record/coverage.ts';
+import type { RecordedState } from '../record/states.ts';
+import { CANNOT_RUN } from '../record/senders.ts';
+import type { Step } from '../record/steps.ts';
+import type { AppSession } from '../../execution/app-session.ts';
+import { sendFirstCopies } from './first-copies.ts';
+import { explainRun, listNotes } from './messages.ts';
+import { type RunResult, type Task, TestRun } from './run.ts';
+
+/** Of the whole command, while it fails after copies were sent. */
+const RUNS_MAX = 4;
+/** A timer runs a little late, and its statement takes a moment to arrive. */
+const LAG_MS = 25;
+/** Enough to see a worker that polls so often that it would disturb every trial. */
+const FIRST_WATCH_MS = 250;
+
+export function searchInTests(search: SearchContext, command: string): Promise<void> {
+  return search.withSession(search.options.cluster, (session) =>
+    new TestsSearch(search, command).run(session),
+  );
+}
+
+class TestsSearch {
+  readonly #search: SearchContext;
+  readonly #command: string;
+  readonly #coverage: Coverage;
+  readonly #titles = new Map<string, string>();
+  /** For each request that looks as if it writes: whether it has. */
+  readonly #hasWritten = new Map<string, boolean>();
+  readonly #pauses = new Set<string>();
+  #runs = 0;
+  #watchedMs = 0;
+
+  constructor(search: SearchContext, command: string) {
+    this.#search = search;
+    this.#command = command;
+    this.#coverage = new Coverage(search);
+  }
+
+  async run(session: AppSession): Promise<void> {
+    const search = this.#search;
+    const { tally } = search;
+    await search.confirmAfter(
+      this.#raceTests(session).finally(() => this.#coverage.report()),
+      () => this.#confirm(),
+    );
+    if (tally.isEmpty && tally.isUnknown) return;
+    await noteLimits(search, session);
+    const raced = new Set(tally.planned.flat());
+    const idle = [...this.#hasWritten].flatMap(([name, hasWritten]) =>
+      hasWritten || raced.has(name) ? [] : name,
+    );
+    if (idle.length > 0)
+      tally.note(`Not raced, because no test made them succeed and change data: ${idle.join(', ')}.`);
+  }
+
+  async #raceTests(session: AppSession): Promise<void> {
+    const { tally, options } = this.#search;
+    const task: Task = {
+      plan: (segment, running) =>
+        this.#coverage
+          .plan(segment)
+          .map((selection) => ({ state: selection.state, work: () => this.#race(running, selection) })),
+      onStep: (step) => this.#learn(step),
+    };
+    let result = await this.#runTests('running the tests', task, session);
+    if (CANNOT_RUN.includes(result.exit) && result.recorder.requests === 0)
+      throw new UsageError(
+        `the shell cannot find or run the tests' command; its message is in ${result.outputFile}`,
+      );
+    while (result.exit !== 0 && result.hasRaced && result.foreign === undefined && this.#runs < RUNS_MAX)
+      result = await this.#runTests('running the tests again, because copies may have made them fail', task);
+    const unknownReasons = explainRun(result, options.settings);
+    for (const reason of unknownReasons) tally.markUnknown([], reason);
+    if (result.foreign !== undefined) return;
+    if (unknownReasons.length === 0) this.#coverage.assertOnlyIsKnown();
+    for (const note of listNotes(result)) tally.note(note);
+    const segments = this.#coverage.reopen();
+    if (segments.length === 0) return;
+    for (const { end } of segments) this.#pauses.add(end);
+    await this.#runTests('running some tests again, to race their requests before they end', {
+      ...task,
+      plan: (segment, running) => (this.#pauses.has(segment.end) ? task.plan(segment, running) : []),
+      files: pickFiles(segments),
+      pauses: this.#pauses,
+    });
+  }
+
+  /** A file may need the data that other files leave, so the second run has them all. */
+  async #confirm(): Promise<void> {
+    const { findings, profile } = this.#search;
+    const isPending = ({ source }: RecordedState): boolean =>
+      findings
+        .listSources()
+        .flat()
+        .some(({ id }) => id === source?.id);
+    const repeat = async (session: AppSession, state: RecordedState): Promise<void> => {
+      profile.noise.forgetWords();
+      await session.enter(state);
+      await findings.confirm(session, state);
+    };
+    const isDone = (): boolean => findings.listUnconfirmed().length === 0;
+    findings.postpone();
+    for (const files of new Set([pickFiles(findings.listSources().map(([{ test }]) => test)), undefined])) {
+      if (isDone()) return;
+      await this.#runTests(
+        `running ${files ? formatList(files.map(fromHere)) : 'the tests'} again, to repeat a finding`,
+        {
+          files,
+          pauses: this.#pauses,
+          tracesOrigins: true,
+          plan: ({ states }, session) =>
+            states.filter(isPending).map((state) => ({ state, work: () => repeat(session, state) })),
+          isDone,
+        },
+      );
+    }
+    findings.giveUp();
+  }
+
+  /** Without a session, they get fresh databases. */
+  #runTests(line: string, task: Task, session?: AppSession): Promise<RunResult> {
+    const search = this.#search;
+    const { directory, withFreshCluster, say } = search.options;
+    const outputFile = fromHere(
+      join(directory, ++this.#runs === 1 ? 'tests.log' : `tests-${this.#runs}.log`),
+    );
+    say(session === undefined ? line : `${line}; their output goes to ${outputFile}`);
+    const coverage = task.pauses === undefined ? this.#coverage : undefined;
+    const options = { ...task, search, coverage, command: this.#command, outputFile, titles: this.#titles };
+    const run = (running: AppSession): Promise<RunResult> => new TestRun(running, options).run();
+    return session === undefined
+      ? withFreshCluster((cluster) => search.withSession(cluster, run))
+      : run(session);
+  }
+
+  /** A request's timers tell whether it works after its response, so the survey need not wait and see. */
+  #learn({ name, lateMs = 0, mayWrite, outcome, tables }: Step): void {
+    const { lags } = this.#search.profile.data;
+    for (const request of [name, `another ${name}`])
+      if (lateMs > 0) lags.set(request, Math.max(lateMs + LAG_MS, lags.get(request) ?? 0));
+    if (mayWrite && this.#hasWritten.get(name) !== true)
+      this.#hasWritten.set(name, outcome === 'ok' && tables.length > 0);
+  }
+
+  async #watchIdle(session: AppSession, ms: number): Promise<void> {
+    if (ms <= this.#watchedMs) return;
+    this.#watchedMs = ms;
+    const isSilent = await session.background.staysSilent(ms);
+    const hasUnwatchedWorker =
+      !this.#search.profile.data.hasBackground && session.traffic.withIdle.some(wakesSoon);
+    if (!isSilent || hasUnwatchedWorker) await session.background.watchIdle();
+  }
+
+  async #race(session: AppSession, selection: RecordedSelection): Promise<void> {
+    const search = this.#search;
+    const { lags } = search.profile.data;
+    await this.#watchIdle(session, FIRST_WATCH_MS);
+    const lagsBefore = lags.size;
+    await this.#coverage.race(session, selection, (tally) => sendFirstCopies(selection, session, tally));
+    // What looks like late work may be a worker that polls.
+    if (lags.size > lagsBefore) await this.#watchIdle(session, PATIENT_MS);
+    search.findings.postpone();
+    search.announce();
+  }
+}
+
+/** Undefined if all files are needed. */
+function pickFiles(tests: readonly { readonly file: string }[]): string[] | undefined {
+  return tests.some(({ file }) => file === '')
+    ? undefined
+    : [...new Set(tests.map(({ file }) => resolve(file)))];
+}

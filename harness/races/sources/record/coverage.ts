@@ -1,0 +1,205 @@
+/**
+ * Which pairs of a recording have been raced. Tests send the same requests again and again, so a pair is raced once for
+ * each kind of change that it makes, and again only where more suggests a race. A pair that could not be raced in one
+ * test gets another chance in the next. So its unknown reasons wait here, and only those that are left reach the report.
+ */
+import { getOrInsert } from '../../../base/collections.ts';
+import { formatCount } from '../../../base/words.ts';
+import type { UnknownReason } from '../../../history/external/races.ts';
+import type { SearchContext } from '../../search/context.ts';
+import { type Selection, assertKnown, selectTrials } from '../../planning/selection.ts';
+import type { AppSession } from '../../execution/app-session.ts';
+import type { Pair } from '../../planning/starting-state.ts';
+import { type StateTask, searchState } from '../../search/state-search.ts';
+import { Tally, concerns } from '../../search/tally.ts';
+import type { Segment } from './recorder.ts';
+import { PAIRS_MAX, type RecordedState, findOccurrence } from './states.ts';
+
+const TRIES = 3;
+
+export interface RecordedSelection extends Selection {
+  readonly state: RecordedState;
+  readonly segment: Pick<Segment, 'file' | 'end'>;
+}
+
+interface Entry {
+  readonly pair: Pair;
+  /** The highest with which it has been raced. */
+  score: number;
+  /** The attempts that did not race it. */
+  misses: number;
+  open?:
+    | { readonly unknownReasons: readonly UnknownReason[]; readonly segment: RecordedSelection['segment'] }
+    | undefined;
+}
+
+export class Coverage {
+  readonly #search: SearchContext;
+  readonly #entries = new Map<string, Entry>();
+  readonly #known = new Set<string>();
+  readonly #faulted = new Set<string>();
+  readonly #raced = new Set<string>();
+  /** The requests that have no state, with the reasons. */
+  readonly #unraced = new Map<string, string>();
+  /** Segments that have only faults left to try. */
+  readonly #unfaulted = new Map<string, RecordedSelection['segment']>();
+
+  constructor(search: SearchContext) {
+    this.#search = search;
+  }
+
+  /** Gives the open pairs one more try, and returns the segments that have them. */
+  reopen(): RecordedSelection['segment'][] {
+    const entries = [...this.#entries.values()];
+    for (const entry of entries) if (entry.open !== undefined) entry.misses = TRIES - 1;
+    return [...entries.flatMap(({ open }) => open?.segment ?? []), ...this.#unfaulted.values()];
+  }
+
+  /** What is left to try in the segment. Pass each selection to `race`. */
+  plan(segment: Segment): RecordedSelection[] {
+    const selections = this.#select(segment, this.#faulted);
+    for (const { pairs, singles } of selections) {
+      this.#search.tally.plan(pairs, singles);
+      for (const name of singles) this.#unfaulted.delete(name);
+    }
+    return selections;
+  }
+
+  readonly noteLost = (lost: Segment, reason: string): void => {
+    for (const { state, pairs, singles, segment } of this.#select(lost, new Set(this.#faulted))) {
+      const unknownReasons = [describeUnraced(state.step.name, reason)];
+      for (const pair of pairs)
+        this.#findEntry(state, pair, segment.end).open ??= { unknownReasons, segment };
+      for (const name of singles) this.#unfaulted.set(name, segment);
+    }
+  };
+
+  readonly noteUnraced = (name: string, reason: string): void => {
+    this.#known.add(name);
+    this.#unraced.set(name, reason);
+  };
+
+  /** @param narrow tries the state first, and returns what can be raced. The tally gets the rest. */
+  async race(
+    session: AppSession,
+    selection: RecordedSelection,
+    narrow?: (tally: Tally) => Promise<StateTask>,
+  ): Promise<void> {
+    const { state } = selection;
+    const { tally } = this.#search;
+    for (const { invariant } of await session.enter(state))
+      tally.markUnknown(
+        [],
+        `The invariant "${invariant}" is violated by the recording itself, before any race`,
+      );
+    const stateTally = new Tally();
+    stateTally.plan(selection.pairs, selection.singles);
+    await searchState(this.#search, session, {
+      ...((await narrow?.(stateTally)) ?? selection),
+      tally: stateTally,
+    });
+    this.#conclude(selection, stateTally);
+  }
+
+  /** Moves what is still open into the tally. */
+  report(): void {
+    const { tally, options } = this.#search;
+    const unknownReasons: UnknownReason[] = [];
+    for (const { pair, open } of this.#entries.values()) {
+      if (open === undefined) continue;
+      tally.plan([pair], []);
+      unknownReasons.push(...open.unknownReasons);
+    }
+    for (const [name, reason] of this.#unraced) {
+      const isWanted = options.settings.only?.flat().includes(name) !== false && !this.#isIgnored(name);
+      if (isWanted && !this.#raced.has(name)) unknownReasons.push(describeUnraced(name, reason));
+    }
+    for (const { requests, sentence } of unknownReasons) tally.markUnknown(requests, sentence);
+  }
+
+  assertOnlyIsKnown(): void {
+    assertKnown([...this.#known], this.#search.options.settings);
+  }
+
+  #select({ states, isFull, file, end }: Segment, faulted: Set<string>): RecordedSelection[] {
+    const { tally, options } = this.#search;
+    if (isFull)
+      tally.markUnknown(
+        [],
+        `The recording has more than ${formatCount(PAIRS_MAX)} pairs; record fewer tests`,
+      );
+    return states.flatMap((state) => {
+      for (const name of Object.keys(state.requests)) this.#known.add(name);
+      const selection = selectTrials(state, options.settings);
+      const pairs = selection.pairs.filter((pair) => {
+        const { score, misses } = this.#findEntry(state, pair, end);
+        return (
+          findOccurrence(state, pair).score > score &&
+          misses < TRIES &&
+          !pair.some((name) => this.#isIgnored(name))
+        );
+      });
+      const singles = selection.singles.filter((name) => !faulted.has(name) && faulted.add(name));
+      return pairs.length + singles.length === 0 ? [] : { state, pairs, singles, segment: { file, end } };
+    });
+  }
+
+  #conclude({ state, pairs, singles, segment }: RecordedSelection, stateTally: Tally): void {
+    const { tally } = this.#search;
+    const { pairs: results, doubts: unknownReasons } = stateTally.toReport();
+    tally.addFacts(stateTally);
+    if (singles.length > 0) tally.finishSingles();
+    for (const { requests, sentence } of pairs.length === 0 ? unknownReasons : [])
+      tally.markUnknown(requests, sentence);
+    for (const pair of pairs) {
+      const entry = this.#findEntry(state, pair, segment.end);
+      const result = results.find(({ requests }) => requests === pair);
+      if (result === undefined) {
+        // The neighbour does not work from this state, so there was nothing to race.
+        tally.drop(pair);
+        entry.misses += findOccurrence(state, pair).other.outcome === 'refused' ? TRIES : 1;
+        if (entry.open?.segment.end === segment.end) entry.open = undefined;
+        continue;
+      }
+      if (result.state === 'unknown') {
+        tally.drop(pair);
+        entry.misses++;
+        entry.open = { unknownReasons: unknownReasons.filter((reason) => concerns(reason, pair)), segment };
+        continue;
+      }
+      tally.finish(pair, result.schedules);
+      this.#raced.add(state.step.name);
+      Object.assign(entry, { score: findOccurrence(state, pair).score, open: undefined });
+    }
+  }
+
+  /** Only inside tests. A target for `--record` may mean the call of a mock that has the same route. */
+  #isIgnored(name: string): boolean {
+    const { options, profile } = this.#search;
+    return options.settings.tests !== undefined && profile.ignored.hasTable(name);
+  }
+
+  #findEntry(state: RecordedState, pair: Pair, end: string): Entry {
+    const { recorded, other } = findOccurrence(state, pair);
+    // Each test of a refusal may show another check, such as one for the address and one for the phone.
+    const key = JSON.stringify([pair, recorded.name, recorded.effect, other.outcome === 'refused' && end]);
+    return getOrInsert(this.#entries, key, (): Entry => ({ pair, score: -1, misses: 0 }));
+  }
+}
+
+export function describeUnraced(name: string, reason: string): UnknownReason {
+  return { requests: [name], sentence: `${name} was not raced: ${reason}` };
+}
+
+/** Does the work for each state, and then brings the data back to where the tests have left it. */
+export async function withRedo<Item extends Pick<Selection, 'state'>>(
+  { log }: AppSession,
+  latestFirst: readonly Item[],
+  work: (item: Item) => Promise<void>,
+): Promise<void> {
+  const earliest = latestFirst.at(-1);
+  if (earliest === undefined) return;
+  const redo = await log.prepareRedo(earliest.state.start);
+  for (const item of latestFirst) await work(item);
+  await redo();
+}

@@ -1,0 +1,121 @@
+/** One run of the command of `--record`, or one session of a person with a browser, in front of the proxy. */
+import { UsageError } from '../../../base/errors.ts';
+import { formatList, plural } from '../../../base/words.ts';
+import type { SystemAccess } from '../../../cluster/access.ts';
+import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
+import { describeService } from '../../../external/app/place.ts';
+import type { Group } from '../../../platform/process/group.ts';
+import { BODY_MIB_MAX, type Exchange, RecordingProxy } from './proxy.ts';
+import { type Recorder, explainNoWrites } from './recorder.ts';
+import { CANNOT_RUN, describeExit, requirePerson, runSender, waitForPerson } from './senders.ts';
+
+const NAMES_SHOWN_MAX = 5;
+const NO_REQUEST =
+  'No request was recorded. Send them to the address in SPLITBRAIN_URL; Vitest overwrites BASE_URL. If the tests ' +
+  'run the application themselves, put their command after -- in place of --record.';
+
+export interface RecordOptions {
+  /** A shell command, or `true` if a person sends the requests. */
+  readonly command: string | true;
+  /** Gets the command's output. */
+  readonly file: string;
+  readonly system: SystemAccess;
+  readonly recorder: Recorder;
+  /** The client gets its response only after this. */
+  readonly afterRequest?: (command: Group | undefined) => Promise<void>;
+  readonly say: (line: string, kind?: 'routine') => void;
+  readonly signal: AbortSignal;
+}
+
+export interface Recording {
+  /** Why the recording is not enough for a pass, one sentence each. */
+  readonly unknownReasons: readonly string[];
+  readonly notes: readonly string[];
+}
+
+export async function recordRequests(options: RecordOptions): Promise<Recording> {
+  const { system, recorder, afterRequest, say } = options;
+  if (options.command === true) requirePerson();
+  const unfinished = new Set<string>();
+  const broken = new AbortController();
+  const signal = AbortSignal.any([options.signal, broken.signal]);
+  let group: Group | undefined;
+
+  async function recordStep(send: () => Promise<Exchange>): Promise<void> {
+    const { name, outcome, mayWrite } = await recorder.record(send);
+    if (outcome === 'unfinished' && mayWrite && unfinished.size < NAMES_SHOWN_MAX) unfinished.add(name);
+    say(`recording: ${recorder.progress}`, 'routine');
+    await afterRequest?.(group);
+  }
+
+  const instances = system.entries.map((node) => system.access(node, 0));
+  const proxy = new RecordingProxy({
+    address: instances[0].reach[INSTANCE_PORT],
+    aliases: instances.flatMap(({ reach, advertised }) => [reach[INSTANCE_PORT], advertised[INSTANCE_PORT]]),
+    takeTurn: (send) => recordStep(send).catch((error: unknown) => broken.abort(error)),
+  });
+  const url = await proxy.listen();
+  const unknownReasons = await sendRequests(
+    { ...options, signal },
+    url,
+    (started) => (group = started),
+  ).finally(() => proxy.close());
+  broken.signal.throwIfAborted();
+  say(`recorded ${recorder.progress}`);
+  if (recorder.writes === 0)
+    unknownReasons.push(recorder.requests === 0 ? NO_REQUEST : explainNoWrites(recorder));
+  return { unknownReasons, notes: listNotes(unfinished, proxy) };
+}
+
+/** Returns the unknownReasons about the sender. */
+async function sendRequests(
+  options: RecordOptions,
+  url: string,
+  onStart: (group: Group) => void,
+): Promise<string[]> {
+  const { command, file, system, recorder, say, signal } = options;
+  if (signal.aborted) return ['The recording was stopped before it began.'];
+  let exit: number | string = 0;
+  if (command === true) {
+    say(`recording at ${url}: use the application there, then press Enter`);
+    await waitForPerson(signal);
+  } else {
+    say(`recording with SPLITBRAIN_URL=${url}; the command's output goes to ${file}`);
+    // These three may be meant for a container.
+    const {
+      PATH: _path,
+      HOME: _home,
+      NODE_OPTIONS: _options,
+      ...env
+    } = { ...system.describeInstance?.(new URL(url).host).env };
+    const variables = { ...env, ...listServiceUrls(system), BASE_URL: url, SPLITBRAIN_URL: url };
+    exit = await runSender(command, variables, file, signal, onStart);
+  }
+  if (options.signal.aborted) return ['The recording was stopped early, so later requests are missing.'];
+  if (CANNOT_RUN.includes(exit) && recorder.requests === 0)
+    throw new UsageError(`--record: the shell cannot find or run the command; its message is in ${file}`);
+  if (exit === 0) return [];
+  return [
+    `The recorded command ${describeExit(exit)}, so requests may be missing. Its output is in ${file}.`,
+  ];
+}
+
+/** For tests that fill or reset a database themselves: `SPLITBRAIN_DB_URL` for the service `db`. */
+function listServiceUrls(system: SystemAccess): Record<string, string> {
+  const urls = (system.databases?.() ?? []).map(({ name, address, wire }) => {
+    const variable = `SPLITBRAIN_${name.toUpperCase().replaceAll(/\W/g, '_')}_URL`;
+    return [variable, describeService([address], wire).url] as const;
+  });
+  return Object.fromEntries(urls);
+}
+
+function listNotes(unfinished: ReadonlySet<string>, { webSockets }: RecordingProxy): string[] {
+  const notes: string[] = [];
+  if (unfinished.size > 0)
+    notes.push(
+      `Requests with a body above ${BODY_MIB_MAX} MiB, or that streamed or kept others waiting for seconds, were ` +
+        `not raced, such as ${formatList([...unfinished])}.`,
+    );
+  if (webSockets > 0) notes.push(`The messages of ${plural(webSockets, 'WebSocket')} were not raced.`);
+  return notes;
+}

@@ -1,0 +1,93 @@
+/** Who sends the requests of a recording: a command, or a person. Each function resolves when its sender is done. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, fstatSync, openSync } from 'node:fs';
+import { delimiter, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { UsageError } from '../../../base/errors.ts';
+import { settledWithin } from '../../../base/settle.ts';
+import { markOf } from '../../../platform/owner.ts';
+import {
+  type Group,
+  TAG_VARIABLE,
+  killGroup,
+  membersOf,
+  newTag,
+  send,
+} from '../../../platform/process/group.ts';
+
+/** Lets a test runner remove its temporary files. */
+const GRACE_MS = 2000;
+
+/** The exit codes of a shell whose command is not executable, or not found. */
+export const CANNOT_RUN: readonly unknown[] = [126, 127];
+
+export function describeExit(exit: number | string): string {
+  return typeof exit === 'number' ? `failed with exit code ${exit}` : `was ended by ${exit}`;
+}
+
+export const listSearchPath = (path = process.env['PATH']): string =>
+  [resolve('node_modules/.bin'), path].join(delimiter);
+
+/** Keeps all processes of a command from running during the work. */
+export async function whilePaused(group: Group | undefined, work: () => Promise<void>): Promise<void> {
+  const members = group === undefined ? [] : membersOf(group);
+  for (const { pid } of members) send(pid, 'SIGSTOP');
+  try {
+    await work();
+  } finally {
+    for (const { pid } of members) send(pid, 'SIGCONT');
+  }
+}
+
+/** Returns the exit code, or the name of the signal. Nothing that the command has started outlives it. */
+export async function runSender(
+  command: string,
+  variables: Readonly<Record<string, string>>,
+  outputFile: string,
+  signal: AbortSignal,
+  onStart?: (group: Group) => void,
+): Promise<number | string> {
+  const output = openSync(outputFile, 'w');
+  // Playwright starts its browser in a process group of its own, which only the tag finds.
+  const { tag, descriptor } = newTag();
+  const child = spawn(command, {
+    shell: true,
+    detached: true,
+    env: { ...process.env, PATH: listSearchPath(), ...variables, [TAG_VARIABLE]: tag },
+    stdio: ['ignore', output, output, descriptor],
+  });
+  for (const each of [output, descriptor]) closeSync(each);
+  const exited = once(child, 'exit') as Promise<[number | null, string]>;
+  const { pid } = child;
+  if (pid !== undefined) {
+    const leader = markOf(pid);
+    onStart?.({ leader, tag });
+    await once(child, 'exit', { signal }).catch(() => {
+      send(-pid, 'SIGTERM');
+      return settledWithin(exited, GRACE_MS);
+    });
+    killGroup({ leader, tag });
+  }
+  const [code, signalName] = await exited;
+  return code ?? signalName;
+}
+
+/** Waits for Enter, or the end of a pipe. Ctrl-C cannot end a recording, because it stops the whole run. */
+export async function waitForPerson(signal: AbortSignal): Promise<void> {
+  const lines = createInterface({ input: process.stdin, terminal: false, signal });
+  await once(
+    lines.once('line', () => lines.close()),
+    'close',
+  );
+  process.stdin.unref();
+}
+
+export function requirePerson(): void {
+  const input = fstatSync(0);
+  if (process.stdin.isTTY || input.isFIFO() || input.isSocket()) return;
+  throw new UsageError(
+    '--record without a command records until you press Enter, but the standard input is not a terminal or a ' +
+      "pipe. Run it in a terminal, or name the command that sends the requests: --record 'npm test'",
+  );
+}
