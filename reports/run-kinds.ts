@@ -32,7 +32,7 @@ export function describeRun(record: RunRecord): RunDescription | undefined {
   const { findings, tried, noise, ignored } = search;
   return {
     ...search,
-    findings: findings.map((finding) => ({ ...finding, remarks: [...listRemarks(finding), finding.remedy] })),
+    findings: findings.map((finding) => ({ ...finding, remarks: listRemarks(finding) })),
     properties: { tried, noise: noise.join(', '), ignored: ignored.join(', ') },
     shortenedFirst: RACES_SHORTENED_FIRST,
     listTerminalParts: (room) => listRaceParts(search, room),

@@ -1,5 +1,5 @@
-/** Judges whether serial runs are fit to be compared with: they must repeat, and noise must not hide what they share. */
-import { type Experiment, type Observation } from '../observation/observation.ts';
+/** Judges whether serial runs are fit to be compared with: they must repeat, and noise must not hide a conflict. */
+import type { Experiment, Observation } from '../observation/observation.ts';
 import {
   type State,
   findRow,

@@ -80,7 +80,7 @@ export function judgeSuccesses(
   ];
 }
 
-/** @param claimed the row that decides. An amount elsewhere only follows it, as the number of a post's comments does. */
+/** @param claimed the row that decides. An amount elsewhere only follows it, as a count of comments does. */
 function compareSuccesses({ trial, aloneStates }: Evidence, claimed: Row): Subjects['doubleSuccess'] {
   const [firstResult, secondResult] = trial.results.map(maskTimes);
   const isAmount = (value: Json | undefined): boolean =>

@@ -33,7 +33,7 @@ export class Noise {
   readonly #data: ProfileData;
   readonly #ignored: Ignored;
   readonly #queues: Queues;
-  /** By the queues that were left out, run and scope, until anything is learned. Masking is most of the judge's work. */
+  /** By the queues' tables, run and scope, until anything is learned. Masking is most of the judge's work. */
   #states = new WeakMap<object, WeakMap<Observation, Map<string, State>>>();
 
   constructor(data: ProfileData, ignored: Ignored, queues: Queues) {

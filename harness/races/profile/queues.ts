@@ -1,6 +1,6 @@
 /**
- * A queue's own data is not compared: it tells who has taken a job, and at which attempt. No name gives it away. A queue
- * is what a worker has taken a job from, with the rest of its schema or of its prefix of keys, unless the application
+ * A queue's own data is not compared: it tells who has taken a job, and at which attempt. No name gives it away. A
+ * queue is what a worker has taken a job from, with the rest of its schema or prefix of keys, unless the application
  * writes there too. A table that is polled may still be the application's, as `orders` is with a column `state`.
  */
 import type { Json } from '../../base/json.ts';

@@ -53,7 +53,7 @@ function showsInSamePairs(cause: Sighting, effect: Sighting): boolean {
   return [...effect.pairs.keys()].every((pair) => cause.pairs.has(pair));
 }
 
-/** One missing lock spoils other data with each partner. Different requests may send one query, and each lack a lock. */
+/** One missing lock spoils other data with each partner. Unrelated requests may share a query, but not a bug. */
 function sharesStaleRead(cause: Sighting, effect: Sighting): boolean {
   const name = cause.anomaly.decidedBy?.name;
   if (name === undefined || name !== effect.anomaly.decidedBy?.name) return false;

@@ -178,7 +178,7 @@ async function stabilize(runs: readonly Trial[], session: AppSession): Promise<T
 
 /**
  * Tells of a table that the very first run has written, and a later run has not. No restart empties a file, or the
- * memory of a mock. If there is late work, the first run may have got that of other requests, so any later write will do.
+ * memory of a mock. If there is late work, the first run may have got that of other requests, so any write will do.
  */
 function explainLoss(first: Trial, later: Trial, session: AppSession): string | undefined {
   const { noise, data } = session.profile;

@@ -1,7 +1,7 @@
 /**
  * Which pairs of a recording have been raced. Tests send the same requests again and again, so a pair is raced once for
  * each kind of change that it makes, and again only where more suggests a race. A pair that could not be raced in one
- * test gets another chance in the next. So its unknown reasons wait here, and only those that are left reach the report.
+ * test gets another chance in the next. So the reasons wait here, and only those that are left reach the report.
  */
 import { getOrInsert } from '../../../base/collections.ts';
 import { formatCount } from '../../../base/words.ts';
