@@ -16,6 +16,7 @@ import { targetFrom } from '../run/checkout.ts';
 import { findKind } from '../run/kind.ts';
 import { isPath } from '../run/load-target.ts';
 import { ANY_FAULT, FAILOVER, type Requirement, isFault, metByPlan } from '../run/checks/requirements.ts';
+import type { SuiteTest } from './config.ts';
 import type { Entry } from './entries.ts';
 import type { JournalEntry } from './journal.ts';
 import { OPTION_ROWS, type RunOptions, hasFlag, toArguments } from '../plan/options.ts';
@@ -23,6 +24,16 @@ import { type Runs, type Subject, loadSubject, requireSimulator } from '../plan/
 import { planSearch } from '../plan/search.ts';
 import { planTest } from '../plan/test.ts';
 import { duration, seedAfter } from '../plan/values.ts';
+
+export interface EntryRequest {
+  readonly entry: Entry;
+  /** The entry as the user wrote it, without defaults. */
+  readonly test: SuiteTest;
+  /** The directory of the configuration. */
+  readonly home: string;
+  readonly suiteSeed: string;
+  readonly shards: number;
+}
 
 export interface PlannedEntry {
   readonly about: JournalEntry;
@@ -65,7 +76,7 @@ export function resolveTarget(home: string, target: string): string {
 }
 
 /** Throws a UsageError that names the option by its command line flag. */
-export async function planEntry(entry: Entry, home: string, suiteSeed: string): Promise<PlannedEntry> {
+export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promise<PlannedEntry> {
   const target = resolveTarget(home, entry.target);
   const { seed, shrink = true, ...rest } = entry;
   const fields: RunOptions = {

@@ -1,6 +1,6 @@
 /**
  * Outside the feature itself, only a few tables may know of `splitbrain races`. All other code asks the contract of a
- * kind of run (harness/suite/run-kind.ts).
+ * kind of run (harness/tasks/common/run-kinds.ts).
  */
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';

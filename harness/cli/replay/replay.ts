@@ -54,14 +54,11 @@ export async function replay(path: string, options: ReplayOptions, realTimes: nu
   const given = parseRuns(options);
   let stored = pickFindings(await readStoredRun(path), options.finding);
   const testbed = await loadStoredTestbed(stored);
-  const { plan, repro } = findRunKind(stored.scenario);
+  const runKind = findRunKind(stored.scenario);
   const flags = { ...options, simulatorFlag: findSimulatorFlag(options) };
-  repro.assertReplayable?.(testbed, stored.scenario, flags);
-  const runtime = await plan.runtime(
-    testbed,
-    stored.scenario,
-    options.runtime ?? defaultReplayRuntime(stored, testbed),
-  );
+  runKind.assertReplayable?.(testbed, stored.scenario, flags);
+  const runtimeName = options.runtime ?? defaultReplayRuntime(stored, testbed);
+  const runtime = await runKind.resolveRuntime(testbed, { ...stored.scenario, runtime: runtimeName });
   if (!runtime.simulates) refuseSimulatorFlags(options, testbed.target);
   else if (!findKind(testbed.target).prefersSimulator) {
     assertRuntimeSupports(stored, testbed, runtime);
@@ -87,11 +84,11 @@ function withRulesOfLinux(stored: StoredRun): StoredRun {
 
 /** Of a search that has failed, only the findings are repeated. */
 function pickFindings(stored: StoredRun, name: string | undefined): StoredRun {
-  const { repro } = findRunKind(stored.scenario);
+  const runKind = findRunKind(stored.scenario);
   const findings = selectFindings(stored, name);
-  const narrowed = findings && repro.narrow?.(stored, findings);
+  const narrowed = findings && runKind.narrow?.(stored, findings);
   if (narrowed === undefined) return stored;
-  const scenario = repro.requireTested?.(narrowed.scenario, findings) ?? narrowed.scenario;
+  const scenario = runKind.requireTested?.(narrowed.scenario, findings) ?? narrowed.scenario;
   return { ...stored, ...narrowed, scenario, requested: undefined };
 }
 

@@ -11,7 +11,7 @@ import { STARTUP } from '../../history/external/startup.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { findKind } from '../../run/kind.ts';
 import { hasDatabase } from '../../run/load-target.ts';
-import type { Repro, Share } from '../../run/repro/repro.ts';
+import type { KeptRepro, Repro, Share } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { rangesByWorkload } from '../../run/search-options.ts';
 import { labelFault } from '../../store/fault-record.ts';
@@ -86,7 +86,7 @@ export function reproOf(
   { scenario, outcome, finished, needsEachFault, isProved, fails }: Shrunk,
   failure: Failure,
   notes: Pick<NonNullable<Repro['shrunk']>, 'recipe' | 'unchanged' | 'added'> = {},
-): Omit<Repro, 'versions'> {
+): KeptRepro {
   const { faults, families } = outcome;
   const named = families?.map((family, place) => labelFault(family, faults[place])) ?? faults;
   // List the simulator's own troubles and the progress phase as faults, though no schedule has them. Otherwise a report

@@ -1,6 +1,6 @@
 /**
  * What stored data tells about the kind of a run: a test, or a search for races. Checks, journals and reports ask for
- * the trait that they need, and not for the kind. suite/run-kind.ts has the contract for making such runs.
+ * the trait that they need, and not for the kind. tasks/common/run-kinds.ts has the contract for making such runs.
  *
  * The script of the suite page imports this file, so it imports nothing that a browser lacks.
  */

@@ -37,7 +37,7 @@ const WIND_UP_MS = 2000;
 const NOTHING_TRIED = { requests: [], pairs: [], breaks: 0, noise: [], notes: [] };
 
 /** @param begunMs when the budget began, by `performance.now()` */
-export function createRaceDriver(begunMs: number): Driver {
+export function createRaceDriver(begunMs = performance.now()): Driver {
   return {
     needs: { tracesOrigins: true },
     drive: (run, cluster, recorder) => driveRaces(run, cluster, recorder, begunMs),

@@ -9,13 +9,13 @@ import { quoted } from '../../base/shell.ts';
 import { type RaceSettings, RACES } from '../../history/external/races.ts';
 import { OPTION_ROWS, type RunOptions, hasFlag, toArguments, toFlag } from '../../plan/options.ts';
 import { DEFAULT_RACES_BUDGET, type RaceOptions, type SuiteTest } from '../../suite/config.ts';
-import type { EntryRequest } from '../../suite/run-kind.ts';
 import { loadRaceSubject, planRaces, toRaceFlags } from './plan.ts';
 import { duration } from '../../plan/values.ts';
 import { findTestbed } from '../../stock/testbed.ts';
 import type { Entry } from '../../suite/entries.ts';
 import { parseShard } from '../../suite/shards.ts';
 import {
+  type EntryRequest,
   type PlannedEntry,
   describeTarget,
   resolveTarget,

@@ -10,6 +10,7 @@ import { isMock, placeRoles } from '../../external/roles.ts';
 import { runtimeOfSystem } from '../../external/runtimes.ts';
 import type { System } from '../../external/system.ts';
 import { RACES, type RaceSettings, readRaceSettings } from '../../history/external/races.ts';
+import type { RunKindSettings } from '../../history/external/run-traits.ts';
 import { targetInCommand } from '../../run/checkout.ts';
 import { requireOperations } from '../../run/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -21,10 +22,11 @@ import { findTestbed } from '../../stock/testbed.ts';
 import { type RunOptions, formatCommand } from '../../plan/options.ts';
 import { type Subject, createPlan } from '../../plan/plan.ts';
 import type { PlannedTest } from '../../plan/test.ts';
-import type { ReplayFlags } from '../../suite/run-kind.ts';
 import { createRaceDriver } from './drive.ts';
 
 type Flags = Pick<RunOptions, 'runtime' | 'variant'> & { readonly json?: boolean | undefined };
+/** `simulatorFlag` is a given flag that works only in the simulator. */
+export type ReplayFlags = Flags & { readonly simulatorFlag: string | undefined };
 
 /** Like `loadSubject`. It refuses first, because the runtime of a refused system may be missing too. */
 export async function loadRaceSubject(
@@ -34,15 +36,15 @@ export async function loadRaceSubject(
 ): Promise<Subject> {
   const testbed = await findTestbed(reference, options.param);
   assertCanRace(testbed.target, options, races);
-  return { reference, testbed, runtime: await resolveRaceRuntime(testbed, options, races) };
+  return { reference, testbed, runtime: await resolveRaceRuntime(testbed, { ...options, races }) };
 }
 
 /** Inside tests, the cluster has only the application's databases. */
 export async function resolveRaceRuntime(
   { target, modules: { targetModule } }: Testbed,
-  flags: Flags,
-  races: RaceSettings,
+  flags: Flags & RunKindSettings,
 ): Promise<Runtime> {
+  const races = readRaceSettings(flags);
   const system = races.tests === undefined ? undefined : findSystem(target, flags.variant);
   if (system === undefined) return resolveRuntime(target, targetModule, flags);
   const { adaptToTests } = await import('../../external/project/tests-system.ts');
@@ -54,13 +56,13 @@ export async function resolveRaceRuntime(
  * The run is made like that of a test, by `runOnce`. Stored plans need a workload and a seed, which are both `races`.
  * Throws a UsageError that names the flag.
  *
- * @param begunMs when the budget began, by `performance.now()`
+ * @param begunMs as for `createRaceDriver`
  */
 export function planRaces(
   subject: Subject,
   given: RunOptions,
   races: RaceSettings,
-  begunMs = performance.now(),
+  begunMs?: number,
 ): PlannedTest {
   const { reference, runtime, testbed } = subject;
   const { variant, param, operationTimeout, seed = RACES } = given;

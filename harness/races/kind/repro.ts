@@ -19,12 +19,11 @@ import {
 import type { KeptFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import type { History } from '../../history/operation.ts';
-import { type Repro, writeRepro } from '../../run/repro/repro.ts';
+import { type KeptRepro, type Repro, writeRepro } from '../../run/repro/repro.ts';
 import { type Scenario, toScenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import type { SuiteTest } from '../../suite/config.ts';
-import type { KeptRepro } from '../../suite/run-kind.ts';
 
 type Findings = readonly KeptFinding[];
 type Search = Pick<Repro, 'scenario' | 'runtime'>;

@@ -22,8 +22,16 @@ export function limitBudget(races: RaceSettings, leftMs = Infinity): RaceSetting
   return { ...races, budgetMs: Math.max(1, Math.ceil(Math.min(races.budgetMs, leftMs))) };
 }
 
-/** What a failed search has in its directory beyond its verdict. */
-export async function readRaceFacts(directory: string): Promise<Pick<RunLine, 'findings' | 'doubt'>> {
+export function limitTime(scenario: Scenario, leftMs: number): Scenario {
+  return { ...scenario, races: limitBudget(readRaceSettings(scenario), leftMs) };
+}
+
+/** A project's tests may have fixed ports and files. */
+export function needsTurns(scenario: Scenario): boolean {
+  return readRaceSettings(scenario).tests !== undefined;
+}
+
+export async function readFailure(directory: string): Promise<Pick<RunLine, 'findings' | 'doubt'>> {
   const { history, results } = withoutSecrets(await loadRun(directory));
   const report = findRaceEntry(history);
   const races = report === undefined ? [] : groupRaces(report).flat();

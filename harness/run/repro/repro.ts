@@ -64,6 +64,9 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly versions: { readonly splitbrain: string; readonly node: string };
 }
 
+/** A repro before it is written, which adds the versions. */
+export type KeptRepro = Omit<Repro, 'versions'>;
+
 const shape = z.looseObject({
   splitbrainRepro: z.number(),
   failure: z.object({ checker: z.string(), summary: z.string() }),
@@ -118,7 +121,7 @@ export function nameSimulator(target: Target): Repro['runtime'] {
   return findKind(target).prefersSimulator ? undefined : 'sim';
 }
 
-export function reproFor(directory: string, { scenario, ...found }: Omit<Repro, 'versions'>): Repro {
+export function reproFor(directory: string, { scenario, ...found }: KeptRepro): Repro {
   // Relative to the file, so that both can be moved and committed with the project.
   const target = isPath(scenario.target) ? targetFrom(directory, resolve(scenario.target)) : scenario.target;
   const versions = { splitbrain: version(), node: process.versions.node };
@@ -126,7 +129,7 @@ export function reproFor(directory: string, { scenario, ...found }: Omit<Repro, 
 }
 
 /** Writes `repro.json` into the directory, with a test if it is simulated; returns the path of the first. */
-export function writeRepro(directory: string, found: Omit<Repro, 'versions'>): string {
+export function writeRepro(directory: string, found: KeptRepro): string {
   const home = resolve(directory);
   const repro = reproFor(home, found);
   const file = join(home, REPRO_FILE);

@@ -1,33 +1,85 @@
-/** The kinds of run. Planning an entry loads every strategy of search, so only a suite imports that part. */
-import { type RunKindSettings, type RunTraits, findRunTraits } from '../../history/external/run-traits.ts';
-import { RACE_SEARCH } from '../../races/kind/kind.ts';
-import { CLIENTS_AND_NEMESIS } from '../../run/run.ts';
-import { resolveRuntime } from '../../stock/registry.ts';
-import type { PlannedEntry } from '../../suite/plan-entry.ts';
-import type { EntryRequest, RunKind } from '../../suite/run-kind.ts';
+/**
+ * The contract of a kind of run, and its two implementations: a test, and a search for races. Commands and suites ask
+ * it how a run is planned, driven and repeated, and do not test for a kind. (run/kind.ts is about kinds of *system*.)
+ *
+ * Checks, journals and reports lie below this layer. They ask history/external/run-traits.ts and reports/run-kinds.ts.
+ */
+import type { Runtime } from '../../cluster/cluster.ts';
+import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
+import type { KeptFinding } from '../../history/findings/finding.ts';
+import { createRaceDriver } from '../../races/kind/drive.ts';
+import { type ReplayFlags, assertReplayable, resolveRaceRuntime } from '../../races/kind/plan.ts';
+import { assertKeepable, narrowToFindings, requireChanges, suggestEntry } from '../../races/kind/repro.ts';
+import { limitTime, narrowForBase, needsTurns, readFailure } from '../../races/kind/suite.ts';
+import type { KeptRepro, Repro } from '../../run/repro/repro.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { CLIENTS_AND_NEMESIS, type Driver } from '../../run/run.ts';
+import type { Testbed } from '../../run/testbed.ts';
+import { type RuntimeChoice, resolveRuntime } from '../../stock/registry.ts';
+import type { SuiteTest } from '../../suite/config.ts';
+import type { RunLine } from '../../suite/journal.ts';
+import type { EntryRequest, PlannedEntry } from '../../suite/plan-entry.ts';
 
-const TEST: RunKind = {
-  plan: {
-    entry: async ({ entry, home, seed }) =>
-      (await import('../../suite/plan-entry.ts')).planEntry(entry, home, seed),
-    runtime: ({ target, modules }, { variant }, runtime, fallback) =>
-      resolveRuntime(target, modules.targetModule, { runtime, variant }, fallback),
+/** Each function may throw a UsageError that names the flag. */
+interface RunKind {
+  /** The runtime for a stored scenario. `fallback` is the default for a node program. */
+  resolveRuntime(testbed: Testbed, run: RuntimeChoice & RunKindSettings, fallback?: string): Promise<Runtime>;
+  /** A driver for one run. */
+  createDriver(): Driver;
+
+  /** Present if `shrink` refuses such runs. */
+  readonly whyNotShrunk?: string;
+  assertReplayable?(testbed: Testbed, scenario: Scenario, flags: ReplayFlags): void;
+  assertKeepable?(scenario: Scenario): void;
+  /** The repro that repeats only these findings. */
+  readonly narrow?: (run: Pick<Repro, 'scenario' | 'runtime'>, findings: readonly KeptFinding[]) => KeptRepro;
+  /** The scenario that passes only if it has tested these findings. */
+  requireTested?(scenario: Scenario, findings?: readonly KeptFinding[]): Scenario;
+  /** The options of the smallest entry in a suite that has runs like this repro. */
+  suggestEntry(repro: KeptRepro): Partial<SuiteTest>;
+
+  /** The scenario that ends with the suite's budget. */
+  limitTime?(scenario: Scenario, leftMs: number): Scenario;
+  /** Whether a suite must make such runs one at a time. */
+  needsTurns?(scenario: Scenario): boolean;
+  /** What a suite notes of a failed run beyond its verdict. */
+  readFailure?(directory: string): Promise<Pick<RunLine, 'findings' | 'doubt'>>;
+  /** The scenario that tries one finding on the base commit. `readFailure` has noted its pairs. */
+  narrowForBase?(scenario: Scenario, pairs: readonly string[][]): Scenario;
+}
+
+const RUN_KINDS = {
+  test: {
+    resolveRuntime: ({ target, modules }, run, fallback) =>
+      resolveRuntime(target, modules.targetModule, run, fallback),
+    createDriver: () => CLIENTS_AND_NEMESIS,
+    suggestEntry: ({ runtime = 'sim' }) => ({ runtime }),
   },
-  createDriver: () => CLIENTS_AND_NEMESIS,
-  repro: { suggestEntry: ({ runtime = 'sim' }) => ({ runtime }) },
-};
-
-/** Tests come last, because they take every entry of a suite. */
-const RUN_KINDS: Readonly<Record<RunTraits['name'], RunKind>> = { races: RACE_SEARCH, test: TEST };
+  races: {
+    resolveRuntime: resolveRaceRuntime,
+    createDriver: createRaceDriver,
+    whyNotShrunk:
+      'shrink has nothing to remove from a run of races, whose findings have at most two requests; ' +
+      'use splitbrain replay or splitbrain keep',
+    assertReplayable,
+    assertKeepable,
+    narrow: narrowToFindings,
+    requireTested: requireChanges,
+    suggestEntry,
+    limitTime,
+    needsTurns,
+    readFailure,
+    narrowForBase,
+  },
+} satisfies Record<string, RunKind>;
 
 export function findRunKind(scenario: RunKindSettings): RunKind {
   return RUN_KINDS[findRunTraits(scenario).name];
 }
 
+/** A test takes every entry that is left. The planners load all strategies of search, so they are loaded on demand. */
 export async function planByKind(request: EntryRequest): Promise<PlannedEntry> {
-  for (const { plan } of Object.values(RUN_KINDS)) {
-    const planned = await plan.entry(request);
-    if (planned !== undefined) return planned;
-  }
-  throw new TypeError(`no kind of run takes the entry ${request.entry.name}`);
+  const { planRaceEntry } = await import('../../races/kind/entry.ts');
+  const { planEntry } = await import('../../suite/plan-entry.ts');
+  return (await planRaceEntry(request)) ?? planEntry(request);
 }

@@ -8,7 +8,7 @@ import { countPerformed } from '../../explore/shrink/size.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
-import type { Repro } from '../../run/repro/repro.ts';
+import type { KeptRepro } from '../../run/repro/repro.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import { describeNeeds } from '../../../reports/cause.ts';
@@ -86,10 +86,7 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
 }
 
 /** What `keep` says of a regression that is large, or that may become smaller. `path` names its run. */
-export function formatKeptSize(
-  { scenario, shrunk, runtime }: Omit<Repro, 'versions'>,
-  path: string,
-): string[] {
+export function formatKeptSize({ scenario, shrunk, runtime }: KeptRepro, path: string): string[] {
   if (!findRunTraits(scenario).hasClients) return [];
   const operations = shrunk?.operations ?? scenario.operations?.length ?? Infinity;
   const faults = (shrunk ?? scenario).faults.length;

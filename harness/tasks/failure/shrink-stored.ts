@@ -60,7 +60,7 @@ export async function shrinkStored(
   if (options.budget !== undefined) duration('--budget', options.budget);
   const jobs = parseJobs(options.jobs);
   const stored = await readStoredRun(path);
-  const { whyNotShrunk } = findRunKind(stored.scenario).repro;
+  const { whyNotShrunk } = findRunKind(stored.scenario);
   if (whyNotShrunk !== undefined) throw new UsageError(whyNotShrunk);
   const testbed = await loadStoredTestbed(stored);
   const home = statSync(stored.path).isDirectory() ? stored.path : dirname(stored.path);

@@ -22,7 +22,7 @@ import { readAccesses } from '../../run/checks/evidence/statements.ts';
 import { findKind } from '../../run/kind.ts';
 import { listAdded } from '../../run/repro/added-faults.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
-import { type Repro, nameSimulator } from '../../run/repro/repro.ts';
+import { type KeptRepro, type Repro, nameSimulator } from '../../run/repro/repro.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import { resolveRuntime } from '../../stock/registry.ts';
 import { loadRun } from '../../store/load.ts';
@@ -47,7 +47,7 @@ type Shrinking = ShrinkContext & {
 };
 
 export interface ShrunkFailure extends Diagnosed {
-  readonly repro: Omit<Repro, 'versions'>;
+  readonly repro: KeptRepro;
   readonly tookMs: number;
   readonly recipe?: Recipe;
 }

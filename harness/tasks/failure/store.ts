@@ -10,7 +10,7 @@ import { type WriteRunOptions, type WrittenRun, writeRun } from '../../run/write
 import { findKind } from '../../run/kind.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { asListOrRecipe } from '../../run/repro/recipe.ts';
-import { type Repro, nameSimulator, writeRepro } from '../../run/repro/repro.ts';
+import { type KeptRepro, type Repro, nameSimulator, writeRepro } from '../../run/repro/repro.ts';
 import { loadRunRepro } from '../../run/repro/run-repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { UnfinishedRun, createRun } from '../../run/run.ts';
@@ -116,7 +116,7 @@ function delayAbort(signal: AbortSignal): AbortSignal {
 }
 
 /** Writes `repro.json`, and returns the path to replay: the run's directory if the file does not fit on the disk. */
-export function keepRepro(directory: string, repro: Omit<Repro, 'versions'>): string {
+export function keepRepro(directory: string, repro: KeptRepro): string {
   try {
     return writeRepro(directory, repro);
   } catch (error) {

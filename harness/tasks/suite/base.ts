@@ -159,7 +159,7 @@ function listRepeatCommands(
 ): string[][] {
   if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
   const planned = entry.createScenario(seed);
-  const narrowed = findRunKind(planned).suite?.narrowForBase(planned, findings?.[failures[0]].pairs ?? []);
+  const narrowed = findRunKind(planned).narrowForBase?.(planned, findings?.[failures[0]].pairs ?? []);
   if (narrowed !== undefined)
     return [['replay', writeBaseRepro(narrowed, request), `--runtime=${entry.about.runtime}`]];
   const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);

@@ -7,7 +7,7 @@ import { selectFindings, type StoredRun, readStoredRun } from '../../explore/rep
 import { formatName } from '../../history/findings/key.ts';
 import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
-import { type Repro, nameSimulator, reproFor, reproText } from '../../run/repro/repro.ts';
+import { type KeptRepro, type Repro, nameSimulator, reproFor, reproText } from '../../run/repro/repro.ts';
 import { createPatientClock } from '../../explore/shrink/clock.ts';
 import { failsAlike } from '../../explore/shrink/search.ts';
 import type { Testbed } from '../../run/testbed.ts';
@@ -16,7 +16,6 @@ import { writeRunFile } from '../../base/files/run-file.ts';
 import { makeDirectory } from '../../store/directory.ts';
 import { hasConfig } from '../../suite/config-shape.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
-import type { KeptRepro } from '../../suite/run-kind.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { duration } from '../../plan/values.ts';
 import { findRunKind } from '../common/run-kinds.ts';
@@ -74,7 +73,7 @@ function suggestConfig(kept: KeptRepro): string {
   const { target } = kept.scenario;
   const test = {
     target: isPath(target) ? `./${relative('', target)}` : target,
-    ...findRunKind(kept.scenario).repro.suggestEntry(kept),
+    ...findRunKind(kept.scenario).suggestEntry(kept),
   };
   return [
     '`npx splitbrain suite` runs all regressions, once there is a splitbrain.config.ts such as:',
@@ -97,9 +96,9 @@ function writeRegression(directory: string, repro: Repro, target: string, given:
 
 /** A regression for each finding. Undefined unless the run is a search that has some. */
 function splitFindings(stored: StoredRun, options: KeepOptions): KeptRepro[] | undefined {
-  const { repro } = findRunKind(stored.scenario);
-  repro.assertKeepable?.(stored.scenario);
-  const { narrow } = repro;
+  const runKind = findRunKind(stored.scenario);
+  runKind.assertKeepable?.(stored.scenario);
+  const { narrow } = runKind;
   const selected = selectFindings(stored, options.finding);
   if (selected === undefined || narrow === undefined) return undefined;
   if (selected.length > 1 && options.name !== undefined)

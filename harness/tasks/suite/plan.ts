@@ -184,8 +184,8 @@ function listTests({ config, home, place }: SuiteSource, profile: string, { scal
         );
       places.set(name, index);
       const files = [resolveTarget(home, target), schedule && resolve(home, schedule)].map(readSource);
-      const plan: Candidate['plan'] = (seed, { count }) =>
-        planByKind({ entry, test, home, seed, shards: count }).catch((error: unknown) => {
+      const plan: Candidate['plan'] = (suiteSeed, { count }) =>
+        planByKind({ entry, test, home, suiteSeed, shards: count }).catch((error: unknown) => {
           throw rewriteForFields(error, (field) => at([field]));
         });
       return { name, content: [entry, files], plan };

@@ -53,12 +53,13 @@ function listDirectory(directory: string): string[] {
 /** Throws a UsageError that names the file if it is not a repro, or if its target has changed. */
 export async function planRegression(file: string, name: string): Promise<PlannedEntry> {
   const stored = await readStoredRun(file);
-  const { plan, repro } = findRunKind(stored.scenario);
+  const runKind = findRunKind(stored.scenario);
   // The suite's present list of known failures replaces the one with which the failure was found.
   const { known: _known, ...scenario } =
-    repro.requireTested?.(stored.scenario, stored.findings) ?? stored.scenario;
+    runKind.requireTested?.(stored.scenario, stored.findings) ?? stored.scenario;
   const testbed = await loadStoredTestbed(stored);
-  const { name: runtime } = await plan.runtime(testbed, scenario, stored.runtime, 'sim');
+  const choice = { ...scenario, runtime: stored.runtime };
+  const { name: runtime } = await runKind.resolveRuntime(testbed, choice, 'sim');
   const isSimulated = runtime === 'sim';
   const words = ['replay', relative('', file), ...(isSimulated ? [] : ['--runtime', runtime])];
   // An exhaustive search needs one run and no requirements, because it says by itself what it could not try.

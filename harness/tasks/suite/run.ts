@@ -197,17 +197,17 @@ class ShardRun {
     const drawn = entry.createScenario?.(seed);
     const scenario = drawn && (triage?.steer(drawn) ?? drawn);
     if (scenario === undefined || about.runtime !== 'sim') {
-      const suite = scenario && findRunKind(scenario).suite;
+      const runKind = scenario && findRunKind(scenario);
       const listWords = (): string[] =>
         scenario !== undefined && about.kind === 'regression'
-          ? writeReplay(suite?.limitTime(scenario, this.#leftMs) ?? scenario, about, store)
+          ? writeReplay(runKind?.limitTime?.(scenario, this.#leftMs) ?? scenario, about, store)
           : entry.words(seed, this.#leftMs);
       const start = (): ReturnType<typeof launch> =>
         launch(listWords(), { store, known, signal: watch.signal });
-      const launched = await (scenario && suite?.needsTurns(scenario) ? this.#inTurn(start) : start());
+      const launched = await (scenario && runKind?.needsTurns?.(scenario) ? this.#inTurn(start) : start());
       const facts = launchedFacts(about, launched, store);
       const hasFailed = launched.run?.results.valid === false;
-      return hasFailed ? { ...facts, ...(await suite?.readFailure(launched.run.directory)) } : facts;
+      return hasFailed ? { ...facts, ...(await runKind?.readFailure?.(launched.run.directory)) } : facts;
     }
     const evaluator = simulators.get(entry.testbed.modules, entry.extras?.counted !== undefined);
     const outcome = await evaluator.evaluate(scenario, entry.extras);
