@@ -6,7 +6,6 @@ import { assertions } from './assertions.ts';
 import { errors } from './errors.ts';
 import { invariants } from './invariants.ts';
 import { logPatterns } from './log-patterns.ts';
-import { races } from './races.ts';
 import { recovery } from './recovery.ts';
 import { startup } from './startup.ts';
 import { stats } from './stats.ts';
@@ -23,5 +22,4 @@ export const standardCheckers: readonly Checker[] = [
   logPatterns(),
   recovery,
   startup,
-  races,
 ];

@@ -6,7 +6,6 @@ import type { Json, JsonObject } from '../base/json.ts';
 import type { CodePlace } from './code-place.ts';
 import type { Figure, Linearization } from './figure.ts';
 import type { History, Operation } from './operation.ts';
-import { SEARCH_NAMES } from './external/run-traits.ts';
 
 /**
  * `true`: nothing wrong was found. `false`: a violation was found. `unknown`: the checker could not decide, for
@@ -234,5 +233,5 @@ export function leadLines(problem: Problem): string[] {
 /** The checkers that run with every workload. A test compares the list with their registry. */
 // prettier-ignore
 export const STANDARD_CHECKER_NAMES = [
-  'assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup', ...SEARCH_NAMES,
+  'assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup',
 ] as const;

@@ -21,7 +21,7 @@ import { operationsOf } from '../external/client.ts';
 import { placeRoles } from '../external/roles.ts';
 import { FUNCTION, SYSTEM, only } from '../external/shape.ts';
 import type { System } from '../external/system.ts';
-import { isSearchName } from '../history/external/run-traits.ts';
+import { SEARCH_NAMES, isSearchName } from '../history/external/run-traits.ts';
 import { optionRangesShape } from './search-options.ts';
 import { checkTargetFields } from './target-fields.ts';
 import {
@@ -320,7 +320,7 @@ export function requireOperations(
 export function requireClaims(target: Target, standardCheckers: readonly Checker[]): void {
   const { workloads, checkers = [], claims } = target;
   const all = [...workloads.flatMap((workload) => workload.checkers), ...checkers, ...standardCheckers];
-  const names = [...new Set(all.map(({ name }) => name))];
+  const names = [...new Set([...all.map(({ name }) => name), ...SEARCH_NAMES])];
   for (const [variant, { caughtBy }] of Object.entries<Partial<Pick<Variant, 'caughtBy'>>>(
     target.variants ?? {},
   ))

@@ -5,6 +5,7 @@
  * The harness may not import the registries, so their names are listed here. A test compares the lists with them.
  */
 import type { STANDARD_CHECKER_NAMES } from '../history/checker.ts';
+import type { SEARCH_NAMES } from '../history/external/run-traits.ts';
 
 // prettier-ignore
 export const FAULT_NAMES = [
@@ -15,7 +16,7 @@ export const FAULT_NAMES = [
 
 type FaultName = (typeof FAULT_NAMES)[number];
 
-export type StandardCheckerName = (typeof STANDARD_CHECKER_NAMES)[number];
+export type StandardCheckerName = (typeof STANDARD_CHECKER_NAMES | typeof SEARCH_NAMES)[number];
 
 /** The given name if it is known. Otherwise the known names, which the compiler then offers. */
 export type Among<Given extends string, Known extends string> = string extends Given

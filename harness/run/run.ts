@@ -17,7 +17,7 @@ import { randomInt } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import type { ClusterPlan, Runtime, Cluster } from '../cluster/cluster.ts';
 import type { History } from '../history/operation.ts';
-import { findRunTraits } from '../history/external/run-traits.ts';
+import type { Checker } from '../history/checker.ts';
 import { ownMark } from '../platform/owner.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { loadRunRepro } from './repro/run-repro.ts';
@@ -33,6 +33,7 @@ import {
   ALL_CHECKERS,
   CHECK_LIMIT_MS,
   type CheckRequest,
+  asJson,
   checkRun,
   unfinishedResult,
   downgradeExpectedErrors,
@@ -53,7 +54,7 @@ import { findKind } from './kind.ts';
 import { RunLog } from './run-log.ts';
 import { startCluster } from './start.ts';
 import type { Workload } from './target.ts';
-import type { RunToCheck } from './testbed.ts';
+import { checkHere } from './testbed.ts';
 import type { TraceWriter } from './trace-writer.ts';
 import { formatSchedule } from './faults/schedule-file.ts';
 import { buildResults } from './checks/verdicts.ts';
@@ -75,8 +76,8 @@ export interface TestRequest extends Omit<RunSetup, 'workload'> {
   readonly standardModule: string;
   readonly reporters: readonly Reporter[];
   readonly trace?: Pick<TraceWriter, 'begin' | 'close'> | undefined;
-  /** Checks a complete run in place of the checkers' own process. */
-  readonly checkHere?: (run: RunToCheck) => Promise<readonly CheckResult[]>;
+  /** The run's checkers, if they are known not to hang on it. If it is complete, they need no process of their own. */
+  readonly provenCheckers?: readonly Checker[] | undefined;
 }
 
 /** A run whose cluster has started. */
@@ -90,6 +91,8 @@ export interface StartedRun extends TestRequest {
 export interface Driver {
   readonly needs?: Pick<ClusterPlan, 'tracesOrigins'>;
   drive(run: StartedRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome>;
+  /** Present if only these checkers judge the run. They are quick, so they also judge an interrupted run. */
+  readonly checkers?: readonly Checker[];
   /** Present if a failure needs no shrinking for its `repro.json`. */
   writeRepro?(directory: string, plan: RunRecord['plan'], history: History): void;
 }
@@ -151,10 +154,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   log.phase(`checking ${packed.length} entries of history`, 'routine');
   for (const note of recorded.notes) log.phase(note, 'routine');
   const explained = downgradeExpectedErrors(logs, faults, recorded.problems);
-  const found =
-    request.checkHere !== undefined && startedMs !== undefined && gaps.length === 0
-      ? await request.checkHere({ plan, history: packed.operations, logs: explained, faults, startedMs })
-      : await check(request, { history: packed, logs: explained, faults, startedMs, watched, gaps });
+  const found = await check(request, { history: packed, logs: explained, faults, startedMs, watched, gaps });
   // Only now, so that this process and the checkers' do not hold all entries at the same time.
   const history = packed.operations;
   releaseMemory(history);
@@ -297,20 +297,26 @@ function familiesThatRemoveNodes({ plan, families = [] }: TestRequest): NemesisP
   return removing.map((family) => ({ family, kinds: Object.keys(family.kinds) }));
 }
 
-/** Every check's result. An interrupted run is not checked, unless a search has done that work already. */
+/** Every check's result. */
 async function check(
-  { plan, targetModule, workload, standardModule, signal }: TestRequest,
-  recorded: Pick<CheckRequest, 'history' | 'logs' | 'faults' | 'startedMs' | 'watched' | 'gaps'>,
+  { plan, target, targetModule, driver, provenCheckers, standardModule, signal }: TestRequest,
+  recorded: Pick<CheckRequest, 'logs' | 'faults' | 'startedMs' | 'watched'> & {
+    history: PackedHistory;
+    gaps: Gap[];
+  },
 ): Promise<readonly CheckResult[]> {
-  const only = findRunTraits(plan).search?.checkers;
-  if (signal.aborted && only === undefined) {
+  const isComplete = recorded.startedMs !== undefined && recorded.gaps.length === 0;
+  const checkers = driver?.checkers ?? (isComplete ? provenCheckers : undefined);
+  if (checkers !== undefined) {
+    const run = { ...recorded, plan, history: recorded.history.operations };
+    return (await checkHere(run, target, checkers, CHECK_LIMIT_MS)).map(asJson);
+  }
+  if (signal.aborted) {
     const why = 'the run was interrupted; `splitbrain check` can check what was recorded';
     return [unfinishedResult(ALL_CHECKERS, why, 0)];
   }
-  const timeoutMs = plan.checkLimitMs ?? CHECK_LIMIT_MS;
-  const { variant, known } = plan;
-  const request = { targetModule, variant, workload: workload?.name ?? plan.workload, only };
-  return checkRun({ ...request, ...recorded, standardModule, known, timeoutMs }, signal);
+  const { variant, workload, known, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = plan;
+  return checkRun({ ...recorded, targetModule, standardModule, variant, workload, known, timeoutMs }, signal);
 }
 
 /** Writes results and reports. Returns the record with a problem for each file that could not be written. */

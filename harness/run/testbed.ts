@@ -10,14 +10,13 @@ import { simRuntime } from '../simulator/runtime.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
 import { type Kind, findKind } from './kind.ts';
-import { findWorkload, loadTarget, requireClaims } from './load-target.ts';
+import { loadTarget, requireClaims } from './load-target.ts';
 import { collectCheckers, pickTargetContext } from './checks/checkers.ts';
 import { type Target, type Workload, findSystem } from './target.ts';
 import type { History } from '../history/operation.ts';
 import type { RunRecord } from '../store/reporter.ts';
 import type { CheckResult } from '../store/results.ts';
-import type { DriveOutcome } from './drive/request.ts';
-import { filterApplicable, runChecker } from './checks/check-run.ts';
+import { type CheckRequest, filterApplicable, runChecker } from './checks/check-run.ts';
 import { checkPastKnown } from './checks/known-failures.ts';
 
 /** URLs of the modules that make up a testbed. */
@@ -76,18 +75,17 @@ export function listCheckers(testbed: Testbed, workload: Workload): readonly Che
   return collectCheckers(testbed.target, workload, testbed.standardCheckers);
 }
 
-export type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
-  Pick<DriveOutcome, 'faults' | 'startedMs' | 'watched'>;
+type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
+  Pick<CheckRequest, 'faults' | 'startedMs' | 'watched'>;
 
-/** Runs all checkers in this thread. The time limit is for each, and the logs' expected errors must be downgraded. */
+/** Runs checkers in this thread. The time limit is for each, and the logs' expected errors must be downgraded. */
 export async function checkHere(
-  run: RunToCheck,
-  testbed: Testbed,
+  { plan, history, logs, faults, startedMs, watched }: RunToCheck,
+  target: Target,
+  checkers: readonly Checker[],
   timeoutMs: number,
 ): Promise<CheckResult[]> {
-  const { plan, history, logs, faults, startedMs, watched } = run;
-  const checkers = listCheckers(testbed, findWorkload(testbed.target, plan.workload));
-  const context = { logs, startedMs, watched, timeoutMs, ...pickTargetContext(testbed.target, plan.variant) };
+  const context = { logs, startedMs, watched, timeoutMs, ...pickTargetContext(target, plan.variant) };
   const checks: CheckResult[] = [];
   for (const checker of filterApplicable(checkers, history, logs, watched)) {
     const check = (entries: History): Promise<CheckResult> => runChecker(checker, entries, context);

@@ -18,9 +18,8 @@ import { createRun, runTest, type NewRun, type Driver } from './run.ts';
 import { listScheduledFamilies } from './faults/schedule.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
-import { type Testbed, checkHere, findSimRuntime } from './testbed.ts';
+import { type Testbed, findSimRuntime, listCheckers } from './testbed.ts';
 import { toTestPlan, type RequestedFaults, type Scenario } from './repro/scenario.ts';
-import { CHECK_LIMIT_MS, asJson } from './checks/check-run.ts';
 import { TraceWriter } from './trace-writer.ts';
 import { defined } from '../base/json.ts';
 import { version as ownVersion } from '../base/version.ts';
@@ -71,14 +70,14 @@ export async function writeRun(
   const trace = options.trace === true ? new TraceWriter(join(directory, RUN_FILES.trace)) : undefined;
   const { faults: schedule, operations, final } = scenario;
   const plan = buildStoredPlan(scenario, testbed, options, run, runtime.name);
+  const { hasClients } = findRunTraits(scenario);
+  const workload = hasClients ? findWorkload(testbed.target, scenario.workload) : undefined;
   const record = await runTest({
     plan,
     directory,
     target: testbed.target,
     targetModule: testbed.modules.targetModule,
-    workload: findRunTraits(scenario).hasClients
-      ? findWorkload(testbed.target, scenario.workload)
-      : undefined,
+    workload,
     runtime: trace === undefined ? runtime : withTracing(runtime, trace),
     // Includes requested families that have no fault in the schedule, because they decide which claims are made.
     nemesis: listScheduledFamilies(schedule, testbed.families, familiesIn(plan.nemesis)),
@@ -93,9 +92,7 @@ export async function writeRun(
     operations,
     trace,
     driver: options.driver,
-    ...(options.wasChecked && {
-      checkHere: async (recorded) => (await checkHere(recorded, testbed, CHECK_LIMIT_MS)).map(asJson),
-    }),
+    provenCheckers: workload && options.wasChecked ? listCheckers(testbed, workload) : undefined,
   });
   return { directory, record };
 }

@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import ts from 'typescript';
 import { ROOT } from '../support/e2e/cli.ts';
 
-const FEATURE = /\/races\/|^(checkers\/standard|harness\/history\/external)\/races\.ts$/;
+const FEATURE = /\/races\//;
 
 const TABLES = [
-  'checkers/standard/index.ts',
   'harness/cli/commands.ts',
+  'harness/history/external/races.ts',
   'harness/history/external/run-traits.ts',
   'harness/plan/options.ts',
   'harness/store/shapes.ts',

@@ -28,7 +28,7 @@ import { type TestPlan, formatProblem } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
-import { checkHere, findSimRuntime, type Testbed } from '../../run/testbed.ts';
+import { checkHere, findSimRuntime, listCheckers, type Testbed } from '../../run/testbed.ts';
 import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
 
 export interface SimulatedRun extends DriveOutcome {
@@ -170,7 +170,8 @@ export interface Judgement extends Omit<RunJudgement, 'problems'> {
 /** Checks a run as `splitbrain test` does. The time limit is for each checker. */
 export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
   const logs = downgradeExpectedErrors(run.logs, run.faults);
-  const checks = await checkHere({ ...run, logs }, testbed, timeoutMs);
+  const checkers = listCheckers(testbed, findWorkload(testbed.target, run.plan.workload));
+  const checks = await checkHere({ ...run, logs }, testbed.target, checkers, timeoutMs);
   const plan = { ...run.plan, final: run.scenario.final };
   const judged = judgeRun({ ...run, plan, target: testbed.target, checks });
   return { ...judged, problems: judged.problems.map(formatProblem) };

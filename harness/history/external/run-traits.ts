@@ -40,8 +40,6 @@ export interface RunTraits {
   readonly isExhaustive: boolean;
   /** Present if the run is a search that reports its own findings. Each of them is a failure by itself. */
   readonly search?: {
-    /** The standard checkers that judge the run. No other checker does. */
-    readonly checkers: readonly string[];
     /** The start of the run's summary, the doubt without a report, and what a repro contains. */
     readonly words: Readonly<Record<'passed' | 'failed' | 'noReport' | 'repro', string>>;
     readonly describeSettings: (plan: RunKindSettings) => { facts: string[]; budgetMs: number };
@@ -58,8 +56,6 @@ const RACE_SEARCH: RunTraits = {
   hasClients: false,
   isExhaustive: true,
   search: {
-    // The others judge the operations of clients, or take the errors that a search provokes for findings.
-    checkers: [RACES, 'startup'],
     words: {
       passed: 'The search found no race',
       failed: 'The search found a bug',

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { startup } from '../../../checkers/standard/startup.ts';
 import { attempt } from '../../base/attempt.ts';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { type Json, defined } from '../../base/json.ts';
@@ -26,6 +27,7 @@ import { createEmptyOutcome, type DriveOutcome } from '../../run/drive/request.t
 import type { Driver, StartedRun } from '../../run/run.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
+import { races } from './checker.ts';
 import { findUnchanged, writeRaceRepro } from './repro.ts';
 import { listDataInvariants } from '../../run/target.ts';
 import { findServiceUse } from '../../run/application/background.ts';
@@ -41,6 +43,8 @@ export function createRaceDriver(begunMs = performance.now()): Driver {
   return {
     needs: { tracesOrigins: true },
     drive: (run, cluster, recorder) => driveRaces(run, cluster, recorder, begunMs),
+    // The other checkers judge the operations of clients, or take the errors that a search provokes for findings.
+    checkers: [races, startup],
     writeRepro: writeRaceRepro,
   };
 }

@@ -35,8 +35,6 @@ export interface CheckRequest {
   readonly targetModule: string;
   readonly variant?: string | undefined;
   readonly workload: string;
-  /** For a run without clients: the standard checkers that judge it. `workload` is then not looked up. */
-  readonly only?: readonly string[] | undefined;
   /** URL of a module that exports `standardCheckers`, which run with every workload. */
   readonly standardModule: string;
   readonly history: History | PackedHistory;

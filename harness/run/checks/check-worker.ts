@@ -19,7 +19,7 @@ import type { CheckResult } from '../../store/results.ts';
 interface LoadedRun extends Omit<CheckRequest, 'workload'> {
   readonly history: History;
   readonly target: Target;
-  readonly workload: Workload | undefined;
+  readonly workload: Workload;
   readonly deadline: number;
 }
 
@@ -54,14 +54,11 @@ async function checkAll({ request: serialized, first, timeoutMs }: CheckWork): P
   const history = unpack(readBlocks(blockSizes), entryCount);
   const deadline = performance.now() + timeoutMs;
   const target = await loadTarget(request.targetModule);
-  const workload = request.only === undefined ? findWorkload(target, request.workload) : undefined;
+  const workload = findWorkload(target, request.workload);
   const { standardCheckers } = (await import(request.standardModule)) as {
     standardCheckers: readonly Checker[];
   };
-  const checkers =
-    workload === undefined
-      ? standardCheckers.filter(({ name }) => request.only?.includes(name))
-      : collectCheckers(target, workload, standardCheckers);
+  const checkers = collectCheckers(target, workload, standardCheckers);
   post({ kind: 'plan', checkers: checkers.map(({ name }) => name) });
   // Node.js writes its cache when it exits, but this process is killed.
   flushCompileCache();
@@ -128,7 +125,7 @@ async function check(checker: Checker, work: LoadedRun): Promise<CheckResult> {
   );
   if (result.valid === 'unknown' || (!result.valid && isPrefixClosed(checker))) return result;
   if (read.size > 0) return markUnknown(result, "the nodes' logs are incomplete");
-  const lacksFinal = gaps.includes('history') && workload?.finalGenerator !== undefined;
+  const lacksFinal = gaps.includes('history') && workload.finalGenerator !== undefined;
   return lacksFinal && !result.valid
     ? markUnknown(result, "the workload's final operations are missing")
     : result;

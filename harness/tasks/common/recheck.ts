@@ -5,7 +5,7 @@
 import { fatalStack } from '../../history/failure-name.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
-import { findRunTraits } from '../../history/external/run-traits.ts';
+import { checkHere } from '../../run/testbed.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { leadLines } from '../../history/checker.ts';
 import {
@@ -31,6 +31,7 @@ import { readFacts } from '../../store/shapes.ts';
 import { targets } from '../../stock/registry.ts';
 import { stockTestbed } from '../../stock/testbed.ts';
 import { withSystemKeys } from '../../../reports/system-keys.ts';
+import { findRunKind } from './run-kinds.ts';
 
 export interface Rechecked extends Pick<Judgement, 'valid' | 'checks' | 'claims'> {
   readonly directory: string;
@@ -92,26 +93,26 @@ function addNote(run: LoadedRun, note: string): LoadedRun {
 
 async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Evidence> {
   const { plan, history, logs } = run;
-  const { faults, stopped, harnessProblems: problems, gaps = [] } = run.results;
+  const { faults, stopped, startedMs, watched, harnessProblems: problems, gaps = [] } = run.results;
   const targetModule = withParam(targetModuleOf(locateTarget(plan, run.directory), targets), plan.param);
   const target = await loadTarget(targetModule);
-  const { hasClients, search } = findRunTraits(plan);
-  const found = await checkRun({
-    ...stockTestbed(target, targetModule).modules,
-    variant: plan.variant,
-    workload: hasClients ? findWorkload(target, plan.workload).name : plan.workload,
-    only: search?.checkers,
-    history,
-    logs: downgradeExpectedErrors(logs, faults, problems),
-    faults,
-    known: plan.known,
-    startedMs: run.results.startedMs,
-    watched: run.results.watched,
-    gaps: areLogsComplete(logs) ? gaps : [...gaps, 'logs'],
-    timeoutMs,
-  });
+  const explained = downgradeExpectedErrors(logs, faults, problems);
+  const recorded = { history, logs: explained, faults, startedMs, watched };
+  const { checkers } = findRunKind(plan).createDriver();
+  const found =
+    checkers === undefined
+      ? await checkRun({
+          ...recorded,
+          ...stockTestbed(target, targetModule).modules,
+          variant: plan.variant,
+          workload: findWorkload(target, plan.workload).name,
+          known: plan.known,
+          gaps: areLogsComplete(logs) ? gaps : [...gaps, 'logs'],
+          timeoutMs,
+        })
+      : await checkHere({ ...recorded, plan }, target, checkers, timeoutMs);
   const placed = await addCodeLocations([...fatalChecks(run), ...found], { plan, target, targetModule });
-  const checks = await addStatements(placed, run.directory, { history, startedMs: run.results.startedMs });
+  const checks = await addStatements(placed, run.directory, { history, startedMs });
   return { plan, target, history, logs, checks, faults, stopped, problems };
 }
 

@@ -231,17 +231,7 @@ describe('standard checkers', () => {
   it('should have names of their own', () => {
     assert.deepEqual(
       standardCheckers.map(({ name }) => name),
-      [
-        'assertions',
-        'uncaught',
-        'invariants',
-        'stats',
-        'errors',
-        'log-patterns',
-        'recovery',
-        'startup',
-        'races',
-      ],
+      ['assertions', 'uncaught', 'invariants', 'stats', 'errors', 'log-patterns', 'recovery', 'startup'],
     );
   });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { races } from '../../../../checkers/standard/races.ts';
-import { requireEvidence } from '../../../../harness/history/examined.ts';
-import { namedFailures } from '../../../../harness/store/results.ts';
+import { races } from '../../../../../harness/races/kind/checker.ts';
+import { requireEvidence } from '../../../../../harness/history/examined.ts';
+import { namedFailures } from '../../../../../harness/store/results.ts';
 
 const PAIRS = [
   { requests: ['pay', 'pay'], state: 'passed', schedules: 3 },

@@ -2,9 +2,9 @@
  * The verdict of `splitbrain races`. The search has compared the data already, and has left its report in the history.
  * A finding fails the run. Otherwise, the run passes only if the search has tried something, and nothing is unknown.
  */
-import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
-import type { Checker, Problem, Verdict } from '../../harness/history/checker.ts';
-import { SERVICES, type ServiceUse, backgroundEntries } from '../../harness/history/external/background.ts';
+import { capitalized, formatCount, plural } from '../../base/words.ts';
+import type { Checker, Problem, Verdict } from '../../history/checker.ts';
+import { SERVICES, type ServiceUse, backgroundEntries } from '../../history/external/background.ts';
 import {
   type Race,
   type RaceEntry,
@@ -15,9 +15,9 @@ import {
   listExcused,
   listFurtherFaults,
   RACES,
-} from '../../harness/history/external/races.ts';
-import { formatName } from '../../harness/history/findings/key.ts';
-import type { History } from '../../harness/history/operation.ts';
+} from '../../history/external/races.ts';
+import { formatName } from '../../history/findings/key.ts';
+import type { History } from '../../history/operation.ts';
 
 const withFullStop = (sentence: string): string => sentence.replace(/(?<![.!?])$/, '.');
 
