@@ -2,7 +2,6 @@
  * Groups calls that must be left out together when a failing history is made smaller. Calls belong together if they
  * concern the same value, as the model declares (`Model.concerns`, or `Model.cell`).
  */
-import { addTo } from '../../../harness/base/collections.ts';
 import { canonical, type Json } from '../../../harness/base/json.ts';
 import { guarded } from '../../models/guard.ts';
 import type { Calls } from '../calls.ts';
@@ -14,7 +13,6 @@ const NONE = 'none';
 
 export class Clusters {
   readonly #machine: StateMachine;
-  readonly #calls: readonly number[];
   readonly #classes: Int32Array;
   /** `#values` has the first value of each class. `#parents` is a union-find forest of the values. */
   readonly #values = new Map<number, string>();
@@ -22,7 +20,6 @@ export class Clusters {
 
   constructor(all: Calls, machine: StateMachine, calls: readonly number[]) {
     this.#machine = machine;
-    this.#calls = calls;
     this.#classes = machine.classesOf(all);
     calls.forEach((call) => {
       if (this.#values.has(this.#classes[call])) return;
@@ -41,23 +38,6 @@ export class Clusters {
   /** Whether the call names no value, as a removal without an answer does. It may have affected any value. */
   isBlank(call: number): boolean {
     return this.#values.get(this.#classes[call]) === NONE;
-  }
-
-  /** The clusters as lists of calls, without the clusters that cannot be left out. */
-  groups(): number[][] {
-    const groups = new Map<string, number[]>();
-    for (const call of this.#calls) {
-      const name = this.of(call);
-      addTo(groups, name, call);
-    }
-    for (const element of this.#initialElements()) groups.delete(this.#find(element));
-    return [...groups.values()];
-  }
-
-  /** Elements of the initial state. They exist without an insertion, so their removals cannot be left out. */
-  #initialElements(): string[] {
-    const { initialValue } = this.#machine;
-    return Array.isArray(initialValue) ? (initialValue as Json[]).map(canonical) : [];
   }
 
   #concerns(all: Calls, call: number): readonly Json[] | undefined {

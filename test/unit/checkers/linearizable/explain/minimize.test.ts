@@ -20,9 +20,10 @@ function recorded(entries: readonly Entry[], model: Model, init?: Json) {
 
 const all = (calls: Calls): number[] => Array.from({ length: calls.length }, (_, call) => call);
 
-function groups(entries: readonly Entry[], model: Model, init?: Json): number[][] {
-  const { calls, machine } = recorded(entries, model, init);
-  return new Clusters(calls, machine, all(calls)).groups();
+function groups(entries: readonly Entry[], model: Model): number[][] {
+  const { calls, machine } = recorded(entries, model);
+  const clusters = new Clusters(calls, machine, all(calls));
+  return [...Map.groupBy(all(calls), (call) => clusters.of(call)).values()];
 }
 
 const enqueue = (value: Json): Entry[] => alone(0, 'enqueue', value);
@@ -40,8 +41,6 @@ describe('Clusters', () => {
       ...dequeue({ a: 1 }),
     ];
     assert.deepEqual(groups(entries, queue), [[0, 2], [1, 4], [3]]);
-    // Elements of the initial state cannot be left out.
-    assert.deepEqual(groups(entries, queue, [1]), [[1, 4], [3]]);
   });
 
   it('should join the values that one call connects', () => {
