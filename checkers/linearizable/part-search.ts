@@ -41,7 +41,6 @@ export interface PartOutcome extends Explanation {
   readonly configurations: number;
   /** Number of completed calls whose results could have shown a violation. 0 if there is no verdict. */
   readonly judged: number;
-  readonly tookMs: number;
 }
 
 /** Limits for the verdict in one time slice. The explanation may continue until the deadline. */
@@ -69,7 +68,6 @@ export function searchPart(
   remainingMs: SearchLimits['remainingMs'],
   slice: TimeSlice = { steps: Infinity, remainingMs },
 ): PartOutcome {
-  const begun = performance.now();
   try {
     const started = modelOfPart({ model: whole, init: settings.init }, { key, calls });
     const check = new PartCheck(calls, started, settings, remainingMs);
@@ -77,10 +75,10 @@ export function searchPart(
     const sample = getOrInsert(samples, settings, () => new Sample());
     const judged =
       outcome.valid === 'unknown' ? 0 : countObserving(started.model, started.init, calls, sample);
-    return { ...outcome, judged, tookMs: performance.now() - begun };
+    return { ...outcome, judged };
   } catch (error) {
     if (!(error instanceof ModelError)) throw error;
-    return { ...emptyOutcome(error.message), tookMs: performance.now() - begun };
+    return emptyOutcome(error.message);
   }
 }
 
@@ -97,7 +95,6 @@ const BLANK: PartOutcome = {
   limit: undefined,
   configurations: 0,
   judged: 0,
-  tookMs: 0,
 };
 
 class PartCheck {

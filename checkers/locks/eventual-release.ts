@@ -43,8 +43,6 @@ interface Streak {
 /** The attempts to get one lock. */
 interface Attempts {
   readonly longest: Streak | undefined;
-  /** The last streak, if it did not end with a success. */
-  readonly last: Streak | undefined;
   readonly granted: number;
 }
 
@@ -71,7 +69,7 @@ function attemptsOf(acquires: readonly Call[], end: number): Attempts {
     granted++;
     streak = undefined;
   }
-  return { longest, last: streak, granted };
+  return { longest, granted };
 }
 
 function callsAfterFaults(history: History): Call[] {
