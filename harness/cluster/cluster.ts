@@ -80,6 +80,12 @@ export type Ability =
   /** Nodes that start later, and disks that can be wiped. */
   | 'spares';
 
+/** The faults of the links between nodes. */
+// prettier-ignore
+export const LINK_ABILITIES: readonly Ability[] = [
+  'cut', 'reset', 'half-open', 'delay', 'rate', 'loss', 'duplicate', 'reorder', 'corrupt', 'slow-close', 'names',
+];
+
 /** How a runtime provides an ability. */
 export interface Way {
   /** `native`: by the same mechanism as in production, or by the simulator. `emulated`: by splitbrain's code. */

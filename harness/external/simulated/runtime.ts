@@ -1,9 +1,15 @@
 /** The runtime `sim` of an external system: ordinary Node programs, and an application's real PostgreSQL and Redis. */
 import { UsageError } from '../../base/errors.ts';
 import { importUserModule } from '../../base/loading/loader.ts';
-import { type Ability, type ClusterPlan, type Runtime, native } from '../../cluster/cluster.ts';
+import {
+  type Ability,
+  type ClusterPlan,
+  type Runtime,
+  LINK_ABILITIES,
+  native,
+} from '../../cluster/cluster.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
-import { LINK_ABILITIES, Simulation, testSimulator } from '../../simulator/application/simulation.ts';
+import { Simulation, testSimulator } from '../../simulator/application/simulation.ts';
 import { BAD_LOSS, SIM_ABILITIES, type SimulatedCluster } from '../../simulator/cluster.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import type { World } from '../../simulator/world.ts';

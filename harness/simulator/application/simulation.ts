@@ -9,7 +9,7 @@ import { HarnessError } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { asPromise, within } from '../../base/settle.ts';
 import type { ClusterTime } from '../../base/time.ts';
-import type { Ability, ClusterPlan, Parts } from '../../cluster/cluster.ts';
+import type { ClusterPlan, Parts } from '../../cluster/cluster.ts';
 import { HeardProbes, numberNonces, tallyProbes } from '../../node/network/heard-probes.ts';
 import type { NodeId } from '../../node/program.ts';
 import { installBuiltins } from '../builtins/install.ts';
@@ -28,12 +28,6 @@ import { Routes } from './routes.ts';
 import { HARNESS, SimTcp } from './tcp.ts';
 
 const SELF_TEST_MS = 500;
-
-/** The faults of links that reach the traffic of ordinary programs. */
-// prettier-ignore
-export const LINK_ABILITIES: readonly Ability[] = [
-  'cut', 'reset', 'half-open', 'delay', 'rate', 'loss', 'duplicate', 'reorder', 'corrupt', 'slow-close', 'names',
-];
 
 export class Simulation {
   readonly world: World;
