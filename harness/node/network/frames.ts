@@ -156,16 +156,6 @@ export class FrameSplitter {
   }
 }
 
-/** Decodes the frames of one connection. Its bytes arrive in pieces of any size. */
-export class FrameDecoder {
-  readonly #splitter = new FrameSplitter();
-
-  /** The frames that this piece completes. Throws an Error for a malformed frame; the connection is then unusable. */
-  push(chunk: Buffer): Frame[] {
-    return framesIn(this.#splitter.push(chunk)).map(decodeFrame);
-  }
-}
-
 /** Separates joined frames. */
 export function framesIn(bytes: Buffer): Buffer[] {
   const frames: Buffer[] = [];

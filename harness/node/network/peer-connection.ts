@@ -8,7 +8,7 @@ import { performance } from 'node:perf_hooks';
 import { isJsonObject } from '../../base/json.ts';
 import type { Address } from '../config.ts';
 import type { ConnectionEnd } from './connections.ts';
-import { FRAME, FrameDecoder } from './frames.ts';
+import { decodeFrame, FRAME, framesIn, FrameSplitter } from './frames.ts';
 
 /** Timeout for opening a connection, in milliseconds. */
 const CONNECT_MS_MAX = 500;
@@ -34,7 +34,7 @@ export interface ConnectionEvents {
 export class PeerConnection {
   readonly #socket: Socket;
   readonly #events: ConnectionEvents;
-  readonly #decoder = new FrameDecoder();
+  readonly #splitter = new FrameSplitter();
   #end: ConnectionEnd = 'unreachable';
   #established = false;
   #patienceMs: number;
@@ -115,7 +115,8 @@ export class PeerConnection {
 
   #lastAcknowledged(chunk: Buffer): number {
     try {
-      const body = this.#decoder.push(chunk).findLast(({ kind }) => kind === FRAME.ack)?.body;
+      const frames = framesIn(this.#splitter.push(chunk)).map(decodeFrame);
+      const body = frames.findLast(({ kind }) => kind === FRAME.ack)?.body;
       return isJsonObject(body) && typeof body['bytes'] === 'number' ? body['bytes'] : 0;
     } catch {
       // The process at this address is not one of our nodes.

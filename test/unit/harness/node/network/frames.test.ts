@@ -12,7 +12,8 @@ import {
   encodeFrame,
   FRAME,
   FRAME_BYTES_MAX,
-  FrameDecoder,
+  framesIn,
+  FrameSplitter,
 } from '../../../../../harness/node/network/frames.ts';
 
 /** Cuts bytes into pieces of these sizes, modulo the remaining length. */
@@ -33,8 +34,10 @@ describe('frames', () => {
       fc.property(bodies, fc.array(fc.integer({ min: 1, max: 40 })), (messages, sizes) => {
         const sent = messages.map((message) => JSON.parse(JSON.stringify(message)) as Json);
         const bytes = Buffer.concat(sent.map((body) => encodeFrame(FRAME.message, body)));
-        const decoder = new FrameDecoder();
-        const received = cut(bytes, sizes).flatMap((piece) => decoder.push(piece));
+        const splitter = new FrameSplitter();
+        const received = cut(bytes, sizes).flatMap((piece) =>
+          framesIn(splitter.push(piece)).map(decodeFrame),
+        );
         assert.deepEqual(
           received,
           sent.map((body) => ({ kind: FRAME.message, body })),
@@ -51,7 +54,7 @@ describe('frames', () => {
   it('should refuse a length that no node sends before its bytes arrive', () => {
     const header = Buffer.alloc(4);
     header.writeUInt32BE(FRAME_BYTES_MAX + 1);
-    assert.throws(() => new FrameDecoder().push(header), /claims 16777217 bytes/);
+    assert.throws(() => new FrameSplitter().push(header), /claims 16777217 bytes/);
   });
 
   it('should detect any single damaged bit behind the checksum', () => {
@@ -69,13 +72,13 @@ describe('frames', () => {
       }),
     );
     frame.writeUInt8(FRAME.probe, 8);
-    assert.throws(() => new FrameDecoder().push(frame), DamagedFrame, 'the kind is checked as well');
+    assert.throws(() => decodeFrame(frame), DamagedFrame, 'the kind is checked as well');
   });
 
   it('should refuse what is not JSON', () => {
     const body = Buffer.from('{b"');
     const frame = Buffer.concat([encodeFrame(FRAME.message, 'b').subarray(0, 9), body]);
     frame.writeUInt32BE(crc32(frame.subarray(8)), 4);
-    assert.throws(() => new FrameDecoder().push(frame), SyntaxError);
+    assert.throws(() => decodeFrame(frame), SyntaxError);
   });
 });

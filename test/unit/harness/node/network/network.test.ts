@@ -9,7 +9,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { portsOfTests } from '../../test-ports.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
-import { encodeFrame, FRAME, FrameDecoder } from '../../../../../harness/node/network/frames.ts';
+import {
+  decodeFrame,
+  encodeFrame,
+  FRAME,
+  framesIn,
+  FrameSplitter,
+} from '../../../../../harness/node/network/frames.ts';
 import { createLog } from '../../../../../harness/node/log.ts';
 import { startNetwork, type PeerNetwork } from '../../../../../harness/node/network/network.ts';
 import { QUEUE_MAX } from '../../../../../harness/node/network/peer-link.ts';
@@ -127,10 +133,11 @@ describe('peer network', () => {
   it('should acknowledge a hello at once, and all that follows with few answers', async () => {
     const atB = inbox(await start('b'));
     const sender = connect({ port: ports.b, host: '127.0.0.1', noDelay: true });
-    const decoder = new FrameDecoder();
+    const splitter = new FrameSplitter();
     const acknowledged: number[] = [];
     sender.on('data', (chunk) => {
-      for (const { body } of decoder.push(chunk)) acknowledged.push((body as { bytes: number }).bytes);
+      for (const { body } of framesIn(splitter.push(chunk)).map(decodeFrame))
+        acknowledged.push((body as { bytes: number }).bytes);
     });
     const hello = encodeFrame(FRAME.hello, { from: 'a', to: 'b' });
     sender.write(hello);
