@@ -1,13 +1,12 @@
 /**
- * Clocks and timers of a real node. The wall clock is the system's, so skewing the system's clock also skews this
- * one. Durations and timers use the monotonic clock and stay correct.
+ * Clocks of a real node. The wall clock is the system's, so skewing the system's clock also skews this one. Durations
+ * and timers use the monotonic clock and stay correct.
  *
  * The node itself adds drift and strobe to its wall clock. `libfaketime` could change the rate of the system's clock,
  * but then it would also change the timeouts of epoll, and with them every timer.
  */
 import { performance } from 'node:perf_hooks';
-import { startTimer } from '../base/time.ts';
-import type { NodeClock, NodeTimers } from './program.ts';
+import type { NodeClock } from './program.ts';
 import type { ClockSkew, ClockFault } from './fault-state.ts';
 
 export const realClock: NodeClock = {
@@ -32,9 +31,6 @@ export function aheadMs({ offsetMs = 0, driftMs = 0, strobe }: ClockSkew, forMs:
   const jumped = strobe !== undefined && Math.floor(forMs / strobe.everyMs) % 2 === 0 ? strobe.offsetMs : 0;
   return offsetMs + (driftMs * forMs) / 1000 + jumped;
 }
-
-/** Timers on the event loop. If `run` throws, the program has crashed, and main.ts ends the node. */
-export const realTimers: NodeTimers = { after: startTimer };
 
 /** CPU time in milliseconds, by default of this thread. */
 export function usedCpuMs({ user, system } = process.threadCpuUsage()): number {

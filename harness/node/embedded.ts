@@ -3,12 +3,13 @@
  * from this, with the means to inject faults. A user's program gets a node without them, which it can stop.
  */
 import { randomUUID } from 'node:crypto';
+import { startTimer } from '../base/time.ts';
 import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import { createRandom } from '../base/random.ts';
 import type { NodeAssertions } from './assertions.ts';
 import { openClientPort } from './client-port.ts';
-import { realClock, realTimers } from './clock.ts';
+import { realClock } from './clock.ts';
 import { parseAddress, type NodeConfig } from './config.ts';
 import { lockDirectory } from './directory-lock.ts';
 import { DiskGate } from './disk-gate.ts';
@@ -166,7 +167,7 @@ function stoppableTimers(beforeEvent: () => void): NodeTimers & { close(): void 
   return {
     after(ms, run) {
       if (isClosed) return () => undefined;
-      const clear = realTimers.after(ms, () => {
+      const clear = startTimer(ms, () => {
         pending.delete(clear);
         beforeEvent();
         run();

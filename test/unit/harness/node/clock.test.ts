@@ -1,6 +1,7 @@
 /** Real clocks and timers. */
 import assert from 'node:assert/strict';
-import { aheadMs, realClock, realTimers, skewedClock } from '../../../../harness/node/clock.ts';
+import { startTimer } from '../../../../harness/base/time.ts';
+import { aheadMs, realClock, skewedClock } from '../../../../harness/node/clock.ts';
 import type { ClockFault } from '../../../../harness/node/fault-state.ts';
 import { FakeClock } from '../../../support/clock.ts';
 
@@ -8,7 +9,7 @@ describe('real clock and timers', () => {
   it('should never fire early', async () => {
     for (const ms of [1, 2.5, 7, 10]) {
       const start = realClock.monotonic();
-      await new Promise<void>((resolve) => realTimers.after(ms, resolve));
+      await new Promise<void>((resolve) => startTimer(ms, resolve));
       const tookMs = realClock.monotonic() - start;
       assert.ok(tookMs >= ms, `${tookMs} ms is less than ${ms}`);
     }
@@ -16,16 +17,16 @@ describe('real clock and timers', () => {
 
   it('should not fire once cancelled, while another does', async () => {
     const fired: string[] = [];
-    const cancel = realTimers.after(5, () => fired.push('cancelled'));
+    const cancel = startTimer(5, () => fired.push('cancelled'));
     cancel();
-    await new Promise((resolve) => realTimers.after(20, () => resolve(fired.push('kept'))));
+    await new Promise((resolve) => startTimer(20, () => resolve(fired.push('kept'))));
     assert.deepEqual(fired, ['kept']);
   });
 
   it('should keep a timer longer than the system allows', async () => {
     using clock = new FakeClock();
     let fired = false;
-    realTimers.after(2 ** 33, () => (fired = true));
+    startTimer(2 ** 33, () => (fired = true));
     await clock.advance(2 ** 33 - 1);
     assert.equal(fired, false);
     await clock.advance(1);
