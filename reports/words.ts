@@ -29,19 +29,14 @@ export interface VerdictWords {
   readonly exitCode: number;
 }
 
+const VERDICTS: Readonly<Record<`${Validity}`, VerdictWords>> = {
+  true: { word: 'PASS', meaning: 'No claim that this run tested was violated.', exitCode: 0 },
+  false: { word: 'FAIL', meaning: 'The system under test behaved incorrectly.', exitCode: 1 },
+  unknown: { word: 'UNKNOWN', meaning: 'This run is inconclusive. It is not a pass.', exitCode: 2 },
+};
+
 export function verdictWords(valid: Validity): VerdictWords {
-  switch (valid) {
-    case true:
-      return { word: 'PASS', meaning: 'No claim that this run tested was violated.', exitCode: 0 };
-    case false:
-      return {
-        word: 'FAIL',
-        meaning: 'The system under test behaved incorrectly.',
-        exitCode: 1,
-      };
-    case 'unknown':
-      return { word: 'UNKNOWN', meaning: 'This run is inconclusive. It is not a pass.', exitCode: 2 };
-  }
+  return VERDICTS[`${valid}`];
 }
 
 /** `raft`, `etcd with batch=10`, `raft, variant local-reads (wrong on purpose)`. */

@@ -65,7 +65,7 @@ function chart(id: string, subject: string): Markup {
 function chartTable({ history, plan }: RunRecord): Markup {
   const completed = byCompletion(placeCalls(history, plan.concurrency));
   const end = (completed.ends.at(-1) ?? 0) + 1;
-  const rows = toBuckets(completed, 0, end, TABLE_ROWS).map(({ from, to, rates, latencies }) => {
+  const rows = toBuckets(completed, end, TABLE_ROWS).map(({ from, to, rates, latencies }) => {
     const cells = numberCells(
       ...OUTCOMES.map((outcome) => rates[outcome].toFixed(1)),
       ...(latencies?.map(formatNanos) ?? QUANTILES.map(() => '–')),

@@ -7,7 +7,7 @@ import { formatCount, spanWords } from '../../harness/base/words.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import { markup, section, tableHead, type Markup } from '../html/markup.ts';
 import { placeCalls } from '../html/page/calls.ts';
-import { QUANTILES, byCompletion, toBuckets } from '../html/page/stats.ts';
+import { QUANTILES, bucketOf, byCompletion } from '../html/page/stats.ts';
 import { buildStory } from '../story.ts';
 import { claimWords, claimsInOrder, faultsByFamily, outcomeWords } from '../words.ts';
 import { reportLink, serverLink, startedWords, type SuiteRun } from './runs.ts';
@@ -109,7 +109,7 @@ function latencyFacts({ history, plan }: RunRecord): Facts {
   const functions = new Set(Array.from({ length: calls.length }, (_, row) => fAt(row)));
   return [...functions].map((f) => {
     const completed = byCompletion(calls, (row) => fAt(row) === f);
-    const [{ latencies }] = toBuckets(completed, 0, end, 1);
+    const { latencies } = bucketOf(completed, 0, end);
     const name = (quantile: number): string => (quantile === 1 ? 'max' : `p${100 * quantile}`);
     return [
       f,

@@ -42,10 +42,10 @@ export function byCompletion(table: CallTable, isShown?: RowFilter): Completed {
   return { ends, latencies, outcomes };
 }
 
-export function toBuckets(completed: Completed, from: number, to: number, count: number): Bucket[] {
-  const length = (to - from) / count;
+export function toBuckets(completed: Completed, end: number, count: number): Bucket[] {
+  const length = end / count;
   return Array.from({ length: count }, (_, place) =>
-    bucketOf(completed, from + place * length, from + (place + 1) * length),
+    bucketOf(completed, place * length, (place + 1) * length),
   );
 }
 

@@ -110,7 +110,6 @@ canvas { display: block; width: 100%; margin: 6px 0; border-radius: 4px; touch-a
 .distribution .floor { stroke: var(--line); } .distribution .more { visibility: hidden; }
     .bar:hover .more, .bar:focus .more { visibility: visible; }
 .series-1 rect { fill: var(--ok); } .series-2 rect { fill: var(--fault); } .series-3 rect { fill: var(--info); }
-    .series-4 rect { fill: var(--muted); }
 .bar:focus { outline: none; } .bar:focus rect { stroke: var(--focus); stroke-width: 3; }
     .beside rect.whole { fill: var(--line); } .beside rect.part { fill: var(--bad); }
 ${extraRules}#readout { min-height: 24px; font-size: 14px; color: var(--muted); }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { placeCalls } from '../../../../../reports/html/page/calls.ts';
-import { byCompletion, toBuckets } from '../../../../../reports/html/page/stats.ts';
+import { bucketOf, byCompletion, toBuckets } from '../../../../../reports/html/page/stats.ts';
 import { faultRows } from '../../../../../reports/html/page/fault-rows.ts';
 import {
   formatMoment,
@@ -89,7 +89,7 @@ describe('statistics over time', () => {
   const completed = byCompletion(placeCalls(sampleRecord({ valid: true }).history, 10));
 
   it('should count every completion in exactly one bucket', () => {
-    const buckets = toBuckets(completed, 0, 31e9, 62);
+    const buckets = toBuckets(completed, 31e9, 62);
     const total = buckets.reduce((sum, { rates }) => sum + (rates.ok + rates.fail + rates.info) * 0.5, 0);
     assert.equal(Math.round(total), completed.ends.length);
   });
@@ -106,12 +106,12 @@ describe('statistics over time', () => {
         value: null,
       } as const,
     ]).flat();
-    const [bucket] = toBuckets(byCompletion(placeCalls(history, 100)), 0, 101, 1);
+    const [bucket] = toBuckets(byCompletion(placeCalls(history, 100)), 101, 1);
     assert.deepEqual(bucket?.latencies, [50, 95, 99, 99]);
   });
 
   it('should have no latency where nothing succeeded', () => {
-    assert.equal(toBuckets(completed, 100e9, 101e9, 1)[0]?.latencies, undefined);
+    assert.equal(bucketOf(completed, 100e9, 101e9).latencies, undefined);
   });
 });
 
