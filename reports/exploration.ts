@@ -24,8 +24,6 @@ import { listFailures } from './findings/failure-lines.ts';
 import { listFindings } from './findings/list-lines.ts';
 import { cut, describeLeaderChanges, targetWords } from './words.ts';
 
-export type { FoundFailure, SearchFinding };
-
 export interface ExplorationState {
   readonly runs: number;
   readonly simulatedMs: number;

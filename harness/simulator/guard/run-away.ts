@@ -29,9 +29,6 @@ import { exitNow } from '../../base/threads/exit-guard.ts';
 import { startThread } from '../../base/threads/thread.ts';
 
 export interface RunAway {
-  readonly node: string;
-  /** Simulated time. */
-  readonly atMs: number;
   /** One sentence, with the innermost line of the program. */
   readonly summary: string;
   /** The program's call stack, innermost first. */
@@ -131,8 +128,6 @@ function ended(stack: readonly PausedFrame[]): void {
   const where = `${own[0]?.function ?? ''} (${placeName(own[0])})`.trimStart();
   try {
     report({
-      node,
-      atMs,
       // Stored runs keep only this sentence, and history/failure-name.ts reads the frame from it.
       summary:
         `${node} is blocking the event loop: since ${formatDuration(atMs)} of simulated time it has been ` +

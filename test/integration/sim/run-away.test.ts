@@ -48,9 +48,8 @@ describe('simulator: a node whose code never returns', function () {
     const { code, stderr, messages } = await run('spin', 'message');
     assert.equal(code, 1);
     assert.equal(stderr, '');
-    const [{ node, atMs, stack }] = messages as [RunAway];
-    assert.equal(node, 'n2');
-    assert.ok(atMs > 1000 && atMs < 1100);
+    const [{ summary, stack }] = messages as [RunAway];
+    assert.match(summary, /^n2 is blocking the event loop: since 1\.[01] s of simulated time/);
     assert.match(stack[0] ?? '', /^spin \(/);
   });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Validity } from '../../../../harness/history/checker.ts';
 import type { RunResults } from '../../../../harness/store/results.ts';
-import type { ExplorationReport, FoundFailure } from '../../../../reports/exploration.ts';
+import type { ExplorationReport, FoundFailure } from '../../../../reports/index.ts';
 import { outcomeOfSearch, outcomeOfTest } from '../../../tools/mutants/outcome.ts';
 
 function found(kind: string, after: number): FoundFailure {
