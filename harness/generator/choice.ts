@@ -49,10 +49,7 @@ function pickWeighted(weights: readonly number[], random: Random): number {
  * @example mix(repeat(op('read')), repeat(op('write', 1)))
  */
 export function mix(...generators: readonly Generator[]): Generator {
-  return new Mix(
-    streams(generators),
-    generators.map(() => 1),
-  );
+  return weightedMix(...generators.map((generator) => [1, generator] as const));
 }
 
 /**

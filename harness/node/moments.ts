@@ -7,6 +7,7 @@
  * each compaction, and both deserve the same number of crashes. So the chance to die at a moment grows with the time
  * since the last moment of the same name. Each name then kills at the same rate, however often it comes.
  */
+import { attempt } from '../base/attempt.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import type { Ambush, MomentClass } from './fault-state.ts';
 import { typeOf } from './message-type.ts';
@@ -143,12 +144,8 @@ export class Moments {
   }
 
   #status(): Waiting['status'] {
-    try {
-      return this.#running && { ...this.#running.status() };
-    } catch {
-      // Programs expect this question only between two events. In the middle of one, their state may be incomplete.
-      return undefined;
-    }
+    // Programs expect this question only between two events. In the middle of one, their state may be incomplete.
+    return attempt(() => this.#running && { ...this.#running.status() });
   }
 }
 

@@ -1,5 +1,6 @@
 /** Makes a place in code from a frame of a stack. It includes the source, so that reports need no checkout. */
 import { readFileSync, statSync } from 'node:fs';
+import { attempt } from '../base/attempt.ts';
 import { hideInCode } from '../base/passwords.ts';
 import { fromHere } from '../base/shell.ts';
 import type { StackFrame } from '../base/stack.ts';
@@ -34,16 +35,11 @@ export function placeAt(
   };
 }
 
+/** Empty if the file has changed or cannot be read. File and line help without the source too. */
 function linesOf(file: string, startedMs: number): string[] {
-  try {
-    if (Math.floor(statSync(file).mtimeMs) > startedMs) return [];
-    return readFileSync(file, 'utf8')
-      .trimEnd()
-      .split(/\r\n|[\n\r\u2028\u2029]/);
-  } catch {
-    // File and line help without the source too.
-    return [];
-  }
+  const isUnchanged = (): boolean => Math.floor(statSync(file).mtimeMs) <= startedMs;
+  const text = attempt(() => (isUnchanged() ? readFileSync(file, 'utf8') : undefined));
+  return text?.trimEnd().split(/\r\n|[\n\r\u2028\u2029]/) ?? [];
 }
 
 /** For the code of an external system, which may hold its passwords. */
