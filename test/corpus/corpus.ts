@@ -38,7 +38,7 @@ export function rowsWithMore(folder: string): Record<string, string>[] {
 }
 
 /** Splits arguments like a shell. */
-function argumentsIn(line: string): string[] {
+export function argumentsIn(line: string): string[] {
   return [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? '');
 }
 
