@@ -25,6 +25,8 @@ import { type TrialPlan, type TrialRecord, TrialRunner } from './trial-runner.ts
 
 const EXIT_MS = 100;
 const LEAK_TRIES = 3;
+/** A key of the starting state may expire during a longer pause, and only an undo brings it back. */
+const PAUSE_MAX_MS = 250;
 /** A request's deadline is set a moment before it begins. */
 const TIMEOUT_SHARE = 0.9;
 
@@ -76,6 +78,7 @@ export class AppSession implements RunningApp {
   #entered: { state: StartingState; successes: readonly Success[]; violations: Violation[] } | undefined;
   /** Whether no request has run since the instances were restarted. */
   #isFresh = false;
+  #undoneMs = 0;
 
   private constructor(cluster: Cluster, log: ChangeLog, openedMs: number, options: SessionOptions) {
     const { system } = cluster;
@@ -128,8 +131,9 @@ export class AppSession implements RunningApp {
     return this.#entered.violations;
   }
 
-  undo(): Promise<void> {
-    return this.log.undo(this.#state.start);
+  async undo(): Promise<void> {
+    await this.log.undo(this.#state.start);
+    this.#undoneMs = performance.now();
   }
 
   /** Empties the memory of the instances. Inside tests, it can only end their transactions. */
@@ -188,6 +192,7 @@ export class AppSession implements RunningApp {
     const { start, source } = this.#state;
     this.#checkTime();
     if (precautions.restarts || requests.some((name) => data.needsRestart.has(name))) await this.restart();
+    if (performance.now() - this.#undoneMs > PAUSE_MAX_MS) await this.undo();
     this.#isFresh = false;
     const senders = requests.map((name) => this.#state.requests[name]);
     const runner = new TrialRunner(this, plan, senders, this.#planWatch(requests, plan, precautions));
