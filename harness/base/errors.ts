@@ -22,6 +22,13 @@ export class HarnessError extends Error {
   override readonly name = 'HarnessError';
 }
 
+/** For `catch`: turns an error of these classes into undefined, and rethrows any other. */
+export function ignoreErrors(...classes: readonly (new () => Error)[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!classes.some((ignored) => error instanceof ignored)) throw error;
+  };
+}
+
 /** Never throws, although a user's code can throw anything, such as an object without a prototype. */
 export function messageOf(error: unknown): string {
   try {
