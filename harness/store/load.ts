@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isAlive } from '../platform/owner.ts';
-import { UsageError } from '../base/errors.ts';
+import { UsageError, ignoreErrors } from '../base/errors.ts';
 import { readHistory, type ReadHistory } from '../history/formats/read.ts';
 import { HistorySource } from '../history/formats/source.ts';
 import { isJsonObject } from '../base/json.ts';
@@ -59,13 +59,8 @@ export async function loadShrunkRun(
   { diagnosis }: RunResults,
 ): Promise<Pick<RunRecord, 'shrunk'>> {
   if (diagnosis === undefined) return {};
-  try {
-    const shrunk = await loadRun(join(directory, RUN_FILES.shrunk));
-    return shrunk.complete ? { shrunk } : {};
-  } catch (error) {
-    if (error instanceof UsageError) return {};
-    throw error;
-  }
+  const shrunk = await loadRun(join(directory, RUN_FILES.shrunk)).catch(ignoreErrors(UsageError));
+  return shrunk?.complete === true ? { shrunk } : {};
 }
 
 /** Like `loadRun`, without history, logs and trace: cheap enough for every run of a store. */

@@ -4,7 +4,7 @@
  * after which at most one does.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import { UsageError } from '../../base/errors.ts';
+import { UsageError, ignoreErrors } from '../../base/errors.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -33,7 +33,8 @@ export async function findCertain(
   const createTrials = (isSlow: boolean): Trials =>
     new Trials(evaluator.width, async (kept, number) => {
       const future = { kept, number, isEndless, isSlow, wrongRead };
-      const outcome = await evaluator.evaluate(scenario, { future }).catch(ignoreUsageError);
+      // If trouble keeps the nodes from serving anything, the harness may blame the target. Such a run escapes.
+      const outcome = await evaluator.evaluate(scenario, { future }).catch(ignoreErrors(UsageError));
       return outcome?.symptoms?.kinds.some(isSame) === true;
     });
   const trials = createTrials(false);
@@ -61,11 +62,6 @@ export async function findCertain(
   // From some innocent event on, the remaining stalls are too short to outlast a fault. Longer ones still escape.
   if (hasOnlyStalls && !(await createTrials(true).isCertain(turn.number))) return undefined;
   return sighting && { ...sighting, futures: { drawn: FUTURES, before, after } };
-}
-
-/** If trouble keeps the nodes from serving anything, the harness may blame the target. Such a run escapes. */
-function ignoreUsageError(error: unknown): undefined {
-  if (!(error instanceof UsageError)) throw error;
 }
 
 /** Repeats the first `kept` events of the run, goes on with future `number`, and tells whether that run fails. */

@@ -2,7 +2,7 @@
  * Explains a simulated failure by experiment: shrinks it, tries it without each fault that is left, and finds the event
  * after which nearly all reruns fail. A step that the budget has no time for is left out, and nothing is guessed.
  */
-import { HarnessError } from '../../base/errors.ts';
+import { HarnessError, ignoreErrors } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { STARTUP } from '../../history/external/startup.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -95,6 +95,4 @@ async function examine(
 }
 
 /** A pool that is closed at a deadline rejects with a HarnessError. The steps before keep their results then. */
-function ignoreHarnessError(error: unknown): undefined {
-  if (!(error instanceof HarnessError)) throw error;
-}
+const ignoreHarnessError = ignoreErrors(HarnessError);

@@ -2,7 +2,7 @@
  * A running application as it was after `setup`, and the way back there: the data of its services, its users, and the
  * `state` of its clients. The memory of its instances cannot be taken back.
  */
-import { HarnessError, UsageError } from '../../base/errors.ts';
+import { HarnessError, UsageError, ignoreErrors } from '../../base/errors.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
 import { ChangeLog } from '../../external/databases/change-log.ts';
 
@@ -14,6 +14,7 @@ export interface Snapshot {
 
 /** Undefined if a service has no log of changes, or if that cannot be opened. */
 export async function takeSnapshot(system: SystemAccess): Promise<Snapshot | undefined> {
+  const ignoreRefusal = ignoreErrors(HarnessError, UsageError);
   const services = system.databases?.() ?? [];
   const log = await ChangeLog.open(services).catch(ignoreRefusal);
   const start = await log?.mark().catch(ignoreRefusal);
@@ -29,10 +30,6 @@ export async function takeSnapshot(system: SystemAccess): Promise<Snapshot | und
     return changes.map(({ service, table }) => `${service} ${table}`).sort();
   };
   return { restore: () => restore().catch(ignoreRefusal), close: () => log.close() };
-}
-
-function ignoreRefusal(error: unknown): undefined {
-  if (!(error instanceof HarnessError || error instanceof UsageError)) throw error;
 }
 
 /**

@@ -3,7 +3,7 @@
  * doubt, and are checked once.
  */
 import { TIMED } from '../../../checkers/isolation/levels.ts';
-import { UsageError } from '../../base/errors.ts';
+import { UsageError, ignoreErrors } from '../../base/errors.ts';
 import type { Validity } from '../../history/checker.ts';
 import type { Doubts } from '../../history/formats/builder.ts';
 import { canReadTwice } from '../../history/formats/input.ts';
@@ -37,10 +37,7 @@ export async function withReadings<Result extends Found>(
     async (changes) => {
       const timeoutMs = Math.min(limitMs, options.timeoutMs) - (performance.now() - begun);
       if (timeoutMs <= 0 || !(await canReadTwice(path))) return undefined;
-      return withReadings(path, { ...options, ...changes, timeoutMs }, check).catch((error: unknown) => {
-        if (error instanceof UsageError) return undefined;
-        throw error;
-      });
+      return withReadings(path, { ...options, ...changes, timeoutMs }, check).catch(ignoreErrors(UsageError));
     };
   const recheckBriefly = recheckWithin(Math.max(BRIEF.minMs, BRIEF.factor * (performance.now() - begun)));
   const { doubts } = source.info;

@@ -1,7 +1,7 @@
 /** Shrinks a failure to a repro, in the simulator or on real clusters. The simulator also diagnoses it. */
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
-import { UsageError, messageOf } from '../../base/errors.ts';
+import { UsageError, ignoreErrors, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { formatDuration } from '../../base/time.ts';
 import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
@@ -146,13 +146,9 @@ async function findProcesses(
   { scenario: { variant } }: FoundFailure,
   { target, modules, families }: Testbed,
 ): Promise<Processes | undefined> {
-  try {
-    const { abilities } = await resolveRuntime(target, modules.targetModule, { runtime: 'process', variant });
-    return { families, abilities };
-  } catch (error) {
-    if (!(error instanceof UsageError)) throw error;
-    return undefined;
-  }
+  const wanted = { runtime: 'process', variant };
+  const runtime = await resolveRuntime(target, modules.targetModule, wanted).catch(ignoreErrors(UsageError));
+  return runtime && { families, abilities: runtime.abilities };
 }
 
 /** Small scenarios that the checker's evidence suggests. */
