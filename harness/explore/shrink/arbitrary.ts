@@ -128,7 +128,7 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
         if (manner === 'tidy' && stepsOf(scenario) > tidyMax) continue;
         if (isFew && !REMOVALS.includes(pass)) continue;
         const from = turn === 0 && round === place.round ? place.cursor : [];
-        for (const { scenario: candidate, cursor } of pass(scenario, from, rules)) {
+        for (const { scenario: candidate, cursor = [] } of pass(scenario, from, rules)) {
           const ported = countPorted(candidate, scenario, processes);
           if (ported < 0 || (ported === 0 && !isSimpler(candidate, scenario))) continue;
           // After a step that only saves a little time, all candidates that have passed would be run again.

@@ -384,7 +384,7 @@ class Shrinker {
 }
 
 function offer(scenarios: readonly Scenario[]): Simplification[] {
-  return scenarios.map((scenario) => ({ scenario, cursor: [] }));
+  return scenarios.map((scenario) => ({ scenario }));
 }
 
 /** Whether the candidate is a recipe that is smaller in some way, and larger in none. */

@@ -10,12 +10,11 @@ export const fewerChoices: Pass = function* (scenario) {
   for (const [field, choices] of choicesOf(scenario)) {
     const others = Object.entries(scenario).filter(([name]) => name !== field);
     const without = Object.fromEntries(others) as unknown as Scenario;
-    yield { scenario: without, cursor: [] };
+    yield { scenario: without };
     for (const { kept } of withoutParts(Object.entries(choices), [], Infinity)) {
       const fewer = { ...scenario, [field]: Object.fromEntries(kept) };
       // Some entries are required. Without one, the run might still fail, but its repro could not be read.
-      if (kept.length > 0 && isScenario({ ...fewer, operations: [], faults: [] }))
-        yield { scenario: fewer, cursor: [] };
+      if (kept.length > 0 && isScenario({ ...fewer, operations: [], faults: [] })) yield { scenario: fewer };
     }
   }
 };
@@ -24,8 +23,8 @@ export const fewerChoices: Pass = function* (scenario) {
 export const fewerRarePaths: Pass = function* (scenario) {
   const { rarePaths, ...without } = scenario;
   if (rarePaths === undefined) return;
-  yield { scenario: without, cursor: [] };
-  for (const share of RARE_PATHS) yield { scenario: { ...scenario, rarePaths: share }, cursor: [] };
+  yield { scenario: without };
+  for (const share of RARE_PATHS) yield { scenario: { ...scenario, rarePaths: share } };
 };
 
 /**
@@ -42,7 +41,7 @@ export const smallerLimits: Pass = function* (scenario, _from, { ranges }) {
     const limited = { ...scenario, options: { ...options, ...Object.fromEntries(chosen) } };
     if (half > 0)
       for (const kept of [operations.slice(half), operations.slice(0, half)])
-        yield { scenario: { ...limited, operations: kept }, cursor: [] };
-    yield { scenario: limited, cursor: [] };
+        yield { scenario: { ...limited, operations: kept } };
+    yield { scenario: limited };
   }
 };

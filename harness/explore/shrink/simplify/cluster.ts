@@ -19,18 +19,18 @@ const PARTS_DONE: Cursor = [0];
  * shrink.ts lists them for the passes if the failing checker has `needsNoFinal`.
  */
 export const noProgressPhase: Pass = function* (scenario) {
-  yield { scenario: { ...scenario, progressLimitMs: 0 }, cursor: [] };
+  yield { scenario: { ...scenario, progressLimitMs: 0 } };
 };
 
 /** Removes nodes and spares, keeping the nodes that the faults name most often. */
 export const fewerNodes: Pass = function* (scenario, _from, { nodesMin }) {
   const { nodes, spares, ...others } = scenario;
-  if (spares !== undefined) yield { scenario: { nodes, ...others }, cursor: [] };
+  if (spares !== undefined) yield { scenario: { nodes, ...others } };
   const spokenOf = leavesOf(scenario.faults.map(({ plan }) => plan.parameters));
   const times = (node: NodeId): number => spokenOf.filter((leaf) => leaf === node).length;
   const ranked = [...nodes].sort((a, b) => times(b) - times(a));
   for (let count = Math.max(1, nodesMin); count < nodes.length; count++)
-    yield { scenario: onNodes(scenario, ranked.slice(0, count)), cursor: [] };
+    yield { scenario: onNodes(scenario, ranked.slice(0, count)) };
 };
 
 /** Constant times, no loss and no duplicates: all settings at once, then one by one. */
@@ -40,7 +40,7 @@ export const calmSettings: Pass = function* (scenario) {
   }));
   for (const change of [Object.assign({}, ...calm) as JsonObject, ...calm]) {
     const settings = parseSettings({ ...scenario.settings, ...change });
-    yield { scenario: { ...scenario, settings }, cursor: [] };
+    yield { scenario: { ...scenario, settings } };
   }
 };
 
@@ -68,8 +68,7 @@ export const fewerDelays: Pass = function* (scenario, from, { partsMax }) {
 /** Removes rules for late messages, and types from the rules that name them. */
 export const fewerLate: Pass = function* (scenario) {
   const { late = [] } = scenario.settings;
-  for (const { kept } of withoutParts(late, [], Infinity))
-    yield { scenario: withLate(scenario, kept), cursor: [] };
+  for (const { kept } of withoutParts(late, [], Infinity)) yield { scenario: withLate(scenario, kept) };
   for (const [index, rule] of late.entries()) {
     const { types } = rule;
     // With the same seed, a smaller share chooses some of the same types.
@@ -77,7 +76,7 @@ export const fewerLate: Pass = function* (scenario) {
       ? [...withoutParts(types, [], Infinity)].flatMap(({ kept }) => (kept.length > 0 ? [[...kept]] : []))
       : [{ ...types, share: Math.floor(types.share * 5) / 10 }];
     for (const left of fewer)
-      yield { scenario: withLate(scenario, late.with(index, { ...rule, types: left })), cursor: [] };
+      yield { scenario: withLate(scenario, late.with(index, { ...rule, types: left })) };
   }
 };
 
@@ -87,7 +86,7 @@ export const shorterLate: Pass = function* (scenario) {
   for (const [index, rule] of late.entries()) {
     for (const part of [0.1, 0.5]) {
       const shorter = late.with(index, { ...rule, mostMs: Math.floor(rule.mostMs * part) });
-      yield { scenario: withLate(scenario, shorter), cursor: [] };
+      yield { scenario: withLate(scenario, shorter) };
     }
   }
 };

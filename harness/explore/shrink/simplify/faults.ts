@@ -69,12 +69,9 @@ export const portableFaults: Pass = function* (scenario, _from, { processes }) {
       scenario,
       scenario.faults.flatMap((fault) => (unportable.includes(fault) ? replace(fault) : fault)),
     );
-  yield { scenario: replaceAll(() => []), cursor: [] };
+  yield { scenario: replaceAll(() => []) };
   for (let turn = 0; turn < PORTABLE_TRIES; turn++)
-    yield {
-      scenario: replaceAll((fault) => pickPortable(fault, scenario.nodes, processes, turn)),
-      cursor: [],
-    };
+    yield { scenario: replaceAll((fault) => pickPortable(fault, scenario.nodes, processes, turn)) };
 };
 
 /** Empty if processes have no kind of the fault's family. */

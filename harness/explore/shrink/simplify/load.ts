@@ -15,8 +15,8 @@ export function sliceRecipe(scenario: Scenario, fromMs: number, toMs: number): S
 export const shorterLoad: Pass = function* (scenario) {
   const { timeLimitMs, faults } = scenario;
   const half = timeLimitMs / 2;
-  yield { scenario: sliceRecipe(scenario, 0, half), cursor: [] };
-  if (faults.length > 0) yield { scenario: sliceRecipe(scenario, half, timeLimitMs), cursor: [] };
+  yield { scenario: sliceRecipe(scenario, 0, half) };
+  if (faults.length > 0) yield { scenario: sliceRecipe(scenario, half, timeLimitMs) };
 };
 
 /** @param reached the operations per second that the recipe has made */

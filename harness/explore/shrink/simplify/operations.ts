@@ -11,19 +11,18 @@ const LAST_KEYS = 6;
 export const lowerRate: Pass = function* (scenario) {
   const { operations, rate } = scenario;
   if (operations !== undefined || rate === undefined) return;
-  for (const part of [0.1, 0.5])
-    yield { scenario: { ...scenario, rate: Math.ceil(rate * part) }, cursor: [] };
+  for (const part of [0.1, 0.5]) yield { scenario: { ...scenario, rate: Math.ceil(rate * part) } };
 };
 
 /** Removes all operations, or keeps those of one key, latest key first. Most checkers judge each key alone. */
 export const oneKey: Pass = function* (scenario) {
   const { operations } = scenario;
   if (operations === undefined) return;
-  yield { scenario: { ...scenario, operations: [] }, cursor: [] };
+  yield { scenario: { ...scenario, operations: [] } };
   const keys = keysOf(operations);
   if (keys.length < 2) return;
   for (const key of keys.slice(-LAST_KEYS).reverse())
-    yield { scenario: { ...scenario, operations: operations.filter(on([key])) }, cursor: [] };
+    yield { scenario: { ...scenario, operations: operations.filter(on([key])) } };
 };
 
 export const fewerKeys: Pass = function* (scenario, from, { partsMax }) {
@@ -49,7 +48,7 @@ export const fewerThreads: Pass = function* (scenario, from, { partsMax }) {
 export const fewerFunctions: Pass = function* (scenario) {
   const { operations = [] } = scenario;
   for (const gone of new Set(operations.map(({ f }) => f)))
-    yield { scenario: { ...scenario, operations: operations.filter(({ f }) => f !== gone) }, cursor: [] };
+    yield { scenario: { ...scenario, operations: operations.filter(({ f }) => f !== gone) } };
 };
 
 export const fewerOperations: Pass = function* (scenario, from, { partsMax }) {
@@ -63,14 +62,14 @@ export const sharedThreads: Pass = function* (scenario) {
   const threads = threadsOf(operations ?? []);
   // Clients without operations of their own may still be needed for the final ones.
   for (let concurrency = Math.max(0, ...threads) + 1; concurrency < scenario.concurrency; concurrency *= 2)
-    yield { scenario: { ...scenario, concurrency }, cursor: [] };
+    yield { scenario: { ...scenario, concurrency } };
   if (operations === undefined) return;
   for (const count of threads.map((_, index) => index + 1)) {
     const shared = operations.map((operation) => ({
       ...operation,
       thread: threads.indexOf(operation.thread) % count,
     }));
-    yield { scenario: { ...scenario, concurrency: count, operations: shared }, cursor: [] };
+    yield { scenario: { ...scenario, concurrency: count, operations: shared } };
   }
 };
 
@@ -88,17 +87,13 @@ export const fewerFinalClients: Pass = function* (scenario, _from, { finalOperat
   const packed = [1, 2, threads.length].map((count) => threads.map((_, place) => place % count));
   for (const numbers of [...packed, atNodes]) {
     const moved = operations.map((one) => ({ ...one, thread: numbers[threads.indexOf(one.thread)] }));
-    yield {
-      scenario: { ...scenario, concurrency: Math.max(0, ...numbers) + 1, operations: moved },
-      cursor: [],
-    };
+    yield { scenario: { ...scenario, concurrency: Math.max(0, ...numbers) + 1, operations: moved } };
   }
 };
 
 /** Devices that lack an edit are polled until their time is up, which makes dozens of equal reads. */
 export const fewerPolls: Pass = function* (scenario, _from, { pollingWorkloads = [] }) {
-  if (pollingWorkloads.includes(scenario.workload))
-    yield { scenario: { ...scenario, pollsOnce: true }, cursor: [] };
+  if (pollingWorkloads.includes(scenario.workload)) yield { scenario: { ...scenario, pollsOnce: true } };
 };
 
 /**
@@ -119,7 +114,7 @@ export const smallNumbers: Pass = function* (scenario) {
   const values = operations.map((operation) => ({ ...operation, value: smallValue(operation.value) }));
   const both = values.map(withKey(smallKey));
   for (const simpler of [both, values, operations.map(withKey(smallKey))])
-    yield { scenario: { ...scenario, operations: simpler }, cursor: [] };
+    yield { scenario: { ...scenario, operations: simpler } };
 };
 
 /**

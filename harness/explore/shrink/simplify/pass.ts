@@ -12,10 +12,10 @@ import { isJsonObject, type Json } from '../../../base/json.ts';
 /** Progress of a pass; empty at its beginning. */
 export type Cursor = readonly number[];
 
-/** A simpler scenario, and where the pass continues if shrinking accepts it. */
+/** A simpler scenario, and where the pass continues if shrinking accepts it: by default at its beginning. */
 export interface Simplification {
   readonly scenario: Scenario;
-  readonly cursor: Cursor;
+  readonly cursor?: Cursor;
 }
 
 /** What the process runtime can do to the target. A repro with other faults cannot be replayed there. */

@@ -37,7 +37,7 @@ export const laterStart: Pass = function* (scenario) {
     const rest = startedAt(scenario, Math.floor(timeLimitMs * part));
     // A cut that removes nothing is left to `shorterGaps`.
     if (rest.faults.length < faults.length || rest.operations?.length !== operations?.length)
-      yield { scenario: rest, cursor: [] };
+      yield { scenario: rest };
   }
 };
 
@@ -52,16 +52,14 @@ export const shorterGaps: Pass = function* (scenario) {
     for (const part of GAP_PARTS) {
       const sooner = part === 0 ? length : Math.floor(length * (1 - part));
       const moved = mapTimes(scenario, (ms) => (ms >= end ? ms - sooner : ms));
-      yield { scenario: moved, cursor: [] };
+      yield { scenario: moved };
     }
   }
 };
 
 /** Shortens all long gaps at once. For real nodes, where one try for each gap would take too long. */
 export const lessIdle: Pass = (scenario) =>
-  scenario.operations === undefined
-    ? []
-    : IDLE_MS.map((ms) => ({ scenario: paced(scenario, ms), cursor: [] }));
+  scenario.operations === undefined ? [] : IDLE_MS.map((ms) => ({ scenario: paced(scenario, ms) }));
 
 /** The same steps in whole milliseconds, with no gap above `idleMs`, and with margins at the edges of faults. */
 export function paced(scenario: Scenario, idleMs: number): Scenario {
