@@ -1,5 +1,6 @@
 /** A scenario as text: its settings, and a table of what clients and nemesis do, in order. */
 import { isJsonObject, type Json } from '../base/json.ts';
+import { plural } from '../base/words.ts';
 import { varietyOf } from '../history/variety.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { ScheduledOperation } from '../run/operations.ts';
@@ -42,7 +43,7 @@ export function describeScenario(scenario: Scenario): string {
 function headOf({ target, variant, param, workload, nodes, concurrency, seed }: Scenario): string {
   const name = isPath(target) ? (target.split(/[/\\]/).at(-1) ?? target) : target;
   const of = variant === undefined ? name : `${name}, variant ${variant}`;
-  const size = `${counted(nodes.length, 'node')}, ${counted(concurrency, 'client')}`;
+  const size = `${plural(nodes.length, 'node')}, ${plural(concurrency, 'client')}`;
   return `${of}${param === undefined ? '' : ` with ${param}`}: workload ${workload}, ${size}, seed ${seed}`;
 }
 
@@ -88,10 +89,6 @@ function cut(text: string): string {
 
 function timeOf(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`;
-}
-
-function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
 }
 
 function line(when: string, who: string, what: string): string {

@@ -210,12 +210,9 @@ export interface Checker {
 
 /** The worst of several verdicts: `false`, then `unknown`, then `true`. Without any, `true`. */
 export function worst(validities: Iterable<Validity>): Validity {
-  let result: Validity = true;
-  for (const validity of validities) {
-    if (validity === false) return false;
-    if (validity === 'unknown') result = 'unknown';
-  }
-  return result;
+  const found = new Set(validities);
+  if (found.has(false)) return false;
+  return found.has('unknown') ? 'unknown' : true;
 }
 
 /** `Expected 5, got nothing.` */

@@ -54,12 +54,7 @@ export function findProgress(history: History): ProgressPhase | undefined {
   const phase = end === -1 ? rest : rest.slice(0, end + 1);
   const closing = phase[phase.length - 1];
   const stop = stopped(closing);
-  return {
-    start,
-    ...(stop === undefined ? {} : { stop }),
-    calls: pairCalls(phase),
-    window: [opening.time, closing.time],
-  };
+  return { start, ...(stop && { stop }), calls: pairCalls(phase), window: [opening.time, closing.time] };
 }
 
 function started({ process, f, value }: Operation): ProgressStart | undefined {

@@ -14,7 +14,7 @@ import type { Ability, Cluster, ClusterPlan, Runtime } from '../cluster/cluster.
 import { NotStarted, startUnlessAborted } from '../cluster/not-started.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { STARTUP, type StartFailure, describeStartTrouble } from '../history/external/startup.ts';
-import type { DriveOutcome } from './drive/request.ts';
+import { type DriveOutcome, createEmptyOutcome } from './drive/request.ts';
 
 /** The most trials. A simulated one is cheap, and a real one that never gets ready takes a minute. */
 const TRIALS = { simulated: 8, real: 3, realAndLate: 1 };
@@ -52,7 +52,7 @@ export async function startCluster(
   const troubles = describeStartTrouble(request.plan.startTrouble);
   const value = { ...(await confirmFailure(error, request)), ...(troubles.length > 0 && { troubles }) };
   request.recorder.record({ process: 'nemesis', type: 'info', f: STARTUP, time, value });
-  return { startedMs, faults: [], happened: [], problems: [], notes: [], keyPrefix: '' };
+  return createEmptyOutcome(startedMs);
 }
 
 async function confirmFailure(error: NotStarted, request: StartRequest): Promise<StartFailure> {

@@ -3,7 +3,7 @@
  * to the run and change later. A write error is reported when the trace is closed: an observer must not throw into the
  * run that it observes.
  */
-import { closeSync, openSync, writeSync } from 'node:fs';
+import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import type { SimEntry, SimObserver } from '../simulator/observer.ts';
 
@@ -55,11 +55,11 @@ export class TraceWriter implements SimObserver {
   }
 
   #flush(): void {
-    const bytes = Buffer.from(this.#text);
+    const text = this.#text;
     this.#text = '';
     if (this.#failure !== undefined) return;
     try {
-      for (let done = 0; done < bytes.length;) done += writeSync(this.#file, bytes, done);
+      writeFileSync(this.#file, text);
     } catch (error) {
       this.#failure = messageOf(error);
     }

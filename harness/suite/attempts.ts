@@ -2,7 +2,7 @@
  * Joins the journals of shards into the runs of one suite, and names what is missing. A shard may have been started
  * several times. Its later runs then replace the earlier ones, but never a failure.
  */
-import { formatList, plural } from '../base/words.ts';
+import { listFew, plural } from '../base/words.ts';
 import type { Header, Journal, RunLine } from './journal.ts';
 
 /** What the shards must have been run with. */
@@ -157,7 +157,6 @@ function repetitionsIn(attempts: ReadonlyMap<number, readonly Journal[]>): strin
 
 /** Names shards for a message: `shards 2 and 5 of 20`. */
 function shardWords(indices: readonly number[], count: number): string {
-  const named = indices.toSorted((left, right) => left - right).slice(0, NAMED_MAX);
-  const more = indices.length > NAMED_MAX ? [`${indices.length - NAMED_MAX} more`] : [];
-  return `${indices.length === 1 ? 'shard' : 'shards'} ${formatList([...named.map(String), ...more])} of ${count}`;
+  const named = listFew(indices.toSorted((left, right) => left - right).map(String), NAMED_MAX);
+  return `${indices.length === 1 ? 'shard' : 'shards'} ${named} of ${count}`;
 }

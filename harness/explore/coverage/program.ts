@@ -59,16 +59,11 @@ const written = new Map<string, Promise<Assertion[]>>();
 /** Rejects with a UsageError if the program cannot be read. */
 export function scanProgram(nodeModule: string | undefined, withPoints = false): Promise<ScannedProgram> {
   if (nodeModule === undefined) return Promise.resolve(NOTHING);
-  const key = `${String(withPoints)} ${nodeModule}`;
-  const scanned =
-    scans.get(key) ??
-    scan(nodeModule, withPoints).catch((error: unknown) => {
-      throw new UsageError(`The node program ${nodeModule} cannot be read: ${messageOf(error)}`, {
-        cause: error,
-      });
-    });
-  scans.set(key, scanned);
-  return scanned;
+  return getOrInsert(scans, `${String(withPoints)} ${nodeModule}`, () =>
+    scan(nodeModule, withPoints).catch((cause: unknown) => {
+      throw new UsageError(`The node program ${nodeModule} cannot be read: ${messageOf(cause)}`, { cause });
+    }),
+  );
 }
 
 /** Like `scanProgram`, for a target that may be an external system. */

@@ -149,7 +149,7 @@ export interface Extras {
   /** Only for a pool with `coverage`: the program whose points to count. */
   readonly counted?: Counted;
   /** Only for a pool: the process records the run into a directory, so that its history outlives the process. */
-  readonly written?: Pick<WriteRunOptions, 'store' | 'run' | 'version' | 'command' | 'checkLimitMs'>;
+  readonly written?: Pick<WriteRunOptions, 'store' | 'run' | 'command' | 'checkLimitMs'>;
 }
 
 export interface Evaluator {

@@ -31,6 +31,7 @@ import { readFacts } from '../../store/shapes.ts';
 import { targets } from '../../stock/registry.ts';
 import { stockTestbed } from '../../stock/testbed.ts';
 import { withSystemKeys } from '../../../reports/system-keys.ts';
+import { verdictWords } from '../../../reports/words.ts';
 import { findRunKind } from './run-kinds.ts';
 
 export interface Rechecked extends Pick<Judgement, 'valid' | 'checks' | 'claims'> {
@@ -130,13 +131,12 @@ function fatalChecks({ directory, results }: LoadedRun): CheckResult[] {
 
 /** A line for each checker and each claim that was not tested, and the first problems. */
 export function renderRechecked({ directory, valid, checks, claims, notes }: Rechecked): string {
-  const word = { true: 'PASS', false: 'FAIL', unknown: 'UNKNOWN' } as const;
   const width = Math.max(...checks.map((check) => check.checker.length));
   const problems = checks.flatMap((check) => (check.valid === true ? [] : check.problems));
   return [
-    `${directory}: ${word[`${valid}`]}`,
+    `${directory}: ${verdictWords(valid).word}`,
     ...checks.map(({ checker, valid: own, summary }) => {
-      const verdict = decides(checker, claims) ? word[`${own}`] : 'NOT CLAIMED';
+      const verdict = decides(checker, claims) ? verdictWords(own).word : 'NOT CLAIMED';
       return `  ${checker.padEnd(width)}  ${verdict.padEnd(7)}  ${summary}`;
     }),
     ...claims.flatMap(({ property, why }) =>

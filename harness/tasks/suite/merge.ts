@@ -20,7 +20,6 @@ import { type WrittenVerdict, clearVerdict, writeVerdict } from './verdict.ts';
 
 export interface MergeOptions extends Pick<Expected, 'commit' | 'plan'> {
   readonly out: string;
-  readonly json?: boolean | undefined;
   /** Problems of the shards that the caller knows of. Any problem makes the gate red. */
   readonly problems?: readonly string[];
   readonly notes?: readonly string[];
