@@ -39,7 +39,7 @@ function rank(sighting: Sighting): number {
   const weaknesses = [
     !isFailure(sighting),
     follows !== undefined,
-    anomaly.isUnread,
+    anomaly.isUnread === true,
     anomaly.kind === 'unexplained success',
   ];
   return weaknesses.reduce((total, isWeak) => 2 * total + Number(isWeak), 0);
