@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { serviceAsProcesses } from '../../../../harness/external/processes/runtime.ts';
 import { service } from '../../../../harness/index.ts';
-import { withExceptions } from '../../../../harness/races/exception.ts';
+import { withExceptions } from '../../../../harness/races/execution/exception.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 /** Logs after its response, and in colour. */

@@ -36,7 +36,7 @@ describe('the log of changes of a mock', () => {
     await send('/charges/ch_1/refund?why=late', { method: 'POST', body: '{"cents":5}' });
     const after = { path: '/charges/ch_1/refund', query: { why: 'late' }, body: { cents: 5 } };
     assert.deepEqual(await log.read(position), [
-      { service: 'payments', table: 'POST /charges/:id/refund', key: [], before: null, after },
+      { kind: 'call', service: 'payments', table: 'POST /charges/:id/refund', key: [], before: null, after },
     ]);
   });
 

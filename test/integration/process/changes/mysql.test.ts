@@ -4,7 +4,8 @@ import { createConnection } from 'mysql2/promise';
 import { openMysqlLog } from '../../../../harness/external/databases/mysql/log/server.ts';
 import { mysql } from '../../../../harness/external/databases/mysql/service.ts';
 import { readWhole } from '../../../../harness/external/databases/mysql/sql.ts';
-import { findFootprint } from '../../../../harness/races/footprint.ts';
+import { findFootprint } from '../../../../harness/external/databases/footprint.ts';
+import { MYSQL_PROTOCOL } from '../../../../harness/external/databases/mysql/protocol.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { until } from '../../../support/until.ts';
 import { startServer } from '../statements/conversation.ts';
@@ -340,9 +341,10 @@ describe('the log of changes of MySQL', () => {
   it('should tell which tables a statement may touch', async () => {
     const { schema } = await open(`${ITEM} CREATE DATABASE other; CREATE TABLE other.item (n int);
       CREATE TABLE Users (n int); CREATE VIEW Few AS SELECT 1; CREATE FUNCTION Take() RETURNS int RETURN 1`);
-    const find = (template, outcome = '') =>
+    const find = (template) =>
       findFootprint(
-        { wire: 'mysql', database: 'app', template, outcome, reading: readWhole(template).reading },
+        { database: 'app', template, reading: readWhole(template).reading },
+        MYSQL_PROTOCOL,
         schema,
       );
     for (const [sql, reads, writes] of [
@@ -357,7 +359,5 @@ describe('the log of changes of MySQL', () => {
       ['SELECT take()', '*', '*'],
     ])
       assert.deepEqual([find(sql).mayRead.join(), find(sql).mayWrite.join()], [reads, writes], sql);
-    const hasMissed = (outcome) => find('INSERT IGNORE INTO item () VALUES ()', outcome).hasMissed;
-    assert.deepEqual(['INSERT 0', 'INSERT 1'].map(hasMissed), [true, false]);
   });
 });

@@ -490,7 +490,7 @@ describe('the log of changes of PostgreSQL', () => {
     const position = await log.mark();
     await shop('INSERT INTO t VALUES (1)');
     assert.deepEqual(await log.read(position), [
-      { service: 'db', table: 'shop.t', key: [], roles: {}, before: null, after: { n: 1 } },
+      { kind: 'row', service: 'db', table: 'shop.t', key: [], roles: {}, before: null, after: { n: 1 } },
     ]);
     await log.undo(position);
     assert.deepEqual(await shop('TABLE t'), []);

@@ -90,7 +90,14 @@ describe('the log of changes of Redis', () => {
     await run('EXPIRE cart:17 9000; INCR same; DECR same; SET lock 1; DEL lock');
     const before = { key: 'cart:17', value: 'tea', expires: false };
     assert.deepEqual(await log.read(position), [
-      { service: 'cache', table: 'cart:*', key: ['key'], before, after: { ...before, expires: true } },
+      {
+        kind: 'key',
+        service: 'cache',
+        table: 'cart:*',
+        key: ['key'],
+        before,
+        after: { ...before, expires: true },
+      },
     ]);
   });
 

@@ -4,11 +4,10 @@ import { chmodSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { placeRoles } from '../../../../harness/external/roles.ts';
 import { loadRaceSubject } from '../../../../harness/races/kind/plan.ts';
-import { Habits } from '../../../../harness/races/habits.ts';
-import { Noise } from '../../../../harness/races/judge/noise.ts';
-import { Points } from '../../../../harness/races/points.ts';
-import { prepareRequests } from '../../../../harness/races/send.ts';
-import { Stage } from '../../../../harness/races/stage.ts';
+import { AppProfile } from '../../../../harness/races/profile/profile.ts';
+import { HoldPlanner } from '../../../../harness/races/planning/holds.ts';
+import { prepareRequests } from '../../../../harness/races/execution/send.ts';
+import { AppSession } from '../../../../harness/races/execution/app-session.ts';
 import {
   BETTER_AUTH,
   GITEA,
@@ -181,23 +180,24 @@ async function prepareTrial(rows: number, stack: AsyncDisposableStack): Promise<
   await cluster.start();
   assert(cluster.system !== undefined);
   const { requests } = await prepareRequests(prepare, cluster.system, TIMEOUT_MS);
-  const noise = new Noise();
-  const stage = await Stage.open(cluster, {
+  const profile = new AppProfile();
+  const session = await AppSession.open(cluster, {
     invariants: [],
     timeoutMs: TIMEOUT_MS,
     signal: new AbortController().signal,
-    habits: new Habits(),
-    noise,
+    profile,
+    isInTests: false,
+    showProgress: () => undefined,
     checkTime: () => undefined,
   });
-  stack.defer(() => stage.close());
-  await stage.enter({ start: await stage.log.mark(), requests, pairs: [] });
+  stack.defer(() => session.close());
+  await session.enter({ start: await session.log.mark(), requests, pairs: [] });
   const pair = ['deposit', 'deposit'];
-  const usual = [await stage.run(pair, { order: [0, 1] })];
-  const [point] = new Points(noise).listHolds(usual, 0);
+  const serialRuns = [await session.run(pair, { order: [0, 1] })];
+  const [breakpoint] = new HoldPlanner(profile).listHolds(serialRuns, 0);
   return async () => {
     const begunMs = performance.now();
-    const { hold, changes } = await stage.run(pair, { order: [0, 1], point, usual });
+    const { hold, changes } = await session.run(pair, { order: [0, 1], breakpoint, serialRuns });
     assert(hold === 'reached' && changes.length === 1, 'the trial has held a request and changed a row');
     return performance.now() - begunMs;
   };

@@ -22,8 +22,10 @@ describe('the reports of a search for races', () => {
       'FAIL        shop: 1 failure and 1 warning',
       'Failure     races: duplicate row [payment] at src/pay.ts:12',
       '              pay and pay at once left 2 rows in `payment`; one after the other, they leave 1',
+      '              Remedy: Add a unique constraint.',
       'Warning     races: server error [payment]',
       '              pay failed',
+      '              Remedy: Add a unique constraint.',
       'Tried       3 pairs of 2 requests (1 independent), 7 schedules, 5 broken connections',
       'Noise       1 column not compared: payment.created_at',
       'Report      store/run/report.html',
@@ -41,7 +43,7 @@ describe('the reports of a search for races', () => {
     assert.equal(originWords(planFacts(racesRecord(true, {}).plan)), 'races, commit not recorded');
   });
 
-  it('should give a cause one entry, with its followers, their exception and the line that ignores their data', () => {
+  it('should give a cause one entry, with its followers, their exception and its remedy', () => {
     const texts = renderAll(racesRecord(false, { findings: sampleGroup() }));
     assert.deepEqual(texts[0].split('\n').slice(0, 9), [
       'FAIL        shop: 1 failure',
@@ -50,9 +52,9 @@ describe('the reports of a search for races', () => {
       '              pay threw TypeError: <i>no order</i>',
       '              Same cause: races: lost update [stats.clicks]',
       '                a click was lost',
-      "                If this data is only bookkeeping, add to the target: ignore: ['stats.clicks']",
       '              Same cause (warning): races: concurrent error [pay]',
       '                pay failed',
+      '              Remedy: Add a unique constraint.',
     ]);
     const entries = [/^(?:Failure|Warning)/gm, /<article/g, /^- /gm, / name="races: /g];
     assert.deepEqual(
@@ -63,11 +65,57 @@ describe('the reports of a search for races', () => {
       for (const part of [
         /TypeError: \S+no order/,
         /concurrent error.*pay failed/s,
-        /a click was lost.*ignore: \S+stats\.clicks/s,
+        /a click was lost.*Add a unique constraint/s,
       ])
         assert.match(text, part);
       assert.doesNotMatch(text, /<i>/);
     }
+  });
+
+  it('should offer to ignore a cause only if no request reads any of its data', () => {
+    const [error, clicks, cause] = sampleGroup();
+    const unread = { ...cause, ignore: 'payment' };
+    for (const text of renderAll(racesRecord(false, { findings: [error, clicks, unread] })))
+      assert.match(text, /Add a unique constraint.*No request reads this data.*ignore: \S+payment/s);
+    for (const findings of [
+      [clicks, cause],
+      [{ ...clicks, ignore: undefined }, unread],
+    ])
+      for (const text of renderAll(racesRecord(false, { findings }))) assert.doesNotMatch(text, /ignore: /);
+  });
+
+  it('should name the tables of followers that do not fit the terminal, and list each in the files', () => {
+    const tables = Array.from({ length: 18 }, (_, at) => `t${at}`);
+    const cause = { kind: 'duplicate row', origin: 'payment' };
+    const followers = tables.map((table) => sampleFinding({ origin: table, table, cause }));
+    const [screen, ...files] = renderAll(
+      racesRecord(false, { findings: [sampleFinding({ table: 'payment' }), ...followers] }),
+    );
+    assert.match(screen, /Also affects `t0`, `t1`, .*`t17`\n +Remedy: Add a unique constraint/s);
+    for (const text of files) assert.match(text, /same cause.*\[t0.*\[t9/is);
+  });
+
+  it('should give the line of the stale read, and otherwise that of the hold', () => {
+    const [read, ...others] = sampleFinding().statements;
+    const render = (isStale) => {
+      const statements = [{ ...read, isStale, place: { ...others.at(-1).place, line: 11 } }, ...others];
+      return renderAll(racesRecord(false, { findings: [sampleFinding({ statements })] }));
+    };
+    const [stale, held] = [render(true), render(undefined)];
+    assert.match(stale[0], /\[payment\] at src\/pay.ts:11/);
+    assert.match(stale[1], /<mark>Acted on this reply.*statement that read outdated data/s);
+    assert.match(stale[2], /at src\/pay.ts:11/);
+    assert.match(held[0], /\[payment\] at src\/pay.ts:12/);
+    assert.match(held[1], /statement that was held/);
+    assert.doesNotMatch(held[1], /outdated/);
+  });
+
+  it('should list what a pass has excused, with the rule', () => {
+    const excused = [{ table: 'visits', rule: 'repeated bookkeeping', reason: 'It records each attempt.' }];
+    const texts = renderAll(racesRecord(true, { excused }));
+    for (const text of texts.slice(0, 3)) assert.match(text, /Excused.*visits.*repeated bookkeeping/s);
+    assert.match(texts[1], /It records each attempt/);
+    for (const text of renderAll(racesRecord(true, {}))) assert.doesNotMatch(text, /Excused/);
   });
 
   it('should list what a pass has ignored', () => {
@@ -102,7 +150,7 @@ describe('the reports of a search for races', () => {
     assert.match(strict, /name="races: server error \[payment\]"[^>]*>\s*<failure message="pay failed"/);
   });
 
-  it('should explain a run that ended before its report, or that has doubts or other problems', () => {
+  it('should explain a run that ended before its report, or that is incomplete or has other problems', () => {
     for (const text of renderAll(racesRecord('unknown'))) {
       assert.match(text, /The summary of the check/);
       assert.doesNotMatch(text, /Tried|[Nn]o race found/);

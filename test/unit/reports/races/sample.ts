@@ -152,7 +152,7 @@ export function crowdedRecord(requestCount = 40, findingCount = 30): RunRecord {
   );
   const doubts = times(9, (at) => ({
     requests: [requests.at(-1)],
-    sentence: `Doubt ${at}: ${'so on '.repeat(40)}`,
+    sentence: `Reason ${at}: ${'so on '.repeat(40)}`,
   }));
   const noise = times(200, (at) => `table_${at}.updated_at`);
   return racesRecord(false, {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { MysqlFraming } from '../../../../../harness/external/databases/mysql/framing.ts';
+import { findReply } from '../../../../../harness/external/statements/decode.ts';
 
 const FULL_BYTES = 0xff_ff_ff;
 const CAN = {
@@ -245,5 +246,41 @@ describe("the framing of MySQL's protocol", () => {
       ["DO 1--1, '#' # it's\n, 2", "DO 1--1, '#' /* it's */ , 2"],
     ])
       assert.equal(show(sql), shown);
+  });
+});
+
+describe('the typed reply of MySQL', () => {
+  function exchange(sql, ...bodies) {
+    const framing = greet();
+    framing.sent(logIn(0));
+    framing.received(packet(2, ok()));
+    const [{ text }] = framing.sent(query(sql));
+    return { text, ...framing.received(response(...bodies))[0] };
+  }
+  const select = (...rows) => [join(1), column(LONG), eof(), ...rows.map(string), eof()];
+
+  it('should tell the status, the rows and a write without effect, as a saved outcome does', () => {
+    for (const [sql, bodies, expected] of [
+      ['UPDATE item SET n = 1', [ok(10)], { status: 'ok', rows: 10, isNoOp: false }],
+      ['UPDATE item SET n = 1', [ok(0)], { status: 'ok', rows: 0, isNoOp: true }],
+      ['INSERT IGNORE INTO item () VALUES ()', [ok(1)], { rows: 1, isNoOp: false }],
+      ['INSERT IGNORE INTO item () VALUES ()', [ok(0)], { rows: 0, isNoOp: true }],
+      ['SELECT n FROM item', select(), { rows: 0, isNoOp: false }],
+      ['SELECT n FROM item', select('0'), { rows: 1, isNoOp: false, values: ['0'] }],
+      ['SELECT n FROM item', select('hunter2'), { rows: 1, values: undefined }],
+      ['COMMIT', [ok()], { status: 'ok', rows: undefined, isNoOp: false }],
+      ['ROLLBACK', [ok()], { status: 'rolled back' }],
+      ['DELETE FROM item', [error(1213, 'Deadlock found')], { status: 'error' }],
+    ]) {
+      const { text, outcome, reply } = exchange(sql, ...bodies);
+      assert.partialDeepStrictEqual(reply, expected, `${sql}: ${JSON.stringify(reply)}`);
+      assert.equal(JSON.stringify(findReply({ text, outcome }, 'mysql')), JSON.stringify(reply), sql);
+    }
+  });
+
+  it('should tell a missing table by the code of the error', () => {
+    const said = "Table 'app.item' doesn't exist";
+    const findMissing = (code) => exchange('TABLE item', error(code, said)).reply.missingTable;
+    assert.deepEqual([1146, 1644].map(findMissing), [said, undefined]);
   });
 });

@@ -47,29 +47,29 @@ describe('the proxy between instances and a database', () => {
     assert.deepEqual(proxy.end(1), { affected: 1, wasUsed: true });
   });
 
-  describe('with a cue', () => {
-    const cue = (action) => ({ service: 'db', template: 'INCR cart:', occurrence: 2, action });
-    const findCued = () => proxy.takeTrace().statements.find(({ isCued }) => isCued);
+  describe('with a breakpoint', () => {
+    const breakpoint = (action) => ({ service: 'db', template: 'INCR cart:', occurrence: 2, action });
+    const findHeld = () => proxy.takeTrace().statements.find(({ isAtBreakpoint }) => isAtBreakpoint);
 
-    it('should hold that statement and those behind it, until the next cue', async () => {
-      proxy.steer(cue('hold'));
+    it('should hold that statement and those behind it, until the next breakpoint', async () => {
+      proxy.steer(breakpoint('hold'));
       assert.equal(await client.incr('other'), 1);
       assert.equal(await client.incr('cart:7'), 1);
       const held = client.incr('cart:7');
-      await until(findCued);
-      assert.partialDeepStrictEqual(findCued(), { text: 'INCR cart:7', isOpen: true });
+      await until(findHeld);
+      assert.partialDeepStrictEqual(findHeld(), { text: 'INCR cart:7', isOpen: true });
       assert.equal(proxy.takeTrace().hasQueue, false);
       const behind = client.get('cart:7');
       await until(() => proxy.takeTrace().hasQueue);
       assert.equal(await ask('GET', 'cart:7'), '1');
       proxy.steer(null);
       assert.deepEqual(await Promise.all([held, behind]), [2, '2']);
-      assert.partialDeepStrictEqual(findCued(), { outcome: '2', isOpen: false });
+      assert.partialDeepStrictEqual(findHeld(), { outcome: '2', isOpen: false });
       assert.deepEqual(proxy.takeTrace().statements, []);
     });
 
     it('should break the connection before that statement arrives', async () => {
-      proxy.steer(cue('break'));
+      proxy.steer(breakpoint('break'));
       assert.equal(await client.incr('cart:7'), 1);
       await assert.rejects(client.incr('cart:7'), /closed/);
       assert.equal(await ask('GET', 'cart:7'), '1');

@@ -9,7 +9,7 @@ import { PostgresFraming } from '../../../../../harness/external/databases/postg
 import { RedisFraming } from '../../../../../harness/external/databases/redis/framing.ts';
 import { readSql } from '../../../../../harness/external/databases/sql-reader.ts';
 import { addValues, toFramed } from '../../../../../harness/external/databases/sql-statement.ts';
-import { findReading, findReadingToSave } from '../../../../../harness/external/statements/decode.ts';
+import { findReading, listFactsToSave } from '../../../../../harness/external/statements/decode.ts';
 import { extended, redisCommand, startup } from '../databases/wire.ts';
 
 const readFixture = (path) => readFileSync(new URL(`../../../../fixtures/${path}`, import.meta.url), 'utf8');
@@ -239,9 +239,15 @@ describe('the reading of a saved statement', () => {
   });
 
   it('should be saved only if the text does not give it back', () => {
-    assert.equal(findReadingToSave(send(UPDATE, 'Hello', '7'), 'postgres'), undefined);
+    assert.equal(
+      listFactsToSave({ ...send(UPDATE, 'Hello', '7'), outcome: '' }, 'postgres').reading,
+      undefined,
+    );
     for (const statement of [send(UPDATE, 'Hello, world', '7'), send('SET search_path TO shop')]) {
-      const saved = JSON.stringify({ ...statement, reading: findReadingToSave(statement, 'postgres') });
+      const saved = JSON.stringify({
+        ...statement,
+        ...listFactsToSave({ ...statement, outcome: '' }, 'postgres'),
+      });
       assert.deepEqual(findReading(JSON.parse(saved)), statement.reading);
     }
   });

@@ -1,18 +1,20 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
+import { PROTOCOLS } from '../../../../../harness/external/databases/protocols.ts';
 import { RedisFraming } from '../../../../../harness/external/databases/redis/framing.ts';
+import { findReply } from '../../../../../harness/external/statements/decode.ts';
 import { Steering } from '../../../../../harness/external/statements/steering.ts';
 
 /** Sends a command on a connection of its own, which notes what is done to it. */
 function send(steering, text, from = 'app-1') {
-  const statement = { text, outcome: '', continues: false };
+  const statement = { text, outcome: '', reply: { status: 'pending' }, continues: false };
   const connection = {
     from,
     held: undefined,
     isBroken: false,
     hold: (isHeld, way = 'forth') => (connection.held = isHeld ? way : undefined),
     break: () => (connection.isBroken = true),
-    losesReply: (outcome) => steering.receive(statement, outcome, connection),
+    losesReply: (outcome) => steering.receive(statement, findReply({ text, outcome }, 'redis'), connection),
   };
   steering.begin(statement, { reading: { kind: 'write' } }, connection, true);
   return connection;
@@ -49,7 +51,7 @@ describe('Steering', () => {
   });
 
   it('should lose the reply of a claim once, and not that of an empty poll', () => {
-    steering.setCue({ template: 'RPOP', occurrence: 1, action: 'lose', isClaim: true });
+    steering.setBreakpoint({ template: 'RPOP', occurrence: 1, action: 'lose', isClaim: true });
     const losses = ['nil', '7', '8'].map((outcome) => send(steering, 'RPOP jobs').losesReply(outcome));
     assert.deepEqual(losses, [false, true, false]);
   });
@@ -64,7 +66,7 @@ describe('Steering', () => {
     for (const chunks of [[bytes], [...bytes].map((byte) => Buffer.of(byte))]) {
       const framing = new RedisFraming();
       const framed = chunks.flatMap((chunk) => framing.sent(chunk));
-      const templates = framed.map(({ text, source }) => steering.findTemplate(text, source));
+      const templates = framed.map(({ text, source }) => PROTOCOLS.redis.readTraits(text, source).template);
       assert.deepEqual(templates, [`EVALSHA ${digest}`, `EVALSHA ${digest}`, 'SET']);
     }
   });

@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
-import { judgeFault } from '../../../../../harness/races/judge/fault.ts';
-import { call, createKnowledge, insert, name, run, update } from './runs.ts';
+import { judge } from '../../../../../harness/races/judge/judge.ts';
+import { call, insert, name, prepareSingle, run, update } from '../runs.ts';
 
-/** `usual` and `trial` are the arguments of `run`. The first is a function, so that each run gets fresh ids. */
-function judge(fault, usual, ...trial) {
-  const knowledge = createKnowledge();
-  const alone = () => run('pay:ok', ...usual());
-  knowledge.noise.compare([alone(), alone()]);
-  return judgeFault(run(...trial), alone(), knowledge, fault).map(name);
+/** `serial` and `trial` are the arguments of `run`. The first is a function, so that each run gets fresh ids. */
+function judgeTrial(fault, serial, ...trial) {
+  const alone = () => run('pay:ok', ...serial());
+  return judge(...prepareSingle(fault, run(...trial), alone)).anomalies.map(name);
 }
 
 const withRetry = (by, text) => [
@@ -17,9 +15,9 @@ const withRetry = (by, text) => [
 
 describe('a request whose reply is lost', () => {
   const UPDATE = 'UPDATE account SET value = $1';
-  const judgeRetry = (before, usual, found) => {
+  const judgeRetry = (before, serial, found) => {
     const set = (value) => [update('account', { value: before }, { value })];
-    return judge('lose', () => [set(usual), [[0, UPDATE]]], 'pay:ok', set(found), withRetry(0, UPDATE));
+    return judgeTrial('lose', () => [set(serial), [[0, UPDATE]]], 'pay:ok', set(found), withRetry(0, UPDATE));
   };
 
   it('should fail a retry that moves an amount or extends a list again', () => {
@@ -40,41 +38,40 @@ describe('a request whose reply is lost', () => {
 
   it('should fail a second call, but not a request that gives up or logs its error', () => {
     const charge = call('POST /charges', 'tea');
-    const usual = () => [[charge, insert('payment')], [[0, 'POST /charges']]];
+    const serial = () => [[charge, insert('payment')], [[0, 'POST /charges']]];
     const retried = withRetry(0, 'POST /charges');
-    assert.deepEqual(judge('lose', usual, 'pay:ok', [charge, charge, insert('payment')], retried), [
+    assert.deepEqual(judgeTrial('lose', serial, 'pay:ok', [charge, charge, insert('payment')], retried), [
       'failure: repeated effect [POST /charges]',
     ]);
     assert.deepEqual(
-      judge('lose', usual, 'pay:ok', [charge, insert('payment'), insert('error')], retried),
+      judgeTrial('lose', serial, 'pay:ok', [charge, insert('payment'), insert('error')], retried),
       [],
     );
-    assert.deepEqual(judge('lose', usual, 'pay:failed', [charge], retried.slice(0, 1)), []);
+    assert.deepEqual(judgeTrial('lose', serial, 'pay:failed', [charge], retried.slice(0, 1)), []);
   });
 });
 
 describe('a job that meets a fault', () => {
   const ORDER = [0, 'INSERT INTO orders VALUES (1)'];
   const mail = call('POST /mails', 'hello');
-  const usual = () => [
+  const serial = () => [
     [insert('orders'), mail],
     [ORDER, ['job', 'POST /mails']],
   ];
   const judgeMissing = (more) =>
-    judge('kill', usual, 'pay:ok', [insert('orders')], [ORDER, ['job', '!POST /mails']], more);
+    judgeTrial('kill', serial, 'pay:ok', [insert('orders')], [ORDER, ['job', '!POST /mails']], more);
 
   it('should tell a lost job from a stuck one, and from one that may still come', () => {
-    const unfinished = { isClaimed: true };
     assert.deepEqual(judgeMissing({}), ['warning: lost job [pay]']);
-    assert.deepEqual(judgeMissing({ unfinished }), ['warning: stuck job [pay]']);
-    assert.deepEqual(judgeMissing({ unfinished, awaitsRedelivery: true }), []);
+    assert.deepEqual(judgeMissing({ hasClaimedJob: true }), ['warning: stuck job [pay]']);
+    assert.deepEqual(judgeMissing({ hasClaimedJob: true, awaitsRedelivery: true }), []);
   });
 
   it('should fail an effect that is repeated after a lost reply, and warn after a kill', () => {
     const judgeMails = (fault, ...mails) =>
-      judge(
+      judgeTrial(
         fault,
-        usual,
+        serial,
         'pay:ok',
         [insert('orders'), ...mails],
         [ORDER, ...withRetry('job', 'POST /mails')],
@@ -85,9 +82,9 @@ describe('a job that meets a fault', () => {
   });
 
   it('should owe a job to a killed request only if that has left data, whatever a start writes', () => {
-    assert.deepEqual(judge('kill', usual, 'pay:failed', [insert('orders')], [ORDER]), [
+    assert.deepEqual(judgeTrial('kill', serial, 'pay:failed', [insert('orders')], [ORDER]), [
       'warning: lost job [pay]',
     ]);
-    assert.deepEqual(judge('kill', usual, 'pay:failed', [insert('instance')], []), []);
+    assert.deepEqual(judgeTrial('kill', serial, 'pay:failed', [insert('instance')], []), []);
   });
 });

@@ -33,7 +33,7 @@ const WARNING = {
   sentence: 'pay failed',
   statements: [],
 };
-const DOUBT = { requests: ['view'], sentence: 'view never succeeded' };
+const UNKNOWN_REASON = { requests: ['view'], sentence: 'view never succeeded' };
 
 const entry = (f, value) => ({ process: 'nemesis', type: 'info', f, value });
 const judge = (changes, services = { db: true }) =>
@@ -59,6 +59,23 @@ describe('the checker of races', () => {
     assert.deepEqual([verdict.problems[0].explanation, verdict.problems[0].place], [FAILURE.remedy, HELD]);
   });
 
+  it('should prefer the line of the stale read to the held line', () => {
+    const place = { file: 'shop.ts', line: 9 };
+    const findLine = (read) =>
+      judge({ findings: [{ ...FAILURE, statements: FAILURE.statements.with(0, read) }] }).problems[0].place;
+    assert.deepEqual(findLine({ isStale: true, place }), place);
+    assert.deepEqual(findLine({ isStale: true }), HELD);
+  });
+
+  it('should say what a pass has excused, by table', () => {
+    const excused = ['repeated bookkeeping', 'log of other outcomes'].map((rule) => ({ table: 'log', rule }));
+    assert.match(
+      judge({ excused }).summary,
+      / Excused: log \(repeated bookkeeping; log of other outcomes\)\.$/,
+    );
+    assert.doesNotMatch(judge({ excused: [] }).summary, /Excused/);
+  });
+
   it('should fail on a warning only if it is strict, and list failures first', () => {
     const { valid, notes } = judge({ findings: [WARNING] });
     assert.deepEqual([valid, notes], [true, ['Warning: pay failed. (races: server error [payment])']]);
@@ -69,10 +86,10 @@ describe('the checker of races', () => {
     ]);
   });
 
-  it('should not pass with a doubt, and keep the doubt visible beside a failure', () => {
-    const unknown = judge({ doubts: [DOUBT] });
+  it('should not pass an incomplete search, and keep the reason visible beside a failure', () => {
+    const unknown = judge({ doubts: [UNKNOWN_REASON] });
     assert.deepEqual([unknown.valid, unknown.summary], ['unknown', 'view never succeeded.']);
-    const failed = judge({ doubts: [DOUBT], findings: [FAILURE] });
+    const failed = judge({ doubts: [UNKNOWN_REASON], findings: [FAILURE] });
     assert.deepEqual([failed.valid, failed.notes], [false, ['view never succeeded.']]);
   });
 

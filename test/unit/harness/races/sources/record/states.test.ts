@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
-import { Refusal } from '../../../../../harness/node/program.ts';
-import { Noise } from '../../../../../harness/races/judge/noise.ts';
-import { PAIRS_MAX, ScenePicker } from '../../../../../harness/races/record/scenes.ts';
-import { StepReader } from '../../../../../harness/races/record/steps.ts';
+import { Refusal } from '../../../../../../harness/node/program.ts';
+import { AppProfile } from '../../../../../../harness/races/profile/profile.ts';
+import { PAIRS_MAX, StatePicker } from '../../../../../../harness/races/sources/record/states.ts';
+import { StepReader } from '../../../../../../harness/races/sources/record/steps.ts';
 
-const insert = (table, after) => ({ service: 'db', table, key: ['id'], before: null, after });
+const insert = (table, after) => ({ kind: 'row', service: 'db', table, key: ['id'], before: null, after });
 const update = (table, before, after) => ({ ...insert(table, { ...before, ...after }), before });
 const toText = (body) => (typeof body === 'string' ? body : JSON.stringify(body));
 
 /** Each exchange is `[line, details]`, and its position is its index. */
-function record(exchanges, noise = new Noise()) {
+function record(exchanges, noise = new AppProfile().noise) {
   const reader = new StepReader(noise);
-  const picker = new ScenePicker();
+  const picker = new StatePicker();
   const names = exchanges.map(([line, details = {}], index) => {
     const { body = '', headers = {}, status = 200, reply = '', replyHeaders = {}, writes = [] } = details;
     const [method, path] = line.split(' ');
@@ -21,11 +21,11 @@ function record(exchanges, noise = new Noise()) {
     picker.add(step);
     return step.name;
   });
-  const scenes = picker.finish('http');
-  const pairs = scenes.flatMap(({ start, pairs: each }) =>
+  const states = picker.finish('http');
+  const pairs = states.flatMap(({ start, pairs: each }) =>
     each.map((pair) => `${start}: ${pair.join(' + ')}`),
   );
-  return { names, scenes, pairs, secrets: [...reader.secrets], isFull: picker.isFull };
+  return { names, states, pairs, secrets: [...reader.secrets], isFull: picker.isFull };
 }
 
 describe('the names in a recording', () => {
@@ -119,7 +119,7 @@ describe('the secrets of a recording', () => {
   });
 });
 
-describe('the scenes of a recording', () => {
+describe('the starting states of a recording', () => {
   const create = (id) => ['POST /orders', { writes: [insert('orders', { id })] }];
   const move = (id, verb) => [
     `POST /orders/${id}/${verb}`,
@@ -158,8 +158,8 @@ describe('the scenes of a recording', () => {
   });
 
   it('prefer the neighbour with the same resource', async () => {
-    const { scenes } = record([create(7), create(8), move(7, 'pay'), move(8, 'ship'), move(7, 'ship')]);
-    const { requests } = scenes.find(({ recorded }) => recorded.endsWith('pay'));
+    const { states } = record([create(7), create(8), move(7, 'pay'), move(8, 'ship'), move(7, 'ship')]);
+    const { requests } = states.find(({ recorded }) => recorded.endsWith('pay'));
     const path = await requests['POST /orders/:id/ship']({ request: (_port, sent) => sent });
     assert.equal(path, '/orders/7/ship');
   });
@@ -195,8 +195,8 @@ describe('the scenes of a recording', () => {
   it('are few for 5,000 requests, with a second occurrence only if it wrote something else', () => {
     const exchanges = Array.from({ length: 2500 }, (_, id) => [create(id), move(id, 'pay')]).flat();
     const payWith = (table) => ['POST /orders/1/pay', { writes: [insert(table, {})] }];
-    const { scenes, pairs } = record([...exchanges, payWith('refund'), payWith('fee')]);
-    assert.ok(scenes.length <= 6, `${scenes.length} scenes`);
+    const { states, pairs } = record([...exchanges, payWith('refund'), payWith('fee')]);
+    assert.ok(states.length <= 6, `${states.length} states`);
     const twice = (name) =>
       pairs.filter((pair) => pair.endsWith(`: ${name} + ${name}`)).map((pair) => parseInt(pair));
     assert.deepEqual(twice('POST /orders'), [0]);
@@ -217,7 +217,7 @@ describe('the scenes of a recording', () => {
       new Date(Date.now() + ms).toISOString(),
     );
     const touch = shift('session', then, now);
-    const noise = new Noise();
+    const noise = new AppProfile().noise;
     noise.learnTimers([insert('heartbeat', {})]);
     const exchanges = [
       ['GET /page', { writes: [touch, insert('heartbeat', {})] }],
@@ -226,7 +226,7 @@ describe('the scenes of a recording', () => {
       ['GET /confirm', { writes: [shift('user', null, now)] }],
     ];
     assert.deepEqual(
-      record(exchanges, noise).scenes.map(({ recorded }) => recorded),
+      record(exchanges, noise).states.map(({ recorded }) => recorded),
       ['GET /confirm', 'POST /postpone'],
     );
   });
@@ -237,10 +237,10 @@ describe('the scenes of a recording', () => {
       'POST /graphql',
       { body: { query: `mutation { ${field} }` }, reply, writes: [insert(field, {})] },
     ];
-    const { scenes, pairs } = record([mutate('pay', { data: 1 }), mutate('ship', errors)]);
+    const { states, pairs } = record([mutate('pay', { data: 1 }), mutate('ship', errors)]);
     assert.deepEqual(pairs, ['0: POST /graphql pay + POST /graphql pay']);
     const send = (reply) =>
-      scenes[0].requests['POST /graphql pay']({ request: () => ({ status: 200, text: toText(reply) }) });
+      states[0].requests['POST /graphql pay']({ request: () => ({ status: 200, text: toText(reply) }) });
     assert.equal((await send({ data: 1 })).status, 200);
     await assert.rejects(send(errors), Refusal);
   });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { createKnowledge, insert, judgeAll, name, remove, run, setKey, update } from './runs.ts';
+import { createProfile, insert, judgeRuns, name, remove, run, setKey, update } from '../runs.ts';
 
 const cart = (version) => update('cart', { version: 0 }, { version });
 const READ = 'SELECT * FROM cart';
@@ -18,20 +18,20 @@ function judgeLoser(texts, write) {
     [...send(0, 'UPDATE 0'), ...send(1, 'UPDATE 1')],
   );
   const order = () => run('a:ok a:ok', [cart(2), ...write(2)]);
-  return judgeAll(trial, [order], () => run('a:ok', [cart(1), ...write(1)], send(0, 'UPDATE 1'))).map(name);
+  return judgeRuns(trial, [order], () => run('a:ok', [cart(1), ...write(1)], send(0, 'UPDATE 1'))).map(name);
 }
 
 describe('the bookkeeping of a request', () => {
   const LOG = 'INSERT INTO log VALUES (1)';
   const lines = (count) => Array.from({ length: count }, () => insert('log'));
 
-  it('should be what a loser adds before the contest or afterwards, and not during it', () => {
+  it('should be what a loser adds before it reads or after it has lost, and not in between', () => {
     assert.deepEqual(judgeLoser([LOG, READ, CHECK], lines), ['warning: partial commit [log]']);
     assert.deepEqual(judgeLoser([READ, CHECK, LOG], lines), ['warning: partial commit [log]']);
     assert.deepEqual(judgeLoser([READ, LOG, CHECK], lines), ['failure: partial commit [cart]']);
   });
 
-  it('should end its contest at a lock that it has not got, whatever replies differ later', () => {
+  it('should begin again after a lock that it has not got, whatever replies differ later', () => {
     const LOCK = 'SELECT pg_try_advisory_lock(1)';
     const judge = (...texts) => {
       const alone = () =>
@@ -45,7 +45,7 @@ describe('the bookkeeping of a request', () => {
         [cart(1), ...lines(2)],
         [...texts, LOG].map((text) => [0, text, text === READ ? '1' : '2']),
       );
-      return judgeAll(trial, [() => run('a:ok a:ok', [cart(2), ...lines(2)])], alone).map(
+      return judgeRuns(trial, [() => run('a:ok a:ok', [cart(2), ...lines(2)])], alone).map(
         ({ severity }) => severity,
       );
     };
@@ -79,7 +79,7 @@ describe('the bookkeeping of a request', () => {
       ];
       const order = () => run('a:ok a:refused:done', [cart(1), ...lines(serialLines)], [[1, LOG]]);
       const alone = () => run('a:ok', [cart(1), ...lines(1)]);
-      return judgeAll(run('a:refused:busy a:ok', [cart(1), ...lines(3)], sent), [order], alone).map(name);
+      return judgeRuns(run('a:refused:busy a:ok', [cart(1), ...lines(3)], sent), [order], alone).map(name);
     };
     assert.deepEqual(judge(2), []);
     assert.deepEqual(judge(1), ['failure: partial commit [cart]']);
@@ -91,10 +91,10 @@ describe('the bookkeeping of a request', () => {
       update('seen', { last: '' }, { last }),
     ];
     const orders = ['a', 'b'].map((last) => () => run('a:ok b:ok', write(last, last)));
-    const alone = ['a', 'b'].map((own) => () => run(`${own}:ok`, write(own, own)));
+    const alone = ['a', 'b'].map((request) => () => run(`${request}:ok`, write(request, request)));
     const judge = (...texts) => {
       const sent = [0, 1].flatMap((by) => texts.map((text) => [by, text]));
-      return judgeAll(run('a:ok b:ok', write('a', 'b'), sent), orders, ...alone).map(
+      return judgeRuns(run('a:ok b:ok', write('a', 'b'), sent), orders, ...alone).map(
         ({ severity }) => severity,
       );
     };
@@ -107,13 +107,13 @@ describe('the bookkeeping of a request', () => {
   it('should not excuse a count that is lost', () => {
     const rate = (count) => [setKey('rate', 'rate', count, true)];
     const judge = (count) =>
-      judgeAll(run('a:ok a:ok', rate(count)), [() => run('a:ok a:ok', rate(2))], () => run('a:ok', rate(1)));
+      judgeRuns(run('a:ok a:ok', rate(count)), [() => run('a:ok a:ok', rate(2))], () => run('a:ok', rate(1)));
     assert.deepEqual(judge(1).map(name), ['failure: lost update [rate]']);
     assert.deepEqual(judge(2), []);
   });
 
   it('should be no evidence that a request has done anything', () => {
-    const { bookkeeping } = createKnowledge();
+    const { bookkeeping } = createProfile();
     const hasEffect = (value, expires) =>
       bookkeeping.hasEffect(run('a:ok', [setKey('key', 'key', value, expires)]));
     assert.deepEqual([hasEffect(1, true), hasEffect(1, false), hasEffect('tea', true)], [false, true, true]);

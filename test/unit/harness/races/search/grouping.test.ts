@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
-import { findCause, nameAnomaly } from '../../../../harness/races/grouping.ts';
+import { findCause, nameAnomaly } from '../../../../../harness/races/search/grouping.ts';
 
 /** @param pairs such as `a,b a,c` */
-function sight(origin, pairs, { severity = 'failure', kind = 'lost update', follows } = {}) {
+function sight(origin, pairs, { severity = 'failure', kind = 'lost update', follows, ...facts } = {}) {
   return {
-    anomaly: { severity, kind, origin },
+    anomaly: { severity, kind, origin, ...facts },
     pairs: new Map(pairs.split(' ').map((pair) => [pair, pair.split(',')])),
     follows: follows && nameAnomaly(follows.anomaly),
   };
 }
 
-const listCauses = (...all) => all.map((one) => findCause(one, all).anomaly.origin);
+const listCauses = (...sightings) =>
+  sightings.map((sighting) => findCause(sighting, sightings).anomaly.origin);
 
 describe('the cause of a finding', () => {
   it('should be the finding that has led its trial, also in other pairs', () => {
@@ -25,6 +26,32 @@ describe('the cause of a finding', () => {
   it('should be an earlier failure with the same pairs, but not one with more', () => {
     assert.deepEqual(listCauses(sight('ticket', 'a,a'), sight('entry', 'a,a')), ['ticket', 'ticket']);
     assert.deepEqual(listCauses(sight('watcher', 'a,a a,b'), sight('edge', 'a,b')), ['watcher', 'edge']);
+  });
+
+  it('should be one stale read, whichever data it spoils with each partner', () => {
+    const sightAfter = (read, origin, pairs) => sight(origin, pairs, { decidedBy: { name: read } });
+    const first = sightAfter('select order', 'payment', 'pay,pay');
+    assert.deepEqual(listCauses(first, sightAfter('select order', 'stock', 'pay,cancel')), [
+      'payment',
+      'payment',
+    ]);
+    assert.deepEqual(listCauses(first, sightAfter('select stock', 'stock', 'pay,cancel')), [
+      'payment',
+      'stock',
+    ]);
+  });
+
+  it('should not be a query that unrelated requests share, or the lack of a stale read', () => {
+    const facts = { decidedBy: { name: 'select user' } };
+    assert.deepEqual(listCauses(sight('mail', 'a,a', facts), sight('name', 'b,b', facts)), ['mail', 'name']);
+    assert.deepEqual(listCauses(sight('mail', 'a,a'), sight('name', 'a,b')), ['mail', 'name']);
+  });
+
+  it('should be data that a request reads, although unread data has shown first', () => {
+    assert.deepEqual(listCauses(sight('audit', 'a,a', { isUnread: true }), sight('account', 'a,a')), [
+      'account',
+      'account',
+    ]);
   });
 
   it('should be a failure for a warning whose pairs all show it', () => {

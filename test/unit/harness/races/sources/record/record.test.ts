@@ -5,20 +5,21 @@ import { createServer, request as httpRequest } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
-import { UsageError } from '../../../../../harness/base/errors.ts';
-import { listenOnLoopback } from '../../../../../harness/cluster/ports.ts';
-import { HttpClient } from '../../../../../harness/external/http/client.ts';
-import { processStart } from '../../../../../harness/platform/owner.ts';
-import { Noise } from '../../../../../harness/races/judge/noise.ts';
-import { recordRequests } from '../../../../../harness/races/record/record.ts';
-import { Recorder } from '../../../../../harness/races/record/recorder.ts';
-import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
-import { DEADLINE_MS, drainLoopback, until } from '../../../../support/until.ts';
+import { UsageError } from '../../../../../../harness/base/errors.ts';
+import { listenOnLoopback } from '../../../../../../harness/cluster/ports.ts';
+import { HttpClient } from '../../../../../../harness/external/http/client.ts';
+import { processStart } from '../../../../../../harness/platform/owner.ts';
+import { AppProfile } from '../../../../../../harness/races/profile/profile.ts';
+import { recordRequests } from '../../../../../../harness/races/sources/record/record.ts';
+import { Recorder } from '../../../../../../harness/races/sources/record/recorder.ts';
+import { temporaryDirectory } from '../../../../../support/e2e/cli.ts';
+import { DEADLINE_MS, drainLoopback, until } from '../../../../../support/until.ts';
 
 describe('recordRequests', () => {
   let directory, server, address, client, changes, received, routes;
 
-  const write = () => changes.push({ service: 'db', table: 'item', key: [], before: null, after: { n: 1 } });
+  const write = () =>
+    changes.push({ kind: 'row', service: 'db', table: 'item', key: [], before: null, after: { n: 1 } });
   const access = () => {
     const reach = { http: address };
     const http = client.to(() => ({ address, dial: address }), performance.now() + DEADLINE_MS);
@@ -50,7 +51,7 @@ describe('recordRequests', () => {
 
   async function record(command, { settle = async () => [], log = {}, ...options } = {}) {
     const recorder = new Recorder({
-      noise: new Noise(),
+      noise: new AppProfile().noise,
       log: {
         mark: async () => [changes.length],
         read: async ([since]) => changes.slice(since),
@@ -86,7 +87,7 @@ describe('recordRequests', () => {
   }
 
   const post = async (url, options = {}) => (await fetch(url, { method: 'POST', ...options })).text();
-  const listStarts = ({ scenes }) => scenes.map(({ recorded, start }) => `${recorded} from ${start}`);
+  const listStarts = ({ states }) => states.map(({ recorded, start }) => `${recorded} from ${start}`);
 
   it('gives the state before each request that wrote, the latest first, also after a test has written', async () => {
     routes['/visit'] = (response) => response.end(String(write()));
@@ -99,7 +100,7 @@ describe('recordRequests', () => {
       await fetch(`${url}/page`);
     });
     assert.deepEqual(listStarts(recording), ['GET /visit from 2', 'POST /first from 0']);
-    assert.deepEqual([recording.doubts, recording.notes], [[], []]);
+    assert.deepEqual([recording.unknownReasons, recording.notes], [[], []]);
   });
 
   it('lets requests through one at a time, and responds only when their work has settled', async () => {
@@ -117,13 +118,13 @@ describe('recordRequests', () => {
 
   it('sends the same bytes and headers again, hides what they hold, and writes none of it to disk', async () => {
     const body = gzipSync(JSON.stringify({ password: 'correct horse' }));
-    const { scenes, secrets } = await recordWhile((url) =>
+    const { states, secrets } = await recordWhile((url) =>
       post(`${url}/a?b=c`, {
         body,
         headers: { origin: url, cookie: 'sid=0123456789', 'content-encoding': 'gzip' },
       }),
     );
-    const { status, text } = await scenes[0].requests['POST /a'](access());
+    const { status, text } = await states[0].requests['POST /a'](access());
     assert.deepEqual([status, text], [200, 'done']);
     for (const { headers } of received) delete headers.connection;
     assert.deepEqual(received[1], received[0]);
@@ -207,27 +208,30 @@ describe('recordRequests', () => {
     assert.match(recording.notes[0], /above 1 MiB.* such as POST \/export and POST \/upload\.$/);
   });
 
-  it('responds with 502 if the application hangs up, and doubts a recording in which nothing wrote', async () => {
+  it('responds with 502 if the application hangs up, and gives no pass to a recording in which nothing wrote', async () => {
     routes['/crash'] = (response) => response.destroy();
-    const { doubts } = await recordWhile(async (url) => {
+    const { unknownReasons } = await recordWhile(async (url) => {
       assert.equal((await fetch(`${url}/crash`, { method: 'POST' })).status, 502);
       await fetch(`${url}/page`);
     });
     assert.match(
-      doubts.join(),
+      unknownReasons.join(),
       /^No recorded request succeeded and changed data \(2 requests, 1 refused or failed\)/,
     );
   });
 
-  it('doubts a command that fails, and keeps its requests', async () => {
+  it('gives no pass to a command that fails, and keeps its requests', async () => {
     const recording = await recordWhile((url) => post(`${url}/a`), { exitCode: 3 });
-    assert.match(recording.doubts.join(), /^The recorded command failed with exit code 3.*record\.log\.$/);
+    assert.match(
+      recording.unknownReasons.join(),
+      /^The recorded command failed with exit code 3.*record\.log\.$/,
+    );
     assert.deepEqual(listStarts(recording), ['POST /a from 0']);
   });
 
-  it('doubts a command that sends nothing, keeps its output, and tells it the addresses', async () => {
-    const { doubts } = await record('echo $BASE_URL; echo $SPLITBRAIN_MAIN_DB_URL >&2');
-    assert.match(doubts.join(), /^No request was recorded\. .*SPLITBRAIN_URL/);
+  it('gives no pass to a command that sends nothing, keeps its output, and tells it the addresses', async () => {
+    const { unknownReasons } = await record('echo $BASE_URL; echo $SPLITBRAIN_MAIN_DB_URL >&2');
+    assert.match(unknownReasons.join(), /^No request was recorded\. .*SPLITBRAIN_URL/);
     const output = readFileSync(join(directory.path, 'record.log'), 'utf8');
     assert.match(output, /^http:\/\/127\.0\.0\.1:\d+\nredis:\/\/h:1\n$/);
   });
@@ -251,7 +255,7 @@ describe('recordRequests', () => {
     const pid = Number(readFileSync(file, 'utf8'));
     assert.notEqual(processStart(pid), undefined);
     stop.abort();
-    assert.match((await recording).doubts[0], /stopped early/);
+    assert.match((await recording).unknownReasons[0], /stopped early/);
     await until(() => processStart(pid) === undefined);
   });
 });

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { findReading } from '../../../../harness/external/statements/decode.ts';
-import { Steering } from '../../../../harness/external/statements/steering.ts';
-import { findFootprint } from '../../../../harness/races/footprint.ts';
-import { Noise } from '../../../../harness/races/judge/noise.ts';
-import { Points } from '../../../../harness/races/points.ts';
-import { NOW, run as observe } from './judge/runs.ts';
+import { findFootprint } from '../../../../../harness/external/databases/footprint.ts';
+import { PROTOCOLS } from '../../../../../harness/external/databases/protocols.ts';
+import { findReading, findReply } from '../../../../../harness/external/statements/decode.ts';
+import { Steering } from '../../../../../harness/external/statements/steering.ts';
+import { listBreaks } from '../../../../../harness/races/planning/breakpoints.ts';
+import { HoldPlanner } from '../../../../../harness/races/planning/holds.ts';
+import { NOW, createProfile, run as observe } from '../runs.ts';
 
 const schema = {
   tables: { post: [], comment: ['post'], wallet: [], token: [], Ledger: [], audited: [] },
@@ -14,7 +15,7 @@ const schema = {
 };
 
 /** A serial run. A statement is SQL, or a command of Redis after `redis `, and may end with ` => outcome`. */
-function runOf(requests, changes = []) {
+function runSerially(requests, changes = []) {
   const steerings = { db: new Steering('postgres'), cache: new Steering('redis') };
   const connection = { isInTransaction: false };
   let continues = false;
@@ -23,7 +24,14 @@ function runOf(requests, changes = []) {
     texts.map((line) => {
       const [source, outcome = 'ok'] = line.split(' => ');
       const [service, wire] = source.startsWith('redis ') ? ['cache', 'redis'] : ['db', 'postgres'];
-      const statement = { text: source.replace(/^redis /, ''), outcome, connection: 1, continues };
+      const text = source.replace(/^redis /, '');
+      const statement = {
+        text,
+        outcome,
+        reply: findReply({ text, outcome }, wire),
+        connection: 1,
+        continues,
+      };
       const reading = { ...findReading(statement, wire), ...(source.endsWith('…') && { isPartial: true }) };
       steerings[service].begin(
         statement,
@@ -37,25 +45,37 @@ function runOf(requests, changes = []) {
       );
       steerings[service].end(statement);
       continues = source === 'BEGIN' || (continues && source !== 'COMMIT');
-      const traced = { ...steerings[service].take().statements[0], service, wire, by, isLate: false };
-      return { ...traced, footprint: findFootprint(traced, service === 'db' ? schema : undefined) };
+      const [traced] = steerings[service].take().statements;
+      const footprint = findFootprint(traced, PROTOCOLS[wire], service === 'db' ? schema : undefined);
+      const { dataKind } = PROTOCOLS[wire];
+      return {
+        ...traced,
+        service,
+        name: `${service} ${traced.template}`,
+        dataKind,
+        footprint,
+        by,
+        isJob: false,
+      };
     }),
   );
   return { ...observe('a:ok b:ok', changes), sent };
 }
 
-const points = new Points(new Noise());
+const planner = new HoldPlanner(createProfile());
 const show = ({ template, occurrence, isInside }) =>
   `${isInside ? 'inside ' : ''}${template.split(' ', 1)[0]} ${occurrence}`;
 function listHolds(held, other, changes) {
-  const run = runOf([held, other], changes);
-  return points.listHolds([run, run], 0).map(show);
+  const run = runSerially([held, other], changes);
+  return planner.listHolds([run, run], 0).map(show);
 }
 
 describe('the points at which a request is held', () => {
   const read = 'SELECT balance FROM wallet WHERE id = 7';
   const write = 'UPDATE wallet SET balance = 110 WHERE id = 7';
-  const changed = (table, before, after) => [{ service: 'db', table, key: ['id'], before, after }];
+  const changed = (table, before, after) => [
+    { kind: 'row', service: 'db', table, key: ['id'], before, after },
+  ];
   const deposited = changed('wallet', { id: 7, balance: 100 }, { id: 7, balance: 110 });
 
   it('should lie before a write that follows a conflicting read, and before its commit', () => {
@@ -73,41 +93,41 @@ describe('the points at which a request is held', () => {
   });
 
   it('should lie before the write of a request whose repetition is refused before it writes', () => {
-    assert.deepEqual(points.listHolds([runOf([[read, write], [read]], deposited)], 0).map(show), [
+    assert.deepEqual(planner.listHolds([runSerially([[read, write], [read]], deposited)], 0).map(show), [
       'update 1',
     ]);
   });
 
   it('should lie before a later read whose result the other request changes, and before no other read', () => {
-    const view = (post, wallet) => [`SELECT * FROM post => ${post}`, `${read} => ${wallet}`];
+    const view = (post, wallet) => [`SELECT * FROM post => SELECT ${post}`, `${read} => SELECT ${wallet}`];
     const drop = ['WITH gone AS (DELETE FROM post) DELETE FROM wallet'];
     const changes = [...changed('post', { id: 1 }, null), ...changed('wallet', { id: 7 }, null)];
     const list = (later) =>
-      points.listHolds([runOf([view(1, 1), drop], changes), runOf([later, drop], changes)], 0);
+      planner.listHolds([runSerially([view(1, 1), drop], changes), runSerially([later, drop], changes)], 0);
     assert.deepEqual(list(view(0, 0)).map(show), ['select 1']);
     assert.deepEqual(list(view(0, 0).slice(0, 1)).map(show), ['select 1']);
     assert.deepEqual([list(view(0, 1)), list(view(1, 0))], [[], []]);
   });
 
   it('should be none in a table that the target ignores', () => {
-    const both = runOf(
+    const both = runSerially(
       [
         [read, write],
         [read, write],
       ],
       deposited,
     );
-    assert.deepEqual(new Points(new Noise(['wallet'])).listHolds([both], 0), []);
-    assert.equal(new Points(new Noise(['wallet.seen'])).listHolds([both], 0).length, 1);
+    assert.deepEqual(new HoldPlanner(createProfile(['wallet'])).listHolds([both], 0), []);
+    assert.equal(new HoldPlanner(createProfile(['wallet.seen'])).listHolds([both], 0).length, 1);
   });
 
   it('should not depend on the names of savepoints', () => {
     const list = (name) => {
-      const run = runOf(
+      const run = runSerially(
         [['BEGIN', `SAVEPOINT ${name}`, write, `RELEASE SAVEPOINT ${name}`, 'COMMIT'], [write]],
         deposited,
       );
-      return points.listHolds([run, run], 0);
+      return planner.listHolds([run, run], 0);
     };
     assert.equal(list('s1_x4').length, 1);
     assert.deepEqual(list('s1_x4'), list('s1_x9'));
@@ -154,9 +174,10 @@ describe('the points at which a request is held', () => {
     const use = (before, after) => changed('token', { id: 1, used: before }, { id: 1, used: after });
     const times = use('2026-01-01T10:00:00Z', new Date(NOW).toISOString());
     const list = (changes, last) => {
-      const own = new Points(new Noise());
-      own.learnCommonUpdates([...Array(9).fill(touch), last].map((texts) => runOf([texts])));
-      return own.listHolds([runOf([touch, touch], changes)], 0).map(show);
+      const alone = [...Array(9).fill(touch), last].map((texts) => runSerially([texts]));
+      return new HoldPlanner(createProfile(), alone)
+        .listHolds([runSerially([touch, touch], changes)], 0)
+        .map(show);
     };
     assert.deepEqual(list(times, touch), []);
     assert.deepEqual(list(times, [write]), ['update 1']);
@@ -187,6 +208,10 @@ describe('the points at which a connection is broken', () => {
       'COMMIT',
       'redis DEL k',
     ];
-    assert.deepEqual(points.listBreaks(runOf([alone])).map(show), ['delete 1', 'commit 1', 'DEL 1']);
+    assert.deepEqual(listBreaks(runSerially([alone]), createProfile()).map(show), [
+      'delete 1',
+      'commit 1',
+      'DEL 1',
+    ]);
   });
 });

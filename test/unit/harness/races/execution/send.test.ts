@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { Users } from '../../../../harness/external/http/users.ts';
-import { Refusal } from '../../../../harness/node/program.ts';
-import { prepareRequests, send } from '../../../../harness/races/send.ts';
+import { Users } from '../../../../../harness/external/http/users.ts';
+import { Refusal } from '../../../../../harness/node/program.ts';
+import { prepareRequests, send } from '../../../../../harness/races/execution/send.ts';
 
 /** An instance that responds as the path says, and gives a new cookie with each response. */
 function createSystem() {

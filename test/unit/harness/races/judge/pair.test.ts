@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { sized } from '../../../../support/size.ts';
-import { NOW, call, createKnowledge, insert, judgeAll, name, remove, run, setKey, update } from './runs.ts';
+import { NOW, call, createProfile, insert, judgeRuns, name, remove, run, setKey, update } from '../runs.ts';
 
-const judge = (...runs) => judgeAll(...runs).at(0);
+const judgeFirst = (...runs) => judgeRuns(...runs).at(0);
 const balance = (value) => update('account', { balance: 100 }, { balance: value });
 const BOTH = 'a:ok a:ok';
 const ONE = 'a:ok a:refused';
 
 /** A request with itself, of which a serial order refuses the second after the statement `check`. */
 function judgeOnce(trial, write, check = 'SELECT 1') {
-  return judge(trial, [() => run(ONE, write(), [[1, check]])], () => run('a:ok', write()));
+  return judgeFirst(trial, [() => run(ONE, write(), [[1, check]])], () => run('a:ok', write()));
 }
 
-describe('judgeSchedule', () => {
+describe('two requests at once', () => {
   const pay = (trial) =>
-    judge(
+    judgeFirst(
       trial,
       [
         () =>
@@ -45,7 +45,7 @@ describe('judgeSchedule', () => {
 
   it('should call two new rows duplicates if they have one number, and not if they copy one old text', () => {
     const save = (trial, first, second) =>
-      judge(
+      judgeFirst(
         run(
           'save:ok save:ok',
           [trial, trial].map((content) => insert('revision', { content })),
@@ -70,7 +70,7 @@ describe('judgeSchedule', () => {
     const used = Math.round(Date.now() / 1000) + 1_000_000;
     const add = (bytes) => [update('quota', { used }, { used: used + bytes })];
     const upload = (bytes) =>
-      judge(run(BOTH, add(bytes)), [() => run(BOTH, add(10_000))], () => run('a:ok', add(5000)));
+      judgeFirst(run(BOTH, add(bytes)), [() => run(BOTH, add(10_000))], () => run('a:ok', add(5000)));
     assert.equal(name(upload(5000)), 'failure: lost update [quota.used]');
     assert.equal(upload(10_000), undefined);
   });
@@ -94,14 +94,14 @@ describe('judgeSchedule', () => {
   it('should name a row that a deletion has missed', () => {
     const orders = ['a:ok b:ok', 'a:refused b:ok'].map((outcomes) => () => run(outcomes, [remove('login')]));
     const alone = [() => run('a:ok', [insert('login')]), () => run('b:ok', [remove('login')])];
-    const anomaly = judge(run('a:ok b:ok', [insert('login'), remove('login')]), orders, ...alone);
+    const anomaly = judgeFirst(run('a:ok b:ok', [insert('login'), remove('login')]), orders, ...alone);
     assert.equal(name(anomaly), 'failure: phantom row [login]');
   });
 
-  it('should demand that a usual refusal counts its attempt', () => {
+  it('should demand that a refusal that serial orders have too counts its attempt', () => {
     const attempts = (count) => [update('user', { attempts: 0 }, { attempts: count })];
     const guess = (trial) =>
-      judge(trial, [() => run('a:refused:wrong a:refused:wrong', attempts(2))], () =>
+      judgeFirst(trial, [() => run('a:refused:wrong a:refused:wrong', attempts(2))], () =>
         run('a:refused:wrong', attempts(1)),
       );
     assert.equal(
@@ -118,7 +118,7 @@ describe('judgeSchedule', () => {
     ]);
     assert.equal(name(judgeOnce(failed, write)), 'warning: concurrent error [member]');
     assert.equal(
-      judge(failed, [() => run('a:ok a:failed', write())], () => run('a:ok', write())),
+      judgeFirst(failed, [() => run('a:ok a:failed', write())], () => run('a:ok', write())),
       undefined,
     );
   });
@@ -156,16 +156,19 @@ describe('judgeSchedule', () => {
     const book = (owner) => [update('seat', { owner: null }, { owner })];
     const orders = [() => run('a:ok b:refused', book('ann')), () => run('a:refused b:ok', book('bob'))];
     const alone = [() => run('a:ok', book('ann')), () => run('b:ok', book('bob'))];
-    const anomaly = judge(run('a:ok b:ok', book('ann')), orders, ...alone);
-    assert.match(anomaly.sentence, /both succeeded, and left `seat.owner` at "ann"/);
+    const anomaly = judgeFirst(run('a:ok b:ok', book('ann')), orders, ...alone);
+    assert.match(
+      anomaly.sentence,
+      /both succeeded, but left `seat.owner` at "ann", as if b had been turned away$/,
+    );
     assert.deepEqual(anomaly.formerNames, [{ kind: 'used twice', origin: 'seat.owner' }]);
-    assert.equal(judge(run('a:ok b:refused', book('ann')), orders, ...alone), undefined);
+    assert.equal(judgeFirst(run('a:ok b:refused', book('ann')), orders, ...alone), undefined);
   });
 
   it('should warn about an error of the database that only a race turns into a refusal', () => {
     const write = () => [insert('pref')];
     const trial = run('a:refused a:ok', write(), [[0, 'INSERT INTO pref VALUES (1)', 'error: duplicate']]);
-    const anomaly = judge(trial, [() => run(BOTH, write())], () => run('a:ok', write()));
+    const anomaly = judgeFirst(trial, [() => run(BOTH, write())], () => run('a:ok', write()));
     assert.equal(name(anomaly), 'warning: concurrent refusal [pref]');
     assert.equal(judgeOnce(trial, write), undefined);
   });
@@ -175,8 +178,8 @@ describe('judgeSchedule', () => {
     const list = (changes, ignore) => {
       const alone = () => run('a:ok', [clicks(1), balance(90)]);
       const orders = [() => run(BOTH, [clicks(2), balance(80)])];
-      return judgeAll(run(BOTH, changes), orders, alone, alone, createKnowledge(ignore)).map(
-        (one) => one.ignore,
+      return judgeRuns(run(BOTH, changes), orders, alone, alone, createProfile(ignore)).map(
+        ({ origin }) => origin,
       );
     };
     assert.deepEqual(list([clicks(1), balance(90)]), ['account.balance', 'stats.clicks']);
@@ -188,7 +191,7 @@ describe('judgeSchedule', () => {
   it('should not let a claim of one column cover a lost update of another', () => {
     const write = (total) => [update('order', { status: 'open', total: 0 }, { status: 'paid', total })];
     const list = (total) =>
-      judgeAll(run(BOTH, write(total)), [() => run(ONE, write(20))], () => run('a:ok', write(10)));
+      judgeRuns(run(BOTH, write(total)), [() => run(ONE, write(20))], () => run('a:ok', write(10)));
     assert.deepEqual(list(10).map(name), [
       'failure: stale check [order.status]',
       'failure: lost update [order.total]',
@@ -203,8 +206,8 @@ describe('judgeSchedule', () => {
       update('stats', { clicks: 0 }, { clicks }),
     ];
     const orders = ['a', 'b'].map((last) => () => run('a:ok b:ok', write(last, last, 2)));
-    const alone = ['a', 'b'].map((own) => () => run(`${own}:ok`, write(own, own, 1)));
-    const list = (...values) => judgeAll(run('a:ok b:ok', write(...values)), orders, ...alone).map(name);
+    const alone = ['a', 'b'].map((request) => () => run(`${request}:ok`, write(request, request, 1)));
+    const list = (...values) => judgeRuns(run('a:ok b:ok', write(...values)), orders, ...alone).map(name);
     assert.deepEqual(list('a', 'b', 1), [
       'failure: lost update [stats.clicks]',
       'failure: lost update [y.by]',
@@ -223,7 +226,7 @@ describe('judgeSchedule', () => {
     const [added, closed] = [{ size: 1 }, { closed: new Date(NOW).toISOString(), state: 'closed' }];
     const orders = [() => run('a:ok b:ok', list(added))];
     const alone = [() => run('a:ok', list(added)), () => run('b:ok', list(closed))];
-    const stale = judge(run('a:ok b:ok', list({ ...added, ...closed })), orders, ...alone);
+    const stale = judgeFirst(run('a:ok b:ok', list({ ...added, ...closed })), orders, ...alone);
     assert.equal(name(stale), 'failure: stale check [list]');
     assert.deepEqual(stale.formerNames, [{ kind: 'lost update', origin: 'list' }]);
     assert.match(stale.sentence, /`list.state` at "closed"/);
@@ -265,7 +268,7 @@ describe('judgeSchedule', () => {
   it('should blame that row also if the second request does nothing instead of being refused', () => {
     const write = () => [remove('voucher'), insert('gift')];
     const list = (changes) =>
-      judgeAll(run(BOTH, changes), [() => run(BOTH, write())], () => run('a:ok', write())).map(name);
+      judgeRuns(run(BOTH, changes), [() => run(BOTH, write())], () => run('a:ok', write())).map(name);
     assert.deepEqual(list([...write(), insert('gift')]), [
       'failure: used twice [voucher]',
       'failure: duplicate row [gift]',
@@ -276,7 +279,7 @@ describe('judgeSchedule', () => {
   it('should let either copy of a request be the one that is refused', () => {
     const write = (attempts) => [balance(40), update('user', { attempts: 0 }, { attempts })];
     const judgeWith = (outcomes) =>
-      judge(run(outcomes, write(2)), [() => run(ONE, write(2))], () => run('a:ok', write(1)));
+      judgeFirst(run(outcomes, write(2)), [() => run(ONE, write(2))], () => run('a:ok', write(1)));
     assert.equal(judgeWith('a:refused a:ok'), undefined);
     assert.equal(judgeWith(BOTH).severity, 'failure');
   });
@@ -293,7 +296,7 @@ describe('judgeSchedule', () => {
     const orders = [() => run('a:ok b:refused', [leave(1)]), () => run('a:refused b:ok', [leave(2)])];
     const alone = [() => run('a:ok', [leave(1)]), () => run('b:ok', [leave(2)])];
     assert.equal(
-      name(judge(run('a:ok b:ok', [leave(1), leave(2)]), orders, ...alone)),
+      name(judgeFirst(run('a:ok b:ok', [leave(1), leave(2)]), orders, ...alone)),
       'failure: write skew [shift]',
     );
   });
@@ -303,7 +306,7 @@ describe('judgeSchedule', () => {
     const orders = [() => run('a:ok b:refused', [edge(1)]), () => run('a:refused b:ok', [edge(2)])];
     const alone = [() => run('a:ok', [edge(1)]), () => run('b:ok', [edge(2)])];
     assert.equal(
-      name(judge(run('a:ok b:ok', [edge(1), edge(2)]), orders, ...alone)),
+      name(judgeFirst(run('a:ok b:ok', [edge(1), edge(2)]), orders, ...alone)),
       'failure: write skew [edge]',
     );
   });
@@ -312,7 +315,7 @@ describe('judgeSchedule', () => {
     const comment = () => insert('comment', { post_id: 1 });
     const orders = ['a:ok b:ok', 'a:refused b:ok'].map((outcomes) => () => run(outcomes, [remove('post')]));
     const alone = [() => run('a:ok', [comment()]), () => run('b:ok', [remove('post')])];
-    const anomaly = judge(run('a:ok b:ok', [comment(), remove('post')]), orders, ...alone);
+    const anomaly = judgeFirst(run('a:ok b:ok', [comment(), remove('post')]), orders, ...alone);
     assert.equal(name(anomaly), 'failure: orphaned row [comment]');
   });
 
@@ -321,7 +324,7 @@ describe('judgeSchedule', () => {
     const orders = [() => run('a:ok b:ok', [remove('post')])];
     const alone = [() => run('a:ok', [count(1)]), () => run('b:ok', [count(-1), remove('post')])];
     assert.equal(
-      name(judge(run('a:ok b:ok', [count(1), remove('post')]), orders, ...alone)),
+      name(judgeFirst(run('a:ok b:ok', [count(1), remove('post')]), orders, ...alone)),
       'failure: lost update [blog.posts]',
     );
   });
@@ -333,14 +336,14 @@ describe('judgeSchedule', () => {
       const write = (sold, price) => [insert('sale', { sold }), ...cached(price)];
       const orders = [() => run('a:ok b:ok', write(10)), () => run('a:ok b:ok', write(12, 12))];
       const alone = [() => run('a:ok', write(10, 10)), () => run('b:ok')];
-      assert.equal(judge(run('a:ok b:ok', write(12)), orders, ...alone), undefined);
-      assert.equal(judge(run('a:ok b:ok', write(10, 10)), orders, ...alone).table, 'price:*');
+      assert.equal(judgeFirst(run('a:ok b:ok', write(12)), orders, ...alone), undefined);
+      assert.equal(judgeFirst(run('a:ok b:ok', write(10, 10)), orders, ...alone).table, 'price:*');
     }
   });
 
   it('should give a lost update in Redis a remedy of Redis', () => {
     const cart = (...items) => [setKey('cart:*', 'cart:7', JSON.stringify(items))];
-    const anomaly = judge(run(BOTH, cart('tea')), [() => run(BOTH, cart('tea', 'tea'))], () =>
+    const anomaly = judgeFirst(run(BOTH, cart('tea')), [() => run(BOTH, cart('tea', 'tea'))], () =>
       run('a:ok', cart('tea')),
     );
     assert.equal(name(anomaly), 'failure: lost update [cart:*]');
@@ -358,7 +361,7 @@ describe('judgeSchedule', () => {
       setKey('session:*', `session:${token}`, JSON.stringify({ apiKey: `hunter${n}`, n })),
       setKey('token:*', 'token:hunter', `hunter${n}`),
     ];
-    const anomaly = judge(run(BOTH, write(1)), [() => run(BOTH, write(2))], () => run('a:ok', write(1)));
+    const anomaly = judgeFirst(run(BOTH, write(1)), [() => run(BOTH, write(2))], () => run('a:ok', write(1)));
     assert.equal(anomaly.rows.length, 3);
     assert.doesNotMatch(JSON.stringify(anomaly), new RegExp(`hunter|${token}|(x ){200}`));
     assert.doesNotMatch(anomaly.sentence + anomaly.origin + anomaly.remedy, /\p{Cc}/u);
@@ -382,7 +385,7 @@ describe('judgeSchedule', () => {
           call('POST /mail', { text: `${n} cups, see /orders/${token()}` }),
         ][shape];
       const make = (steps) => run(BOTH, random.shuffle(steps).map(write));
-      const verdict = (steps) => judge(make(steps), [() => make(plan)], () => run('a:ok'))?.severity;
+      const verdict = (steps) => judgeFirst(make(steps), [() => make(plan)], () => run('a:ok'))?.severity;
       const [first, ...rest] = plan;
       assert.equal(verdict(plan), undefined, `seed ${seed}`);
       for (const damaged of [rest, [{ ...first, n: 5 }, ...rest], [{ ...first, id: 99 }, ...plan]])

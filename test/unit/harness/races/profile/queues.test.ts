@@ -1,26 +1,23 @@
 import assert from 'node:assert/strict';
-import { Queues } from '../../../../../harness/races/jobs/queues.ts';
-import { insert, setKey, update } from '../judge/runs.ts';
+import { createProfile, insert, setKey, toStatement, update } from '../runs.ts';
 
-const statement = (template, { reads = [], writes = [], service = 'db', ...rest }) => ({
-  name: template,
-  template,
-  service,
-  isBlocking: false,
-  footprint: { reads, writes },
-  ...rest,
-});
-const MAIL = statement('insert into mail', { writes: ['mail'], isLate: true });
+const MAIL = toStatement(['job', 'INSERT INTO mail VALUES (1)']);
 
+/** @param poll the statement that takes the job of the request `order` */
 function learn(poll, sent, changed) {
-  return new Queues([poll], [poll], new Map([['order', { sent: [poll, ...sent], changed }]]));
+  const { data, idle, queues } = createProfile();
+  idle.learn([poll], 1000);
+  data.typicalRuns.set('order', { sent: [poll, ...sent], changed });
+  queues.learn(idle.polls);
+  return queues;
 }
 
 const listCompared = (poll, sent, changed) =>
   learn(poll, sent, changed)
     .filter(changed, ['order'])
     .map(({ table }) => table);
-const claim = (table, rest = '') => statement(`update ${table} ${rest}`, { writes: [table], isLate: true });
+// The schema of `toStatement` has no qualified names.
+const claim = (table, rest = 'SET state = 1') => toStatement(['job', `UPDATE "${table}" ${rest}`]);
 
 describe("a queue's own data", () => {
   it('should be left out, unless the job shows nowhere else', () => {
@@ -30,7 +27,7 @@ describe("a queue's own data", () => {
 
   it('should not be a polled table that a request reads, whose old rows change, or that has a foreign key', () => {
     const compare = (row, ...sent) => listCompared(claim('task'), [MAIL, ...sent], [row, insert('mail')]);
-    assert.deepEqual(compare(insert('task'), statement('select', { reads: ['task'] })), ['task', 'mail']);
+    assert.deepEqual(compare(insert('task'), toStatement([0, 'SELECT * FROM task'])), ['task', 'mail']);
     assert.deepEqual(compare(update('task', { state: 'new' }, { state: 'done' })), ['task', 'mail']);
     assert.deepEqual(compare({ ...insert('task'), roles: { owner: 'reference' } }), ['task', 'mail']);
   });
@@ -42,9 +39,12 @@ describe("a queue's own data", () => {
   });
 
   it("should have the keys with its script's prefix, unless another command writes one", () => {
-    const script = statement('EVALSHA 1', { service: 'cache', writes: ['q:wait', 'q:active'], isLate: true });
+    const script = {
+      ...toStatement(['job', 'redis EVALSHA 1 2 q:wait q:active']),
+      traits: { verb: 'script' },
+    };
     const changed = [setKey('q:total', 'q:total', 1), insert('mail')];
-    const set = statement('SET q:', { service: 'cache', writes: ['q:total'] });
+    const set = toStatement([0, 'redis SET q:total 1']);
     assert.deepEqual(listCompared(script, [MAIL], changed), ['mail']);
     assert.deepEqual(listCompared(script, [MAIL, set], changed), ['q:total', 'mail']);
   });
@@ -59,13 +59,13 @@ describe('the deadline of an unfinished job', () => {
     );
 
   it('should be a time that the worker sets or compares, and not one by which it sorts', () => {
-    assert.equal(hasDeadline('set at = now ( )'), true);
-    assert.equal(hasDeadline('where now ( ) > at'), true);
-    assert.equal(hasDeadline('set state = ? order by at limit ?'), false);
+    assert.equal(hasDeadline('SET at = now()'), true);
+    assert.equal(hasDeadline('SET state = 1 WHERE now() > at'), true);
+    assert.equal(hasDeadline('SET state = 1 ORDER BY at LIMIT 1'), false);
   });
 
   it('should lie ahead, if the job has failed', () => {
-    assert.equal(hasDeadline('where at < now ( )', time - 1), true);
-    assert.equal(hasDeadline('where at < now ( )', time + 1), false);
+    assert.equal(hasDeadline('SET state = 1 WHERE at < now()', time - 1), true);
+    assert.equal(hasDeadline('SET state = 1 WHERE at < now()', time + 1), false);
   });
 });

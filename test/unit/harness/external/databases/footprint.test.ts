@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
-import { HttpFraming } from '../../../../harness/external/databases/http/framing.ts';
-import { PostgresFraming } from '../../../../harness/external/databases/postgres/framing.ts';
-import { RedisFraming } from '../../../../harness/external/databases/redis/framing.ts';
-import { ANY, findFootprint } from '../../../../harness/races/footprint.ts';
-import { extended, message, redisCommand, startup, values } from '../external/databases/wire.ts';
+import { ANY, findFootprint } from '../../../../../harness/external/databases/footprint.ts';
+import { HttpFraming } from '../../../../../harness/external/databases/http/framing.ts';
+import { PostgresFraming } from '../../../../../harness/external/databases/postgres/framing.ts';
+import { PROTOCOLS } from '../../../../../harness/external/databases/protocols.ts';
+import { RedisFraming } from '../../../../../harness/external/databases/redis/framing.ts';
+import { digestReply } from '../../../../../harness/races/observation/statement.ts';
+import { extended, message, redisCommand, startup, values } from './wire.ts';
 
 const place = (name, table = name, schema = 'public', database = 'postgres') => ({
   database,
@@ -25,14 +27,15 @@ const schema = {
   ],
 };
 
-/** The footprint of the last statement. The reply comes in chunks of this size. */
+/** The footprint of the last statement, with facts of its reply. The reply comes in chunks of this size. */
 function exchange(wire, framing, request, reply, size = Infinity) {
   const sent = framing.sent(request).at(-1);
   const replies = [];
   for (let at = 0; at < reply.length; at += size)
     replies.push(...framing.received(reply.subarray(at, at + size), true));
-  const statement = { ...sent, ...replies.at(-1), wire, template: sent.text };
-  return findFootprint(statement, wire === 'postgres' ? schema : undefined);
+  const statement = { ...sent, ...replies.at(-1), template: sent.text };
+  const footprint = findFootprint(statement, PROTOCOLS[wire], wire === 'postgres' ? schema : undefined);
+  return { ...footprint, isNoOp: statement.reply.isNoOp, digest: digestReply(statement) };
 }
 
 function runSql(sql, { database, rows = [], tag = `SELECT ${rows.length}`, size } = {}) {
@@ -95,22 +98,22 @@ describe('the footprint of a statement', () => {
   it('should tell a write that decides by what it reads, and one that has found nothing', () => {
     assert.equal(runSql('INSERT INTO post SELECT WHERE NOT EXISTS (SELECT FROM post)').isConditional, true);
     assert.equal(runSql('INSERT INTO post SELECT 1').isConditional, false);
-    const hasMissed = (tag) => runSql('DELETE FROM post', { tag }).hasMissed;
-    assert.deepEqual(['DELETE 0', 'DELETE 10'].map(hasMissed), [true, false]);
+    const isNoOp = (tag) => runSql('DELETE FROM post', { tag }).isNoOp;
+    assert.deepEqual(['DELETE 0', 'DELETE 10'].map(isNoOp), [true, false]);
     assert.deepEqual(
-      ['SET a 1 NX', 'GET a'].map((text) => runRedis(text, '$-1\r\n').hasMissed),
+      ['SET a 1 NX', 'GET a'].map((text) => runRedis(text, '$-1\r\n').isNoOp),
       [true, false],
     );
   });
 
   it('should have equal replies only for equal data, however it arrives', () => {
     const long = 'x'.repeat(9000);
-    for (const findReply of [
-      (last, size) => runSql('TABLE post', { rows: ['first', long + last], size }).reply,
-      (last, size) => runRedis('MGET a b', `*2\r\n$1\r\na\r\n$9001\r\n${long}${last}\r\n`, size).reply,
+    for (const findDigest of [
+      (last, size) => runSql('TABLE post', { rows: ['first', long + last], size }).digest,
+      (last, size) => runRedis('MGET a b', `*2\r\n$1\r\na\r\n$9001\r\n${long}${last}\r\n`, size).digest,
     ]) {
-      assert.equal(findReply('a'), findReply('a', 7));
-      assert.notEqual(findReply('a'), findReply('b'));
+      assert.equal(findDigest('a'), findDigest('a', 7));
+      assert.notEqual(findDigest('a'), findDigest('b'));
     }
   });
 });

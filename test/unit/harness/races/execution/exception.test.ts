@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { findException } from '../../../../harness/races/exception.ts';
+import { findException } from '../../../../../harness/races/execution/exception.ts';
 
 /** In each log, the exception stands between « and ». */
 const LOGS = {

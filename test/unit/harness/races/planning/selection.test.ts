@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { addFormerRoute } from '../../../../harness/races/findings.ts';
-import { assertKnown, isNamed } from '../../../../harness/races/selection.ts';
+import { assertKnown, isNamed } from '../../../../../harness/races/planning/selection.ts';
 
 describe('the names of recorded requests', () => {
   const [SEND, VERIFY, FORMER] = ['sendOTP', 'verifyOTP', ':id'].map((part) => `POST /api/${part}`);
@@ -9,12 +8,6 @@ describe('the names of recorded requests', () => {
     assert.ok(isNamed([SEND, SEND], [FORMER, FORMER]));
     assert.ok(isNamed([SEND, VERIFY], [FORMER, `another ${FORMER}`]));
     assertKnown([SEND, VERIFY], { only: [[FORMER, `another ${FORMER}`]], record: 'npm test' });
-  });
-
-  it('should stay valid in known failures', () => {
-    const listFormer = (origin) => addFormerRoute({ kind: 'serial error', origin }, [SEND]).formerNames;
-    assert.deepEqual(listFormer(SEND), [{ kind: 'serial error', origin: FORMER }]);
-    assert.equal(listFormer('payment'), undefined);
   });
 
   it('should match no other route', () => {

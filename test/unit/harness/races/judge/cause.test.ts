@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { call, insert, judgeRuns, name, run, setKey, update } from '../runs.ts';
+
+const balance = (value) => update('account', { balance: 100 }, { balance: value });
+
+/**
+ * Two equal requests, of which a serial order refuses the second after `check`. At once, both pass that check.
+ *
+ * @param makeChanges gets the number of requests that have passed
+ */
+function judgeChecked(check, writes, makeChanges) {
+  const pass = (by) => [
+    [by, 'SELECT * FROM login', 'SELECT 1'],
+    [by, check, 'SELECT 1: 1'],
+    ...writes.map((text) => [by, text]),
+  ];
+  const stop = [pass(1)[0], [1, check, 'SELECT 1: 0']];
+  const trial = run('a:ok a:ok', makeChanges(2), [...pass(0), ...pass(1)]);
+  const order = () => run('a:ok a:refused', makeChanges(1), [...pass(0), ...stop]);
+  return judgeRuns(trial, [order], () => run('a:ok', makeChanges(1), pass(0)));
+}
+
+describe('the cause of a race', () => {
+  const AUDIT = 'INSERT INTO audit_log VALUES (1)';
+  const audit = (length) => Array.from({ length }, () => insert('audit_log'));
+
+  it('should lead an overdraft with the balance, although only the audit differs', () => {
+    const [first, ...followers] = judgeChecked(
+      'SELECT balance FROM account',
+      ['UPDATE account SET balance = 20', AUDIT],
+      (count) => [balance(20), ...audit(count)],
+    );
+    assert.equal(name(first), 'failure: lost update [account.balance]');
+    assert.equal(
+      first.sentence,
+      'a and a at once both acted on `account.balance` at 100, and so left 2 rows in `audit_log`; one after the other, they leave 1',
+    );
+    assert.deepEqual(followers.map(name), ['failure: duplicate row [audit_log]']);
+    assert.deepEqual(
+      [first, ...followers].map(({ ignore }) => ignore),
+      [undefined, undefined],
+    );
+  });
+
+  it('should show the rows of a table that is read before those of an audit', () => {
+    const [first] = judgeChecked('SELECT * FROM wallet', ['UPDATE wallet SET n = n - 80', AUDIT], (count) => [
+      update('wallet', { n: 100 }, { n: 100 - 80 * count }),
+      ...audit(count),
+    ]);
+    assert.equal(name(first), 'failure: limit exceeded [wallet.n]');
+    assert.match(first.sentence, /^a and a at once left `wallet.n` at -60;/);
+    assert.deepEqual(
+      first.rows.map(({ table }) => table),
+      ['wallet', 'audit_log'],
+    );
+  });
+
+  describe('over a bonus that is only paid once', () => {
+    const CHECK = 'SELECT count(*) FROM bonus';
+    /** A serial order lets the second request succeed too, without the bonus. */
+    function judgeBonus(write, makeChange = (count) => balance(100 + 500 * count)) {
+      const pay = (by) => [
+        [by, CHECK, 'SELECT 1: 0'],
+        [by, write],
+      ];
+      const order = () => run('a:ok a:ok', [makeChange(1)], [...pay(0), [1, CHECK, 'SELECT 1: 1']]);
+      const trial = run('a:ok a:ok', [makeChange(2)], [...pay(0), ...pay(1)]);
+      return judgeRuns(trial, [order], () => run('a:ok', [makeChange(1)], pay(0)))[0];
+    }
+
+    it('should be the stale check before an atomic increment, with the name that releases gave it', () => {
+      const anomaly = judgeBonus('UPDATE account SET balance = balance + 500');
+      assert.equal(name(anomaly), 'failure: stale check [bonus]');
+      assert.deepEqual(anomaly.formerNames, [{ kind: 'lost update', origin: 'account.balance' }]);
+      assert.match(
+        anomaly.sentence,
+        /both acted on the same read of `bonus`, and so left `account.balance` at 1100/,
+      );
+      assert.match(anomaly.remedy, /^Let a write to `bonus` make the check/);
+      assert.equal(anomaly.decidedBy.text, CHECK);
+    });
+
+    it('should be a lost update if the requests write the value that they have computed', () => {
+      const anomaly = judgeBonus('UPDATE account SET balance = 600');
+      assert.equal(name(anomaly), 'failure: lost update [account.balance]');
+      assert.equal(anomaly.formerNames, undefined);
+    });
+
+    it("should tell Redis's INCRBY from its SET", () => {
+      const credit = (count) => setKey('credit', 'credit', 500 * count);
+      assert.equal(name(judgeBonus('redis INCRBY credit 500', credit)), 'failure: stale check [bonus]');
+      assert.equal(name(judgeBonus('redis SET credit 500', credit)), 'failure: lost update [credit]');
+    });
+  });
+
+  it('should name the read whose reply a serial order changes, in the request that was held', () => {
+    const check = 'SELECT * FROM booking';
+    const [{ decidedBy }] = judgeChecked(check, ['INSERT INTO booking VALUES (1)'], (length) =>
+      Array.from({ length }, () => insert('booking')),
+    );
+    assert.partialDeepStrictEqual(decidedBy, { by: 0, text: check });
+  });
+});
+
+describe('the offer to ignore data', () => {
+  const LOG = 'INSERT INTO log VALUES (1)';
+
+  /** Returns the offer for rows of a log that differ from those of a serial order. */
+  function findOffer(texts, makeChange = (line) => insert('log', { line })) {
+    const sent = texts.map((text) => [0, text]);
+    const leave = (...lines) => run('a:ok a:ok', lines.map(makeChange), sent);
+    const anomalies = judgeRuns(leave('first', 'first'), [() => leave('first', 'second')], () =>
+      run('a:ok', [makeChange('first')], sent),
+    );
+    assert.deepEqual(
+      anomalies.map(({ severity }) => severity),
+      ['failure'],
+    );
+    return anomalies[0].ignore;
+  }
+
+  it('should be made for a table to which requests only add', () => {
+    assert.equal(findOffer([LOG, 'SELECT * FROM account']), 'log.line');
+  });
+
+  it('should not be made for calls, which the service behind a mock may read', () => {
+    assert.equal(
+      findOffer(['POST /log'], (line) => call('POST /log', line)),
+      undefined,
+    );
+  });
+
+  it('should not be made for a table that a request reads or updates, or may read through a view', () => {
+    for (const text of [
+      'SELECT * FROM log',
+      'UPDATE log SET line = 1',
+      'DELETE FROM log',
+      'SELECT * FROM summary',
+    ])
+      assert.equal(findOffer([LOG, text]), undefined, text);
+  });
+});

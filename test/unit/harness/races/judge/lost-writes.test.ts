@@ -1,0 +1,132 @@
+import assert from 'node:assert/strict';
+import { judge } from '../../../../../harness/races/judge/judge.ts';
+import { NOW, call, insert, name, nextId, prepareSingle, run, setKey, update } from '../runs.ts';
+
+const balance = (value) => update('account', { balance: 100 }, { balance: value });
+const toStatements = (texts) => texts.map((text) => [0, text]);
+
+/** Each trial is `[outcome, changes, statements]`. The last one is judged. */
+function judgeLast(write, texts, ...trials) {
+  const alone = () => run('pay:ok', write(), toStatements(texts));
+  const runs = trials.map(([outcome, changes, sent = []]) =>
+    run(`pay:${outcome}`, changes, toStatements(sent)),
+  );
+  const [experiment, profile] = prepareSingle('break', runs.at(-1), alone);
+  for (const trial of runs) profile.bookkeeping.learnFailure(trial, alone());
+  return judge(experiment, profile).anomalies.map(name);
+}
+
+describe('a request with a broken connection', () => {
+  const cached = setKey('cache:*', 'cache:1', 'x', true);
+  const everything = () => [balance(90), insert('payment'), cached];
+  const judgeBroken = (outcome, changes) => judgeLast(everything, [], [outcome, changes]);
+
+  it('should accept all or nothing, and an empty cache', () => {
+    assert.deepEqual(judgeBroken('ok', everything()), []);
+    assert.deepEqual(judgeBroken('ok', everything().slice(0, 2)), []);
+    assert.deepEqual(judgeBroken('failed', everything()), []);
+    assert.deepEqual(judgeBroken('failed', []), []);
+    assert.deepEqual(judgeBroken('failed', [cached, setKey('lock', 'lock', '1', true), insert('error')]), []);
+  });
+
+  it('should fail a success for each table whose row or update is missing', () => {
+    assert.deepEqual(judgeBroken('ok', [balance(90), cached]), ['failure: lost write [payment]']);
+    assert.deepEqual(judgeBroken('ok', []), [
+      'failure: lost write [account]',
+      'failure: lost write [payment]',
+    ]);
+  });
+
+  it('should only warn about a success with other data', () => {
+    assert.deepEqual(judgeBroken('ok', [...everything(), insert('payment')]), [
+      'warning: other data after an error [payment]',
+    ]);
+  });
+
+  it('should warn about a request that commits in parts, under one name', () => {
+    for (const part of [balance(90), insert('payment')])
+      assert.deepEqual(judgeBroken('failed', [part]), ['warning: commits in parts [pay]']);
+  });
+
+  it('should fail a success whose last update is lost, but not one that has sent it again', () => {
+    const order = (status) => [insert('orders', { status })];
+    const [add, finish] = ['INSERT INTO orders VALUES (1)', 'UPDATE orders SET status = 1'];
+    const judgeWith = (...sent) =>
+      judgeLast(() => order('paid'), [add, finish], ['ok', order('other'), sent]);
+    assert.deepEqual(judgeWith(add, `!${finish}`), ['failure: lost write [orders]']);
+    assert.deepEqual(judgeWith(add, `!${finish}`, finish), ['warning: other data after an error [orders]']);
+  });
+
+  it('should fail a lost call, unless the request has stored it for a retry', () => {
+    const write = () => [insert('member'), call('POST /mails', 'welcome')];
+    const judgeWith = (changes, ...more) =>
+      judgeLast(write, ['POST /mails'], ['ok', changes, ['!POST /mails', ...more]]);
+    assert.deepEqual(judgeWith([insert('member')]), ['failure: lost write [POST /mails]']);
+    assert.deepEqual(judgeWith([insert('member'), insert('retry')], 'INSERT INTO retry VALUES (1)'), [
+      'warning: other data after an error [POST /mails]',
+    ]);
+  });
+
+  it('should take another status for a record of a lost call, but not a value that is missing', () => {
+    const write = () => [insert('orders', { charge: 'paid' }), call('POST /charges', '')];
+    const judgeWith = (charge) =>
+      judgeLast(write, ['POST /charges'], ['ok', [insert('orders', { charge })], ['!POST /charges']]);
+    assert.deepEqual(judgeWith('due'), ['warning: other data after an error [POST /charges]']);
+    assert.deepEqual(judgeWith(null), [
+      'failure: lost write [POST /charges]',
+      'failure: lost write [orders]',
+    ]);
+  });
+
+  it('should accept a lost line of a log that the request also writes when it fails', () => {
+    const [pay, log] = ['UPDATE account SET balance = 90', 'INSERT INTO log VALUES (1)'];
+    const judgeWith = (...trials) =>
+      judgeLast(() => [balance(90), insert('log')], [pay, log], ...trials, [
+        'ok',
+        [balance(90)],
+        [pay, `!${log}`],
+      ]);
+    assert.deepEqual(judgeWith(['failed', [insert('log')], [`!${pay}`, log]]), []);
+    assert.deepEqual(judgeWith(['failed', [], [`!${pay}`]]), ['failure: lost write [log]']);
+  });
+});
+
+describe('the response of a request that has lost a call', () => {
+  /** @param respond gets the number of the run. The trial has 0, and the serial runs follow. */
+  function judgeResponse(respond, lost = call('POST /mails', 'welcome')) {
+    let count = 0;
+    const observe = (changes, text) =>
+      run('pay:ok', changes, [[0, text]], { results: [JSON.stringify(respond(count++))] });
+    const trial = observe([balance(90)], '!POST /mails');
+    const prepared = prepareSingle('break', trial, () => observe([balance(90), lost], 'POST /mails'));
+    return judge(...prepared).anomalies.map(({ severity }) => severity);
+  }
+
+  it('should not tell the client if it differs only by ids, times or other noise', () => {
+    for (const respond of [
+      () => ({ id: nextId() }),
+      (count) => ({ at: new Date(NOW + count).toISOString() }),
+      (count) => ({ tookMs: count }),
+      (count) => ({ motto: 'go '.repeat(count) }),
+    ])
+      assert.deepEqual(judgeResponse(respond), ['failure'], String(respond));
+  });
+
+  it('should tell the client by a value or a field beside its noise', () => {
+    assert.deepEqual(
+      judgeResponse((count) => ({ tookMs: count, mailed: count > 0 })),
+      ['warning'],
+    );
+    assert.deepEqual(
+      judgeResponse((count) => ({ id: nextId(), error: count > 0 ? undefined : 'no mail' })),
+      ['warning'],
+    );
+  });
+
+  it('should not excuse a lost row', () => {
+    assert.deepEqual(
+      judgeResponse((count) => ({ saved: count > 0 }), update('member', { n: 0 }, { n: 1 })),
+      ['failure'],
+    );
+  });
+});

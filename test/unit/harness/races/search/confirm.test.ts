@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { findPlace } from '../../../../../harness/history/external/races.ts';
+import { toFinding } from '../../../../../harness/races/search/confirm.ts';
+import { run } from '../runs.ts';
+
+describe('toFinding', () => {
+  const SEND = 'POST /api/sendOTP';
+  const statements = ['SELECT * FROM code', '!UPDATE code SET used = true'].map((text) => [0, text]);
+  const trial = run('a:ok a:ok', [], statements, { requests: [SEND, SEND], waited: [] });
+  const places = [11, 12].map((line) => ({ file: 'otp.ts', line }));
+  const confirm = (anomaly) => toFinding(anomaly, { schedule: { order: [0, 1] }, trial, places });
+
+  it('should keep the name that known failures have for a recorded request', () => {
+    const listFormer = (origin) => confirm({ kind: 'serial error', origin }).formerNames;
+    assert.deepEqual(listFormer(SEND), [{ kind: 'serial error', origin: 'POST /api/:id' }]);
+    assert.equal(listFormer('payment'), undefined);
+  });
+
+  it('should take its line from the read that has decided, and otherwise from the hold', () => {
+    assert.equal(findPlace(confirm({ decidedBy: trial.sent[0] })).line, 11);
+    assert.equal(findPlace(confirm({})).line, 12);
+  });
+
+  it('should store no field that only the search needs', () => {
+    const finding = confirm({ kind: 'used twice', decidedBy: trial.sent[0], isUnread: false });
+    assert.deepEqual(Object.keys(finding), ['kind', 'requests', 'outcomes', 'statements']);
+  });
+});
