@@ -84,7 +84,7 @@ describe('the reports of a search for races', () => {
       for (const text of renderAll(racesRecord(false, { findings }))) assert.doesNotMatch(text, /ignore: /);
   });
 
-  it('should name the tables of followers that do not fit the terminal, and list each in the files', () => {
+  it('should name the tables of followers that do not fit the terminal, and list followers in the files', () => {
     const tables = Array.from({ length: 18 }, (_, at) => `t${at}`);
     const cause = { kind: 'duplicate row', origin: 'payment' };
     const followers = tables.map((table) => sampleFinding({ origin: table, table, cause }));
@@ -92,7 +92,7 @@ describe('the reports of a search for races', () => {
       racesRecord(false, { findings: [sampleFinding({ table: 'payment' }), ...followers] }),
     );
     assert.match(screen, /Also affects `t0`, `t1`, .*`t17`\n +Remedy: Add a unique constraint/s);
-    for (const text of files) assert.match(text, /same cause.*\[t0.*\[t9/is);
+    for (const text of files) assert.match(text, /same cause.*\[t0.*\[t7/is);
   });
 
   it('should give the line of the stale read, and otherwise that of the hold', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { call, insert, judgeRuns, name, run, setKey, update } from '../runs.ts';
+import { call, insert, judgeRuns, name, remove, run, setKey, update } from '../runs.ts';
 
+const judgeFirst = (...runs) => judgeRuns(...runs).at(0);
 const balance = (value) => update('account', { balance: 100 }, { balance: value });
 
 /**
@@ -33,7 +34,8 @@ describe('the cause of a race', () => {
     assert.equal(name(first), 'failure: lost update [account.balance]');
     assert.equal(
       first.sentence,
-      'a and a at once both acted on `account.balance` at 100, and so left 2 rows in `audit_log`; one after the other, they leave 1',
+      'a and a at once both acted on `account.balance` at 100, and so left 2 rows in `audit_log`; ' +
+        'one after the other, they leave 1',
     );
     assert.deepEqual(followers.map(name), ['failure: duplicate row [audit_log]']);
     assert.deepEqual(
@@ -52,6 +54,51 @@ describe('the cause of a race', () => {
     assert.deepEqual(
       first.rows.map(({ table }) => table),
       ['wallet', 'audit_log'],
+    );
+  });
+
+  it('should name a row that a deletion has missed', () => {
+    const orders = ['a:ok b:ok', 'a:refused b:ok'].map((outcomes) => () => run(outcomes, [remove('login')]));
+    const alone = [() => run('a:ok', [insert('login')]), () => run('b:ok', [remove('login')])];
+    const anomaly = judgeFirst(run('a:ok b:ok', [insert('login'), remove('login')]), orders, ...alone);
+    assert.equal(name(anomaly), 'failure: phantom row [login]');
+  });
+
+  it('should name write skew', () => {
+    const leave = (id) => update('shift', { id, on: true }, { on: false });
+    const orders = [() => run('a:ok b:refused', [leave(1)]), () => run('a:refused b:ok', [leave(2)])];
+    const alone = [() => run('a:ok', [leave(1)]), () => run('b:ok', [leave(2)])];
+    assert.equal(
+      name(judgeFirst(run('a:ok b:ok', [leave(1), leave(2)]), orders, ...alone)),
+      'failure: write skew [shift]',
+    );
+  });
+
+  it('should not call two rows that mirror each other duplicates', () => {
+    const edge = (from) => insert('edge', { from, to: 3 - from });
+    const orders = [() => run('a:ok b:refused', [edge(1)]), () => run('a:refused b:ok', [edge(2)])];
+    const alone = [() => run('a:ok', [edge(1)]), () => run('b:ok', [edge(2)])];
+    assert.equal(
+      name(judgeFirst(run('a:ok b:ok', [edge(1), edge(2)]), orders, ...alone)),
+      'failure: write skew [edge]',
+    );
+  });
+
+  it('should name an orphaned row', () => {
+    const comment = () => insert('comment', { post_id: 1 });
+    const orders = ['a:ok b:ok', 'a:refused b:ok'].map((outcomes) => () => run(outcomes, [remove('post')]));
+    const alone = [() => run('a:ok', [comment()]), () => run('b:ok', [remove('post')])];
+    const anomaly = judgeFirst(run('a:ok b:ok', [comment(), remove('post')]), orders, ...alone);
+    assert.equal(name(anomaly), 'failure: orphaned row [comment]');
+  });
+
+  it('should not take a count for the key of a deleted row', () => {
+    const count = (posts) => update('blog', { posts: 0 }, { posts });
+    const orders = [() => run('a:ok b:ok', [remove('post')])];
+    const alone = [() => run('a:ok', [count(1)]), () => run('b:ok', [count(-1), remove('post')])];
+    assert.equal(
+      name(judgeFirst(run('a:ok b:ok', [count(1), remove('post')]), orders, ...alone)),
+      'failure: lost update [blog.posts]',
     );
   });
 

@@ -91,13 +91,6 @@ describe('two requests at once', () => {
     );
   });
 
-  it('should name a row that a deletion has missed', () => {
-    const orders = ['a:ok b:ok', 'a:refused b:ok'].map((outcomes) => () => run(outcomes, [remove('login')]));
-    const alone = [() => run('a:ok', [insert('login')]), () => run('b:ok', [remove('login')])];
-    const anomaly = judgeFirst(run('a:ok b:ok', [insert('login'), remove('login')]), orders, ...alone);
-    assert.equal(name(anomaly), 'failure: phantom row [login]');
-  });
-
   it('should demand that a refusal that serial orders have too counts its attempt', () => {
     const attempts = (count) => [update('user', { attempts: 0 }, { attempts: count })];
     const guess = (trial) =>
@@ -289,44 +282,6 @@ describe('two requests at once', () => {
     const anomaly = judgeOnce(run(BOTH, [...write(), ...write()]), write);
     assert.equal(name(anomaly), 'failure: repeated call [POST /charges]');
     assert.match(anomaly.sentence, /made 2 calls to `POST \/charges`; one after the other, they make 1$/);
-  });
-
-  it('should name write skew', () => {
-    const leave = (id) => update('shift', { id, on: true }, { on: false });
-    const orders = [() => run('a:ok b:refused', [leave(1)]), () => run('a:refused b:ok', [leave(2)])];
-    const alone = [() => run('a:ok', [leave(1)]), () => run('b:ok', [leave(2)])];
-    assert.equal(
-      name(judgeFirst(run('a:ok b:ok', [leave(1), leave(2)]), orders, ...alone)),
-      'failure: write skew [shift]',
-    );
-  });
-
-  it('should not call two rows that mirror each other duplicates', () => {
-    const edge = (from) => insert('edge', { from, to: 3 - from });
-    const orders = [() => run('a:ok b:refused', [edge(1)]), () => run('a:refused b:ok', [edge(2)])];
-    const alone = [() => run('a:ok', [edge(1)]), () => run('b:ok', [edge(2)])];
-    assert.equal(
-      name(judgeFirst(run('a:ok b:ok', [edge(1), edge(2)]), orders, ...alone)),
-      'failure: write skew [edge]',
-    );
-  });
-
-  it('should name an orphaned row', () => {
-    const comment = () => insert('comment', { post_id: 1 });
-    const orders = ['a:ok b:ok', 'a:refused b:ok'].map((outcomes) => () => run(outcomes, [remove('post')]));
-    const alone = [() => run('a:ok', [comment()]), () => run('b:ok', [remove('post')])];
-    const anomaly = judgeFirst(run('a:ok b:ok', [comment(), remove('post')]), orders, ...alone);
-    assert.equal(name(anomaly), 'failure: orphaned row [comment]');
-  });
-
-  it('should not take a count for the key of a deleted row', () => {
-    const count = (posts) => update('blog', { posts: 0 }, { posts });
-    const orders = [() => run('a:ok b:ok', [remove('post')])];
-    const alone = [() => run('a:ok', [count(1)]), () => run('b:ok', [count(-1), remove('post')])];
-    assert.equal(
-      name(judgeFirst(run('a:ok b:ok', [count(1), remove('post')]), orders, ...alone)),
-      'failure: lost update [blog.posts]',
-    );
   });
 
   it('should accept an empty cache, but not a stale one', () => {

@@ -208,7 +208,7 @@ describe('recordRequests', () => {
     assert.match(recording.notes[0], /above 1 MiB.* such as POST \/export and POST \/upload\.$/);
   });
 
-  it('responds with 502 if the application hangs up, and gives no pass to a recording in which nothing wrote', async () => {
+  it('responds with 502 if the application hangs up, and gives no pass to a recording without writes', async () => {
     routes['/crash'] = (response) => response.destroy();
     const { unknownReasons } = await recordWhile(async (url) => {
       assert.equal((await fetch(`${url}/crash`, { method: 'POST' })).status, 502);
