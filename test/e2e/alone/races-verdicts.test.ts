@@ -55,13 +55,13 @@ describe('the verdicts of a search for races', () => {
     assert.deepEqual(sentences, ['bounce never succeeded (it redirected to /login, and changed no data)']);
   });
 
-  it('should give two tables of one pair one cause, and each its own line to ignore', () => {
+  it('should give two tables of one pair one cause, and offer to ignore only what no request reads', () => {
     const [stats, wallet] = ['stats.clicks', 'wallet.balance'].map(find);
     assert.deepEqual(
       [stats.cause, wallet.cause],
       [undefined, { kind: 'lost update', origin: 'stats.clicks' }],
     );
-    assert.deepEqual([stats.ignore, wallet.ignore], ['stats.clicks', 'wallet.balance']);
+    assert.deepEqual([stats.ignore, wallet.ignore, find('access_log').ignore], [undefined, undefined, 'access_log']);
   });
 
   it('should show the exception behind a 500', () => {
