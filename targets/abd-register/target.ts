@@ -9,8 +9,6 @@ import { readWrite, readWriteDelete } from '../workloads/read-write.ts';
 import { registerClient } from './client.ts';
 import { minorityOfOwners } from './owners.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   name: 'abd-register',
   summary:
@@ -33,16 +31,14 @@ export default defineTarget({
     noNodeFails,
     progressOf('majority'),
   ],
-  variants: {
-    ...variant(
-      'no-write-back',
+  variants: variantsBeside(import.meta.url, {
+    'no-write-back': [
       'A read returns a value without first writing it back to a majority of the replicas.',
       'linearizable',
-    ),
-    ...variant(
-      'racy-compare',
+    ],
+    'racy-compare': [
       'A replica waits for its disk between comparing versions and replacing the value, so writes can race.',
       'linearizable',
-    ),
-  },
+    ],
+  }),
 });

@@ -9,8 +9,6 @@ import { client } from './client.ts';
 import { membership } from './membership.ts';
 import { STORE } from './placement.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 /** A read that another node than the store completes came from a cache. */
 const cachedValueReplaced: Need = {
   unmet: 'the run never wrote a key after a cache hit',
@@ -87,37 +85,28 @@ export default defineTarget({
     noNodeFails,
     progressOf('cluster'),
   ],
-  variants: {
-    ...variant(
-      'invalidate-first',
+  variants: variantsBeside(import.meta.url, {
+    'invalidate-first': [
       'The cache entry is invalidated before the store is written, so the old value can be cached again.',
       'staleness',
-    ),
-    ...variant(
-      'sent-once',
+    ],
+    'sent-once': [
       'The store sends each invalidation once, and does not wait for a confirmation.',
       'staleness',
-    ),
-    ...variant(
-      'write-behind',
+    ],
+    'write-behind': [
       'A cache server acknowledges a write, and passes it on to the store later.',
       'durability',
-    ),
-    ...variant(
-      'no-lease',
-      'A cache server accepts a value even though its lease token was invalidated.',
-      'staleness',
-    ),
-    ...variant(
-      'silence-is-fresh',
+    ],
+    'no-lease': ['A cache server accepts a value even though its lease token was invalidated.', 'staleness'],
+    'silence-is-fresh': [
       'A cache server that loses contact with the store keeps treating its values as fresh.',
       'staleness',
-    ),
-    ...variant('never-caches', 'A cache server accepts values but never caches them.', 'caching'),
-    ...variant(
-      'thundering-herd',
+    ],
+    'never-caches': ['A cache server accepts values but never caches them.', 'caching'],
+    'thundering-herd': [
       'Every cache miss goes to the store, even if another client is already fetching the key.',
       'herd',
-    ),
-  },
+    ],
+  }),
 });

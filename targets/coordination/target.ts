@@ -27,8 +27,6 @@ import { client } from './client.ts';
 
 const nodeModule = moduleBeside(import.meta.url, './node');
 
-const variant = variantsBeside(import.meta.url);
-
 const leaderChanged: Need = {
   unmet: 'the run never had a client see a leader change',
   remedy: 'run longer',
@@ -100,25 +98,20 @@ export default defineTarget({
       mistake: 'Clients that wait for a lock are ordered by node name instead of by sequence number.',
       caughtBy: 'mutual-exclusion',
     },
-    ...variant(
-      'unconfirmed-heartbeat',
-      'A leader acknowledges session heartbeats without checking that it is still the leader.',
-      'sessions',
-    ),
-    ...variant(
-      'instant-expiry',
-      'A new leader immediately expires sessions that were idle before its election.',
-      'mutual-exclusion',
-    ),
-    ...variant(
-      'ephemeral-kept',
-      'Ephemeral nodes are not deleted when their session ends.',
-      'eventual-release',
-    ),
-    ...variant(
-      'late-watch',
-      "A watch misses changes made between the client's read and the registration of the watch.",
-      'watches',
-    ),
+    ...variantsBeside(import.meta.url, {
+      'unconfirmed-heartbeat': [
+        'A leader acknowledges session heartbeats without checking that it is still the leader.',
+        'sessions',
+      ],
+      'instant-expiry': [
+        'A new leader immediately expires sessions that were idle before its election.',
+        'mutual-exclusion',
+      ],
+      'ephemeral-kept': ['Ephemeral nodes are not deleted when their session ends.', 'eventual-release'],
+      'late-watch': [
+        "A watch misses changes made between the client's read and the registration of the watch.",
+        'watches',
+      ],
+    }),
   },
 });

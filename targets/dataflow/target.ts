@@ -5,8 +5,6 @@ import { engineTarget } from '../batch/engine-target.ts';
 import { variantsBeside } from '../lib/claims.ts';
 import { lineages, oddLineages } from '../workloads/batch.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   ...engineTarget(lineages, oddLineages),
   name: 'dataflow',
@@ -14,16 +12,14 @@ export default defineTarget({
     'A batch engine like Spark: lazy datasets with lineage, stages, caching, broadcast variables and accumulators.',
   nodeModule: moduleBeside(import.meta.url, './node'),
   hasNoElections: true,
-  variants: {
-    ...variant(
-      'ignored-stage-attempt',
+  variants: variantsBeside(import.meta.url, {
+    'ignored-stage-attempt': [
       'Task commits ignore which attempt of the stage the task belongs to.',
       'batch-result',
-    ),
-    ...variant(
-      'counts-per-attempt',
+    ],
+    'counts-per-attempt': [
       'Accumulators count every attempt of a task, so a retried task counts twice.',
       'batch-result',
-    ),
-  },
+    ],
+  }),
 });

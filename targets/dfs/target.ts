@@ -14,8 +14,6 @@ import { DEFAULTS, SEARCHED } from './settings.ts';
 
 const MASTER_REPLICAS = 3;
 
-const variant = variantsBeside(import.meta.url);
-
 const corruptionMet: Need = {
   unmet: 'the run never had a server read a corrupt block',
   remedy: 'add bit-flip to --nemesis, or run longer',
@@ -71,17 +69,9 @@ export default defineTarget({
     noNodeFails,
     { ...progressOf('cluster'), property: "progress without any one node, the master's included" },
   ],
-  variants: {
-    ...variant(
-      'unchecked-chunk',
-      'A chunk server returns a chunk without verifying its checksum.',
-      'record-integrity',
-    ),
-    ...variant(
-      'forgotten-lease',
-      'A new master forgets the leases that the previous master granted.',
-      'record-append',
-    ),
-    ...variant('one-replica', 'Each chunk of a file is stored on only one server.', 'chunk-replication'),
-  },
+  variants: variantsBeside(import.meta.url, {
+    'unchecked-chunk': ['A chunk server returns a chunk without verifying its checksum.', 'record-integrity'],
+    'forgotten-lease': ['A new master forgets the leases that the previous master granted.', 'record-append'],
+    'one-replica': ['Each chunk of a file is stored on only one server.', 'chunk-replication'],
+  }),
 });

@@ -24,8 +24,6 @@ import { deletes, largeSiblings, siblings, strictQuorums } from '../workloads/si
 import { client } from './client.ts';
 import { DEFAULTS } from './options.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 const writtenDuringFault: Need = {
   unmet: 'the run never had a write succeed during a fault',
   remedy: 'choose faults with --nemesis, or run longer',
@@ -133,37 +131,28 @@ export default defineTarget({
     noNodeFails,
     { ...progressOf('cluster'), property: 'progress while at most two nodes are missing' },
   ],
-  variants: {
-    ...variant('early-ack', 'A replica acknowledges writes before they are on its disk.', 'durability'),
-    ...variant(
-      'last-writer-wins',
+  variants: variantsBeside(import.meta.url, {
+    'early-ack': ['A replica acknowledges writes before they are on its disk.', 'durability'],
+    'last-writer-wins': [
       'When writes are concurrent, only the one with the latest wall-clock timestamp is kept.',
       'durability',
-    ),
-    ...variant(
-      'reused-versions',
+    ],
+    'reused-versions': [
       'A coordinator resets its version counter when it restarts, so it reuses version numbers.',
       'durability',
-    ),
-    ...variant(
-      'read-repair-only',
+    ],
+    'read-repair-only': [
       'Replicas are repaired only when a client reads the key, never in the background.',
       'convergence',
-    ),
-    ...variant(
-      'eager-hints',
+    ],
+    'eager-hints': [
       'Hinted handoff deletes a write as soon as it is sent, before the destination acknowledges it.',
       'durability',
-    ),
-    ...variant(
-      'no-tombstones',
-      'A delete leaves no tombstone, so the deleted value can reappear.',
-      'durability',
-    ),
-    ...variant(
-      'weak-quorums',
+    ],
+    'no-tombstones': ['A delete leaves no tombstone, so the deleted value can reappear.', 'durability'],
+    'weak-quorums': [
       'Read and write quorums are too small to always overlap (R + W is not greater than N).',
       'fresh-reads',
-    ),
-  },
+    ],
+  }),
 });

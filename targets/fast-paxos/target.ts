@@ -13,8 +13,6 @@ import { storeWorkloads } from '../workloads/log.ts';
 import { fastClient } from './client.ts';
 import { DEFAULTS } from './options.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   name: 'fast-paxos',
   summary: 'A store replicated by Fast Paxos: clients send commands directly to the acceptors.',
@@ -58,16 +56,14 @@ export default defineTarget({
     noNodeFails,
     progressOf('majority'),
   ],
-  variants: {
-    ...variant(
-      'majority-fast-quorum',
+  variants: variantsBeside(import.meta.url, {
+    'majority-fast-quorum': [
       'A fast round needs only a simple majority instead of the larger fast quorum.',
       'agreement',
-    ),
-    ...variant(
-      'any-reported-value',
+    ],
+    'any-reported-value': [
       'Collision recovery picks the first reported value instead of the one that may have been chosen.',
       'agreement',
-    ),
-  },
+    ],
+  }),
 });

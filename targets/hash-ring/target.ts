@@ -28,8 +28,6 @@ import { raftSearchOptions } from '../raft/options.ts';
 import { locate } from './locate.ts';
 import { membership } from './membership.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   name: 'hash-ring',
   summary:
@@ -64,17 +62,15 @@ export default defineTarget({
     noNodeFails,
     progressOf('majority'),
   ],
-  variants: {
-    ...variant(
-      'early-switch',
+  variants: variantsBeside(import.meta.url, {
+    'early-switch': [
       'A membership change completes before the data has moved to its new nodes.',
       'linearizable',
-    ),
-    ...variant(
-      'modulo',
+    ],
+    modulo: [
       'Keys are placed by hash modulo the number of nodes, so a membership change moves most keys.',
       'placement',
-    ),
-    ...variant('no-wrap', 'A lookup does not wrap around at the end of the hash ring.', 'placement'),
-  },
+    ],
+    'no-wrap': ['A lookup does not wrap around at the end of the hash ring.', 'placement'],
+  }),
 });

@@ -14,8 +14,6 @@ import { client } from './service.ts';
 
 const nodeModule = moduleBeside(import.meta.url, './node');
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   name: 'lease-lock',
   summary: 'A lock on one server, with leases and fencing tokens, and the resource that it guards.',
@@ -30,27 +28,19 @@ export default defineTarget({
   checkers: [progress],
   claims: [...lockClaims, noNodeFails, progressOf('cluster')],
   variants: {
-    ...variant(
-      'unconditional-release',
-      'Any client can release the lock, even if its lease has ended.',
-      'mutual-exclusion',
-    ),
-    ...variant(
-      'token-ignored',
-      'The resource that the lock guards does not check fencing tokens.',
-      'fencing',
-    ),
-    ...variant('volatile-table', 'The lock server forgets its leases when it restarts.', 'mutual-exclusion'),
-    ...variant(
-      'wall-clock-expiry',
-      'Leases expire by the wall clock, which can jump, instead of a monotonic clock.',
-      'mutual-exclusion',
-    ),
-    ...variant(
-      'no-expiry',
-      'Leases never expire, so a crashed client holds its lock forever.',
-      'eventual-release',
-    ),
+    ...variantsBeside(import.meta.url, {
+      'unconditional-release': [
+        'Any client can release the lock, even if its lease has ended.',
+        'mutual-exclusion',
+      ],
+      'token-ignored': ['The resource that the lock guards does not check fencing tokens.', 'fencing'],
+      'volatile-table': ['The lock server forgets its leases when it restarts.', 'mutual-exclusion'],
+      'wall-clock-expiry': [
+        'Leases expire by the wall clock, which can jump, instead of a monotonic clock.',
+        'mutual-exclusion',
+      ],
+      'no-expiry': ['Leases never expire, so a crashed client holds its lock forever.', 'eventual-release'],
+    }),
     'lease-after-pause': {
       nodeModule,
       client: leaseAfterPause,

@@ -89,14 +89,17 @@ export function progressOf(of: 'majority' | 'cluster'): Claim {
 }
 
 /**
- * Returns a function that makes an entry of `variants` from the module of that name in `broken/` beside the target.
+ * Creates entries of `variants` from the modules of these names in `broken/` beside the target.
  *
- * @example variants: { ...variant('early-ack', 'A leader answers too early.', 'linearizable') }
+ * @example variants: variantsBeside(import.meta.url, { 'early-ack': ['A leader answers too early.', 'linearizable'] })
  */
 export function variantsBeside(
   target: string,
-): (name: string, mistake: string, caughtBy: string) => Record<string, Variant> {
-  return (name, mistake, caughtBy) => ({
-    [name]: { nodeModule: moduleBeside(target, `./broken/${name}`), mistake, caughtBy },
-  });
+  variants: Readonly<Record<string, readonly [mistake: string, caughtBy: string]>>,
+): Record<string, Variant> {
+  const entries = Object.entries(variants).map(([name, [mistake, caughtBy]]): [string, Variant] => [
+    name,
+    { nodeModule: moduleBeside(target, `./broken/${name}`), mistake, caughtBy },
+  ]);
+  return Object.fromEntries(entries);
 }

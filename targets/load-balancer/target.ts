@@ -20,8 +20,6 @@ import { client } from './client.ts';
 import { REGISTRAR, type Members } from './members.ts';
 import { membership } from './membership.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 const busyBackendLeft: Need = {
   unmet: 'the run never removed a busy backend',
   remedy: CHANGE_MEMBERS,
@@ -85,21 +83,12 @@ export default defineTarget({
     noNodeFails,
     progressOf('cluster'),
   ],
-  variants: {
-    ...variant(
-      'unbounded-loads',
+  variants: variantsBeside(import.meta.url, {
+    'unbounded-loads': [
       'A request always goes to the backend that owns its key, even if that backend is overloaded.',
       'load-balance',
-    ),
-    ...variant(
-      'no-draining',
-      'A backend is removed while it still has requests in progress.',
-      'load-balance',
-    ),
-    ...variant(
-      'key-ignored',
-      'Requests are spread over the backends regardless of their keys.',
-      'key-affinity',
-    ),
-  },
+    ],
+    'no-draining': ['A backend is removed while it still has requests in progress.', 'load-balance'],
+    'key-ignored': ['Requests are spread over the backends regardless of their keys.', 'key-affinity'],
+  }),
 });

@@ -13,8 +13,6 @@ import { LOG_RANGES } from '../lib/replicated-log/options.ts';
 import { storeWorkloads } from '../workloads/log.ts';
 import { DEFAULTS } from './options.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   name: 'multi-paxos',
   summary: 'A store replicated by Multi-Paxos, with pipelined batches, snapshots and optional read leases.',
@@ -58,31 +56,20 @@ export default defineTarget({
     noNodeFails,
     progressOf('majority'),
   ],
-  variants: {
-    ...variant(
-      'volatile-promise',
-      'An acceptor forgets its Paxos promises when it restarts.',
-      'election-safety',
-    ),
-    ...variant(
-      'first-value',
+  variants: variantsBeside(import.meta.url, {
+    'volatile-promise': ['An acceptor forgets its Paxos promises when it restarts.', 'election-safety'],
+    'first-value': [
       'A new leader adopts the first value that an acceptor reports instead of the one with the highest ballot.',
       'linearizable',
-    ),
-    ...variant(
-      'skipped-phase-one',
+    ],
+    'skipped-phase-one': [
       'A new leader ignores commands that acceptors accepted in log slots that it has not seen.',
       'linearizable',
-    ),
-    ...variant(
-      'gap-skip',
-      'A leader executes later commands while earlier log slots are not chosen yet.',
-      'agreement',
-    ),
-    ...variant(
-      'lease-after-pause',
+    ],
+    'gap-skip': ['A leader executes later commands while earlier log slots are not chosen yet.', 'agreement'],
+    'lease-after-pause': [
       'A leader responds to reads without checking whether its lease has expired.',
       'linearizable',
-    ),
-  },
+    ],
+  }),
 });

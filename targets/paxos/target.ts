@@ -10,8 +10,6 @@ import { largeProposals } from '../workloads/store/large-values.ts';
 import { consensusClient } from './client.ts';
 import { DEFAULTS } from './options.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   name: 'paxos',
   summary: 'Single-decree Paxos: agreement on one value in each of many instances.',
@@ -36,17 +34,12 @@ export default defineTarget({
   workloads: [consensus, largeProposals],
   checkers: [progress],
   claims: [safe('agreement, validity and integrity', 'consensus'), noNodeFails, progressOf('majority')],
-  variants: {
-    ...variant('volatile-promise', 'An acceptor forgets its Paxos promises when it restarts.', 'consensus'),
-    ...variant(
-      'first-value',
+  variants: variantsBeside(import.meta.url, {
+    'volatile-promise': ['An acceptor forgets its Paxos promises when it restarts.', 'consensus'],
+    'first-value': [
       'A proposer adopts the first value that an acceptor reports instead of the one with the highest ballot.',
       'consensus',
-    ),
-    ...variant(
-      'own-value',
-      'A proposer proposes its own value even if acceptors report an accepted one.',
-      'consensus',
-    ),
-  },
+    ],
+    'own-value': ['A proposer proposes its own value even if acceptors report an accepted one.', 'consensus'],
+  }),
 });

@@ -14,8 +14,6 @@ import { raftInvariants, RULE_FIELDS } from './invariants.ts';
 import { membership } from './membership.ts';
 import { DEFAULTS, raftSearchOptions } from './options.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   name: 'raft',
   summary: 'A key-value store replicated by Raft, with pre-vote, ReadIndex, client sessions and snapshots.',
@@ -52,36 +50,28 @@ export default defineTarget({
     noNodeFails,
     progressOf('majority'),
   ],
-  variants: {
-    ...variant('volatile-vote', 'A node forgets its term and its vote when it restarts.', 'election-safety'),
-    ...variant('stale-vote', 'A node votes for candidates whose log is out of date.', 'linearizable'),
-    ...variant(
-      'local-reads',
+  variants: variantsBeside(import.meta.url, {
+    'volatile-vote': ['A node forgets its term and its vote when it restarts.', 'election-safety'],
+    'stale-vote': ['A node votes for candidates whose log is out of date.', 'linearizable'],
+    'local-reads': [
       'A leader responds to reads without confirming with a majority that it is still the leader.',
       'linearizable',
-    ),
-    ...variant('no-dedup', 'A command sent twice is applied twice.', 'linearizable'),
-    ...variant('early-ack', 'Writes are acknowledged before they are replicated.', 'linearizable'),
-    ...variant(
-      'old-term-commit',
-      'A leader commits entries of earlier terms by counting replicas.',
-      'agreement',
-    ),
-    ...variant(
-      'early-read-index',
+    ],
+    'no-dedup': ['A command sent twice is applied twice.', 'linearizable'],
+    'early-ack': ['Writes are acknowledged before they are replicated.', 'linearizable'],
+    'old-term-commit': ['A leader commits entries of earlier terms by counting replicas.', 'agreement'],
+    'early-read-index': [
       'A new leader responds to reads before it has committed an entry in its own term.',
       'linearizable',
-    ),
-    ...variant(
-      'early-change',
+    ],
+    'early-change': [
       'A leader changes the cluster membership before it has committed an entry in its own term.',
       'linearizable',
-    ),
-    ...variant('kept-vote', 'A node does not clear its vote when a new term begins.', 'progress'),
-    ...variant(
-      'no-back-up',
+    ],
+    'kept-vote': ['A node does not clear its vote when a new term begins.', 'progress'],
+    'no-back-up': [
       'A leader does not retry with earlier log entries when a follower is missing them.',
       'progress',
-    ),
-  },
+    ],
+  }),
 });

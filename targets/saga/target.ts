@@ -15,8 +15,6 @@ import { OPENING_BALANCE } from '../workloads/transfer.ts';
 import { client } from './client.ts';
 import { OUTCOMES_KEPT } from './saga-log.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 const compensated: Need = {
   unmet: 'the run never had to undo a saga step',
   remedy: 'run longer',
@@ -92,38 +90,26 @@ export default defineTarget({
     noNodeFails,
     progressOf('cluster'),
   ],
-  variants: {
-    ...variant(
-      'effect-before-log',
-      'The orchestrator logs a saga step after running it instead of before.',
-      'saga',
-    ),
-    ...variant(
-      'repeated-compensation',
+  variants: variantsBeside(import.meta.url, {
+    'effect-before-log': ['The orchestrator logs a saga step after running it instead of before.', 'saga'],
+    'repeated-compensation': [
       'Compensations have no idempotency key, so a retry undoes a step twice.',
       'saga',
-    ),
-    ...variant(
-      'no-semantic-locks',
-      'The services ignore the locks that should isolate sagas from each other.',
-      'bank',
-    ),
-    ...variant('forgotten-refusal', 'A delayed duplicate of a rejected saga step takes effect.', 'saga'),
-    ...variant('volatile-keys', 'A service forgets its idempotency keys when it restarts.', 'saga'),
-    ...variant(
-      'forward-compensation',
+    ],
+    'no-semantic-locks': ['The services ignore the locks that should isolate sagas from each other.', 'bank'],
+    'forgotten-refusal': ['A delayed duplicate of a rejected saga step takes effect.', 'saga'],
+    'volatile-keys': ['A service forgets its idempotency keys when it restarts.', 'saga'],
+    'forward-compensation': [
       'Saga steps are compensated in their original order instead of in reverse.',
       'saga',
-    ),
-    ...variant(
-      'compensated-pivot',
+    ],
+    'compensated-pivot': [
       "A saga's pivot step (its point of no return) is compensated if its response is late.",
       'saga',
-    ),
-    ...variant(
-      'ignored-ticket',
+    ],
+    'ignored-ticket': [
       "A delayed duplicate request runs a saga again after the saga's record was purged.",
       'saga',
-    ),
-  },
+    ],
+  }),
 });

@@ -14,8 +14,6 @@ import { client } from './client.ts';
 import type { Digest } from './machine.ts';
 import { DEFAULTS } from './options.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 function accepted(run: Happenings, f: string): Decided[] {
   return succeeded(run, f)
     .map(({ value }) => value as Decided)
@@ -115,39 +113,30 @@ export default defineTarget({
     noNodeFails,
     progressOf('majority'),
   ],
-  variants: {
-    ...variant(
-      'unnumbered-ack',
+  variants: variantsBeside(import.meta.url, {
+    'unnumbered-ack': [
       "The queue accepts a worker's acknowledgement without checking which attempt it belongs to.",
       'job-effects',
-    ),
-    ...variant(
-      'early-removal',
+    ],
+    'early-removal': [
       'A job is removed from the queue when a worker takes it, before it has run.',
       'jobs-kept',
-    ),
-    ...variant(
-      'any-dependency',
+    ],
+    'any-dependency': [
       'A job starts as soon as any one of its dependencies is done, instead of all of them.',
       'job-dependencies',
-    ),
-    ...variant('demoted-retry', 'A job loses its priority when it is retried.', 'job-priority'),
-    ...variant('flat-backoff', 'The delay between retries of a job does not increase.', 'job-timing'),
-    ...variant(
-      'waiting-only-cancel',
-      'Cancelling a job has no effect if the job is already running.',
-      'job-cancel',
-    ),
-    ...variant('stuck-schedule', 'A schedule that is removed and added again never runs.', 'job-schedules'),
-    ...variant(
-      'reused-token',
+    ],
+    'demoted-retry': ['A job loses its priority when it is retried.', 'job-priority'],
+    'flat-backoff': ['The delay between retries of a job does not increase.', 'job-timing'],
+    'waiting-only-cancel': ['Cancelling a job has no effect if the job is already running.', 'job-cancel'],
+    'stuck-schedule': ['A schedule that is removed and added again never runs.', 'job-schedules'],
+    'reused-token': [
       'A worker that repeats its request token gets the same job again after that attempt has ended.',
       'job-copies',
-    ),
-    ...variant(
-      'ignored-since',
+    ],
+    'ignored-since': [
       "A delayed duplicate request is treated as new after the original's record was purged.",
       'job-copies',
-    ),
-  },
+    ],
+  }),
 });

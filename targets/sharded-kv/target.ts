@@ -24,8 +24,6 @@ import { membership } from './membership.ts';
 import { moves } from './moves.ts';
 import { DEFAULTS } from './options.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 /** Keys of one shard, so that the large values make it larger than a message. */
 const crowded = Array.from({ length: 400 }, (_, index) => `large ${index}`).filter(
   (key) => shardOf(key, DEFAULTS.shards) === 0,
@@ -92,21 +90,18 @@ export default defineTarget({
     noNodeFails,
     progressOf('majority'),
   ],
-  variants: {
-    ...variant(
-      'old-epoch',
+  variants: variantsBeside(import.meta.url, {
+    'old-epoch': [
       'A Raft group accepts outdated requests for a shard that has moved to another group.',
       'linearizable',
-    ),
-    ...variant(
-      'no-freeze',
+    ],
+    'no-freeze': [
       'A shard still accepts writes while it is copied to its new owner, so those writes are lost.',
       'linearizable',
-    ),
-    ...variant(
-      'lost-sessions',
+    ],
+    'lost-sessions': [
       'Client sessions are lost when a shard moves, so a retried command can be applied twice.',
       'linearizable',
-    ),
-  },
+    ],
+  }),
 });

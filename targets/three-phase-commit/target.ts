@@ -29,8 +29,6 @@ const coordinatorDied: Need = {
   },
 };
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   name: 'three-phase-commit',
   summary:
@@ -55,21 +53,18 @@ export default defineTarget({
     noNodeFails,
     progressOf('cluster'),
   ],
-  variants: {
-    ...variant(
-      'lone-time-outs',
+  variants: variantsBeside(import.meta.url, {
+    'lone-time-outs': [
       'A participant that times out commits or aborts based on its own state, without asking the others.',
       'atomic-commitment',
-    ),
-    ...variant(
-      'eager-recovery',
+    ],
+    'eager-recovery': [
       'A restarted participant helps to decide transactions although its state may be outdated.',
       'atomic-commitment',
-    ),
-    ...variant(
-      'two-phases',
+    ],
+    'two-phases': [
       'The nodes run two-phase commit instead, which blocks while the coordinator is down.',
       'non-blocking',
-    ),
-  },
+    ],
+  }),
 });

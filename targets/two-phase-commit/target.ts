@@ -7,8 +7,6 @@ import { client } from '../lib/transactions/client.ts';
 import { DEFAULTS, SEARCH_OPTIONS } from '../lib/transactions/coordinator.ts';
 import { safetyClaims, workloads } from './workloads.ts';
 
-const variant = variantsBeside(import.meta.url);
-
 export default defineTarget({
   name: 'two-phase-commit',
   summary: 'Transactions over several stores, by two-phase commit and two-phase locking.',
@@ -25,23 +23,20 @@ export default defineTarget({
   workloads,
   checkers: [progress],
   claims: [...safetyClaims, noNodeFails, progressOf('cluster')],
-  variants: {
-    ...variant('early-vote', 'A participant sends its vote before writing it to disk.', 'atomic-commitment'),
-    ...variant('silence-is-yes', 'The coordinator counts a missing vote as yes.', 'atomic-commitment'),
-    ...variant(
-      'impatient-participant',
+  variants: variantsBeside(import.meta.url, {
+    'early-vote': ['A participant sends its vote before writing it to disk.', 'atomic-commitment'],
+    'silence-is-yes': ['The coordinator counts a missing vote as yes.', 'atomic-commitment'],
+    'impatient-participant': [
       "A participant that voted yes aborts without waiting for the coordinator's decision.",
       'atomic-commitment',
-    ),
-    ...variant(
-      'unlogged-commit',
+    ],
+    'unlogged-commit': [
       'The coordinator sends COMMIT before writing the decision to disk.',
       'atomic-commitment',
-    ),
-    ...variant(
-      'early-release',
+    ],
+    'early-release': [
       'A participant releases its locks when it votes, before the transaction is decided.',
       'isolation',
-    ),
-  },
+    ],
+  }),
 });
