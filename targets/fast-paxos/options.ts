@@ -1,14 +1,13 @@
 /**
  * Options of a Fast Paxos node.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
 import {
   count,
-  flag,
-  positive,
+  createOptionParser,
   defaultValues,
-  parseOptions,
+  flag,
   option,
+  positive,
   type OptionValues,
 } from '../lib/options.ts';
 import { LOG_OPTIONS } from '../lib/replicated-log/options.ts';
@@ -49,9 +48,4 @@ export type FastPaxosOptions = OptionValues<typeof OPTIONS>;
 
 export const DEFAULTS = defaultValues(OPTIONS);
 
-/**
- * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.
- */
-export function fastPaxosOptions(given: JsonObject): FastPaxosOptions {
-  return parseOptions('fast-paxos', OPTIONS, given);
-}
+export const fastPaxosOptions = createOptionParser('fast-paxos', OPTIONS);

@@ -103,3 +103,11 @@ export function parseOptions<Table extends OptionTable>(
   }
   return options;
 }
+
+/** `parseOptions` for one target and its table. */
+export function createOptionParser<Table extends OptionTable>(
+  target: string,
+  table: Table,
+): (given: JsonObject) => OptionValues<Table> {
+  return (given) => parseOptions(target, table, given);
+}

@@ -1,8 +1,7 @@
 /**
  * Options of a Multi-Paxos node: those that all logs with a leader share, and leases for reads.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
-import { flag, defaultValues, parseOptions, count, option, type OptionValues } from '../lib/options.ts';
+import { count, createOptionParser, defaultValues, flag, option, type OptionValues } from '../lib/options.ts';
 import { LOG_OPTIONS } from '../lib/replicated-log/options.ts';
 
 const OPTIONS = {
@@ -19,9 +18,4 @@ export type PaxosOptions = OptionValues<typeof OPTIONS>;
 
 export const DEFAULTS = defaultValues(OPTIONS);
 
-/**
- * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.
- */
-export function paxosOptions(given: JsonObject): PaxosOptions {
-  return parseOptions('multi-paxos', OPTIONS, given);
-}
+export const paxosOptions = createOptionParser('multi-paxos', OPTIONS);

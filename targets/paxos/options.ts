@@ -1,16 +1,7 @@
 /**
  * Options of a Paxos node.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
-import {
-  count,
-  positive,
-  range,
-  defaultValues,
-  parseOptions,
-  option,
-  type OptionValues,
-} from '../lib/options.ts';
+import { count, createOptionParser, defaultValues, option, positive, range } from '../lib/options.ts';
 import { STORE_BYTES_DEFAULT } from '../lib/replicated-log/options.ts';
 
 /** All times are in milliseconds. */
@@ -32,13 +23,6 @@ const OPTIONS = {
   journalBytes: option(count, 2 ** 17),
 };
 
-export type PaxosOptions = OptionValues<typeof OPTIONS>;
-
 export const DEFAULTS = defaultValues(OPTIONS);
 
-/**
- * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.
- */
-export function paxosOptions(given: JsonObject): PaxosOptions {
-  return parseOptions('paxos', OPTIONS, given);
-}
+export const paxosOptions = createOptionParser('paxos', OPTIONS);

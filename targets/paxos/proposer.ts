@@ -15,13 +15,12 @@
  */
 import { equal, type Json } from '../../harness/base/json.ts';
 import { always, rarely, sometimes } from '../../harness/node/assertions.ts';
-import { Refusal, type NodeContext, type NodeId } from '../../harness/node/program.ts';
+import { Refusal, type NodeId } from '../../harness/node/program.ts';
 import { Ballots, NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Repeats } from '../lib/replicated-log/flow.ts';
 import { Acceptor } from './acceptor.ts';
 import type { Accepted, Message, PromiseReply, Proposal, Reject } from './messages.ts';
-import { paxosOptions, type PaxosOptions } from './options.ts';
-import type { Storage } from './storage.ts';
+import { paxosOptions } from './options.ts';
 
 /** With this many repeats, most ballots reach a majority although half of their messages are left out. */
 const REPEATS_MIN = 4;
@@ -66,16 +65,10 @@ interface Attempt {
 }
 
 export abstract class Proposer extends Acceptor {
-  protected readonly options: PaxosOptions;
-  protected readonly ballots: Ballots;
+  protected readonly options = paxosOptions(this.context.options);
+  protected readonly ballots = new Ballots(this.configuration.voters);
   readonly #inProgress = new Map<string, InstanceWork>();
   readonly #repeats = new Repeats(this.context.clock);
-
-  constructor(context: NodeContext, storage: Storage) {
-    super(context, storage);
-    this.options = paxosOptions(context.options);
-    this.ballots = new Ballots(this.configuration.voters);
-  }
 
   /** Called when a majority has accepted this proposal, so that it is chosen. */
   protected abstract learn(instance: string, proposal: Proposal): void;

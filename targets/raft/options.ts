@@ -2,9 +2,15 @@
  * Options of a Raft node: those that all logs with a leader share, leases for reads, and a limit on a
  * leader's tenure.
  */
-import type { JsonObject } from '../../harness/base/json.ts';
 import type { OptionRange } from '../../harness/run/search-options.ts';
-import { flag, natural, defaultValues, parseOptions, option, type OptionValues } from '../lib/options.ts';
+import {
+  createOptionParser,
+  defaultValues,
+  flag,
+  natural,
+  option,
+  type OptionValues,
+} from '../lib/options.ts';
 import { LOG_RANGES, LOG_OPTIONS } from '../lib/replicated-log/options.ts';
 
 const OPTIONS = {
@@ -34,9 +40,4 @@ export function raftSearchOptions(prefix = ''): Record<string, OptionRange> {
   return Object.fromEntries(Object.entries(RANGES).map(([name, range]) => [prefix + name, range]));
 }
 
-/**
- * Merges the given options into the defaults. Throws a UsageError that names an unknown or impossible option.
- */
-export function raftOptions(given: JsonObject): RaftOptions {
-  return parseOptions('raft', OPTIONS, given);
-}
+export const raftOptions = createOptionParser('raft', OPTIONS);

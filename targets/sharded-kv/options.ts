@@ -1,6 +1,13 @@
 /** Options of the sharded store. Those of the Raft groups are given as a whole, and Raft checks them. */
 import { isJsonObject, type JsonObject } from '../../harness/base/json.ts';
-import { count, natural, defaultValues, parseOptions, option, type OptionValues } from '../lib/options.ts';
+import {
+  count,
+  createOptionParser,
+  defaultValues,
+  natural,
+  option,
+  type OptionValues,
+} from '../lib/options.ts';
 
 const raftOptions = { expected: 'an object with Raft options', accepts: isJsonObject };
 
@@ -20,7 +27,4 @@ export type ShardedOptions = OptionValues<typeof OPTIONS>;
 
 export const DEFAULTS = defaultValues(OPTIONS);
 
-/** Merges the given options into the defaults. Throws a UsageError for an unknown or impossible option. */
-export function shardedOptions(given: JsonObject): ShardedOptions {
-  return parseOptions('sharded-kv', OPTIONS, given);
-}
+export const shardedOptions = createOptionParser('sharded-kv', OPTIONS);

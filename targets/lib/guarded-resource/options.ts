@@ -1,8 +1,7 @@
 /** The options of lock servers and of the resource. */
-import type { JsonObject } from '../../../harness/base/json.ts';
 import type { OptionRange } from '../../../harness/run/search-options.ts';
 import { JOURNAL_BYTES } from '../storage/durable-state.ts';
-import { count, defaultValues, parseOptions, option } from '../options.ts';
+import { count, createOptionParser, defaultValues, option } from '../options.ts';
 
 const OPTIONS = {
   /** A server remembers the last token of this many locks. */
@@ -22,6 +21,4 @@ export const LOCK_RANGES: Readonly<Record<keyof LockOptions, OptionRange>> = {
   journalBytes: { least: 1, most: 2048 },
 };
 
-export function lockOptions(given: JsonObject): LockOptions {
-  return parseOptions('a lock server', OPTIONS, given);
-}
+export const lockOptions = createOptionParser('a lock server', OPTIONS);
