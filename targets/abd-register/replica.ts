@@ -3,7 +3,7 @@ import { equal, isJsonObject, type Json, type JsonObject } from '../../harness/b
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { checked, DurableState } from '../lib/storage/durable-state.ts';
-import { CorruptFileError } from '../lib/storage/record.ts';
+import { unknownRecord } from '../lib/storage/record.ts';
 import { isNewer, UNWRITTEN, versionedIn, type Versioned } from './versions.ts';
 
 const FILE = 'values';
@@ -33,7 +33,7 @@ export class Replica {
     // Recovery ends by writing this number to the disk, so the next incarnation gets a higher one.
     if (typeof life === 'number') this.#incarnation = life + 1;
     else if (typeof key === 'string' && versioned !== undefined) this.values.set(key, versioned);
-    else throw new CorruptFileError(FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+    else throw unknownRecord(FILE, record);
   }
 
   #checkedImage(disk: NodeDisk): JsonObject[] {

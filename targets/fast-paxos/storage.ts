@@ -10,9 +10,9 @@ import { always } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { readWithSnapshot, SnapshotJournal, type SnapshotContents } from '../lib/storage/snapshot-journal.ts';
-import { natural } from '../lib/replicated-log/messages.ts';
-import { CorruptFileError } from '../lib/storage/record.ts';
-import { requireCovered, snapshotIn, type Snapshot } from '../lib/replicated-log/snapshots.ts';
+import { natural, list } from '../lib/replicated-log/messages.ts';
+import { CorruptFileError, unknownRecord } from '../lib/storage/record.ts';
+import { parseSnapshot, type Snapshot } from '../lib/replicated-log/snapshots.ts';
 import { isEntry, type Entry } from './entry.ts';
 import { isVote, sameEntry, type Vote } from './votes.ts';
 
@@ -44,8 +44,7 @@ export class Storage {
     this.tornBytes = tornBytes;
     this.#journal = new SnapshotJournal(disk, FILES, () => this.#checkedImage(disk));
     for (const record of records) this.#replay(record);
-    this.#snapshot = snapshotIn(SNAPSHOT_FILE, snapshot);
-    requireCovered(SNAPSHOT_FILE, this.#snapshot, this.#base);
+    this.#snapshot = parseSnapshot(SNAPSHOT_FILE, snapshot, this.#base);
     // After a crash between the writes of snapshot and log, the log may have gaps before the snapshot.
     this.#compact(this.#snapshot?.index ?? 0);
     this.#durablePromise = this.#promised;
@@ -190,26 +189,13 @@ export class Storage {
   }
 
   #replay(record: Json): void {
-    if (isJsonObject(record)) {
-      const { type, ballot, slot, vote, choices } = record;
-      if (type === 'promise' && natural(ballot)) {
-        this.#promised = ballot;
-        return;
-      }
-      if (type === 'base' && natural(slot)) {
-        this.#base = slot;
-        return;
-      }
-      if (type === 'vote' && isVote(vote)) {
-        this.#take(vote);
-        return;
-      }
-      if (type === 'chosen' && Array.isArray(choices) && choices.every(isChoice)) {
-        for (const choice of choices) this.#replayChoice(choice);
-        return;
-      }
-    }
-    throw new CorruptFileError(JOURNAL_FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+    const { type, ballot, slot, vote, choices } = isJsonObject(record) ? record : {};
+    if (type === 'promise' && natural(ballot)) this.#promised = ballot;
+    else if (type === 'base' && natural(slot)) this.#base = slot;
+    else if (type === 'vote' && isVote(vote)) this.#take(vote);
+    else if (type === 'chosen' && areChoices(choices))
+      for (const choice of choices) this.#replayChoice(choice);
+    else throw unknownRecord(JOURNAL_FILE, record);
   }
 
   #replayChoice([slot, given]: Choice): void {
@@ -223,8 +209,10 @@ function promiseRecord(ballot: Ballot): JsonObject {
   return { type: 'promise', ballot };
 }
 
-function isChoice(value: Json): value is Choice {
+function isChoice(value: Json | undefined): value is Choice {
   if (!Array.isArray(value)) return false;
   const [slot, entry] = value as readonly Json[];
   return natural(slot) && (entry === null || isEntry(entry));
 }
+
+const areChoices = list(isChoice);

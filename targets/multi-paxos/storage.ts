@@ -11,8 +11,8 @@ import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { readWithSnapshot, SnapshotJournal, type SnapshotContents } from '../lib/storage/snapshot-journal.ts';
-import { CorruptFileError } from '../lib/storage/record.ts';
-import { requireCovered, snapshotIn, type Snapshot } from '../lib/replicated-log/snapshots.ts';
+import { unknownRecord } from '../lib/storage/record.ts';
+import { parseSnapshot, type Snapshot } from '../lib/replicated-log/snapshots.ts';
 import { SlotLog, type Accepted } from './log.ts';
 import { areEntries } from './messages.ts';
 
@@ -20,37 +20,33 @@ export const LOG_FILE = 'paxos.log';
 export const SNAPSHOT_FILE = 'paxos.snapshot';
 const FILES = { log: LOG_FILE, snapshot: SNAPSHOT_FILE };
 
-/** What the disk held when the node started. */
-interface Recovered {
-  readonly log: SlotLog;
-  readonly promised: Ballot;
-  readonly snapshot: Snapshot | null;
-  readonly tornBytes: number;
-}
-
 export class Storage {
-  readonly log: SlotLog;
+  readonly log = new SlotLog();
   /** Length of a torn write that recovery dropped. */
   readonly tornBytes: number;
   readonly #journal: SnapshotJournal;
-  #promised: Ballot;
+  #promised: Ballot = NO_BALLOT;
   #snapshot: Snapshot | null;
   /** What has reached the disk and what has not, for assertions. */
   #durablePromise: Ballot;
   readonly #unsynced = new Set<Accepted>();
 
-  private constructor(disk: NodeDisk, recovered: Recovered) {
-    this.#journal = new SnapshotJournal(disk, FILES, () => this.#checkedImage());
-    this.log = recovered.log;
-    this.tornBytes = recovered.tornBytes;
-    this.#promised = recovered.promised;
-    this.#durablePromise = recovered.promised;
-    this.#snapshot = recovered.snapshot;
+  private constructor(disk: NodeDisk, { records, snapshot: saved, tornBytes }: SnapshotContents) {
+    const { log } = this;
+    this.tornBytes = tornBytes;
+    this.#journal = new SnapshotJournal(disk, FILES, () => this.#checkedImage(disk));
+    for (const record of records) this.#replay(record);
+    const snapshot = parseSnapshot(SNAPSHOT_FILE, saved, log.base);
+    sometimes(tornBytes > 0, 'recovery drops a torn write');
+    // After a crash between the writes of snapshot and log, the covered slots may hold commands that were not chosen.
+    log.compact(snapshot?.index ?? 0);
+    this.#snapshot = snapshot;
+    this.#durablePromise = this.#promised;
   }
 
   /** Reads the disk. Throws a CorruptFileError for damage that a crash cannot cause. */
   static async open(disk: NodeDisk): Promise<Storage> {
-    const storage = new Storage(disk, recover(await readWithSnapshot(disk, FILES)));
+    const storage = new Storage(disk, await readWithSnapshot(disk, FILES));
     await storage.#journal.rewrite();
     return storage;
   }
@@ -99,9 +95,9 @@ export class Storage {
     this.#journal.whenDurable(run);
   }
 
-  #checkedImage(): Json[] {
+  #checkedImage(disk: NodeDisk): Json[] {
     const records = [...this.#image()];
-    const { log, promised } = recover({ records, snapshot: this.#snapshot, tornBytes: 0 });
+    const { log, promised } = new Storage(disk, { records, snapshot: this.#snapshot, tornBytes: 0 });
     const first = (this.#snapshot?.index ?? 0) + 1;
     const isSame = promised === this.#promised && equal([...log.from(first)], [...this.log.from(first)]);
     always(isSame, 'a new journal restores the promise and the accepted commands');
@@ -119,6 +115,15 @@ export class Storage {
       next += Math.max(1, run.length);
     }
   }
+
+  #replay(record: Json): void {
+    const { type, ballot, slot, from, entries } = isJsonObject(record) ? record : {};
+    if (type === 'promise' && typeof ballot === 'number') this.#promised = ballot;
+    else if (type === 'base' && typeof slot === 'number') this.log.compact(slot);
+    else if (type === 'entries' && typeof from === 'number' && areEntries(entries))
+      this.log.write(from, entries);
+    else throw unknownRecord(LOG_FILE, record);
+  }
 }
 
 function promiseRecord(ballot: Ballot): JsonObject {
@@ -127,33 +132,4 @@ function promiseRecord(ballot: Ballot): JsonObject {
 
 function entriesRecord(from: number, entries: readonly Accepted[]): JsonObject {
   return { type: 'entries', from, entries };
-}
-
-function recover({ records, snapshot: saved, tornBytes }: SnapshotContents): Recovered {
-  const log = new SlotLog();
-  let promised = NO_BALLOT;
-  for (const record of records) promised = replay(record, log) ?? promised;
-  const snapshot = snapshotIn(SNAPSHOT_FILE, saved);
-  requireCovered(SNAPSHOT_FILE, snapshot, log.base);
-  sometimes(tornBytes > 0, 'recovery drops a torn write');
-  // After a crash between writing the snapshot and the log, the covered slots may hold commands that were not chosen.
-  log.compact(snapshot?.index ?? 0);
-  return { log, promised, snapshot, tornBytes };
-}
-
-/** Applies one record to the log, or returns the promise that it holds. */
-function replay(record: Json, log: SlotLog): Ballot | undefined {
-  if (isJsonObject(record)) {
-    const { type, ballot, slot, from, entries } = record;
-    if (type === 'promise' && typeof ballot === 'number') return ballot;
-    if (type === 'base' && typeof slot === 'number') {
-      log.compact(slot);
-      return undefined;
-    }
-    if (type === 'entries' && typeof from === 'number' && areEntries(entries)) {
-      log.write(from, entries);
-      return undefined;
-    }
-  }
-  throw new CorruptFileError(LOG_FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
 }

@@ -14,7 +14,7 @@ import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { Journal, readJournal, type JournalContents } from '../lib/storage/journal.ts';
 import { bytesOf } from '../lib/sizes.ts';
 import { natural } from '../lib/replicated-log/messages.ts';
-import { CorruptFileError } from '../lib/storage/record.ts';
+import { unknownRecord } from '../lib/storage/record.ts';
 import { isProposal, type Proposal } from './messages.ts';
 
 export const JOURNAL_FILE = 'paxos.log';
@@ -130,7 +130,7 @@ function acceptanceIn(record: Json): [instance: string, Acceptance] {
     const { instance, promised, accepted } = record;
     if (accepted === null || isProposal(accepted)) return [instance, { promised, accepted }];
   }
-  throw new CorruptFileError(JOURNAL_FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+  throw unknownRecord(JOURNAL_FILE, record);
 }
 
 function recordOf(instance: string, { promised, accepted }: Acceptance): JsonObject {

@@ -10,7 +10,7 @@ import { isJsonObject, type Json, type JsonObject } from '../../harness/base/jso
 import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeDisk, NodeId } from '../../harness/node/program.ts';
 import { readWithSnapshot, SnapshotJournal, type SnapshotContents } from '../lib/storage/snapshot-journal.ts';
-import { CorruptFileError } from '../lib/storage/record.ts';
+import { CorruptFileError, unknownRecord } from '../lib/storage/record.ts';
 import { RaftLog, type Entry } from './log.ts';
 import { isMembers, type Members } from './members.ts';
 import { isEntries } from './messages.ts';
@@ -33,29 +33,22 @@ export type Snapshot = {
 /** The hard state and the end of the log that a crash would leave. */
 type Durable = HardState & { readonly lastIndex: number; readonly lastTerm: number };
 
-/** What the disk held when the node started. */
-interface Recovered {
-  readonly log: RaftLog;
-  readonly hardState: HardState;
-  readonly snapshot: Snapshot | null;
-  readonly tornBytes: number;
-}
-
 export class Storage {
   readonly log: RaftLog;
   /** Length of a torn write that recovery dropped. */
   readonly tornBytes: number;
   readonly #journal: SnapshotJournal;
-  #hardState: HardState;
+  #hardState: HardState = { term: 0, vote: null };
   #snapshot: Snapshot | null;
   #durable: Durable;
 
-  private constructor(disk: NodeDisk, recovered: Recovered) {
+  private constructor(disk: NodeDisk, contents: SnapshotContents, firstMembers: Members) {
     this.#journal = new SnapshotJournal(disk, FILES, () => this.#image());
-    this.log = recovered.log;
-    this.tornBytes = recovered.tornBytes;
-    this.#hardState = recovered.hardState;
-    this.#snapshot = recovered.snapshot;
+    this.log = new RaftLog(firstMembers);
+    this.tornBytes = contents.tornBytes;
+    for (const record of contents.records) this.#replay(record);
+    this.#snapshot = contents.snapshot === null ? null : snapshotOf(contents.snapshot);
+    this.#reconcileWithSnapshot();
     this.#durable = this.#current();
   }
 
@@ -64,7 +57,7 @@ export class Storage {
    * that a crash cannot cause.
    */
   static async open(disk: NodeDisk, firstMembers: Members): Promise<Storage> {
-    const storage = new Storage(disk, recover(await readWithSnapshot(disk, FILES), firstMembers));
+    const storage = new Storage(disk, await readWithSnapshot(disk, FILES), firstMembers);
     await storage.#journal.rewrite();
     return storage;
   }
@@ -135,6 +128,41 @@ export class Storage {
     yield { type: 'base', index: baseIndex, term: baseTerm, members: this.log.membersAt(baseIndex) };
     yield entriesRecord(baseIndex + 1, this.log.slice(baseIndex + 1));
   }
+
+  #replay(record: Json): void {
+    const { log } = this;
+    const { type, term, vote, index, from, entries, members } = isJsonObject(record) ? record : {};
+    if (type === 'hard-state' && typeof term === 'number' && (vote === null || typeof vote === 'string')) {
+      this.#hardState = { term, vote };
+    } else if (
+      type === 'base' &&
+      typeof index === 'number' &&
+      typeof term === 'number' &&
+      isMembers(members)
+    ) {
+      log.reset(index, term, members);
+    } else if (type === 'entries' && typeof from === 'number' && isEntries(entries)) {
+      if (from <= log.baseIndex || from > log.lastIndex + 1)
+        throw new CorruptFileError(LOG_FILE, `entry ${from} follows entry ${log.lastIndex}`);
+      log.write(from, entries);
+    } else throw unknownRecord(LOG_FILE, record);
+  }
+
+  #reconcileWithSnapshot(): void {
+    const { log, snapshot } = this;
+    sometimes(snapshot !== null, 'a server restarts from a snapshot');
+    if (log.baseIndex > (snapshot?.index ?? 0)) {
+      throw new CorruptFileError(
+        SNAPSHOT_FILE,
+        `no snapshot reaches entry ${log.baseIndex}, after which the log begins`,
+      );
+    }
+    if (snapshot === null) return;
+    if (log.termAt(snapshot.index) !== snapshot.term)
+      log.reset(snapshot.index, snapshot.term, snapshot.members);
+    // A snapshot reaches the disk before the record of the term in which it came. No vote in that term has left then.
+    if (snapshot.term > this.#hardState.term) this.#hardState = { term: snapshot.term, vote: null };
+  }
 }
 
 function hardStateRecord({ term, vote }: HardState): JsonObject {
@@ -143,51 +171,6 @@ function hardStateRecord({ term, vote }: HardState): JsonObject {
 
 function entriesRecord(from: number, entries: readonly Entry[]): JsonObject {
   return { type: 'entries', from, entries };
-}
-
-function recover(
-  { records, snapshot: saved, tornBytes }: SnapshotContents,
-  firstMembers: Members,
-): Recovered {
-  const log = new RaftLog(firstMembers);
-  let hardState: HardState = { term: 0, vote: null };
-  for (const record of records) hardState = replay(record, log) ?? hardState;
-  const snapshot = saved === null ? null : snapshotOf(saved);
-  sometimes(snapshot !== null, 'a server restarts from a snapshot');
-  if (log.baseIndex > (snapshot?.index ?? 0)) {
-    throw new CorruptFileError(
-      SNAPSHOT_FILE,
-      `no snapshot reaches entry ${log.baseIndex}, after which the log begins`,
-    );
-  }
-  if (snapshot !== null && log.termAt(snapshot.index) !== snapshot.term) {
-    log.reset(snapshot.index, snapshot.term, snapshot.members);
-  }
-  // A snapshot reaches the disk before the record of the term in which it came. No vote in that term has left then.
-  if (snapshot !== null && snapshot.term > hardState.term) hardState = { term: snapshot.term, vote: null };
-  return { log, hardState, snapshot, tornBytes };
-}
-
-/** Applies one record to the log, or returns the hard state that it holds. */
-function replay(record: Json, log: RaftLog): HardState | undefined {
-  if (isJsonObject(record)) {
-    const { type, term, vote, index, from, entries, members } = record;
-    if (type === 'hard-state' && typeof term === 'number' && (vote === null || typeof vote === 'string')) {
-      return { term, vote };
-    }
-    if (type === 'base' && typeof index === 'number' && typeof term === 'number' && isMembers(members)) {
-      log.reset(index, term, members);
-      return undefined;
-    }
-    if (type === 'entries' && typeof from === 'number' && isEntries(entries)) {
-      if (from <= log.baseIndex || from > log.lastIndex + 1) {
-        throw new CorruptFileError(LOG_FILE, `entry ${from} follows entry ${log.lastIndex}`);
-      }
-      log.write(from, entries);
-      return undefined;
-    }
-  }
-  throw new CorruptFileError(LOG_FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
 }
 
 function snapshotOf(record: Json): Snapshot {

@@ -11,7 +11,7 @@ import type { NodeContext, NodeId } from '../../harness/node/program.ts';
 import { optionalNumberOf } from '../lib/requests.ts';
 import { pageOf } from '../lib/sizes.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
-import { CorruptFileError } from '../lib/storage/record.ts';
+import { unknownRecord } from '../lib/storage/record.ts';
 import { isBehind, type Horizon, type SagaEvent, type SagaName } from './messages.ts';
 import { SERVICES } from './roles.ts';
 
@@ -315,5 +315,5 @@ function isEffect({ kind }: Entry): boolean {
 
 function changeOf(record: Json): Change {
   if (isJsonObject(record)) return record;
-  throw new CorruptFileError(FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+  throw unknownRecord(FILE, record);
 }

@@ -11,7 +11,7 @@ import { always, sometimes } from '../../harness/node/assertions.ts';
 import type { NodeContext } from '../../harness/node/program.ts';
 import { crc32OfValue } from '../lib/storage/checksum.ts';
 import { DurableState } from '../lib/storage/durable-state.ts';
-import { CorruptFileError } from '../lib/storage/record.ts';
+import { unknownRecord } from '../lib/storage/record.ts';
 import { isBehind, type Horizon } from './messages.ts';
 import type { SagaRequest } from './request.ts';
 
@@ -248,5 +248,5 @@ function recordOf(record: Json): SagaRecord {
   if (isJsonObject(record) && typeof record['f'] === 'string' && fields.includes(record['f'])) {
     return record as SagaRecord;
   }
-  throw new CorruptFileError(FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+  throw unknownRecord(FILE, record);
 }

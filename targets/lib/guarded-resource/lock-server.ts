@@ -23,7 +23,7 @@ import {
   type RunningNode,
 } from '../../../harness/node/program.ts';
 import { assertSynced, checked, DurableState } from '../storage/durable-state.ts';
-import { CorruptFileError } from '../storage/record.ts';
+import { unknownRecord } from '../storage/record.ts';
 import { keyOf, numberOf, textOf } from '../requests.ts';
 import { withinLimits } from '../sizes.ts';
 import { lockOptions } from './options.ts';
@@ -233,5 +233,5 @@ function changeOf(record: Json): LockChange {
       return record as LockChange;
     if (type === 'release' || (type === 'fence' && typeof fence === 'number')) return record as LockChange;
   }
-  throw new CorruptFileError(FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+  throw unknownRecord(FILE, record);
 }

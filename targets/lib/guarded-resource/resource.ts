@@ -25,7 +25,7 @@ import {
   type RunningNode,
 } from '../../../harness/node/program.ts';
 import { checked, DurableState } from '../storage/durable-state.ts';
-import { CorruptFileError } from '../storage/record.ts';
+import { unknownRecord } from '../storage/record.ts';
 import { keyOf, numberOf, optionalNumberOf, textOf } from '../requests.ts';
 import { withinLimits } from '../sizes.ts';
 import { LOCK_DEFAULTS, type LockOptions } from './options.ts';
@@ -216,5 +216,5 @@ function changeOf(record: Json): Change {
     if (record['type'] === 'mark' && typeof record['token'] === 'number') return record as Change;
     if (record['type'] === 'write' && isJsonObject(record['effect'])) return record as Change;
   }
-  throw new CorruptFileError(FILE, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+  throw unknownRecord(FILE, record);
 }

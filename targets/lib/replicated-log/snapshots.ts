@@ -60,21 +60,18 @@ export function compactionDue(
 }
 
 /**
- * Parses the record of a snapshot file. Returns null for null, and throws a CorruptFileError for a malformed record.
+ * Parses the record of a snapshot file, which is null without a file. Throws a CorruptFileError for a malformed record,
+ * and unless the snapshot covers the slots up to `base`, which the log has compacted.
  */
-export function snapshotIn(file: string, record: Json): Snapshot | null {
-  if (record === null) return null;
-  const { index, state } = isJsonObject(record) ? record : {};
-  if (typeof index !== 'number' || typeof state !== 'string') {
-    throw new CorruptFileError(file, 'its record is no snapshot');
-  }
-  return { index, state };
+export function parseSnapshot(file: string, record: Json, base: number): Snapshot | null {
+  if (record !== null && !isSnapshot(record)) throw new CorruptFileError(file, 'its record is no snapshot');
+  if (base > (record?.index ?? 0))
+    throw new CorruptFileError(file, `no snapshot reaches slot ${base}, after which the log begins`);
+  return record;
 }
 
-/** Throws a CorruptFileError unless the snapshot covers all slots that the log has compacted. */
-export function requireCovered(file: string, snapshot: Snapshot | null, base: number): void {
-  if (base > (snapshot?.index ?? 0))
-    throw new CorruptFileError(file, `no snapshot reaches slot ${base}, after which the log begins`);
+function isSnapshot(record: Json): record is Snapshot {
+  return isJsonObject(record) && typeof record.index === 'number' && typeof record.state === 'string';
 }
 
 /**

@@ -36,6 +36,10 @@ export class CorruptFileError extends Error {
   }
 }
 
+export function unknownRecord(file: string, record: Json): CorruptFileError {
+  return new CorruptFileError(file, `unknown record ${JSON.stringify(record).slice(0, 80)}`);
+}
+
 /**
  * Encodes values one after another into one reused buffer, because allocating a buffer costs more than
  * filling it.
