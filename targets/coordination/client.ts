@@ -12,7 +12,7 @@ import type {
 import type { Json } from '../../harness/base/json.ts';
 import { lockClient } from '../lib/guarded-resource/lock-client.ts';
 import { Line } from './line.ts';
-import { candidate } from './recipes/election.ts';
+import { candidate } from './recipes.ts';
 import { Registrations } from './registrations.ts';
 import { Session } from './session.ts';
 import { completionOfRead, decisionOf, Znodes } from './znodes.ts';

@@ -19,10 +19,16 @@
 import type { ClientContext } from '../../harness/client/client.ts';
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import type { Asked, Grant, LockService } from '../lib/guarded-resource/lock-service.ts';
-import { candidate, leaderOf, type Leader } from './recipes/election.ts';
-import { lock } from './recipes/lock.ts';
-import { readLock, writeLock } from './recipes/read-write-lock.ts';
-import type { Place, Recipe } from './recipes/recipe.ts';
+import {
+  candidate,
+  leaderOf,
+  lock,
+  readLock,
+  writeLock,
+  type Leader,
+  type Place,
+  type Recipe,
+} from './recipes.ts';
 import type { ChildStat } from './requests.ts';
 import type { Session } from './session.ts';
 

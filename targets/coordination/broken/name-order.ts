@@ -7,7 +7,7 @@
  */
 import { coordinationClient } from '../client.ts';
 import { Line } from '../line.ts';
-import type { Place } from '../recipes/recipe.ts';
+import type { Place } from '../recipes.ts';
 
 class NameOrder extends Line {
   protected override compare(a: Place, b: Place): number {
