@@ -2,13 +2,7 @@
  * The client of the coordination service. A process has one session for all its operations. Access to the
  * resource that its locks guard is the same as for every other lock (lib/guarded-resource/lock-client.ts).
  */
-import type {
-  Client,
-  ClientContext,
-  ClientFactory,
-  Completion,
-  Invocation,
-} from '../../harness/client/client.ts';
+import type { ClientFactory, Completion } from '../../harness/client/client.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { lockClient } from '../lib/guarded-resource/lock-client.ts';
 import { Line } from './line.ts';
@@ -19,19 +13,15 @@ import { completionOfRead, decisionOf, Znodes } from './znodes.ts';
 
 type Operation = (key: Json, value: Json, deadline: number) => Promise<Completion>;
 
-class CoordinationClient implements Client {
-  readonly #context: ClientContext;
-  readonly #locks: Client;
-  readonly #operations: ReadonlyMap<string, Operation>;
-
-  constructor(context: ClientContext, Lines: typeof Line) {
-    this.#context = context;
+/** Broken variants replace `Line`, the client's side of the recipes. */
+export function coordinationClient(Lines: typeof Line): ClientFactory {
+  return (context) => {
     const session = new Session(context);
     const line = new Lines(context, session);
     const znodes = new Znodes(context, session);
     const registrations = new Registrations(context, session);
-    this.#locks = lockClient(() => line)(context);
-    this.#operations = new Map<string, Operation>([
+    const locks = lockClient(() => line)(context);
+    const operations = new Map<string, Operation>([
       ['leader', async (key, _value, deadline) => completionOfRead(await line.leader(key, deadline))],
       ['create', (key, value, deadline) => znodes.create(key, value, deadline)],
       ['set', (key, value, deadline) => znodes.set(key, value, deadline)],
@@ -48,22 +38,18 @@ class CoordinationClient implements Client {
       ['sleep', (_key, value, deadline) => registrations.sleep(value, deadline)],
       ['list', (key, _value, deadline) => registrations.list(key, deadline)],
     ]);
-  }
-
-  invoke(invocation: Invocation, timeoutMs: number): Promise<Completion> {
-    const { f, key = null, value } = invocation;
-    const own = this.#operations.get(f);
-    if (own !== undefined) return own(key, value, this.#context.now() + timeoutMs);
-    // Leadership is a lock, so a campaign acquires one.
-    if (f === 'campaign')
-      return this.#locks.invoke({ f: 'acquire', key, value: { mode: candidate.kind } }, timeoutMs);
-    return this.#locks.invoke(f === 'resign' ? { ...invocation, f: 'release' } : invocation, timeoutMs);
-  }
-}
-
-/** Broken variants replace `Line`, the client's side of the recipes. */
-export function coordinationClient(Lines: typeof Line): ClientFactory {
-  return (context) => new CoordinationClient(context, Lines);
+    return {
+      invoke(invocation, timeoutMs) {
+        const { f, key = null, value } = invocation;
+        const operation = operations.get(f);
+        if (operation !== undefined) return operation(key, value, context.now() + timeoutMs);
+        // Leadership is a lock, so a campaign acquires one.
+        if (f === 'campaign')
+          return locks.invoke({ f: 'acquire', key, value: { mode: candidate.kind } }, timeoutMs);
+        return locks.invoke(f === 'resign' ? { ...invocation, f: 'release' } : invocation, timeoutMs);
+      },
+    };
+  };
 }
 
 export const client: ClientFactory = coordinationClient(Line);
