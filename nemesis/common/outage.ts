@@ -2,9 +2,10 @@
  * Keeps a node down until the last fault that took it down has ended. Several families kill nodes, and their faults
  * overlap.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import type { NodeState } from '../../harness/cluster/cluster.ts';
 import type { FaultLedger } from '../../harness/cluster/fault.ts';
-import { settleAll } from '../../harness/base/settle.ts';
+import { settleAll, oneAtATime } from '../../harness/base/settle.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { perRun } from './family.ts';
 
@@ -33,8 +34,8 @@ interface Entry {
   readonly holders: Set<Outage>;
   /** How often faults have acted on this node while it was alive. */
   blows: number;
-  /** The latest kill or restart of this node. They run one after another. */
-  last: Promise<unknown>;
+  /** Runs the kills and restarts of this node one after another. */
+  readonly inTurn: (work: () => Promise<void>) => Promise<void>;
   /** Present while a fault starts this node in the background. */
   starting?: Promise<unknown>;
 }
@@ -43,16 +44,8 @@ interface Entry {
 const entriesByNode = perRun(() => new Map<NodeId, Entry>());
 
 function entryOf(node: NodeId, ledger: FaultLedger): Entry {
-  const book = entriesByNode(ledger);
-  const entry = book.get(node) ?? { holders: new Set<Outage>(), blows: 0, last: Promise.resolve() };
-  book.set(node, entry);
-  return entry;
-}
-
-function inTurn(entry: Entry, work: () => Promise<void>): Promise<void> {
-  const done = entry.last.then(work);
-  entry.last = done.catch(() => undefined);
-  return done;
+  const createEntry = (): Entry => ({ holders: new Set(), blows: 0, inTurn: oneAtATime() });
+  return getOrInsert(entriesByNode(ledger), node, createEntry);
 }
 
 function isWantedDown({ holders }: Entry, besides: Outage): boolean {
@@ -102,7 +95,7 @@ async function actInTurn(
   act: () => Promise<void>,
 ): Promise<void> {
   if (!states.includes(await ledger.cluster.state(node))) return;
-  await inTurn(entryOf(node, ledger), async () => {
+  await entryOf(node, ledger).inTurn(async () => {
     // Another fault may have done the same meanwhile.
     if (states.includes(await ledger.cluster.state(node))) await act();
   });
@@ -120,7 +113,7 @@ export function createOutage(ledger: FaultLedger): Outage {
       }
       return settleAll(
         entries.map(({ node, entry }) =>
-          inTurn(entry, async () => {
+          entry.inTurn(async () => {
             if (!states.includes(await cluster.state(node))) return;
             entry.blows++;
             await act(node);
@@ -132,7 +125,7 @@ export function createOutage(ledger: FaultLedger): Outage {
       const entries = nodes.map((node) => ({ node, entry: entryOf(node, ledger) }));
       return settleAll(
         entries.map(({ node, entry }) =>
-          inTurn(entry, async () => {
+          entry.inTurn(async () => {
             if (!entry.holders.has(outage)) return;
             const isDown = (await cluster.state(node)) === 'down';
             // The holder is removed only after the restart, so that a failed restart is tried again.

@@ -4,6 +4,7 @@
  * outcome of every update is known. So the resource stores only a version and the greatest token. resource.ts explains
  * the rule for tokens.
  */
+import { getOrInsert } from '../../../harness/base/collections.ts';
 import { Refusal } from '../../../harness/node/program.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import type { Call, Perform } from '../../../harness/external/client.ts';
@@ -86,9 +87,7 @@ function admit(guarded: Guarded<unknown>, token: number | null): void {
 function locksOfRuns<Grant>(): (call: Call) => Guarded<Grant> {
   const runs = new WeakMap<object, Map<string, Guarded<Grant>>>();
   return ({ run, key }) => {
-    const locks = runs.get(run) ?? new Map<string, Guarded<Grant>>();
-    const guarded = locks.get(key) ?? { grants: new Map(), version: 0, greatestToken: -Infinity };
-    runs.set(run, locks.set(key, guarded));
-    return guarded;
+    const locks = getOrInsert(runs, run, () => new Map<string, Guarded<Grant>>());
+    return getOrInsert(locks, key, () => ({ grants: new Map(), version: 0, greatestToken: -Infinity }));
   };
 }

@@ -199,9 +199,8 @@ function measureWaitMs({ isOpen, plan, awaited, reached, heardMs }: Subscription
 
 export function createFeedClient<Connection>(protocol: FeedProtocol<Connection>): FeedClient<Connection> {
   const feeds = new WeakMap<object, Feed<Connection>>();
-  const findFeed = ({ run }: Call<unknown>): Feed<Connection> => {
-    return getOrInsert(feeds, run, () => new Feed(protocol));
-  };
+  const findFeed = ({ run }: Call<unknown>): Feed<Connection> =>
+    getOrInsert(feeds, run, () => new Feed(protocol));
   return {
     upsert: (call: Call<{ id: number; bytes: number }, Connection>) =>
       findFeed(call).write(async () => {
