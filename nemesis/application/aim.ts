@@ -7,17 +7,14 @@ import { type Random, createRandom } from '../../harness/base/random.ts';
 import type { Application } from '../../harness/cluster/application.ts';
 import type { Fault, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { AIMED, drawAim } from '../common/aim.ts';
+import { AIMED, drawAim, AIMING } from '../common/aim.ts';
 
-export const CANDIDATES = z.strictObject(AIMED);
-
-export function drawCandidates(
-  nodes: readonly NodeId[],
-  random: Random,
-  aim = 'all',
-): z.infer<typeof CANDIDATES> {
-  return drawAim(nodes, random, aim);
-}
+/** The part of a family whose only parameters are the candidates. */
+export const CANDIDATES = {
+  aimed: AIMING,
+  parameters: z.strictObject(AIMED),
+  draw: (_kind: string, nodes: readonly NodeId[], random: Random, aim = 'all') => drawAim(nodes, random, aim),
+};
 
 /** The application, and those of the candidates that are of this group. Returns a sentence if there are none. */
 export function findCandidates(

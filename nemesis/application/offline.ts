@@ -7,13 +7,12 @@ import { plural } from '../../harness/base/words.ts';
 import type { Application } from '../../harness/cluster/application.ts';
 import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { AIMING } from '../common/aim.ts';
 import { confirmAnswering, maskedBecause } from '../common/confirm.ts';
 import { defineFamily, inState } from '../common/family.ts';
 import { ALIVE, createOutage } from '../common/outage.ts';
 import { isolate } from '../network/partition-shapes.ts';
 import { cutOff } from '../network/partition.ts';
-import { CANDIDATES, drawCandidates, findCandidates } from './aim.ts';
+import { CANDIDATES, findCandidates } from './aim.ts';
 
 type Actions = Pick<Fault, 'inject' | 'confirm' | 'conclude' | 'heal'>;
 
@@ -70,7 +69,7 @@ export const offline = defineFamily({
     refused: 'breaks each connection of the device at once, so that it retries and backs off',
     restart: 'cuts the device off in silence, and kills it before the network comes back',
   },
-  aimed: AIMING,
+  ...CANDIDATES,
   needs: {
     silent: ['statements', 'cut'],
     reset: ['statements', 'cut'],
@@ -78,8 +77,6 @@ export const offline = defineFamily({
     restart: ['statements', 'cut', 'kill'],
   },
   lastsMs: [100_000, 130_000],
-  parameters: CANDIDATES,
-  draw: (_kind, nodes, random, aim) => drawCandidates(nodes, random, aim),
 
   aim({ kind, parameters }, ledger) {
     // A worker is an instance too, but not a device.

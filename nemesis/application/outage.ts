@@ -3,13 +3,12 @@
  * retry limits and back-offs of several seconds, and a short fault never reaches the code behind them.
  */
 import type { FaultFamily } from '../../harness/cluster/fault.ts';
-import { AIMING } from '../common/aim.ts';
 import { defineFamily } from '../common/family.ts';
 import { partition } from '../network/partition.ts';
 import { kill } from '../process/kill.ts';
 import { pause } from '../process/pause.ts';
 import { terminate } from '../process/terminate.ts';
-import { CANDIDATES, borrowFault, drawCandidates, findCandidates } from './aim.ts';
+import { CANDIDATES, borrowFault, findCandidates } from './aim.ts';
 
 const FAMILIES: Readonly<Record<string, FaultFamily>> = { kill, terminate, pause, partition };
 
@@ -22,7 +21,7 @@ export const outage = defineFamily({
     pause: 'freezes the database, so that requests wait',
     partition: 'cuts the database off, so that requests wait and no connection can be opened',
   },
-  aimed: AIMING,
+  ...CANDIDATES,
   needs: {
     kill: ['statements', 'kill'],
     terminate: ['statements', 'terminate'],
@@ -30,8 +29,6 @@ export const outage = defineFamily({
     partition: ['statements', 'cut'],
   },
   lastsMs: [10_000, 15_000],
-  parameters: CANDIDATES,
-  draw: (_kind, nodes, random, aim) => drawCandidates(nodes, random, aim),
 
   async aim({ kind, parameters }, ledger) {
     const found = findCandidates('databases', parameters.nodes, ledger);

@@ -12,10 +12,10 @@ import { eventually } from '../../harness/base/polling.ts';
 import { plural } from '../../harness/base/words.ts';
 import type { StatementTally, StatementTrouble } from '../../harness/cluster/application.ts';
 import type { Confirmation } from '../../harness/cluster/fault.ts';
-import { AIMED, AIMING } from '../common/aim.ts';
+import { AIMED, AIMING, drawAim } from '../common/aim.ts';
 import { maskedBecause } from '../common/confirm.ts';
 import { type Range, defineFamily, drawWhole } from '../common/family.ts';
-import { drawCandidates, findCandidates } from './aim.ts';
+import { findCandidates } from './aim.ts';
 
 type Kind = StatementTrouble['kind'];
 
@@ -88,8 +88,8 @@ export const statements = defineFamily({
     doubtful: z.literal(true).exactOptional(),
     turns: z.int().min(1).exactOptional(),
   }),
-  draw: (kind, nodes, random, aim) => ({
-    ...drawCandidates(nodes, random, aim),
+  draw: (kind, nodes, random, aim = 'all') => ({
+    ...drawAim(nodes, random, aim),
     share: drawWhole(random, PERCENT) / 100,
     delayMs: kind === 'delay' ? drawWhole(random, DELAY_MS) : 0,
     ...(kind === 'commit' && { doubtful: true as const, turns: TURNS }),

@@ -8,13 +8,12 @@ import { plural } from '../../harness/base/words.ts';
 import type { Application } from '../../harness/cluster/application.ts';
 import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { AIMING } from '../common/aim.ts';
 import { BackgroundLoop } from '../common/background-loop.ts';
 import { maskedBecause } from '../common/confirm.ts';
 import { defineFamily } from '../common/family.ts';
 import { kill } from '../process/kill.ts';
 import { pause } from '../process/pause.ts';
-import { CANDIDATES, borrowFault, drawCandidates, findCandidates } from './aim.ts';
+import { CANDIDATES, borrowFault, findCandidates } from './aim.ts';
 
 /** How long one attempt waits for a step. A repeating fault cannot end during that time. */
 const CATCH_MS = { repeating: 200, once: 1500 };
@@ -101,15 +100,13 @@ export const steps = defineFamily({
     pause: 'freezes the instance during a step',
     kill: 'kills the instance during a step',
   },
-  aimed: AIMING,
+  ...CANDIDATES,
   needs: {
     wait: ['steps'],
     reset: ['steps', 'statements'],
     pause: ['steps', 'pause'],
     kill: ['steps', 'kill'],
   },
-  parameters: CANDIDATES,
-  draw: (_kind, nodes, random, aim) => drawCandidates(nodes, random, aim),
 
   async aim({ kind, parameters }, ledger) {
     const found = findCandidates('instances', parameters.nodes, ledger);
