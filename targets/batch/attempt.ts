@@ -20,6 +20,7 @@ import {
   type TaskCall,
   type TaskFailure,
   type TaskStep,
+  type Stop,
 } from './protocol.ts';
 import { linesBefore } from './splits.ts';
 import { Inputs, spillsOf, type InputParts } from './task/inputs.ts';
@@ -43,7 +44,7 @@ export interface WorkerParts extends InputParts, Pick<NodeContext, 'log'> {
 export class Attempt {
   readonly #assignment: Assignment;
   readonly #worker: WorkerParts;
-  readonly #stopped: TaskCall['stopped'];
+  readonly #stopped: Stop | undefined;
   readonly #inputs: Inputs;
   readonly #written: DataFile[] = [];
   #shuffleFiles = 0;
@@ -53,7 +54,7 @@ export class Attempt {
   #pause: Extract<TaskStep, { steps: number }> | undefined;
 
   /** @param stopped if set, this run only finds the function and the record to blame, and writes no output */
-  constructor(assignment: Assignment, worker: WorkerParts, stopped?: TaskCall['stopped']) {
+  constructor(assignment: Assignment, worker: WorkerParts, stopped?: Stop) {
     this.#assignment = assignment;
     this.#worker = worker;
     this.#stopped = stopped;
@@ -71,7 +72,7 @@ export class Attempt {
     }
   }
 
-  async #work(): Promise<Report | Required<Pick<TaskCall, 'stopped'>>> {
+  async #work(): Promise<Report | { readonly stopped: Stop }> {
     let given: Given[] = [];
     let replay: Replay | undefined;
     for (;;) {
@@ -118,7 +119,7 @@ export class Attempt {
    * A call is interrupted if it takes much real time, but less processor time than its deadline. The first time, a busy
    * or paused machine is the likely cause. The second time counts as a missed deadline, so that an endless loop ends.
    */
-  #interrupted(steps: number): NonNullable<TaskCall['stopped']> {
+  #interrupted(steps: number): Stop {
     const { stage, task, deadlineMs } = this.#assignment;
     const { interrupted } = this.#worker;
     if (!interrupted.has(`${stage}/${task}`)) {
@@ -130,15 +131,7 @@ export class Attempt {
   }
 
   /** Where a function of the job was stopped. Throws a JobError if the cause is another one. */
-  #blamed({
-    kind,
-    steps,
-    error,
-  }: {
-    kind: string;
-    steps: number;
-    error: string;
-  }): NonNullable<TaskCall['stopped']> {
+  #blamed({ kind, steps, error }: Stop & { readonly kind: string }): Stop {
     const { steps: before = 0, strain } = this.#pause ?? {};
     if (kind === 'out-of-memory' && strain !== undefined) throw new JobError(`${strain} (the task ${error})`);
     // An odd count of steps means that a function of the job was running (user-code.ts).

@@ -140,6 +140,8 @@ type Place = { readonly split: Split; readonly line: number };
 
 export type TaskFailure = Failure & { readonly place?: Place };
 
+export type Stop = { readonly steps: number; readonly error: string };
+
 /** The argument of the function `task`. `given` says how many of the call's blocks belong to each input. */
 export type TaskCall = TaskAddress & {
   readonly attempt: string;
@@ -148,7 +150,7 @@ export type TaskCall = TaskAddress & {
   readonly given: readonly { readonly input: Input; readonly blocks: number; readonly isPart: boolean }[];
   readonly replay?: Replay;
   /** Where and why an earlier call was stopped. If set, this call only finds the function and record to blame. */
-  readonly stopped?: { readonly steps: number; readonly error: string };
+  readonly stopped?: Stop;
 };
 
 /** Map output: the attempt that made it, the worker that has it, and the number of its files if that is not 1. */

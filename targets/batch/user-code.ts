@@ -6,7 +6,7 @@
  */
 import { messageOf } from '../../harness/base/errors.ts';
 import { shortened } from '../lib/user-values.ts';
-import { JobError, type Count, type TaskCall } from './protocol.ts';
+import { JobError, type Count, type Stop } from './protocol.ts';
 
 const SHOWN_MAX = 200;
 /** A generator that yields more for one record is taken to be endless. */
@@ -29,14 +29,14 @@ export class WrongRecord extends Error {
 export class UserCode {
   #partition: number;
   readonly #step: () => void;
-  readonly #stopped: TaskCall['stopped'];
+  readonly #stopped: Stop | undefined;
   /** One entry for each function that was wrapped, in that order. */
   readonly counts: Count[] = [];
   #counters: Record<string, number> = {};
   /** Counts the starts and ends of calls, so it is odd while a function runs. */
   #steps = 0;
 
-  constructor(partition: number, step: () => void, stopped: TaskCall['stopped']) {
+  constructor(partition: number, step: () => void, stopped: Stop | undefined) {
     this.#partition = partition;
     this.#step = step;
     this.#stopped = stopped;
