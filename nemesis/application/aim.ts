@@ -7,7 +7,7 @@ import { type Random, createRandom } from '../../harness/base/random.ts';
 import type { Application } from '../../harness/cluster/application.ts';
 import type { Fault, FaultFamily, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import { AIMED, drawAim, AIMING } from '../common/aim.ts';
+import { AIMED, AIMING, drawAim } from '../common/aim.ts';
 
 /** The part of a family whose only parameters are the candidates. */
 export const CANDIDATES = {

@@ -5,7 +5,7 @@
 import { getOrInsert } from '../../harness/base/collections.ts';
 import type { NodeState } from '../../harness/cluster/cluster.ts';
 import type { FaultLedger } from '../../harness/cluster/fault.ts';
-import { settleAll, oneAtATime } from '../../harness/base/settle.ts';
+import { oneAtATime, settleAll } from '../../harness/base/settle.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { perRun } from './family.ts';
 

@@ -7,7 +7,6 @@
  * answer contains the number of message delays from the client to the node that learned the slot. The node
  * logs these numbers too.
  */
-import { getOrInsert } from '../../harness/base/collections.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import { rarely } from '../../harness/node/assertions.ts';
 import { Refusal, type NodeId, type NodeStatus, type RequestHandler } from '../../harness/node/program.ts';
@@ -174,17 +173,14 @@ export class FastPaxosNode extends Coordinator {
   }
 
   #requestFor(entry: Entry, delays: number): Request {
-    return getOrInsert(this.pending, entry.id, () => {
+    let request = this.pending.get(entry.id);
+    if (request === undefined) {
       const now = this.now();
-      return {
-        entry,
-        delays,
-        cameAt: now,
-        deadline: now + this.options.patienceMs,
-        sentAt: now,
-        waiting: [],
-      };
-    });
+      const deadline = now + this.options.patienceMs;
+      request = { entry, delays, cameAt: now, deadline, sentAt: now, waiting: [] };
+      this.pending.set(entry.id, request);
+    }
+    return request;
   }
 
   /** Passes a request to the acceptors in a fast round, and to the coordinator in a classic one. */

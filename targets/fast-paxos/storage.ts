@@ -10,7 +10,7 @@ import { always } from '../../harness/node/assertions.ts';
 import type { NodeDisk } from '../../harness/node/program.ts';
 import { NO_BALLOT, type Ballot } from '../lib/replicated-log/ballots.ts';
 import { readWithSnapshot, SnapshotJournal, type SnapshotContents } from '../lib/storage/snapshot-journal.ts';
-import { natural, list } from '../lib/replicated-log/messages.ts';
+import { list, natural } from '../lib/replicated-log/messages.ts';
 import { CorruptFileError, unknownRecord } from '../lib/storage/record.ts';
 import { parseSnapshot, type Snapshot } from '../lib/replicated-log/snapshots.ts';
 import { isEntry, type Entry } from './entry.ts';

@@ -132,14 +132,11 @@ export class Storage {
   #replay(record: Json): void {
     const { log } = this;
     const { type, term, vote, index, from, entries, members } = isJsonObject(record) ? record : {};
-    if (type === 'hard-state' && typeof term === 'number' && (vote === null || typeof vote === 'string')) {
+    const hasTermAndVote = typeof term === 'number' && (vote === null || typeof vote === 'string');
+    const hasIndexAndTerm = typeof index === 'number' && typeof term === 'number';
+    if (type === 'hard-state' && hasTermAndVote) {
       this.#hardState = { term, vote };
-    } else if (
-      type === 'base' &&
-      typeof index === 'number' &&
-      typeof term === 'number' &&
-      isMembers(members)
-    ) {
+    } else if (type === 'base' && hasIndexAndTerm && isMembers(members)) {
       log.reset(index, term, members);
     } else if (type === 'entries' && typeof from === 'number' && isEntries(entries)) {
       if (from <= log.baseIndex || from > log.lastIndex + 1)

@@ -19,7 +19,7 @@ import {
 import { pairCalls } from '../../../harness/history/operation.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
 import type { Need } from '../../../harness/run/target.ts';
-import { updateAndRead, onNumberedKeys } from '../keys.ts';
+import { onNumberedKeys, updateAndRead } from '../keys.ts';
 import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 
 /** The options of `idempotent.with()`. */
