@@ -13,13 +13,13 @@ import type { AppSession } from '../execution/app-session.ts';
 
 /** The least time that `requests` gets. */
 const PREPARE_MS = 120_000;
-/** Fresh starts take at most one part of the time in this many, except for the first and the last. */
+/** Fresh starts take at most one part of the time in this many, except for the first and the last start. */
 const CONFIRM_SHARE = 6;
 
 export class WrittenSearch {
   readonly #search: SearchContext;
   #confirmAfterMs = 0;
-  /** If not, a fresh start is a restart of the instances. */
+  /** Whether a second cluster can start beside the first. If not, a fresh start is a restart of the instances. */
   #startsBeside = true;
 
   constructor(search: SearchContext) {
@@ -34,16 +34,14 @@ export class WrittenSearch {
       const selection = selectTrials(state, settings);
       search.tally.plan(selection.pairs, selection.singles);
       const repeat = (): Promise<void> => this.#confirm(session, state);
-      const confirmIfDue = async (): Promise<void> => {
-        // A restart in the middle of a state could end the sessions that it needs.
-        const isDue = this.#startsBeside && performance.now() > this.#confirmAfterMs;
+      const afterStep = async (): Promise<void> => {
+        // A restart in the middle of the search could end the users' sessions that the starting state needs.
+        if (!this.#startsBeside) return;
+        const isDue = performance.now() > this.#confirmAfterMs;
         if (isDue && search.findings.listUnconfirmed('failure').length > 0) await search.confirm(repeat);
       };
       search.showProgress('running each request alone');
-      await search.confirmAfter(
-        searchState(search, session, { ...selection, afterStep: confirmIfDue }),
-        repeat,
-      );
+      await search.confirmAfter(searchState(search, session, { ...selection, afterStep }), repeat);
       await noteLimits(search, session);
     });
   }
@@ -55,20 +53,14 @@ export class WrittenSearch {
     work: (session: AppSession, state: StartingState) => Promise<void>,
   ): Promise<void> {
     const { requests: prepare, timeoutMs } = this.#search.options;
-    assert(
-      prepare !== undefined && cluster.system !== undefined,
-      'the target is an application with requests',
-    );
+    assert(prepare !== undefined, 'the target has requests');
+    assert(cluster.system !== undefined, 'the target is an application');
     if (isFirst) this.#search.showProgress('making the starting state');
-    const { requests, successes } = await prepareRequests(
-      prepare,
-      cluster.system,
-      Math.max(PREPARE_MS, timeoutMs),
-    );
+    const limitMs = Math.max(PREPARE_MS, timeoutMs);
+    const { requests, successes } = await prepareRequests(prepare, cluster.system, limitMs);
     await this.#search.withSession(cluster, async (session) => {
-      await (isFirst
-        ? session.background.watchIdle()
-        : session.background.letStateAge().then(() => session.background.awaitCalm()));
+      const { background } = session;
+      await (isFirst ? background.watchIdle() : background.letStateAge().then(() => background.awaitCalm()));
       const names = Object.keys(requests);
       const pairs = names.flatMap((first, at) => names.slice(at).map((second) => [first, second] as const));
       const state = { start: await session.log.mark(), requests, pairs };
@@ -84,7 +76,7 @@ export class WrittenSearch {
 
   async #confirm(session: AppSession, state: StartingState): Promise<void> {
     const begunMs = performance.now();
-    this.#startsBeside &&= await this.#confirmBeside();
+    if (this.#startsBeside) await this.#confirmBeside();
     if (!this.#startsBeside) {
       await session.restart();
       await this.#search.findings.confirm(session, state);
@@ -92,22 +84,21 @@ export class WrittenSearch {
     this.#confirmAfterMs = begunMs + CONFIRM_SHARE * (performance.now() - begunMs);
   }
 
-  /** Returns false if a second cluster cannot start beside the first, as when the application has a fixed port. */
-  async #confirmBeside(): Promise<boolean> {
-    const { withFreshCluster, onCredentials, signal } = this.#search.options;
-    const start = { hasSucceeded: false };
-    await withFreshCluster(async (cluster) => {
-      start.hasSucceeded = true;
+  /** The second cluster may fail to start, as when the application has a fixed port. */
+  async #confirmBeside(): Promise<void> {
+    const { options, findings, tally } = this.#search;
+    this.#startsBeside = false;
+    const repeat = (cluster: Cluster): Promise<void> => {
+      this.#startsBeside = true;
       cluster.system?.listen?.(({ f, value }) => {
-        if (f === CREDENTIALS) onCredentials((value as { secret: string[] }).secret);
+        if (f === CREDENTIALS) options.onCredentials((value as { secret: string[] }).secret);
       });
-      await this.#withWritten(cluster, false, (fresh, state) => this.#search.findings.confirm(fresh, state));
-    }).catch((error: unknown) => {
-      if (start.hasSucceeded || signal.aborted || !(error instanceof HarnessError)) throw error;
-      this.#search.tally.note(
-        `Findings were repeated after a restart of the instances, because ${error.message}`,
-      );
+      return this.#withWritten(cluster, false, (fresh, state) => findings.confirm(fresh, state));
+    };
+    await options.withFreshCluster(repeat).catch((error: unknown) => {
+      const isFailedStart = !this.#startsBeside && error instanceof HarnessError;
+      if (!isFailedStart || options.signal.aborted) throw error;
+      tally.note(`Findings were repeated after a restart of the instances, because ${error.message}`);
     });
-    return start.hasSucceeded;
   }
 }

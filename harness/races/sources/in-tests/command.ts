@@ -15,7 +15,6 @@ import { socketsOf } from '../../../external/processes/socket-table.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
 import { findOnPath } from '../../../platform/executable.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
-import { BODY_MIB_MAX } from '../record/proxy.ts';
 import { listSearchPath, runSender } from '../record/senders.ts';
 import { PATIENT_MS } from '../../profile/profile.ts';
 import {
@@ -34,8 +33,7 @@ const RESPONSE_MS = 10_000;
 
 export type TestProcess = Caller<ProcessCalls>;
 
-export interface CommandOptions
-  extends InstanceSettings, Pick<Settings, 'files' | 'timeoutMsMin' | 'tracer'> {
+interface CommandOptions extends InstanceSettings, Pick<Settings, 'files' | 'timeoutMsMin' | 'tracer'> {
   readonly command: string;
   readonly outputFile: string;
   readonly signal: AbortSignal;
@@ -48,7 +46,7 @@ export class TestCommand {
   readonly #secret = randomUUID();
   readonly #server = createServer();
   readonly #sockets = new Set<Socket>();
-  /** Those that have served a request, with their ids. */
+  /** The processes that have served a request, with their ids. */
   readonly #serving = new Map<TestProcess, number>();
   #ownPorts: readonly number[] = [];
   #native: Foreign | undefined;
@@ -61,16 +59,14 @@ export class TestCommand {
   /** Returns the exit code, or the name of the signal. */
   async run(options: CommandOptions): Promise<number | string> {
     const { command, env, ports, files, timeoutMsMin, tracer, outputFile, signal } = options;
-    const port = await listenOnLoopback(
-      this.#server.on('connection', (socket) => this.#accept(socket, options)),
-    );
+    this.#server.on('connection', (socket) => this.#accept(socket, options));
+    const port = await listenOnLoopback(this.#server);
     this.#ownPorts = [port, tracer?.port ?? port, ...ports];
     const settings: Settings = {
       directory: this.#directory,
       port,
       secret: this.#secret,
       ownPorts: this.#ownPorts,
-      bodyBytesMax: BODY_MIB_MAX * 2 ** 20,
       lateMsMax: PATIENT_MS,
       files,
       timeoutMsMin,
@@ -79,9 +75,10 @@ export class TestCommand {
     const script = join(this.#directory, PRELOAD_FILE);
     writeFileSync(script, `const SETTINGS = ${JSON.stringify(settings)};\n${await bundlePreload(MAIN)}`);
     const option = `--require ${JSON.stringify(script)}`;
-    const { NODE_OPTIONS: own = '', PATH: path } = { ...process.env, ...env };
+    const { NODE_OPTIONS: given = '', PATH: path } = { ...process.env, ...env };
     const PATH = this.#wrapNode(option, listSearchPath(path));
-    return runSender(command, { ...env, PATH, NODE_OPTIONS: `${option} ${own}`.trim() }, outputFile, signal);
+    const NODE_OPTIONS = `${option} ${given}`.trim();
+    return runSender(command, { ...env, PATH, NODE_OPTIONS }, outputFile, signal);
   }
 
   close(): void {
@@ -100,24 +97,20 @@ export class TestCommand {
   }
 
   tellAll(name: 'beginRace' | 'endSegment'): Promise<void> {
-    return settledWithin(
-      Promise.allSettled([...this.#serving.keys()].map((call) => call(name))),
-      RESPONSE_MS,
-    );
+    const responses = [...this.#serving.keys()].map((call) => call(name));
+    return settledWithin(Promise.allSettled(responses), RESPONSE_MS);
   }
 
   /** A native driver, such as Prisma's engine, connects past the guard. Only the system knows such connections. */
   async findForeign(): Promise<Foreign | undefined> {
     const sockets = await socketsOf([...this.#serving.values()], true);
     const listening = new Set(listEvents(this.#directory, 'listens').map(Number));
-    const known = new Set([
-      ...this.#ownPorts,
-      ...listening,
-      ...listEvents(this.#directory, 'dials').map(Number),
-    ]);
-    for (const [call, own] of this.#serving)
-      for (const { pid, port, peerPort } of sockets) {
-        if (pid !== own || peerPort === undefined || listening.has(port) || known.has(peerPort)) continue;
+    const dialled = listEvents(this.#directory, 'dials').map(Number);
+    const known = new Set([...this.#ownPorts, ...listening, ...dialled]);
+    const outgoing = sockets.filter(({ port }) => !listening.has(port));
+    for (const [call, serverPid] of this.#serving)
+      for (const { peerPort } of outgoing.filter(({ pid }) => pid === serverPid)) {
+        if (peerPort === undefined || known.has(peerPort)) continue;
         const variables = await call('findVariables', peerPort).catch(() => []);
         this.#native ??= { kind: 'a server', address: `port ${peerPort}`, variables };
       }
@@ -143,11 +136,11 @@ export class TestCommand {
     const calls: Partial<HarnessCalls> = {
       greet: (secret, pid) => {
         if (secret !== this.#secret) return void socket.destroy();
-        const own = createCalls(from);
-        Object.assign(calls, own);
+        const allowed = createCalls(from);
+        Object.assign(calls, allowed);
         calls.request = (...args) => {
           this.#serving.set(from, pid);
-          return own.request(...args);
+          return allowed.request(...args);
         };
       },
     };

@@ -3,6 +3,7 @@
  * them, so a copy may take another path than the test's own request. It would then pass without testing anything.
  */
 import { ALONE } from '../../observation/observation.ts';
+import { type InTable, hasTable } from '../../observation/state.ts';
 import type { Pair } from '../../planning/starting-state.ts';
 import type { StateTask } from '../../search/state-search.ts';
 import type { Tally } from '../../search/tally.ts';
@@ -10,13 +11,13 @@ import { type RecordedSelection, describeUnraced } from '../record/coverage.ts';
 import { findOccurrence } from '../record/states.ts';
 import type { AppSession, Trial } from '../../execution/app-session.ts';
 
-/** Returns the pairs that can be raced. The others make the search unknown, or dropped if they have nothing to race. */
+/** Returns the pairs that can be raced. Any other pair is unknown, or is dropped if it has nothing to race. */
 export async function sendFirstCopies(
   selection: RecordedSelection,
   session: AppSession,
   tally: Tally,
 ): Promise<StateTask> {
-  const { name, tables } = selection.state.step;
+  const { name, tables } = selection.state.writer;
   const firstRuns: Trial[] = [];
 
   async function tryNeighbour(neighbour: string, pair: Pair): Promise<boolean> {
@@ -44,23 +45,20 @@ export async function sendFirstCopies(
   if (pairs.length + selection.singles.length === 0) return { ...selection, pairs, firstRuns };
   const copy = await session.run([name], ALONE, { isCareful: true });
   const obstacle = findObstacle(copy, tables, session);
-  if (obstacle !== undefined) tally.markUnknown([name], describeUnraced(name, obstacle).sentence);
+  if (obstacle !== undefined) tally.markUnknown([name], describeUnraced(name, obstacle));
   return { ...selection, pairs: obstacle === undefined ? pairs : [], firstRuns: [copy, ...firstRuns] };
 }
 
 function findObstacle(
   { outcomes, changes }: Trial,
-  tables: readonly string[],
+  tables: readonly InTable[],
   session: AppSession,
 ): string | undefined {
   const [{ type, message }] = outcomes;
   if (type === 'failed') return `its copy failed (${message})`;
   if (type === 'refused') return session.explainUnrepeated(`its copy was refused (${message})`);
-  const written = new Set(changes.map(({ service, table }) => `${service} ${table}`));
-  const missing = tables
-    .filter((name) => !written.has(name))
-    .map((name) => ({ service: name.split(' ', 1)[0], table: name.replace(/^\S+ /, '') }));
   // The test's own request may have been recorded while its job was still in the queue.
-  const lost = missing.find((table) => !session.profile.queues.has(table))?.table;
-  return lost && session.explainUnrepeated(`its copy did not write to \`${lost}\``);
+  const lost = tables.find((table) => !hasTable(changes, table) && !session.profile.queues.has(table));
+  if (lost === undefined) return undefined;
+  return session.explainUnrepeated(`its copy did not write to \`${lost.table}\``);
 }

@@ -2,7 +2,6 @@
 import { plural } from '../../../base/words.ts';
 import { suggestRemedy } from '../../../external/project/foreign.ts';
 import type { RaceSettings } from '../../../history/external/races.ts';
-import { explainNoWrites } from '../record/recorder.ts';
 import { describeExit } from '../record/senders.ts';
 import type { RunResult } from './run.ts';
 
@@ -26,18 +25,14 @@ export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSetti
   if (exit !== 0) {
     const when = hasRaced ? 'in every run' : 'with no copy sent';
     const remedy = migrate === undefined ? "; create the tables with --migrate '<command>'" : '';
-    const hint =
-      missingTable === undefined || recorder.writes > 0
-        ? ''
-        : `The database said: ${missingTable}${remedy}. `;
+    const lacksTables = missingTable !== undefined && recorder.writes === 0;
+    const hint = lacksTables ? `The database said: ${missingTable}${remedy}. ` : '';
     return [
       `The tests' command ${describeExit(exit)} ${when}, so requests may be missing. ` +
         `${hint}Its output is in ${outputFile}`,
     ];
   }
-  if (!wasLoaded) return [NOT_LOADED];
-  if (recorder.requests === 0) return [NO_REQUEST];
-  return recorder.writes === 0 ? [explainNoWrites(recorder)] : [];
+  return wasLoaded ? recorder.explainEmpty(NO_REQUEST) : [NOT_LOADED];
 }
 
 export function listNotes({ exit, recorder, hasEndedTest, failedTests }: RunResult): string[] {

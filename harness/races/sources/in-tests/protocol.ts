@@ -1,6 +1,6 @@
 /**
  * How the harness talks with the script that the tests preload (preload/). A process with tests or a server has a
- * connection. What must hold at once in every process, also in one that is only starting, lies in a shared directory.
+ * connection. What must hold at once in every process, even while it starts, lies in a shared directory.
  */
 import fs from 'node:fs';
 import type { Socket } from 'node:net';
@@ -10,7 +10,7 @@ import { tryParseJson } from '../../../base/attempt.ts';
 import type { HttpResponse } from '../../../cluster/access.ts';
 import type { TracerSettings } from '../../../external/origins/client.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
-import type { SentRequest } from '../record/proxy.ts';
+import type { SentRequest } from '../record/exchange.ts';
 
 // Tests may replace these later.
 const { appendFileSync, existsSync, readFileSync } = fs;
@@ -25,10 +25,9 @@ export interface Settings {
   readonly secret: string;
   /** Where the harness and its services listen, on loopback. */
   readonly ownPorts: readonly number[];
-  readonly bodyBytesMax: number;
   /** A timer that a request sets for longer is not a part of its work. */
   readonly lateMsMax: number;
-  /** The test files to run. Default: all. */
+  /** The test files to run. Default: every file. */
   readonly files?: readonly string[] | undefined;
   /** Shorter timeouts of tests and hooks are raised to this. */
   readonly timeoutMsMin: number;
@@ -54,9 +53,8 @@ export function addEvent<Name extends keyof Events>(
 }
 
 export function listEvents<Name extends keyof Events>(directory: string, name: Name): Events[Name][] {
-  const lines = existsSync(join(directory, name))
-    ? readFileSync(join(directory, name), 'utf8').split('\n')
-    : [];
+  const file = join(directory, name);
+  const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
   return lines.slice(0, -1).map((line) => JSON.parse(line) as Events[Name]);
 }
 
@@ -102,10 +100,12 @@ type Message =
   | { readonly id: number; readonly name: string; readonly args: unknown[] }
   | { readonly id: number; readonly result?: unknown; readonly error?: string };
 
-/** Calls in both directions, one line of JSON each. Only an open call keeps the process alive. */
-export function openChannel<Theirs extends Calls<Theirs>>(socket: Socket, own: object): Caller<Theirs> {
+/** Each side calls the other, with one line of JSON for each message. Only an open call keeps the process alive. */
+export function openChannel<Theirs extends Calls<Theirs>>(socket: Socket, ours: object): Caller<Theirs> {
   const open = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
-  const send = (message: Message): unknown => socket.writable && socket.write(`${JSON.stringify(message)}\n`);
+  const send = (message: Message): void => {
+    if (socket.writable) socket.write(`${JSON.stringify(message)}\n`);
+  };
   const rejectAll = (): void => {
     for (const call of open.values()) call.reject(new Error('its process has exited'));
     open.clear();
@@ -114,8 +114,8 @@ export function openChannel<Theirs extends Calls<Theirs>>(socket: Socket, own: o
     const { id } = message;
     if ('name' in message) {
       try {
-        const method = Reflect.get(own, message.name) as (...args: unknown[]) => unknown;
-        send({ id, result: await method.apply(own, message.args) });
+        const method = Reflect.get(ours, message.name) as (...args: unknown[]) => unknown;
+        send({ id, result: await method.apply(ours, message.args) });
       } catch (error) {
         send({ id, error: String(error) });
       }
@@ -126,13 +126,10 @@ export function openChannel<Theirs extends Calls<Theirs>>(socket: Socket, own: o
     open.delete(id);
     if (open.size === 0) socket.unref();
   }
-  socket
-    .setNoDelay()
-    .on('error', () => undefined)
-    .on('close', rejectAll);
-  createInterface(socket)
-    .on('error', () => undefined)
-    .on('line', (line) => void receive(Object(tryParseJson(line)) as Message));
+  const lines = createInterface(socket.setNoDelay().on('close', rejectAll));
+  lines.on('line', (line) => void receive(Object(tryParseJson(line)) as Message));
+  // The `close` that follows an error rejects the open calls.
+  for (const emitter of [socket, lines]) emitter.on('error', () => undefined);
   let count = 0;
   return (name, ...args) =>
     new Promise((resolve, reject) => {

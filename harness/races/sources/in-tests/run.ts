@@ -10,10 +10,10 @@ import { ProcessTracer } from '../../../external/origins/tracer.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { type Coverage, withRedo } from '../record/coverage.ts';
-import { BODY_MIB_MAX, type Exchange } from '../record/proxy.ts';
+import { BODY_MIB_MAX, type Exchange } from '../record/exchange.ts';
 import { Recorder, type Segment } from '../record/recorder.ts';
 import type { RecordedState } from '../record/states.ts';
-import type { Step } from '../record/steps.ts';
+import { type RecordedRequest, isUnfinishedWrite } from '../record/requests.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { TestCommand, type TestProcess } from './command.ts';
 import type { Head } from './protocol.ts';
@@ -21,7 +21,7 @@ import { TestStatements } from './statements.ts';
 
 /** Recorded requests are slower, and in a pause a whole race takes place inside the test. */
 const TIMEOUT_MS = { recorded: 30_000, paused: 2 ** 30 };
-/** How long a request keeps others waiting. It may be waiting for one of them. */
+/** How long a request keeps others waiting. It may itself be waiting for another request. */
 const PATIENCE_MS = 1500;
 /** PostgreSQL gives other connections five seconds to leave a database that is dropped or copied. */
 const IDLE_POLL_MS = 25;
@@ -33,22 +33,22 @@ const REASONS = {
 
 /** What a run does with the requests. */
 export interface Task {
-  /** Default: all. */
+  /** Default: every file. */
   readonly files?: readonly string[] | undefined;
   /** The ends of the segments that are raced at once, before their test gets the response. */
   readonly pauses?: ReadonlySet<string>;
   readonly tracesOrigins?: boolean;
-  /** What to do for each state that is worth it, the latest first. */
+  /** What to do for each state that is worth it, the latest state first. */
   readonly plan: (
     segment: Segment,
     session: AppSession,
   ) => { readonly state: RecordedState; work(): Promise<void> }[];
   /** Ends the command early. */
   readonly isDone?: () => boolean;
-  readonly onStep?: (step: Step) => void;
+  readonly onRequest?: (request: RecordedRequest) => void;
 }
 
-export interface RunOptions extends Task {
+interface RunOptions extends Task {
   readonly search: SearchContext;
   /** Absent if what this run cannot race is of no interest. */
   readonly coverage: Coverage | undefined;
@@ -58,16 +58,20 @@ export interface RunOptions extends Task {
   readonly titles: Map<string, string>;
 }
 
-export interface RunResult {
+/** What a run notes while the tests go on. */
+interface Progress {
+  hasEndedTest: boolean;
+  hasRaced: boolean;
+  readonly failedTests: string[];
+}
+
+export interface RunResult extends Readonly<Progress> {
   readonly exit: number | string;
   readonly outputFile: string;
   readonly recorder: Recorder;
   readonly variables: readonly string[];
   readonly foreign: Foreign | undefined;
   readonly wasLoaded: boolean;
-  readonly hasEndedTest: boolean;
-  readonly failedTests: readonly string[];
-  readonly hasRaced: boolean;
   /** The first error of the database about a table that is missing. */
   readonly missingTable: string | undefined;
 }
@@ -81,15 +85,13 @@ export class TestRun {
   readonly #ended = new AbortController();
   /** The ends of the segments of the present test. */
   readonly #ends: string[] = [];
-  readonly #failedTests: string[] = [];
+  readonly #progress: Progress = { hasEndedTest: false, hasRaced: false, failedTests: [] };
   readonly #statements: TestStatements;
   #error: Error | undefined;
   #waiting = 0;
   #serving: TestProcess | undefined;
   #requestsBefore = 0;
   #secretsTold = 0;
-  #hasEndedTest = false;
-  #hasRaced = false;
 
   constructor(session: AppSession, options: RunOptions) {
     const { search, coverage } = options;
@@ -113,7 +115,8 @@ export class TestRun {
     const { search, command, outputFile, files, pauses, tracesOrigins } = this.#options;
     const { system } = this.#session;
     const instance = system.describeInstance?.();
-    assert(instance !== undefined && system.tracer instanceof ProcessTracer, 'the cluster is one for tests');
+    assert(instance !== undefined, 'the cluster describes the instance that the tests replace');
+    assert(system.tracer instanceof ProcessTracer, 'the tests run as processes');
     const limit = search.limitTime();
     const watching = this.#watch();
     try {
@@ -126,7 +129,7 @@ export class TestRun {
         tracer: tracesOrigins ? system.tracer.settings : undefined,
         signal: AbortSignal.any([limit, this.#ended.signal]),
         createCalls: (from) => ({
-          // A request to another process than the one that has the turn is a call of a stub.
+          // While one process serves a request, a request to another process is a call of a stub.
           request: async (id, head) => {
             if ((this.#serving ?? from) === from) await this.#inTurn(() => this.#record(from, id, head));
           },
@@ -145,9 +148,7 @@ export class TestRun {
         variables: Object.keys(instance.env),
         foreign: await this.#command.findForeign(),
         wasLoaded: this.#command.wasLoaded,
-        hasEndedTest: this.#hasEndedTest,
-        failedTests: this.#failedTests,
-        hasRaced: this.#hasRaced,
+        ...this.#progress,
         missingTable: this.#statements.missingTable,
       };
     } finally {
@@ -161,7 +162,7 @@ export class TestRun {
     }
   }
 
-  /** An error ends the run. */
+  /** An error ends the run. Work that `isAwaited` makes a slow request lose its turn. */
   #inTurn(work: () => unknown, isAwaited = true): Promise<void> {
     this.#waiting += Number(isAwaited);
     return this.#enqueue(async () => {
@@ -184,15 +185,15 @@ export class TestRun {
   }
 
   async #record(from: TestProcess, id: number, head: Head): Promise<void> {
-    const { search, coverage, pauses, titles, onStep } = this.#options;
+    const { search, coverage, pauses, titles, onRequest } = this.#options;
     const recorder = this.#recorder;
     const isLogged = await this.#statements.isCommitted();
-    const step = await recorder.record(() => this.#serve(from, id, head), isLogged);
-    const isInside = isLogged ? this.#statements.hasOpenWrites && step.tables.length === 0 : step.mayWrite;
-    if (isInside && step.outcome === 'ok') coverage?.noteUnraced(step.name, REASONS.transaction);
-    else if (step.outcome === 'unfinished' && step.mayWrite)
-      coverage?.noteUnraced(step.name, REASONS.unfinished);
-    onStep?.(step);
+    const request = await recorder.record(() => this.#serve(from, id, head), isLogged);
+    const { name, outcome, mayWrite, tables } = request;
+    const isUncommitted = isLogged ? this.#statements.hasOpenWrites && tables.length === 0 : mayWrite;
+    if (outcome === 'ok' && isUncommitted) coverage?.noteUnraced(name, REASONS.transaction);
+    if (isUnfinishedWrite(request)) coverage?.noteUnraced(name, REASONS.unfinished);
+    onRequest?.(request);
     search.options.say(`running the tests: ${recorder.progress}; ${search.tally.progress}`, 'routine');
     if (pauses?.has(recorder.end) === true) await this.#race(titles.get(recorder.end) ?? '');
   }
@@ -232,8 +233,8 @@ export class TestRun {
   }
 
   async #endTest(title: string, hasFailed: boolean): Promise<void> {
-    if (hasFailed) this.#failedTests.push(title);
-    this.#hasEndedTest = true;
+    if (hasFailed) this.#progress.failedTests.push(title);
+    this.#progress.hasEndedTest = true;
     if (this.#recorder.requests > this.#requestsBefore) await this.#race(title);
     for (const end of this.#ends.splice(0)) this.#options.titles.set(end, title);
   }
@@ -248,15 +249,15 @@ export class TestRun {
     const { file } = segment;
     const test = { file: file && relative('', file), title };
     const states = segment.states.map((state) => {
-      const id = JSON.stringify([file, title, state.step.name, state.pairs]);
+      const id = JSON.stringify([file, title, state.writer.name, state.pairs]);
       return { ...state, source: { id, test } };
     });
-    const jobs =
-      (await this.#command.findForeign()) === undefined ? plan({ ...segment, states }, this.#session) : [];
-    if (jobs.length > 0) {
-      this.#hasRaced = true;
+    const isSafe = (await this.#command.findForeign()) === undefined;
+    const races = isSafe ? plan({ ...segment, states }, this.#session) : [];
+    if (races.length > 0) {
+      this.#progress.hasRaced = true;
       this.#tellSecrets();
-      await this.#command.whileRacing(() => withRedo(this.#session, jobs, (job) => job.work()));
+      await this.#command.whileRacing(() => withRedo(this.#session, races, (race) => race.work()));
     }
     await this.#command.tellAll('endSegment');
     if (isDone?.() === true) this.#ended.abort();

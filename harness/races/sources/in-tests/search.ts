@@ -17,9 +17,9 @@ import { PATIENT_MS } from '../../profile/profile.ts';
 import { noteLimits } from '../../search/limits.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { Coverage, type RecordedSelection } from '../record/coverage.ts';
-import type { RecordedState } from '../record/states.ts';
-import { CANNOT_RUN } from '../record/senders.ts';
-import type { Step } from '../record/steps.ts';
+import type { RecordedRequest } from '../record/requests.ts';
+import { couldNotRun } from '../record/senders.ts';
+import { type RecordedState, nameAnother } from '../record/states.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { sendFirstCopies } from './first-copies.ts';
 import { explainRun, listNotes } from './messages.ts';
@@ -33,9 +33,8 @@ const LAG_MS = 25;
 const FIRST_WATCH_MS = 250;
 
 export function searchInTests(search: SearchContext, command: string): Promise<void> {
-  return search.withSession(search.options.cluster, (session) =>
-    new TestsSearch(search, command).run(session),
-  );
+  const tests = new TestsSearch(search, command);
+  return search.withSession(search.options.cluster, (session) => tests.run(session));
 }
 
 class TestsSearch {
@@ -58,16 +57,13 @@ class TestsSearch {
   async run(session: AppSession): Promise<void> {
     const search = this.#search;
     const { tally } = search;
-    await search.confirmAfter(
-      this.#raceTests(session).finally(() => this.#coverage.report()),
-      () => this.#confirm(),
-    );
+    const racing = this.#raceTests(session).finally(() => this.#coverage.report());
+    await search.confirmAfter(racing, () => this.#confirm());
     if (tally.isEmpty && tally.isUnknown) return;
     await noteLimits(search, session);
     const raced = new Set(tally.planned.flat());
-    const idle = [...this.#hasWritten].flatMap(([name, hasWritten]) =>
-      hasWritten || raced.has(name) ? [] : name,
-    );
+    const unwritten = [...this.#hasWritten].flatMap(([name, hasWritten]) => (hasWritten ? [] : name));
+    const idle = unwritten.filter((name) => !raced.has(name));
     if (idle.length > 0)
       tally.note(`Not raced, because no test made them succeed and change data: ${idle.join(', ')}.`);
   }
@@ -79,14 +75,14 @@ class TestsSearch {
         this.#coverage
           .plan(segment)
           .map((selection) => ({ state: selection.state, work: () => this.#race(running, selection) })),
-      onStep: (step) => this.#learn(step),
+      onRequest: (request) => this.#learn(request),
     };
     let result = await this.#runTests('running the tests', task, session);
-    if (CANNOT_RUN.includes(result.exit) && result.recorder.requests === 0)
+    if (couldNotRun(result.exit, result.recorder.requests))
       throw new UsageError(
         `the shell cannot find or run the tests' command; its message is in ${result.outputFile}`,
       );
-    while (result.exit !== 0 && result.hasRaced && result.foreign === undefined && this.#runs < RUNS_MAX)
+    while (mayHaveFailedByCopies(result) && this.#runs < RUNS_MAX)
       result = await this.#runTests('running the tests again, because copies may have made them fail', task);
     const unknownReasons = explainRun(result, options.settings);
     for (const reason of unknownReasons) tally.markUnknown([], reason);
@@ -104,14 +100,11 @@ class TestsSearch {
     });
   }
 
-  /** A file may need the data that other files leave, so the second run has them all. */
+  /** A file may need the data that other files leave, so the second run has every file. */
   async #confirm(): Promise<void> {
     const { findings, profile } = this.#search;
     const isPending = ({ source }: RecordedState): boolean =>
-      findings
-        .listSources()
-        .flat()
-        .some(({ id }) => id === source?.id);
+      findings.listSources().some((sources) => sources.some(({ id }) => id === source?.id));
     const repeat = async (session: AppSession, state: RecordedState): Promise<void> => {
       profile.noise.forgetWords();
       await session.enter(state);
@@ -121,44 +114,39 @@ class TestsSearch {
     findings.postpone();
     for (const files of new Set([pickFiles(findings.listSources().map(([{ test }]) => test)), undefined])) {
       if (isDone()) return;
-      await this.#runTests(
-        `running ${files ? formatList(files.map(fromHere)) : 'the tests'} again, to repeat a finding`,
-        {
-          files,
-          pauses: this.#pauses,
-          tracesOrigins: true,
-          plan: ({ states }, session) =>
-            states.filter(isPending).map((state) => ({ state, work: () => repeat(session, state) })),
-          isDone,
-        },
-      );
+      const tests = files ? formatList(files.map(fromHere)) : 'the tests';
+      await this.#runTests(`running ${tests} again, to repeat a finding`, {
+        files,
+        pauses: this.#pauses,
+        tracesOrigins: true,
+        plan: ({ states }, session) =>
+          states.filter(isPending).map((state) => ({ state, work: () => repeat(session, state) })),
+        isDone,
+      });
     }
     findings.giveUp();
   }
 
-  /** Without a session, they get fresh databases. */
+  /** Without a session, the tests get fresh databases. */
   #runTests(line: string, task: Task, session?: AppSession): Promise<RunResult> {
     const search = this.#search;
     const { directory, withFreshCluster, say } = search.options;
-    const outputFile = fromHere(
-      join(directory, ++this.#runs === 1 ? 'tests.log' : `tests-${this.#runs}.log`),
-    );
+    const logName = ++this.#runs === 1 ? 'tests.log' : `tests-${this.#runs}.log`;
+    const outputFile = fromHere(join(directory, logName));
     say(session === undefined ? line : `${line}; their output goes to ${outputFile}`);
     const coverage = task.pauses === undefined ? this.#coverage : undefined;
     const options = { ...task, search, coverage, command: this.#command, outputFile, titles: this.#titles };
     const run = (running: AppSession): Promise<RunResult> => new TestRun(running, options).run();
-    return session === undefined
-      ? withFreshCluster((cluster) => search.withSession(cluster, run))
-      : run(session);
+    if (session !== undefined) return run(session);
+    return withFreshCluster((cluster) => search.withSession(cluster, run));
   }
 
   /** A request's timers tell whether it works after its response, so the survey need not wait and see. */
-  #learn({ name, lateMs = 0, mayWrite, outcome, tables }: Step): void {
+  #learn({ name, lateMs = 0, mayWrite, hasWritten }: RecordedRequest): void {
     const { lags } = this.#search.profile.data;
-    for (const request of [name, `another ${name}`])
+    for (const request of [name, nameAnother(name)])
       if (lateMs > 0) lags.set(request, Math.max(lateMs + LAG_MS, lags.get(request) ?? 0));
-    if (mayWrite && this.#hasWritten.get(name) !== true)
-      this.#hasWritten.set(name, outcome === 'ok' && tables.length > 0);
+    if (mayWrite && this.#hasWritten.get(name) !== true) this.#hasWritten.set(name, hasWritten);
   }
 
   async #watchIdle(session: AppSession, ms: number): Promise<void> {
@@ -166,7 +154,7 @@ class TestsSearch {
     this.#watchedMs = ms;
     const isSilent = await session.background.staysSilent(ms);
     const hasUnwatchedWorker =
-      !this.#search.profile.data.hasBackground && session.traffic.withIdle.some(wakesSoon);
+      !session.profile.data.hasBackground && session.traffic.withIdle.some(wakesSoon);
     if (!isSilent || hasUnwatchedWorker) await session.background.watchIdle();
   }
 
@@ -183,9 +171,12 @@ class TestsSearch {
   }
 }
 
+function mayHaveFailedByCopies({ exit, hasRaced, foreign }: RunResult): boolean {
+  return exit !== 0 && hasRaced && foreign === undefined;
+}
+
 /** Undefined if all files are needed. */
 function pickFiles(tests: readonly { readonly file: string }[]): string[] | undefined {
-  return tests.some(({ file }) => file === '')
-    ? undefined
-    : [...new Set(tests.map(({ file }) => resolve(file)))];
+  if (tests.some(({ file }) => file === '')) return undefined;
+  return [...new Set(tests.map(({ file }) => resolve(file)))];
 }

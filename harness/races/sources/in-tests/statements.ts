@@ -45,7 +45,7 @@ export class TestStatements {
     return readings;
   }
 
-  /** Returns the delay if the timers send statements, and otherwise 0. Most belong to a pool or to a timeout. */
+  /** Returns the delay if the timers send statements, and otherwise 0. Most timers belong to a pool or to a timeout. */
   async awaitTimers({ method, path }: Head, delayMs: number): Promise<number> {
     const { traffic } = this.#session;
     const key = `${method} ${toRoute(path)} ${delayMs}`;

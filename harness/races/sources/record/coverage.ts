@@ -1,7 +1,7 @@
 /**
  * Which pairs of a recording have been raced. Tests send the same requests again and again, so a pair is raced once for
  * each kind of change that it makes, and again only where more suggests a race. A pair that could not be raced in one
- * test gets another chance in the next. So the reasons wait here, and only those that are left reach the report.
+ * test gets another chance in the next test. So the reasons wait here, and only those that are left reach the report.
  */
 import { getOrInsert } from '../../../base/collections.ts';
 import { formatCount } from '../../../base/words.ts';
@@ -17,20 +17,21 @@ import { PAIRS_MAX, type RecordedState, findOccurrence } from './states.ts';
 
 const TRIES = 3;
 
+type SegmentName = Pick<Segment, 'file' | 'end'>;
+
 export interface RecordedSelection extends Selection {
   readonly state: RecordedState;
-  readonly segment: Pick<Segment, 'file' | 'end'>;
+  readonly segment: SegmentName;
 }
 
 interface Entry {
   readonly pair: Pair;
-  /** The highest with which it has been raced. */
+  /** The highest score with which it has been raced. */
   score: number;
   /** The attempts that did not race it. */
   misses: number;
-  open?:
-    | { readonly unknownReasons: readonly UnknownReason[]; readonly segment: RecordedSelection['segment'] }
-    | undefined;
+  /** Present while it is still to be raced: why, and where it was tried. */
+  open?: { readonly unknownReasons: readonly UnknownReason[]; readonly segment: SegmentName } | undefined;
 }
 
 export class Coverage {
@@ -41,15 +42,15 @@ export class Coverage {
   readonly #raced = new Set<string>();
   /** The requests that have no state, with the reasons. */
   readonly #unraced = new Map<string, string>();
-  /** Segments that have only faults left to try. */
-  readonly #unfaulted = new Map<string, RecordedSelection['segment']>();
+  /** By the name of a request whose faults are left to try: the lost segment that has it. */
+  readonly #unfaulted = new Map<string, SegmentName>();
 
   constructor(search: SearchContext) {
     this.#search = search;
   }
 
   /** Gives the open pairs one more try, and returns the segments that have them. */
-  reopen(): RecordedSelection['segment'][] {
+  reopen(): SegmentName[] {
     const entries = [...this.#entries.values()];
     for (const entry of entries) if (entry.open !== undefined) entry.misses = TRIES - 1;
     return [...entries.flatMap(({ open }) => open?.segment ?? []), ...this.#unfaulted.values()];
@@ -67,10 +68,11 @@ export class Coverage {
 
   readonly noteLost = (lost: Segment, reason: string): void => {
     for (const { state, pairs, singles, segment } of this.#select(lost, new Set(this.#faulted))) {
-      const unknownReasons = [describeUnraced(state.step.name, reason)];
+      const { name } = state.writer;
+      const unknownReasons = [{ requests: [name], sentence: describeUnraced(name, reason) }];
       for (const pair of pairs)
         this.#findEntry(state, pair, segment.end).open ??= { unknownReasons, segment };
-      for (const name of singles) this.#unfaulted.set(name, segment);
+      for (const single of singles) this.#unfaulted.set(single, segment);
     }
   };
 
@@ -94,27 +96,23 @@ export class Coverage {
       );
     const stateTally = new Tally();
     stateTally.plan(selection.pairs, selection.singles);
-    await searchState(this.#search, session, {
-      ...((await narrow?.(stateTally)) ?? selection),
-      tally: stateTally,
-    });
+    const task = (await narrow?.(stateTally)) ?? selection;
+    await searchState(this.#search, session, { ...task, tally: stateTally });
     this.#conclude(selection, stateTally);
   }
 
   /** Moves what is still open into the tally. */
   report(): void {
     const { tally, options } = this.#search;
-    const unknownReasons: UnknownReason[] = [];
     for (const { pair, open } of this.#entries.values()) {
       if (open === undefined) continue;
       tally.plan([pair], []);
-      unknownReasons.push(...open.unknownReasons);
+      for (const { requests, sentence } of open.unknownReasons) tally.markUnknown(requests, sentence);
     }
     for (const [name, reason] of this.#unraced) {
       const isWanted = options.settings.only?.flat().includes(name) !== false && !this.#isIgnored(name);
-      if (isWanted && !this.#raced.has(name)) unknownReasons.push(describeUnraced(name, reason));
+      if (isWanted && !this.#raced.has(name)) tally.markUnknown([name], describeUnraced(name, reason));
     }
-    for (const { requests, sentence } of unknownReasons) tally.markUnknown(requests, sentence);
   }
 
   assertOnlyIsKnown(): void {
@@ -123,23 +121,18 @@ export class Coverage {
 
   #select({ states, isFull, file, end }: Segment, faulted: Set<string>): RecordedSelection[] {
     const { tally, options } = this.#search;
-    if (isFull)
-      tally.markUnknown(
-        [],
-        `The recording has more than ${formatCount(PAIRS_MAX)} pairs; record fewer tests`,
-      );
+    const limit = formatCount(PAIRS_MAX);
+    if (isFull) tally.markUnknown([], `The recording has more than ${limit} pairs; record fewer tests`);
     return states.flatMap((state) => {
       for (const name of Object.keys(state.requests)) this.#known.add(name);
       const selection = selectTrials(state, options.settings);
       const pairs = selection.pairs.filter((pair) => {
         const { score, misses } = this.#findEntry(state, pair, end);
-        return (
-          findOccurrence(state, pair).score > score &&
-          misses < TRIES &&
-          !pair.some((name) => this.#isIgnored(name))
-        );
+        if (misses >= TRIES || pair.some((name) => this.#isIgnored(name))) return false;
+        return findOccurrence(state, pair).score > score;
       });
-      const singles = selection.singles.filter((name) => !faulted.has(name) && faulted.add(name));
+      const singles = selection.singles.filter((name) => !faulted.has(name));
+      for (const name of singles) faulted.add(name);
       return pairs.length + singles.length === 0 ? [] : { state, pairs, singles, segment: { file, end } };
     });
   }
@@ -149,27 +142,26 @@ export class Coverage {
     const { pairs: results, doubts: unknownReasons } = stateTally.toReport();
     tally.addFacts(stateTally);
     if (singles.length > 0) tally.finishSingles();
-    for (const { requests, sentence } of pairs.length === 0 ? unknownReasons : [])
-      tally.markUnknown(requests, sentence);
+    if (pairs.length === 0)
+      for (const { requests, sentence } of unknownReasons) tally.markUnknown(requests, sentence);
     for (const pair of pairs) {
       const entry = this.#findEntry(state, pair, segment.end);
+      const { other, score } = findOccurrence(state, pair);
       const result = results.find(({ requests }) => requests === pair);
       if (result === undefined) {
         // The neighbour does not work from this state, so there was nothing to race.
         tally.drop(pair);
-        entry.misses += findOccurrence(state, pair).other.outcome === 'refused' ? TRIES : 1;
+        entry.misses += other.outcome === 'refused' ? TRIES : 1;
         if (entry.open?.segment.end === segment.end) entry.open = undefined;
-        continue;
-      }
-      if (result.state === 'unknown') {
+      } else if (result.state === 'unknown') {
         tally.drop(pair);
         entry.misses++;
         entry.open = { unknownReasons: unknownReasons.filter((reason) => concerns(reason, pair)), segment };
-        continue;
+      } else {
+        tally.finish(pair, result.schedules);
+        this.#raced.add(state.writer.name);
+        Object.assign(entry, { score, open: undefined });
       }
-      tally.finish(pair, result.schedules);
-      this.#raced.add(state.step.name);
-      Object.assign(entry, { score: findOccurrence(state, pair).score, open: undefined });
     }
   }
 
@@ -180,16 +172,14 @@ export class Coverage {
   }
 
   #findEntry(state: RecordedState, pair: Pair, end: string): Entry {
-    const { recorded, other } = findOccurrence(state, pair);
-    // Each test of a refusal may show another check, such as one for the address and one for the phone.
-    const key = JSON.stringify([pair, recorded.name, recorded.effect, other.outcome === 'refused' && end]);
+    const { writer, other } = findOccurrence(state, pair);
+    // Each test of a refusal may show another check, such as that of the address and that of the phone.
+    const key = JSON.stringify([pair, writer.name, writer.effect, other.outcome === 'refused' && end]);
     return getOrInsert(this.#entries, key, (): Entry => ({ pair, score: -1, misses: 0 }));
   }
 }
 
-export function describeUnraced(name: string, reason: string): UnknownReason {
-  return { requests: [name], sentence: `${name} was not raced: ${reason}` };
-}
+export const describeUnraced = (name: string, reason: string): string => `${name} was not raced: ${reason}`;
 
 /** Does the work for each state, and then brings the data back to where the tests have left it. */
 export async function withRedo<Item extends Pick<Selection, 'state'>>(

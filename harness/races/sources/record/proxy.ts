@@ -2,7 +2,7 @@
  * The proxy behind SPLITBRAIN_URL. A request has an exact place in the log of changes only if nothing else runs, so
  * requests take turns. The client gets its response after the turn, because a test may write to the database at once.
  *
- * A request that does not end, or that waits for another one, loses its turn and goes on beside the others.
+ * A request that does not end, or that waits for another request, loses its turn and goes on beside the others.
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { type Socket, connect } from 'node:net';
@@ -11,37 +11,16 @@ import { oneAtATime } from '../../../base/settle.ts';
 import { startTimer } from '../../../base/time.ts';
 import { type HttpResponse, hostAndPort } from '../../../cluster/access.ts';
 import { LOOPBACK, listenOnLoopback } from '../../../cluster/ports.ts';
+import { BODY_BYTES_MAX, Body, type Exchange, type SentRequest, isEventStream } from './exchange.ts';
 
 // An `import` would also load all of `fetch`.
 const http = process.getBuiltinModule('node:http');
 
-export const BODY_MIB_MAX = 1;
-const BODY_BYTES_MAX = BODY_MIB_MAX * 2 ** 20;
 /** How long a request keeps others waiting. A slow GET is mostly a long poll, and a slow POST hashes a password. */
 const PATIENCE_MS = { get: 1000, other: 5000 };
 const CONNECTION_HEADER = /^(?:connection|keep-alive|proxy-connection|expect|upgrade|http2-settings)$/;
 
-export interface SentRequest {
-  readonly method: string;
-  /** With the query. */
-  readonly path: string;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: Buffer;
-}
-
-export interface Exchange {
-  readonly request: SentRequest;
-  /** Absent if the turn ended first, or a body is too large. */
-  readonly response?: HttpResponse | undefined;
-  /** Sends a copy. Without it, copies go to an instance. */
-  readonly resend?: () => Promise<HttpResponse>;
-  /** What its last copy has tried, and was not allowed to do. */
-  readonly findObstacle?: () => string | undefined;
-  /** How long after the response its timers send statements, if that is known. */
-  readonly lateMs?: number;
-}
-
-export interface ProxyOptions {
+interface ProxyOptions {
   /** `host:port` of the instance that gets all requests. */
   readonly address: string;
   /** The addresses by which the application may know itself. */
@@ -111,13 +90,8 @@ export class RecordingProxy {
     const { method = 'GET', url: path = '/' } = incoming;
     // Without compression, the tokens and errors in a response can be read.
     const { 'accept-encoding': _, ...headers } = omitConnectionHeaders(incoming.headers);
-    const upstream = http.request({
-      ...hostAndPort(this.#options.address),
-      method,
-      path,
-      headers,
-      agent: false,
-    });
+    const head = { method, path, headers: headers as SentRequest['headers'] };
+    const upstream = http.request({ ...hostAndPort(this.#options.address), ...head, agent: false });
     const ended = Promise.withResolvers<HttpResponse | undefined>();
     const loseTurn = (): void => ended.resolve(undefined);
     const sent = collect(incoming, loseTurn);
@@ -131,17 +105,18 @@ export class RecordingProxy {
     upstream.on('error', ({ message }) => {
       const text = `splitbrain: the application did not respond: ${message}\n`;
       ended.resolve({ status: 502, headers: {}, text });
-      void turn.then(() => outgoing.headersSent || outgoing.writeHead(502).end(text));
+      void turn.then(() => {
+        if (!outgoing.headersSent) outgoing.writeHead(502).end(text);
+      });
     });
     upstream.on('response', (response) => {
       const { statusCode: status = 0 } = response;
       const received = collect(response, loseTurn);
       response.on('close', () => {
-        const text = Buffer.concat(received).toString();
+        const text = received.bytes.toString();
         ended.resolve({ status: response.complete ? status : 502, headers: response.headers, text });
       });
-      // The client may be waiting for the first part of a stream.
-      if (response.headers['content-type']?.startsWith('text/event-stream') === true) loseTurn();
+      if (isEventStream(response.headers['content-type'])) loseTurn();
       else losePatience();
       const held = response.pipe(new PassThrough({ highWaterMark: 2 * BODY_BYTES_MAX }));
       response.on('error', (error) => held.on('error', () => undefined).destroy(error));
@@ -155,19 +130,15 @@ export class RecordingProxy {
     const response = await ended.promise;
     this.#onWaiting = undefined;
     stopTimer?.();
-    const request = { method, path, headers: headers as SentRequest['headers'], body: Buffer.concat(sent) };
-    return { request, ...(response && incoming.complete && { response }) };
+    return { request: { ...head, body: sent.bytes }, response: incoming.complete ? response : undefined };
   }
 
   #redirectToProxy(headers: IncomingHttpHeaders, host: string | undefined): IncomingHttpHeaders {
+    const kept = omitConnectionHeaders(headers);
     const url = URL.parse(headers.location ?? '');
-    const named = url?.host.replace(/^localhost:/, `${LOOPBACK}:`) ?? '';
-    if (url === null || host === undefined || !this.#options.aliases.includes(named))
-      return omitConnectionHeaders(headers);
-    return {
-      ...omitConnectionHeaders(headers),
-      location: `http://${host}${url.href.slice(url.origin.length)}`,
-    };
+    if (url === null || host === undefined) return kept;
+    const isToInstance = this.#options.aliases.includes(url.host.replace(/^localhost:/, `${LOOPBACK}:`));
+    return isToInstance ? { ...kept, location: `http://${host}${url.href.slice(url.origin.length)}` } : kept;
   }
 
   #tunnel({ method, url, rawHeaders }: IncomingMessage, socket: Socket, head: Buffer): void {
@@ -184,16 +155,13 @@ export class RecordingProxy {
   }
 }
 
-/** The list grows as the body arrives, up to the limit. */
-function collect(body: Readable, onTooLarge: () => void): Buffer[] {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  body.on('data', (chunk: Buffer) => {
-    bytes += chunk.length;
-    if (bytes > BODY_BYTES_MAX) onTooLarge();
-    else chunks.push(chunk);
+function collect(stream: Readable, onTooLarge: () => void): Body {
+  const body = new Body();
+  stream.on('data', (chunk) => {
+    body.add(chunk);
+    if (body.isTooLarge) onTooLarge();
   });
-  return chunks;
+  return body;
 }
 
 function omitConnectionHeaders(headers: IncomingHttpHeaders): IncomingHttpHeaders {

@@ -5,16 +5,18 @@ import type { SystemAccess } from '../../../cluster/access.ts';
 import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
 import { describeService } from '../../../external/app/place.ts';
 import type { Group } from '../../../platform/process/group.ts';
-import { BODY_MIB_MAX, type Exchange, RecordingProxy } from './proxy.ts';
-import { type Recorder, explainNoWrites } from './recorder.ts';
-import { CANNOT_RUN, describeExit, requirePerson, runSender, waitForPerson } from './senders.ts';
+import { BODY_MIB_MAX, type Exchange } from './exchange.ts';
+import { RecordingProxy } from './proxy.ts';
+import type { Recorder } from './recorder.ts';
+import { isUnfinishedWrite } from './requests.ts';
+import { couldNotRun, describeExit, requirePerson, runSender, waitForPerson } from './senders.ts';
 
 const NAMES_SHOWN_MAX = 5;
 const NO_REQUEST =
   'No request was recorded. Send them to the address in SPLITBRAIN_URL; Vitest overwrites BASE_URL. If the tests ' +
   'run the application themselves, put their command after -- in place of --record.';
 
-export interface RecordOptions {
+interface RecordOptions {
   /** A shell command, or `true` if a person sends the requests. */
   readonly command: string | true;
   /** Gets the command's output. */
@@ -27,7 +29,7 @@ export interface RecordOptions {
   readonly signal: AbortSignal;
 }
 
-export interface Recording {
+interface Recording {
   /** Why the recording is not enough for a pass, one sentence each. */
   readonly unknownReasons: readonly string[];
   readonly notes: readonly string[];
@@ -41,9 +43,9 @@ export async function recordRequests(options: RecordOptions): Promise<Recording>
   const signal = AbortSignal.any([options.signal, broken.signal]);
   let group: Group | undefined;
 
-  async function recordStep(send: () => Promise<Exchange>): Promise<void> {
-    const { name, outcome, mayWrite } = await recorder.record(send);
-    if (outcome === 'unfinished' && mayWrite && unfinished.size < NAMES_SHOWN_MAX) unfinished.add(name);
+  async function recordRequest(send: () => Promise<Exchange>): Promise<void> {
+    const request = await recorder.record(send);
+    if (isUnfinishedWrite(request) && unfinished.size < NAMES_SHOWN_MAX) unfinished.add(request.name);
     say(`recording: ${recorder.progress}`, 'routine');
     await afterRequest?.(group);
   }
@@ -52,22 +54,18 @@ export async function recordRequests(options: RecordOptions): Promise<Recording>
   const proxy = new RecordingProxy({
     address: instances[0].reach[INSTANCE_PORT],
     aliases: instances.flatMap(({ reach, advertised }) => [reach[INSTANCE_PORT], advertised[INSTANCE_PORT]]),
-    takeTurn: (send) => recordStep(send).catch((error: unknown) => broken.abort(error)),
+    takeTurn: (send) => recordRequest(send).catch((error: unknown) => broken.abort(error)),
   });
   const url = await proxy.listen();
-  const unknownReasons = await sendRequests(
-    { ...options, signal },
-    url,
-    (started) => (group = started),
-  ).finally(() => proxy.close());
+  const sending = sendRequests({ ...options, signal }, url, (started) => (group = started));
+  const unknownReasons = await sending.finally(() => proxy.close());
   broken.signal.throwIfAborted();
   say(`recorded ${recorder.progress}`);
-  if (recorder.writes === 0)
-    unknownReasons.push(recorder.requests === 0 ? NO_REQUEST : explainNoWrites(recorder));
+  unknownReasons.push(...recorder.explainEmpty(NO_REQUEST));
   return { unknownReasons, notes: listNotes(unfinished, proxy) };
 }
 
-/** Returns the unknownReasons about the sender. */
+/** Returns the reasons for which the sender may have left requests out. */
 async function sendRequests(
   options: RecordOptions,
   url: string,
@@ -81,18 +79,14 @@ async function sendRequests(
     await waitForPerson(signal);
   } else {
     say(`recording with SPLITBRAIN_URL=${url}; the command's output goes to ${file}`);
+    const env = { ...system.describeInstance?.(new URL(url).host).env };
     // These three may be meant for a container.
-    const {
-      PATH: _path,
-      HOME: _home,
-      NODE_OPTIONS: _options,
-      ...env
-    } = { ...system.describeInstance?.(new URL(url).host).env };
-    const variables = { ...env, ...listServiceUrls(system), BASE_URL: url, SPLITBRAIN_URL: url };
+    const { PATH: _path, HOME: _home, NODE_OPTIONS: _options, ...shared } = env;
+    const variables = { ...shared, ...listServiceUrls(system), BASE_URL: url, SPLITBRAIN_URL: url };
     exit = await runSender(command, variables, file, signal, onStart);
   }
   if (options.signal.aborted) return ['The recording was stopped early, so later requests are missing.'];
-  if (CANNOT_RUN.includes(exit) && recorder.requests === 0)
+  if (couldNotRun(exit, recorder.requests))
     throw new UsageError(`--record: the shell cannot find or run the command; its message is in ${file}`);
   if (exit === 0) return [];
   return [

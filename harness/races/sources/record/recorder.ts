@@ -6,13 +6,12 @@
  * before the next such change.
  */
 import { formatCount, plural } from '../../../base/words.ts';
-import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
 import type { ChangeLog, Position } from '../../../external/databases/change-log.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { Noise } from '../../profile/noise.ts';
-import type { Exchange } from './proxy.ts';
+import type { Exchange } from './exchange.ts';
+import { type RecordedRequest, RequestReader } from './requests.ts';
 import { type RecordedState, StatePicker } from './states.ts';
-import { type Step, StepReader } from './steps.ts';
 
 export interface Segment {
   /** The latest starting state first, because the log only leads backwards. */
@@ -25,10 +24,11 @@ export interface Segment {
   readonly isFull: boolean;
 }
 
-export interface RecorderOptions {
+interface RecorderOptions {
   readonly log: ChangeLog;
   /** Knows the tables that change by themselves. */
   readonly noise: Noise;
+  /** Whether each test ends a segment. */
   readonly isCutByTests?: boolean;
   /** Resolves to the statements of a request, when its work has reached the services. */
   readonly settle: () => Promise<readonly Reading[]>;
@@ -41,7 +41,6 @@ export interface RecorderOptions {
 export class Recorder {
   requests = 0;
   writes = 0;
-  unsuccessful = 0;
   file = '';
   /** The `end` of the present segment. */
   end = '';
@@ -49,25 +48,26 @@ export class Recorder {
   readonly secrets = new Set<string>();
   readonly #options: RecorderOptions;
   readonly #counts = new Map<string, number>();
-  #reader: StepReader;
+  #reader: RequestReader;
   #picker: StatePicker;
   #start: Position | undefined;
+  #unsuccessful = 0;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
     this.#picker = new StatePicker(options.isCutByTests);
-    this.#reader = new StepReader(options.noise, this.secrets, options.isCutByTests);
+    this.#reader = new RequestReader(options.noise, this.secrets, options.isCutByTests);
   }
 
   get progress(): string {
     return `${plural(this.requests, 'request')}, of which ${formatCount(this.writes)} wrote`;
   }
 
-  /** Forgets the ids of other files, so that the requests get the same names when this one runs alone. */
+  /** Forgets the ids of other files, so that the requests get the same names when this file runs alone. */
   enterFile(file: string): void {
     this.file = file;
     this.#counts.clear();
-    this.#reader = new StepReader(this.#options.noise, this.secrets, this.#options.isCutByTests);
+    this.#reader = new RequestReader(this.#options.noise, this.secrets, this.#options.isCutByTests);
   }
 
   /**
@@ -75,26 +75,35 @@ export class Recorder {
    *
    * @param isLogged false if the log would have to wait for a lock
    */
-  async record(send: () => Promise<Exchange>, isLogged = true): Promise<Step> {
+  async record(send: () => Promise<Exchange>, isLogged = true): Promise<RecordedRequest> {
     const { log, settle, onUnraced } = this.#options;
     const start = isLogged ? await this.#mark() : [];
     const begunMs = Date.now();
     const exchange = await send();
     const readings = await settle();
     let barrier: string | undefined;
-    const changes = !isLogged
-      ? []
-      : await log.read(start).catch((error: unknown) => {
-          barrier = log.findBarrier(start);
-          if (barrier === undefined) throw error;
-          return [];
-        });
-    const step = this.#reader.read(exchange, start, changes, begunMs, readings);
+    const changes = await (isLogged ? log.read(start) : Promise.resolve([])).catch((error: unknown) => {
+      barrier = log.findBarrier(start);
+      if (barrier === undefined) throw error;
+      return [];
+    });
+    const recorded = this.#reader.read(exchange, start, changes, begunMs, readings);
     this.requests++;
-    if (step.outcome === 'refused' || step.outcome === 'failed') this.unsuccessful++;
-    if (barrier !== undefined) onUnraced(step.name, `it ${barrier}, which cannot be undone`);
-    else if (isLogged && step.mayWrite) this.#add(step);
-    return step;
+    if (recorded.outcome === 'refused' || recorded.outcome === 'failed') this.#unsuccessful++;
+    if (barrier !== undefined) onUnraced(recorded.name, `it ${barrier}, which cannot be undone`);
+    else if (isLogged && recorded.mayWrite) this.#add(recorded);
+    return recorded;
+  }
+
+  /** Says why there is nothing to race, unless a request has written. */
+  explainEmpty(withoutRequests: string): string[] {
+    if (this.requests === 0) return [withoutRequests];
+    if (this.writes > 0) return [];
+    return [
+      `No recorded request succeeded and changed data (${plural(this.requests, 'request')}, ` +
+        `${formatCount(this.#unsuccessful)} refused or failed), so there is nothing to race. ` +
+        'Record requests that write.',
+    ];
   }
 
   /** Ends the segment, whose states can be entered now. */
@@ -108,36 +117,30 @@ export class Recorder {
     this.#options.onLost(this.#take(), reason);
   }
 
-  #add(step: Step): void {
-    const count = (this.#counts.get(step.name) ?? 0) + 1;
-    this.#counts.set(step.name, count);
-    this.end = JSON.stringify([this.file, step.name, count]);
-    this.#start ??= step.start;
-    this.#picker.add(step);
-    if (step.outcome === 'ok' && step.tables.length > 0) this.writes++;
+  #add(request: RecordedRequest): void {
+    const count = (this.#counts.get(request.name) ?? 0) + 1;
+    this.#counts.set(request.name, count);
+    this.end = JSON.stringify([this.file, request.name, count]);
+    this.#start ??= request.start;
+    this.#picker.add(request);
+    if (request.hasWritten) this.writes++;
   }
 
   async #mark(): Promise<Position> {
     const { log } = this.#options;
     const position = await log.mark();
-    const barrier = this.#start && log.findBarrier(this.#start);
+    if (this.#start === undefined) return position;
+    const barrier = log.findBarrier(this.#start);
     if (barrier !== undefined) this.lose(`the tests then ${barrier}, which cannot be undone`);
     return position;
   }
 
   #take(): Segment {
     const { file, end } = this;
-    const segment = { states: this.#picker.finish(INSTANCE_PORT), isFull: this.#picker.isFull, file, end };
+    const segment = { states: this.#picker.finish(), isFull: this.#picker.isFull, file, end };
     this.#picker = new StatePicker(this.#options.isCutByTests);
     this.#start = undefined;
     this.end = '';
     return segment;
   }
-}
-
-export function explainNoWrites({ requests, unsuccessful }: Recorder): string {
-  return (
-    `No recorded request succeeded and changed data (${plural(requests, 'request')}, ` +
-    `${formatCount(unsuccessful)} refused or failed), so there is nothing to race. Record requests that write.`
-  );
 }

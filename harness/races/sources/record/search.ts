@@ -30,12 +30,11 @@ export async function searchRecorded(search: SearchContext, command: string | tr
     try {
       const lost = await recordAndRace({ search, coverage, session }, command);
       const ends = new Set(coverage.reopen().flatMap(({ end }) => (lost.has(end) ? end : [])));
-      if (ends.size > 0 && command !== true)
-        await withFreshCluster((other) =>
-          search.withSession(other, (fresh) =>
-            raceInPauses({ search, coverage, session: fresh }, command, ends),
-          ),
-        );
+      if (ends.size > 0 && command !== true) {
+        const rerun = (fresh: AppSession): Promise<void> =>
+          raceInPauses({ search, coverage, session: fresh }, command, ends);
+        await withFreshCluster((other) => search.withSession(other, rerun));
+      }
     } finally {
       coverage.report();
     }
@@ -71,6 +70,7 @@ async function recordAndRace(run: Run, command: string | true): Promise<Set<stri
   return lost;
 }
 
+/** @param ends those of the segments that are raced before their last request gets its response */
 async function raceInPauses(run: Run, command: string, ends: Set<string>): Promise<void> {
   const { search, coverage, session } = run;
   const { directory, say, onCredentials } = search.options;
@@ -90,9 +90,8 @@ async function raceInPauses(run: Run, command: string, ends: Set<string>): Promi
       onCredentials([...recorder.secrets]);
       await whilePaused(group, async () => {
         await session.background.settle(GAP_MS);
-        await withRedo(session, coverage.plan(await recorder.cut()), (selection) =>
-          raceState(run, selection),
-        );
+        const selections = coverage.plan(await recorder.cut());
+        await withRedo(session, selections, (selection) => raceState(run, selection));
       });
       if (ends.size === 0) done.abort();
     },

@@ -20,7 +20,12 @@ import {
 const GRACE_MS = 2000;
 
 /** The exit codes of a shell whose command is not executable, or not found. */
-export const CANNOT_RUN: readonly unknown[] = [126, 127];
+const CANNOT_RUN: readonly unknown[] = [126, 127];
+
+/** A script may also end with such a code later, after it has sent requests. */
+export function couldNotRun(exit: number | string, requests: number): boolean {
+  return CANNOT_RUN.includes(exit) && requests === 0;
+}
 
 export function describeExit(exit: number | string): string {
   return typeof exit === 'number' ? `failed with exit code ${exit}` : `was ended by ${exit}`;
@@ -57,7 +62,8 @@ export async function runSender(
     env: { ...process.env, PATH: listSearchPath(), ...variables, [TAG_VARIABLE]: tag },
     stdio: ['ignore', output, output, descriptor],
   });
-  for (const each of [output, descriptor]) closeSync(each);
+  closeSync(output);
+  closeSync(descriptor);
   const exited = once(child, 'exit') as Promise<[number | null, string]>;
   const { pid } = child;
   if (pid !== undefined) {
@@ -76,16 +82,15 @@ export async function runSender(
 /** Waits for Enter, or the end of a pipe. Ctrl-C cannot end a recording, because it stops the whole run. */
 export async function waitForPerson(signal: AbortSignal): Promise<void> {
   const lines = createInterface({ input: process.stdin, terminal: false, signal });
-  await once(
-    lines.once('line', () => lines.close()),
-    'close',
-  );
+  lines.once('line', () => lines.close());
+  await once(lines, 'close');
   process.stdin.unref();
 }
 
 export function requirePerson(): void {
   const input = fstatSync(0);
-  if (process.stdin.isTTY || input.isFIFO() || input.isSocket()) return;
+  const isPipe = input.isFIFO() || input.isSocket();
+  if (process.stdin.isTTY || isPipe) return;
   throw new UsageError(
     '--record without a command records until you press Enter, but the standard input is not a terminal or a ' +
       "pipe. Run it in a terminal, or name the command that sends the requests: --record 'npm test'",

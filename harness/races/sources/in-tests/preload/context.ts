@@ -27,9 +27,12 @@ interface Context {
 }
 
 export const context = new AsyncLocalStorage<Context>();
+export const findCopy = (): Copy | undefined => context.getStore()?.copy;
+/** Undefined unless the running code serves a test's own request. */
+export const findOriginal = (): Context | undefined => (findCopy() ? undefined : context.getStore());
 
 /** The events of a request's body come from its socket, and would leave the context. */
-export function runInContext(incoming: object, own: Context, handle: () => unknown): void {
-  wrapMethod(incoming, 'emit', (_, _args, emit) => context.run(own, emit));
-  context.run(own, handle);
+export function runInContext(incoming: object, store: Context, handle: () => unknown): void {
+  wrapMethod(incoming, 'emit', (_, _args, emit) => context.run(store, emit));
+  context.run(store, handle);
 }

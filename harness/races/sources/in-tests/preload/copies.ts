@@ -6,17 +6,17 @@ import { once } from 'node:events';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
 import type { HttpResponse } from '../../../../cluster/access.ts';
-import type { SentRequest } from '../../record/proxy.ts';
+import type { SentRequest } from '../../record/exchange.ts';
 import type { ProcessCalls } from '../protocol.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
-import { type Call, type Copy, context, runInContext } from './context.ts';
+import { type Call, type Copy, findCopy, runInContext } from './context.ts';
 import { MockedCalls } from './mocked-calls.ts';
 import { connectTo, createOwnServer, request } from './own-network.ts';
 
 const LEFT_OUT =
   /^(?:connection|keep-alive|expect|upgrade|transfer-encoding|content-length|accept-encoding)$/;
 
-/** The requests that have passed one hook already, and the copies. */
+/** The requests that have passed a hook already, and the copies. */
 export const seen = new WeakSet<IncomingMessage>();
 
 interface Original {
@@ -39,8 +39,8 @@ export class Copies {
     // An error that a race causes must neither end the process, nor fail a test.
     const stopCatching = wrapMethod(process, 'emit', (_, [event, error], emit) => {
       if (event !== 'uncaughtException' && event !== 'unhandledRejection') return emit();
-      const own = context.getStore()?.copy;
-      for (const copy of own === undefined ? this.#running : [own]) copy.fail(error);
+      const thrower = findCopy();
+      for (const copy of thrower === undefined ? this.#running : [thrower]) copy.fail(error);
       return true;
     });
     this.#stops.push(stopCatching, this.mocks.watch());
@@ -79,8 +79,9 @@ export class Copies {
   }
 }
 
-function exchange({ method, path, headers: all, body }: SentRequest, socket: Socket): Promise<HttpResponse> {
-  const headers = Object.fromEntries(Object.entries(all).filter(([name]) => !LEFT_OUT.test(name)));
+function exchange(sent: SentRequest, socket: Socket): Promise<HttpResponse> {
+  const { method, path, body } = sent;
+  const headers = Object.fromEntries(Object.entries(sent.headers).filter(([name]) => !LEFT_OUT.test(name)));
   if (body.length > 0) headers['content-length'] = String(body.length);
   return new Promise((resolve, reject) => {
     request({ method, path, headers, createConnection: () => socket }, (incoming) => {

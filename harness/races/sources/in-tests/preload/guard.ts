@@ -18,34 +18,35 @@ import {
   isLocal,
   readDestination,
 } from '../../../../external/project/destination.ts';
-import { context } from './context.ts';
+import { findCopy } from './context.ts';
 import { connectPlainly } from './own-network.ts';
 
 // Tests may fake their timers.
 const { setImmediate } = globalThis;
 
-/** @param onDial gets each connection that is allowed */
-export function installGuard(
-  { directory, ownPorts }: Settings,
-  onDial: (socket: Socket, to: Destination) => void,
-): void {
-  const isActive = (): boolean => context.getStore()?.copy !== undefined || isRacing(directory);
-  const refuseDeed = (deed: string): Error | undefined => {
-    const copy = context.getStore()?.copy;
+/** Gets each connection that is allowed. */
+type OnDial = (socket: Socket, to: Destination) => void;
+type Refuse<What> = (what: What) => Error | undefined;
+
+export function installGuard({ directory, ownPorts }: Settings, onDial: OnDial): void {
+  const isActive = (): boolean => findCopy() !== undefined || isRacing(directory);
+  const refuseAction = (action: string): Error | undefined => {
     if (!isActive()) return undefined;
-    if (copy !== undefined) copy.obstacle ??= deed;
-    return Object.assign(new Error(`splitbrain has stopped a copy of a request that ${deed}`), {
-      code: 'ECONNREFUSED',
-    });
+    const copy = findCopy();
+    if (copy !== undefined) copy.obstacle ??= action;
+    const error = new Error(`splitbrain has stopped a copy of a request that ${action}`);
+    return Object.assign(error, { code: 'ECONNREFUSED' });
   };
   const listening = new Set<string>();
-  const refuse = (to: Destination | undefined): Error | undefined => {
-    if (to === undefined || isAmong(to, ownPorts) || !isActive()) return undefined;
-    if (isLocal(to) && !listening.has(to.endpoint))
+  const isServerOfTests = (to: Destination): boolean => {
+    if (!isLocal(to)) return false;
+    if (!listening.has(to.endpoint))
       for (const endpoint of listEvents(directory, 'listens')) listening.add(endpoint);
-    return isLocal(to) && listening.has(to.endpoint)
-      ? undefined
-      : refuseDeed(`calls ${formatDestination(to)}`);
+    return listening.has(to.endpoint);
+  };
+  const refuse = (to: Destination): Error | undefined => {
+    const isAllowed = isAmong(to, ownPorts) || !isActive() || isServerOfTests(to);
+    return isAllowed ? undefined : refuseAction(`calls ${formatDestination(to)}`);
   };
 
   wrapMethod(Server.prototype, 'listen', (server, _, listen) => {
@@ -63,22 +64,18 @@ export function installGuard(
     return result;
   });
   guardSockets(refuse, onDial);
-  guardOtherWays(refuse, refuseDeed);
+  guardOtherWays(refuse, refuseAction);
 }
 
-type Refuse<What> = (what: What) => Error | undefined;
-
-function guardSockets(
-  refuse: Refuse<Destination | undefined>,
-  onDial: (socket: Socket, to: Destination) => unknown,
-): void {
+function guardSockets(refuse: Refuse<Destination>, onDial: OnDial): void {
   const destinations = new WeakMap<object, Destination>();
   let reached: ReadonlySet<string> | undefined;
   wrapMethod(Socket.prototype, 'connect', (socket, args, connect) => {
     const to = readDestination(args);
     const { lookup } = Object(args.flat()[0]) as { lookup?: unknown };
     // The mocks of nock and MSW come this far too, with a lookup of their own, and only pretend to connect.
-    if (lookup !== undefined && to.host !== '' && (reached ??= guardHandles(refuse)) !== undefined) {
+    const mayPretend = lookup !== undefined && to.host !== '';
+    if (mayPretend && (reached ??= guardHandles(refuse)) !== undefined) {
       socket.prependOnceListener('connect', () => {
         if (reached?.has(`${socket.remoteAddress} ${socket.remotePort}`) !== true) return;
         destinations.set(socket, to);
@@ -98,13 +95,14 @@ function guardSockets(
     return socket;
   });
   // A test's own request may have left a connection open, with TLS on top of it or not.
-  const findDestination = (socket: object | null | undefined): Destination | undefined =>
-    socket
-      ? (destinations.get(socket) ?? findDestination(Reflect.get(socket, '_parent') as object | null))
-      : undefined;
+  const refuseWrite = (socket: object | null | undefined): Error | undefined => {
+    if (!socket) return undefined;
+    const to = destinations.get(socket);
+    return to === undefined ? refuseWrite(Reflect.get(socket, '_parent') as object | null) : refuse(to);
+  };
   for (const name of ['_write', '_writev'])
     wrapMethod(Socket.prototype, name, (socket, args, write) => {
-      const error = socket.connecting ? undefined : refuse(findDestination(socket));
+      const error = socket.connecting ? undefined : refuseWrite(socket);
       return error === undefined ? write() : (args.at(-1) as (failure: Error) => unknown)(error);
     });
 }
@@ -128,7 +126,7 @@ function guardHandles(refuse: Refuse<Destination>): ReadonlySet<string> | undefi
   return reached;
 }
 
-function guardOtherWays(refuse: Refuse<Destination>, refuseDeed: Refuse<string>): void {
+function guardOtherWays(refuse: Refuse<Destination>, refuseAction: Refuse<string>): void {
   const guard = (owner: object, name: string, check: Refuse<unknown[]>): unknown =>
     wrapMethod(owner, name, (_, args, proceed) => {
       const error = check(args);
@@ -138,13 +136,9 @@ function guardOtherWays(refuse: Refuse<Destination>, refuseDeed: Refuse<string>)
   // A session of HTTP/2 writes past its socket.
   wrapMethod(http2, 'connect', (_, [authority], connect) => {
     const session = connect() as http2.ClientHttp2Session;
-    const {
-      hostname: host,
-      port,
-      protocol,
-    } = typeof authority === 'string' ? new URL(authority) : (authority as URL);
-    const check = (): Error | undefined =>
-      refuse({ host, endpoint: port || (protocol === 'http:' ? '80' : '443') });
+    const url = typeof authority === 'string' ? new URL(authority) : (authority as URL);
+    const to = { host: url.hostname, endpoint: url.port || (url.protocol === 'http:' ? '80' : '443') };
+    const check = (): Error | undefined => refuse(to);
     guard(session, 'request', check);
     wrapMethod(session, 'request', (_session, _args, request) => {
       const stream = request() as object;
@@ -154,15 +148,14 @@ function guardOtherWays(refuse: Refuse<Destination>, refuseDeed: Refuse<string>)
     return session;
   });
   wrapMethod(dgram.Socket.prototype, 'send', (_, args, send) => {
-    const error = refuseDeed('sends a UDP datagram');
+    const error = refuseAction('sends a UDP datagram');
+    if (error === undefined) return send();
     const done = args.at(-1);
-    return error === undefined
-      ? send()
-      : typeof done === 'function' && setImmediate(done as (failure: Error) => void, error);
+    if (typeof done === 'function') setImmediate(done as (failure: Error) => void, error);
+    return undefined;
   });
   // Another program, such as curl, has no guard. But the test runner may start its next worker during a race.
-  const refuseProgram = (): Error | undefined =>
-    context.getStore()?.copy && refuseDeed('starts another program');
+  const refuseProgram = (): Error | undefined => findCopy() && refuseAction('starts another program');
   guard(childProcess.ChildProcess.prototype, 'spawn', refuseProgram);
   for (const name of ['spawnSync', 'execSync', 'execFileSync']) guard(childProcess, name, refuseProgram);
   syncBuiltinESMExports();

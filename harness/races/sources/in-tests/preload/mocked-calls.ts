@@ -4,19 +4,14 @@
  * depend on the race.
  */
 import { once } from 'node:events';
-import http, {
-  type ClientRequest,
-  type IncomingMessage,
-  type OutgoingHttpHeaders,
-  type RequestOptions,
-} from 'node:http';
+import http, { type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import https from 'node:https';
 import { urlToHttpOptions } from 'node:url';
 import { attempt } from '../../../../base/attempt.ts';
 import { toRoute } from '../../../../external/databases/route.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 import { tests } from '../../../../external/project/foreign.ts';
-import { type Call, context } from './context.ts';
+import { type Call, context, findOriginal } from './context.ts';
 import { connectTo, createOwnServer, request } from './own-network.ts';
 
 type Target = Pick<Call, 'address' | 'route'>;
@@ -59,10 +54,10 @@ export class MockedCalls {
     };
   }
 
-  /** The responses come in the order of the request's own calls, and the last one stays. */
-  #findCall(target: Target | undefined): Call | undefined {
+  /** The responses come in the order of the request's own calls, and the last response stays. */
+  #findCall(target: Target): Call | undefined {
     const { copy, calls = [] } = context.getStore() ?? {};
-    if (copy === undefined || target === undefined || this.dialled.has(target.address)) return undefined;
+    if (copy === undefined || this.dialled.has(target.address)) return undefined;
     const alike = calls.filter(({ address, route }) => address === target.address && route === target.route);
     if (alike.length > 1) calls.splice(calls.indexOf(alike[0]), 1);
     return alike.at(0);
@@ -70,6 +65,7 @@ export class MockedCalls {
 
   #request(args: unknown[], send: () => ClientRequest, isSecure: boolean, ends: boolean): ClientRequest {
     const target = attempt(() => readTarget(args, isSecure));
+    if (target === undefined) return send();
     const call = this.#findCall(target);
     if (call !== undefined) {
       const path = `/${++this.#count}`;
@@ -77,13 +73,13 @@ export class MockedCalls {
       const socket = connectTo(this.#server as http.Server);
       // Some clients write only after this event.
       if (isSecure) socket.once('connect', () => socket.emit('secureConnect'));
-      const onResponse = args.find((one) => typeof one === 'function') as (() => void) | undefined;
+      const onResponse = args.find((argument) => typeof argument === 'function') as (() => void) | undefined;
       const replayed = request({ method: 'POST', path, createConnection: () => socket }, onResponse);
       return ends ? replayed.end() : replayed;
     }
-    const { copy, calls } = context.getStore() ?? {};
+    const calls = findOriginal()?.calls;
+    if (calls === undefined) return send();
     const sent = send();
-    if (copy !== undefined || calls === undefined || target === undefined) return sent;
     // Listeners would change how the streams flow.
     wrapMethod(sent, 'emit', (_, [event, first], emit) => {
       if (event !== 'response' || this.dialled.has(target.address)) return emit();
@@ -101,31 +97,24 @@ export class MockedCalls {
 
   #fetch([input, init]: unknown[], send: () => unknown): unknown {
     const { url = String(input), method } = Object(input) as Partial<Request>;
-    const target = attempt(() =>
-      readTarget(
-        [url, { method: (init as RequestInit | undefined)?.method ?? method }],
-        url.startsWith('https:'),
-      ),
-    );
+    const options = { method: (init as RequestInit | undefined)?.method ?? method };
+    const target = attempt(() => readTarget([url, options], url.startsWith('https:')));
+    if (target === undefined) return send();
     const call = this.#findCall(target);
     if (call !== undefined) {
       const body = Buffer.concat(call.chunks);
       const headers = call.headers as Record<string, string>;
       return Promise.resolve(new Response(body.length === 0 ? null : body, { status: call.status, headers }));
     }
-    const { copy, calls } = context.getStore() ?? {};
-    if (copy !== undefined || calls === undefined || target === undefined) return send();
+    const calls = findOriginal()?.calls;
+    if (calls === undefined) return send();
     return Promise.resolve(send()).then((response) => {
-      if (!(response instanceof Response) || response.bodyUsed || this.dialled.has(target.address))
-        return response;
-      const headers: OutgoingHttpHeaders = Object.fromEntries(response.headers);
-      response
-        .clone()
-        .arrayBuffer()
-        .then(
-          (body) => calls.push({ ...target, status: response.status, headers, chunks: [Buffer.from(body)] }),
-          () => undefined,
-        );
+      const isReadable = response instanceof Response && !response.bodyUsed;
+      if (!isReadable || this.dialled.has(target.address)) return response;
+      const head = { ...target, status: response.status, headers: Object.fromEntries(response.headers) };
+      const keep = (bytes: ArrayBuffer): unknown => calls.push({ ...head, chunks: [Buffer.from(bytes)] });
+      const body = response.clone().arrayBuffer();
+      body.then(keep, () => undefined);
       return response;
     });
   }

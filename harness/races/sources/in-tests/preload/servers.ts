@@ -8,7 +8,7 @@ import http, { type IncomingMessage, type RequestListener, type ServerResponse }
 import https from 'node:https';
 import { type Head, type Served, type Settings, isRacing } from '../protocol.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
-import { type Call, context, runInContext } from './context.ts';
+import { type Call, findOriginal, runInContext } from './context.ts';
 import { type Copies, seen } from './copies.ts';
 import { Tap } from './tap.ts';
 
@@ -53,14 +53,14 @@ export class Servers {
       const { fastify } = message as { fastify: Fastify };
       fastify.addHook('onRequest', ({ raw }, reply, done) => {
         // A route may call `inject` itself.
-        if (context.getStore()?.timers !== undefined) this.#nested?.add(`${raw.method} ${raw.url}`);
+        if (findOriginal()) this.#nested?.add(`${raw.method} ${raw.url}`);
         this.#intercept(raw, reply.raw, done, fastify.routing);
       });
     });
     for (const clients of CLIENTS)
       clients.subscribe((message) => {
         const { method, path } = (message as { request: Head }).request;
-        if (context.getStore()?.timers !== undefined) this.#nested?.add(`${method} ${path}`);
+        if (findOriginal()) this.#nested?.add(`${method} ${path}`);
       });
   }
 
@@ -76,12 +76,9 @@ export class Servers {
     proceed: () => unknown,
     handle: RequestListener,
   ): void {
-    const { directory, bodyBytesMax, lateMsMax } = this.#settings;
-    const {
-      method = 'GET',
-      url = '/',
-      originalUrl: path = url,
-    } = incoming as IncomingMessage & { originalUrl?: string };
+    const { directory, lateMsMax } = this.#settings;
+    const { method = 'GET', url = '/' } = incoming;
+    const { originalUrl: path = url } = incoming as { originalUrl?: string };
     const isNested = this.#nested?.delete(`${method} ${url}`) === true;
     const isOfTest = !seen.has(incoming) && !isNested && !isRacing(directory);
     seen.add(incoming);
@@ -89,15 +86,14 @@ export class Servers {
     const id = ++this.#count;
     const headers = Object.entries(incoming.headers).filter(([name]) => !name.startsWith(':'));
     const head = { method, path, headers: Object.fromEntries(headers) as Head['headers'] };
-    const tap = new Tap(incoming, outgoing, bodyBytesMax);
+    const tap = new Tap(incoming, outgoing);
     const stops: (() => unknown)[] = [];
     this.#waiting.set(id, async () => {
       const calls: Call[] = [];
       const timers: NodeJS.Timeout[] = [];
       const hook = createHook({
         init(_id, type, _trigger, timer) {
-          if (type === 'Timeout' && context.getStore()?.timers === timers)
-            timers.push(timer as NodeJS.Timeout);
+          if (type === 'Timeout' && findOriginal()?.timers === timers) timers.push(timer as NodeJS.Timeout);
         },
       }).enable();
       stops.push(() => hook.disable(), this.#copies.mocks.watch());
@@ -118,11 +114,8 @@ export class Servers {
 
 /** Of the timers that will still run, once. Node's own, such as that of the `Date` header, have no ref. */
 function findLongestDelay(timers: readonly NodeJS.Timeout[], limitMs: number): number {
-  const pending = timers.filter(
-    (timer) => timer.hasRef() && !Reflect.get(timer, '_destroyed') && !Reflect.get(timer, '_repeat'),
-  );
-  return Math.max(
-    0,
-    ...pending.map((timer) => Number(Reflect.get(timer, '_idleTimeout'))).filter((ms) => ms <= limitMs),
-  );
+  const isPending = (timer: NodeJS.Timeout): boolean => timer.hasRef() && !Reflect.get(timer, '_destroyed');
+  const timeouts = timers.filter((timer) => isPending(timer) && !Reflect.get(timer, '_repeat'));
+  const delays = timeouts.map((timer) => Number(Reflect.get(timer, '_idleTimeout')));
+  return Math.max(0, ...delays.filter((ms) => ms <= limitMs));
 }

@@ -5,33 +5,10 @@ import { brotliDecompressSync, unzipSync } from 'node:zlib';
 import { attempt } from '../../../../base/attempt.ts';
 import type { HttpResponse } from '../../../../cluster/access.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
+import { Body, isEventStream } from '../../record/exchange.ts';
 
 // Tests may fake their timers.
 const { setImmediate } = globalThis;
-
-class Body {
-  readonly #chunks: Buffer[] = [];
-  #room: number;
-
-  constructor(bytesMax: number) {
-    this.#room = bytesMax;
-  }
-
-  get isTooLarge(): boolean {
-    return this.#room < 0;
-  }
-
-  get bytes(): Buffer {
-    return Buffer.concat(this.#chunks);
-  }
-
-  add(chunk: unknown): void {
-    if (typeof chunk !== 'string' && !ArrayBuffer.isView(chunk)) return;
-    const bytes = Buffer.from(chunk as string);
-    this.#room -= bytes.length;
-    if (!this.isTooLarge) this.#chunks.push(bytes);
-  }
-}
 
 export class Tap {
   /** Has no response if the request cannot be sent again. */
@@ -39,22 +16,24 @@ export class Tap {
   readonly #onRelease: (() => unknown)[] = [];
   #isReleased = false;
 
-  constructor(incoming: IncomingMessage, outgoing: ServerResponse, bytesMax: number) {
-    const sent = new Body(bytesMax);
-    const received = new Body(bytesMax);
+  constructor(incoming: IncomingMessage, outgoing: ServerResponse) {
+    const sent = new Body();
+    const received = new Body();
     let isWhole = false;
     let isEnding = false;
     wrapMethod(incoming, 'push', (_, [chunk], push) => {
       sent.add(chunk);
-      isWhole ||= chunk === null;
+      if (chunk === null) isWhole = true;
       return push();
     });
     this.ended = new Promise((resolve) => {
-      const giveUp = (): unknown => isEnding || resolve({ body: Buffer.alloc(0) });
+      const giveUp = (): void => {
+        if (!isEnding) resolve({ body: Buffer.alloc(0) });
+      };
       outgoing.once('close', giveUp);
       wrapMethod(outgoing, 'write', (_, [chunk], write) => {
         if (!isEnding) received.add(chunk);
-        if (String(outgoing.getHeader('content-type')).startsWith('text/event-stream')) giveUp();
+        if (isEventStream(outgoing.getHeader('content-type'))) giveUp();
         return write();
       });
       wrapMethod(outgoing, 'end', (_, [chunk], end) => {
@@ -67,11 +46,9 @@ export class Tap {
         setImmediate(() => {
           const body = sent.bytes;
           const { 'content-length': length, 'transfer-encoding': chunked } = incoming.headers;
-          const hasAll = isWhole || (chunked === undefined && body.length === Number(length ?? 0));
-          resolve({
-            body,
-            response: hasAll && !sent.isTooLarge ? readResponse(outgoing, received.bytes) : undefined,
-          });
+          const hasStatedLength = chunked === undefined && body.length === Number(length ?? 0);
+          const canResend = (isWhole || hasStatedLength) && !sent.isTooLarge;
+          resolve({ body, response: canResend ? readResponse(outgoing, received.bytes) : undefined });
         });
         return end();
       });
@@ -80,7 +57,7 @@ export class Tap {
 
   release(): void {
     this.#isReleased = true;
-    for (const step of this.#onRelease.splice(0)) step();
+    for (const resume of this.#onRelease.splice(0)) resume();
   }
 
   /** The application must see its response as sent, so the socket waits, or the events of `inject` do. */
@@ -88,23 +65,20 @@ export class Tap {
     if (this.#isReleased) return;
     const { socket } = outgoing;
     const isReal = socket instanceof Socket && outgoing.req.httpVersionMajor === 1;
+    const defer = (_: object, _args: unknown[], proceed: () => unknown): void =>
+      void this.#onRelease.push(proceed);
     for (const name of isReal ? ['_write', '_writev'] : ['emit'])
-      this.#onRelease.push(
-        wrapMethod<object>(
-          isReal ? socket : outgoing,
-          name,
-          (_, _args, proceed) => void this.#onRelease.push(proceed),
-        ),
-      );
+      this.#onRelease.push(wrapMethod(isReal ? socket : outgoing, name, defer));
   }
 }
 
 function readResponse(outgoing: ServerResponse, bytes: Buffer): HttpResponse {
   const headers = { ...outgoing.getHeaders() };
   const encoding = headers['content-encoding'];
-  const plain = encoding && attempt(() => (encoding === 'br' ? brotliDecompressSync : unzipSync)(bytes));
+  const decompress = encoding === 'br' ? brotliDecompressSync : unzipSync;
+  const plain = encoding === undefined ? bytes : (attempt(() => decompress(bytes)) ?? bytes);
   const texts = Object.entries(headers).map(
     ([name, value]) => [name, Array.isArray(value) ? value : String(value)] as const,
   );
-  return { status: outgoing.statusCode, headers: Object.fromEntries(texts), text: String(plain || bytes) };
+  return { status: outgoing.statusCode, headers: Object.fromEntries(texts), text: String(plain) };
 }

@@ -1,7 +1,7 @@
 /**
  * Hooks into the test runners, between the end of a test and its `afterEach`. The test has made its assertions by then
  * and its timeout has stopped, but its application, its mocks and its data are still there. Files run one at a time,
- * because an undo takes back what anybody has written.
+ * because an undo takes back the writes of every process.
  *
  * Jest, Vitest and Mocha get documented options, added to their command lines.
  */
@@ -20,6 +20,8 @@ import { createVitestReporter, createVitestRunner } from './vitest.ts';
 /** Set for the children of the runner whose turn it is. */
 const HAS_TURN = 'SPLITBRAIN_HAS_TURN';
 const POLL_MS = 20;
+/** Of an option that is replaced. */
+const VALUE = /^(?:\d+%?|true|false)$/;
 
 const hooks: Record<string, unknown> = {};
 
@@ -46,8 +48,8 @@ export function hookRunners(settings: Settings, calls: Pick<HarnessCalls, 'enter
 /** Blocks, so that not even the first line of a test file runs beside a race. */
 function awaitTurn({ directory }: Runner): void {
   addEvent(directory, 'runner', process.pid);
-  const all = listEvents(directory, 'runner');
-  for (const pid of all.slice(0, all.indexOf(process.pid)))
+  const runners = listEvents(directory, 'runner');
+  for (const pid of runners.slice(0, runners.indexOf(process.pid)))
     while (attempt(() => process.kill(pid, 0)))
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
   process.env[HAS_TURN] = '1';
@@ -57,10 +59,8 @@ function awaitTurn({ directory }: Runner): void {
 function addOptions(runner: Runner, main: string): boolean {
   if (/\/jest(?:-cli)?\/bin\/jest\.js$/.test(main)) {
     // pnpm lets each package see only its own dependencies.
-    const config = attempt(() =>
-      ['jest-cli', 'jest-config'].reduce((from, name) => createRequire(from).resolve(name), main),
-    );
-    const circus = config && attempt(() => createRequire(config).resolve('jest-circus/runner'));
+    const chain = ['jest-cli', 'jest-config', 'jest-circus/runner'];
+    const circus = attempt(() => chain.reduce((from, name) => createRequire(from).resolve(name), main));
     if (circus === undefined) return false;
     hooks['jest'] = () => createJestRunner(runner, circus);
     // The path is a part of the keys in Jest's cache, so all runs share it.
@@ -84,9 +84,9 @@ function addOptions(runner: Runner, main: string): boolean {
 
 function replaceOptions(old: RegExp, added: readonly string[]): void {
   const words = process.argv.splice(2);
-  const isValue = (at: number): boolean =>
-    /^(?:\d+%?|true|false)$/.test(words[at]) && old.test(words[at - 1]);
-  const kept = words.filter((word, at) => !old.test(word) && !isValue(at) && !added.includes(word));
+  const isValue = (at: number): boolean => VALUE.test(words[at]) && old.test(words[at - 1]);
+  const isOld = (at: number): boolean => old.test(words[at]) || isValue(at);
+  const kept = words.filter((word, at) => !isOld(at) && !added.includes(word));
   const end = kept.includes('--') ? kept.indexOf('--') : kept.length;
   process.argv.push(...kept.slice(0, end), ...added, ...kept.slice(end));
 }

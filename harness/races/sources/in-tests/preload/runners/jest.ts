@@ -27,14 +27,18 @@ export function createJestRunner(runner: Runner, circus: string): JestRunner {
       return { ...results.createEmptyTestResult(), numPendingTests: 1, testResults: [skipped] };
     }
     tests.global = environment.global;
-    const own = environment.handleTestEvent?.bind(environment);
+    const handleEvent = environment.handleTestEvent?.bind(environment);
     environment.handleTestEvent = async (event, state) => {
       const { name, test, hook } = event;
-      const timed = name === 'hook_start' ? hook : name === 'test_start' && test;
-      if (timed) timed.timeout = Math.max(timed.timeout ?? state.testTimeout, runner.timeoutMsMin);
-      if (name === 'test_fn_success' || name === 'test_fn_failure')
-        await runner.endTest(listTitles(test).join(' > '), name === 'test_fn_failure');
-      await own?.(event, state);
+      const raiseTimeout = (timed: JestEvent['hook']): void => {
+        timed.timeout = Math.max(timed.timeout ?? state.testTimeout, runner.timeoutMsMin);
+      };
+      if (name === 'hook_start') raiseTimeout(hook);
+      if (name === 'test_start') raiseTimeout(test);
+      const hasFailed = name === 'test_fn_failure';
+      if (hasFailed || name === 'test_fn_success')
+        await runner.endTest(listTitles(test).join(' > '), hasFailed);
+      await handleEvent?.(event, state);
     };
     await runner.enterFile(file);
     return (loaded.default ?? loaded)(...args);

@@ -1,5 +1,7 @@
-/** Mocha's root hooks. A root's `afterEach` would come after the user's, so each suite gets a first one. */
-import { type Runner, isWanted } from './runner.ts';
+/** Mocha's root hooks. A root's `afterEach` would come after the user's, so each suite gets a first hook. */
+import { type Runner, isWanted, raiseTimeout } from './runner.ts';
+
+const HOOK_NAMES = ['beforeAll', 'beforeEach', 'afterEach', 'afterAll'];
 
 interface MochaTest {
   readonly file: string;
@@ -30,11 +32,8 @@ export function createMochaHooks(runner: Runner): Record<string, MochaHook> {
       if (this.currentTest.parent === suite)
         await runner.endTest(this.currentTest.titlePath().join(' > '), this.currentTest.state === 'failed');
     });
-    const hooks = ['beforeAll', 'beforeEach', 'afterEach', 'afterAll'].flatMap((name) =>
-      suite.getHooks(name),
-    );
-    for (const one of [...suite.tests, ...hooks])
-      one.timeout(one.timeout() && Math.max(one.timeout(), runner.timeoutMsMin));
+    const hooks = HOOK_NAMES.flatMap((name) => suite.getHooks(name));
+    for (const timed of [...suite.tests, ...hooks]) timed.timeout(raiseTimeout(runner, timed.timeout()));
     for (const inner of suite.suites) visit(inner);
   }
   return {

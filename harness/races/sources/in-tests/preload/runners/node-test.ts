@@ -37,12 +37,13 @@ function patch(tests: NodeTest, runner: Runner, main: string): void {
     const ended = name === 'after' || name === 'afterEach' ? running.get(ctx) : undefined;
     if (ended === undefined) return runHook();
     running.delete(ctx);
-    // Of concurrent tests, the last one races the requests of all.
+    // The last of several concurrent tests races the requests of the whole group.
     if (![...running.values()].every((other) => isAbove(other, ended))) return runHook();
     return runner.endTest(listTitles(ended).join(' > '), Boolean(ended.error)).then(runHook);
   });
 }
 
 function isAbove(other: Named, { parent }: Named): boolean {
-  return parent ? parent === other || isAbove(other, parent) : false;
+  if (!parent) return false;
+  return parent === other || isAbove(other, parent);
 }

@@ -11,6 +11,11 @@ export type Runner = Settings & Pick<HarnessCalls, 'enterFile' | 'endTest'>;
 
 export const isWanted = ({ files }: Runner, file: string): boolean => files?.includes(file) !== false;
 
+/** A timeout of 0 stays, because Mocha and Vitest take it for no limit. */
+export function raiseTimeout({ timeoutMsMin }: Runner, ms: number): number {
+  return ms && Math.max(ms, timeoutMsMin);
+}
+
 export function writeModule({ directory }: Runner, name: string, text: string): string {
   const file = join(directory, `${process.pid}-${name}`);
   writeFileSync(file, text);

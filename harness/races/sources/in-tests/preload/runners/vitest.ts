@@ -1,5 +1,5 @@
 /** Vitest's `runner` and `sequencer`. */
-import { HOOKS, type Runner, isWanted, writeModule } from './runner.ts';
+import { HOOKS, type Runner, isWanted, raiseTimeout, writeModule } from './runner.ts';
 
 /** An array before version 3. */
 type VitestFile = { readonly moduleId?: string; readonly 1: string };
@@ -25,24 +25,20 @@ export function createVitestReporter(runner: Runner, version: string): new () =>
   const imports = /^(?:[123]|4\.0)\./.test(version)
     ? "import { VitestTestRunner as TestRunner } from 'vitest/runners'; import { getFn } from 'vitest/suite';"
     : "import { TestRunner } from 'vitest'; const getFn = TestRunner.getTestFn;";
-  const file = writeModule(
-    runner,
-    'runner.mjs',
-    `${imports} export default ${HOOKS}.vitestRunner(TestRunner, getFn);`,
-  );
-  const raise = (ms: number): number => ms && Math.max(ms, runner.timeoutMsMin);
+  const source = `${imports} export default ${HOOKS}.vitestRunner(TestRunner, getFn);`;
+  const runnerFile = writeModule(runner, 'runner.mjs', source);
   return class {
     onInit({ config: { sequence }, projects }: Vitest): void {
       for (const { config } of projects)
         Object.assign(config, {
-          runner: config.runner ?? file,
+          runner: config.runner ?? runnerFile,
           maxConcurrency: 1,
-          testTimeout: raise(config.testTimeout),
-          hookTimeout: raise(config.hookTimeout),
+          testTimeout: raiseTimeout(runner, config.testTimeout),
+          hookTimeout: raiseTimeout(runner, config.hookTimeout),
         });
       sequence.sequencer = class extends sequence.sequencer {
         override sort(files: VitestFile[]): Promise<VitestFile[]> {
-          return super.sort(files.filter((one) => isWanted(runner, one.moduleId ?? one[1])));
+          return super.sort(files.filter((file) => isWanted(runner, file.moduleId ?? file[1])));
         }
       };
     }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Refusal } from '../../../../../../harness/node/program.ts';
 import { AppProfile } from '../../../../../../harness/races/profile/profile.ts';
 import { PAIRS_MAX, StatePicker } from '../../../../../../harness/races/sources/record/states.ts';
-import { StepReader } from '../../../../../../harness/races/sources/record/steps.ts';
+import { RequestReader } from '../../../../../../harness/races/sources/record/requests.ts';
 
 const insert = (table, after) => ({ kind: 'row', service: 'db', table, key: ['id'], before: null, after });
 const update = (table, before, after) => ({ ...insert(table, { ...before, ...after }), before });
@@ -10,18 +10,18 @@ const toText = (body) => (typeof body === 'string' ? body : JSON.stringify(body)
 
 /** Each exchange is `[line, details]`, and its position is its index. */
 function record(exchanges, noise = new AppProfile().noise) {
-  const reader = new StepReader(noise);
+  const reader = new RequestReader(noise);
   const picker = new StatePicker();
   const names = exchanges.map(([line, details = {}], index) => {
     const { body = '', headers = {}, status = 200, reply = '', replyHeaders = {}, writes = [] } = details;
     const [method, path] = line.split(' ');
     const request = { method, path, headers, body: Buffer.from(toText(body)) };
     const response = { status, headers: replyHeaders, text: toText(reply) };
-    const step = reader.read({ request, response }, [index], writes, Date.now(), details.readings);
-    picker.add(step);
-    return step.name;
+    const recorded = reader.read({ request, response }, [index], writes, Date.now(), details.readings);
+    picker.add(recorded);
+    return recorded.name;
   });
-  const states = picker.finish('http');
+  const states = picker.finish();
   const pairs = states.flatMap(({ start, pairs: each }) =>
     each.map((pair) => `${start}: ${pair.join(' + ')}`),
   );

@@ -1,6 +1,6 @@
 /**
- * Turns each exchange into a *step*: a request with a name, and with what relates it to others. A replay records again
- * and picks its pairs by name, so a name has nothing that differs between two recordings.
+ * Gives each recorded request a name, and reads what relates it to other requests. A replay records again and picks its
+ * pairs by name, so a name has nothing that differs between two recordings.
  */
 import { attempt } from '../../../base/attempt.ts';
 import { listScalars } from '../../../base/json.ts';
@@ -11,6 +11,7 @@ import type { Change } from '../../../external/databases/change.ts';
 import { toRoute } from '../../../external/databases/route.ts';
 import { listCredentials } from '../../../external/http/users.ts';
 import type { Reading, TableUse } from '../../../history/external/statement.ts';
+import { type InTable, isInserted, listTables } from '../../observation/state.ts';
 import type { Noise } from '../../profile/noise.ts';
 import {
   type Field,
@@ -19,7 +20,7 @@ import {
   listRequestFields,
   listResponseFields,
 } from './contents.ts';
-import type { Exchange, SentRequest } from './proxy.ts';
+import type { Exchange } from './exchange.ts';
 
 /** Older ids are forgotten. */
 const IDS_MAX = 100_000;
@@ -34,19 +35,20 @@ const IDENTIFIER = new RegExp(
     String.raw`(?:\d?[A-Z]{0,5}(?:[A-Z][a-z]{2,15}|By|Id|In|Up|To|Of)){0,5}(?:\d?[A-Z]{2,5}s?|[A-Z]?\d{1,3})?$`,
 );
 
-const NO_REQUEST = { requests: [], outcomes: [], results: [], ids: [], sent: [] };
+const EMPTY_RUN = { requests: [], outcomes: [], results: [], ids: [], sent: [] };
 
-export interface Step extends Pick<Exchange, 'resend' | 'findObstacle' | 'lateMs'> {
+export interface RecordedRequest extends Omit<Exchange, 'response'> {
   readonly index: number;
   readonly name: string;
-  readonly request: SentRequest;
   readonly start: Position;
   /** `unfinished`: it was too large, or lost its turn. */
   readonly outcome: 'ok' | 'refused' | 'failed' | 'unfinished';
   /** Whether it has written, or looks as if it might in another state. */
   readonly mayWrite: boolean;
+  /** Whether it has succeeded and written. */
+  readonly hasWritten: boolean;
   /** The tables that it has written to. */
-  readonly tables: readonly string[];
+  readonly tables: readonly InTable[];
   /** What it has written, without the values. */
   readonly effect: string;
   /** What its statements name. Unlike its changes, these also tell about a request that was refused. */
@@ -57,19 +59,25 @@ export interface Step extends Pick<Exchange, 'resend' | 'findObstacle' | 'lateMs
   readonly ids: ReadonlySet<string>;
   /** The credentials in its headers. */
   readonly user: string;
-  /** The index of the latest step that has made an id or a token that this one sends, or -1. */
+  /** The index of the latest request that has made an id or a token that this request sends, or -1. */
   readonly needs: number;
 }
 
-export class StepReader {
+export const isUnfinishedWrite = ({ outcome, mayWrite }: RecordedRequest): boolean =>
+  outcome === 'unfinished' && mayWrite;
+
+export class RequestReader {
   readonly secrets: Set<string>;
-  /** Each id, with the index of the step for which the application has made it up, or -1. */
+  /** Each id, with the index of the request for which the application has made it up, or -1. */
   readonly #ids = new Map<string, number>();
   readonly #noise: Noise;
   readonly #looksUpWords: boolean;
   #count = 0;
 
-  /** @param looksUpWords false for `--record`, whose regressions have such words in their names */
+  /**
+   * @param looksUpWords whether a plain word in a path is an id if a statement looks it up. False for `--record`, whose
+   *   regressions have such words in their names
+   */
   constructor(noise: Noise, secrets = new Set<string>(), looksUpWords = false) {
     this.#looksUpWords = looksUpWords;
     this.secrets = secrets;
@@ -82,41 +90,42 @@ export class StepReader {
     changes: readonly Change[],
     begunMs = Date.now(),
     readings: readonly Reading[] = [],
-  ): Step {
+  ): RecordedRequest {
     const span = [begunMs, Date.now()] as const;
     const index = this.#count++;
     const operation = findOperation(request);
     const isRead = operation ? !operation.isMutation : ['GET', 'HEAD', 'OPTIONS'].includes(request.method);
     // The judge must see an effect. It sees none in the touch of a session, or in a table that changes by itself.
     const writes = [...Map.groupBy(changes, ({ table }) => table).values()]
-      .filter((rows) => this.#noise.hasEffect({ ...NO_REQUEST, span, changes: rows }))
+      .filter((rows) => this.#noise.hasEffect({ ...EMPTY_RUN, span, changes: rows }))
       .flat();
 
     const segments = request.path.split('?', 1)[0].split('/');
+    const decoded = segments.map(decode);
     const fields = listRequestFields(request);
     const credentials = Object.entries(request.headers).flatMap(listCredentials);
-    const values = [...segments.map(decode), ...fields.map(([, value]) => value)];
+    const values = [...decoded, ...fields.map(([, value]) => value)];
     const sent = new Set([...values, ...credentials]);
     const needs = [...sent].reduce((latest, value) => Math.max(latest, this.#ids.get(value) ?? -1), -1);
     for (const word of credentials) this.secrets.add(word);
     for (const field of fields) this.#learnSecret(field);
     if (response !== undefined) this.#learnFromResponse(response);
     const written = writes.flatMap((change) => this.#learnFromRow(change, index, sent));
-    this.#learnFromLookups(readings, segments.map(decode));
+    this.#learnFromLookups(readings, decoded);
     const sentIds = values.filter((value) => this.#ids.has(value));
 
-    const route = segments.map((each) => (this.#isId(decode(each)) ? ':id' : each)).join('/');
-    const isRefused =
-      operation !== undefined && response !== undefined && findGraphqlError(response) !== undefined;
+    const route = segments.map((segment, at) => (this.#isId(decoded[at]) ? ':id' : segment)).join('/');
+    const outcome = classify(response, operation !== undefined);
     return {
       ...rest,
       index,
       name: [request.method, route, operation?.name].filter(Boolean).join(' '),
       request,
       start,
-      outcome: isRefused ? 'refused' : classify(response),
+      outcome,
       mayWrite: !isRead || writes.length > 0,
-      tables: [...new Set(writes.map(({ service, table }) => `${service} ${table}`))],
+      hasWritten: outcome === 'ok' && writes.length > 0,
+      tables: listTables(writes).map(({ service, table }) => ({ service, table })),
       effect: [...new Set(writes.map(describeEffect))].sort().join(),
       uses: readings.flatMap(({ tables = [] }) => tables),
       sentIds,
@@ -133,14 +142,10 @@ export class StepReader {
   /** Rows that the tests have inserted themselves show only when a request looks for them. */
   #learnFromLookups(readings: readonly Reading[], segments: readonly string[]): void {
     const lookups = readings.filter(({ tables = [] }) => tables.every(([action]) => action !== 'insert'));
-    for (const [column, values] of lookups.flatMap(({ picks }) => Object.entries({ ...picks })))
-      for (const value of values)
-        if (
-          segments.includes(value) &&
-          KEY_COLUMN.test(column) &&
-          (this.#looksUpWords || toRoute(value) !== value)
-        )
-          this.#learnId(value, -1);
+    const picked = lookups.flatMap(({ picks }) => Object.entries({ ...picks }));
+    const keys = picked.flatMap(([column, values]) => (KEY_COLUMN.test(column) ? values : []));
+    for (const key of keys.filter((value) => segments.includes(value)))
+      if (this.#looksUpWords || toRoute(key) !== key) this.#learnId(key, -1);
   }
 
   #learnFromResponse(response: HttpResponse): void {
@@ -156,11 +161,13 @@ export class StepReader {
   }
 
   /** Returns the ids in the row. */
-  #learnFromRow({ key, before, after }: Change, index: number, sent: ReadonlySet<string>): string[] {
-    return listScalars(after ?? before).flatMap(([column, value]) => {
-      const identifies = this.#learnSecret([column, value]) || key.includes(column);
-      if (!identifies && !ID_FIELD.test(column)) return [];
-      this.#learnId(value, identifies && before === null && !sent.has(value) ? index : -1);
+  #learnFromRow(change: Change, index: number, sent: ReadonlySet<string>): string[] {
+    return listScalars(change.after ?? change.before).flatMap(([column, value]) => {
+      const identifies = this.#learnSecret([column, value]) || change.key.includes(column);
+      const isMadeUp = isInserted(change) && !sent.has(value);
+      if (identifies) this.#learnId(value, isMadeUp ? index : -1);
+      else if (ID_FIELD.test(column)) this.#learnId(value, -1);
+      else return [];
       return [value];
     });
   }
@@ -172,9 +179,9 @@ export class StepReader {
   }
 
   #learnSecret([name, value]: Field): boolean {
-    const isOne = value.length >= SECRET_MIN && isSecret(name, value);
-    if (isOne) this.secrets.add(value);
-    return isOne;
+    if (value.length < SECRET_MIN || !isSecret(name, value)) return false;
+    this.secrets.add(value);
+    return true;
   }
 }
 
@@ -183,13 +190,15 @@ function mayBeName(segment: string): boolean {
   return toRoute(segment) === segment || segment.split(/[-_.:$]/).every((part) => IDENTIFIER.test(part));
 }
 
-function classify(response: HttpResponse | undefined): Step['outcome'] {
+function classify(response: HttpResponse | undefined, isGraphql: boolean): RecordedRequest['outcome'] {
   if (response === undefined) return 'unfinished';
+  if (isGraphql && findGraphqlError(response) !== undefined) return 'refused';
   return response.status < 400 ? 'ok' : response.status < 500 ? 'refused' : 'failed';
 }
 
 function describeEffect({ table, before, after }: Change): string {
-  if (before === null || after === null) return `${before === null ? 'insert' : 'delete'} ${table}`;
+  if (before === null) return `insert ${table}`;
+  if (after === null) return `delete ${table}`;
   const differs = (column: string): boolean =>
     JSON.stringify(before[column]) !== JSON.stringify(after[column]);
   return `update ${table} ${Object.keys(after).filter(differs).join(' ')}`;
