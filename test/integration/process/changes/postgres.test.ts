@@ -14,7 +14,7 @@ describe('the log of changes of PostgreSQL', () => {
     await app(`BEGIN; DELETE FROM t; ROLLBACK;
       UPDATE t SET v = 'x' WHERE id < 3; UPDATE t SET v = 'b' WHERE id = 2; UPDATE t SET id = 4 WHERE id = 3;
       INSERT INTO t VALUES (5); DELETE FROM t WHERE id = 5`);
-    const common = { service: 'db', table: 't', key: ['id'], roles: {} };
+    const common = { kind: 'row', service: 'db', table: 't', key: ['id'], roles: {} };
     assert.deepEqual(await log.read(position), [
       { ...common, before: { id: 1, v: 'a' }, after: { id: 1, v: 'x' } },
       { ...common, before: { id: 3, v: 'c' }, after: null },

@@ -126,7 +126,7 @@ describe('the verdict of a suite with races', () => {
     );
   });
 
-  it('should let a known finding hide neither another one nor a doubt', () => {
+  it('should let a known finding hide neither another finding nor an incomplete search', () => {
     assert.equal(judge(shard([failed([LOST])], { known })).exitCode, 0);
     assert.deepEqual(statuses(shard([failed([LOST, TWICE])], { known })), [
       [TWICE, 'failed'],
