@@ -2,6 +2,7 @@
  * What the reports tell of a search with its own findings, in place of the story of a test (story.ts). Each report
  * keeps its frame, such as the verdict and the commands.
  */
+import { listExcused } from '../harness/history/external/races.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { listRaceBlocks } from './races/markdown.ts';
 import { renderRacesPage } from './races/report.ts';
@@ -33,7 +34,12 @@ export function describeRun(record: RunRecord): RunDescription | undefined {
   return {
     ...search,
     findings: findings.map((finding) => ({ ...finding, remarks: listRemarks(finding) })),
-    properties: { tried, noise: noise.join(', '), ignored: ignored.join(', ') },
+    properties: {
+      tried,
+      noise: noise.join(', '),
+      ignored: ignored.join(', '),
+      excused: listExcused(search).join(', '),
+    },
     shortenedFirst: RACES_SHORTENED_FIRST,
     listTerminalParts: (room) => listRaceParts(search, room),
     listMarkdownBlocks: () => listRaceBlocks(search),

@@ -18,7 +18,7 @@ export function listRaceBlocks(search: ShownSearch): string[] {
     const { fails, sentence, name, place } = finding;
     const facts = [
       place === undefined ? name : `${name} at ${placeWords(place)}`,
-      ...listRemarks({ ...finding, followers: finding.followers.slice(0, ROWS_MAX) }),
+      ...listRemarks(finding, first),
     ];
     return [
       `- **${fails ? 'FAIL' : 'WARNING'}** ${escaped(sentence)}`,

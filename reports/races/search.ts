@@ -117,11 +117,14 @@ export function formatIgnore({ ignore }: ShownFinding): string {
 }
 
 /** What the reports in plain text say after a finding's sentence, one line each. */
-export function listRemarks(finding: ShownFinding): string[] {
+export function listRemarks(
+  finding: ShownFinding,
+  shorten = (lines: readonly string[]): readonly string[] => lines,
+): string[] {
   return [
     ...describeTest(finding),
     ...finding.exceptions,
-    ...finding.followers.map((race) => `${labelFollower(race)} ${race.name}: ${race.sentence}`),
+    ...shorten(finding.followers.map((race) => `${labelFollower(race)} ${race.name}: ${race.sentence}`)),
     `Usual remedy: ${finding.remedy}`,
     ...(finding.ignore === undefined ? [] : [`${IF_BOOKKEEPING} ${formatIgnore(finding)}`]),
   ];

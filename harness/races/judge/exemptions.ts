@@ -45,6 +45,8 @@ export interface Subjects {
   repeatedWrite: Difference & { readonly isInJob: boolean };
   /** A write of a request or a job that has stopped halfway. */
   unfinished: Pick<Difference, 'mismatch'> & { readonly hasLostReply: boolean };
+  /** Other data that a request has left after a lost reply, although it has succeeded and lost no write. */
+  recovered: Pick<Difference, 'mismatch'>;
   /** Two successes, with the data of an order in which one request is turned away. */
   doubleSuccess: {
     readonly areAlike: boolean;
@@ -79,19 +81,19 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
   ],
   pair: [
     {
+      name: 'bookkeeping of the loser',
+      verdict: 'pass',
+      reason: 'A request that is turned away still writes its bookkeeping.',
+      example: 'A rate limiter counts the edit that a version check refuses.',
+      applies: (subject) => subject.isWrittenByLoser && isBookkeeping(subject),
+    },
+    {
       name: 'bookkeeping in another order',
       verdict: 'pass',
       reason:
         'Bookkeeping may come in another order than the rest. A count that fits no order is still a race.',
       example: 'An access log names Ann last, although Bob has booked last.',
       applies: (subject) => subject.fitsOtherOutcome && isBookkeeping(subject),
-    },
-    {
-      name: 'bookkeeping of the loser',
-      verdict: 'pass',
-      reason: 'A request that is turned away still writes its bookkeeping.',
-      example: 'A rate limiter counts the edit that a version check refuses.',
-      applies: (subject) => subject.isWrittenByLoser && isBookkeeping(subject),
     },
     {
       name: 'log of other outcomes',
@@ -189,9 +191,17 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
       applies: ({ mismatch }) => expires(mismatch.row),
     },
     {
-      name: 'repeated bookkeeping',
+      name: 'bookkeeping of a repeated job',
       verdict: 'pass',
-      reason: 'Bookkeeping records each attempt.',
+      reason: 'A job that is delivered again records each attempt.',
+      example: 'Each delivery adds a row to `job_log`.',
+      applies: (subject) => subject.isInJob && isBookkeeping(subject),
+    },
+    {
+      name: 'repeated bookkeeping',
+      verdict: 'warning',
+      reason:
+        'A second line in a log does no harm. But a table that records refused payments also looks like a log.',
       example: 'A retry adds a second row to `access_log`.',
       applies: isBookkeeping,
     },
@@ -217,6 +227,16 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
       reason: 'A request cannot know whether a write without a reply has arrived, so it may well stop there.',
       example: 'The reply to a COMMIT is lost, and the request fails without sending its mail.',
       applies: ({ hasLostReply }) => hasLostReply,
+    },
+  ],
+  recovered: [
+    {
+      name: 'recovery after a lost reply',
+      verdict: 'pass',
+      reason:
+        'A request that recovers may note its error or its retry. A further call has an effect elsewhere.',
+      example: 'A retry finds its own row, and sets the status `retried`.',
+      applies: ({ mismatch }) => mismatch.row.kind !== 'call',
     },
   ],
   doubleSuccess: [

@@ -26,15 +26,8 @@ export interface FaultEvidence extends Evidence {
 
 /** For a request that has reported success. */
 export function judgeSuccess(evidence: FaultEvidence): Anomaly[] {
-  const {
-    trial,
-    profile,
-    alone: [alone],
-    found,
-    expected,
-    mismatches,
-    lead,
-  } = evidence;
+  const { trial, profile, excuses, found, expected, mismatches, lead, fault } = evidence;
+  const [alone] = evidence.alone;
   const broken = findDisturbed(trial);
   const count = ({ sent }: Observation): number =>
     sent.filter(({ template }) => template === broken?.template).length;
@@ -62,10 +55,10 @@ export function judgeSuccess(evidence: FaultEvidence): Anomaly[] {
   };
   if (lost.length > 0)
     return lost.map((ofTable, at) => report(at === 0 ? [ofTable[0], ...mismatches] : ofTable, 'failure'));
-  const shown = mismatches.find(isMissing) ?? mismatches[0];
-  return evidence.fault === 'lose' && isExcused(shown, evidence)
-    ? []
-    : [report([shown, ...mismatches], 'warning')];
+  const isRecovery = (mismatch: Mismatch): boolean =>
+    excuses.grant(mismatch.table, 'recovered', { mismatch });
+  const other = fault === 'lose' ? mismatches.filter((mismatch) => !isRecovery(mismatch)) : mismatches;
+  return other.length === 0 ? [] : [report([other.find(isMissing) ?? other[0], ...mismatches], 'warning')];
 }
 
 /** @param kept what the request has left, without its bookkeeping */
@@ -103,20 +96,10 @@ function isExcused(mismatch: Mismatch, { excuses, fault }: FaultEvidence): boole
 
 /** @param kept as for `judgeFailure` */
 export function judgeLostJob(evidence: FaultEvidence, kept: State): Anomaly[] {
-  const {
-    trial,
-    alone: [alone],
-    found,
-    expected,
-    mismatches,
-    lead,
-    fault,
-    isInJob,
-    excuses,
-  } = evidence;
+  const { trial, alone, found, expected, mismatches, lead, fault, isInJob, excuses } = evidence;
   const isOwed = hasSucceeded(trial) || !kept.every(expires);
   if (!isOwed) return [];
-  const [ofJob, resent] = [alone, trial].map(({ sent }) =>
+  const [ofJob, resent] = [alone[0], trial].map(({ sent }) =>
     sent.filter((statement) => statement.isJob && !isNoOp(statement)),
   );
   const job = ofJob.filter((statement) => !isRead(statement));

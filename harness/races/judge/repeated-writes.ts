@@ -1,7 +1,7 @@
 /** Finds the work that a retry, or a job that was delivered again, has done twice. */
 import type { Anomaly } from '../../history/external/races.ts';
 import type { Observation } from '../observation/observation.ts';
-import { type InTable, expires, hasTable } from '../observation/state.ts';
+import { type InTable, hasTable } from '../observation/state.ts';
 import { mayWrite, tookEffect } from '../observation/statement.ts';
 import { goesFurther } from './conditions.ts';
 import { groupContestedFirst } from './evidence.ts';
@@ -31,7 +31,7 @@ export function judgeRepeatedWrites(evidence: FaultEvidence): Anomaly[] {
     // A queue delivers a job again after a broken connection or a kill. That is its contract, so it is only a warning.
     const fails =
       fault === 'lose' && findExemption('repeatedWrite', { mismatch, trial, profile, isInJob }) === undefined;
-    const isOfRetry = fails || (fault === 'lose' && expires(row));
+    const isOfRetry = fault === 'lose' && (fails || !profile.queues.has(row));
     const what = isOfRetry ? 'did its work twice' : 'had its job run again';
     return {
       severity: fails ? 'failure' : 'warning',

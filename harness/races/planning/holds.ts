@@ -111,7 +111,7 @@ export class HoldPlanner {
       if (at <= firstMeeting || !isRead(statement)) return false;
       if (isClaim(statement) || !readsChanged(step, at)) return false;
       const other = asSecond[at];
-      if (other !== undefined) return at < lastWrite || other.reply.rows !== statement.reply.rows;
+      if (other !== undefined) return at < lastWrite || summarize(other) !== summarize(statement);
       const { size } = unreached;
       for (const table of step.reads) unreached.add(table);
       return unreached.size > size;
@@ -148,6 +148,11 @@ export class HoldPlanner {
     });
     return listSteps({ ...run, sent }, position, this.#profile);
   }
+}
+
+/** The number of rows. A key or a call has no rows, so its short reply counts. */
+function summarize({ dataKind, reply, outcome }: Step['statement']): unknown {
+  return dataKind === 'row' ? reply.rows : outcome;
 }
 
 /** Only a backend can be held between a write and its own commit. */

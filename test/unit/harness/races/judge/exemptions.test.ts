@@ -223,8 +223,28 @@ const CASES = {
     prepare: (expires) =>
       prepareRetry('redis EVALSHA 0f 1 quota', (count) => [editKey('quota', 10, 10 + 5 * count, expires)]),
   },
-  'repeated bookkeeping': {
+  'bookkeeping of a repeated job': {
     table: 'access_log',
+    sibling: 'warning: repeated job [access_log]',
+    prepare(logsRefusals) {
+      const profile = createProfile();
+      if (logsRefusals) profile.bookkeeping.learnRefusal(run('a:refused', log(404), send(0, LOG)));
+      const trial = run('a:ok', log(200, 200), send('job', LOG, `!${WRITE}`, LOG, WRITE));
+      return prepareSingle('break', trial, () => run('a:ok', log(200), send('job', LOG, WRITE)), profile);
+    },
+  },
+  'recovery after a lost reply': {
+    table: 'error',
+    sibling: `warning: other data after an error [${MAIL}]`,
+    prepare: (onlyNotes) =>
+      prepareSingle(
+        'lose',
+        run('a:ok', [cart(1), onlyNotes ? insert('error') : mail], send(0, `!${WRITE}`)),
+        () => run('a:ok', [cart(1)], send(0, WRITE)),
+      ),
+  },
+  'repeated bookkeeping': {
+    warning: 'warning: repeated effect [access_log]',
     sibling: 'failure: repeated effect [access_log]',
     prepare(logsRefusals) {
       const profile = createProfile();
