@@ -63,6 +63,8 @@ export interface Traits {
   readonly increments?: readonly string[];
   /** Whether it creates, alters or drops a whole database. */
   readonly changesDatabase?: boolean;
+  /** How to protect this write from a race, if neither the advice for SQL nor that for keys fits its database. */
+  readonly remedy?: string;
 }
 
 /** A statement that an instance sent to a database. `statements.jsonl` in a run's directory has one on each line. */

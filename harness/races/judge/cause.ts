@@ -91,7 +91,9 @@ export function nameCause({ kind, row, column, checked }: Cause): Pick<Anomaly, 
   return { kind, origin: checked?.table ?? (hasColumn ? `${row.table}.${column}` : row.table) };
 }
 
-export function suggestRemedy({ kind, row, checked }: Cause): string {
+export function suggestRemedy({ kind, row, checked }: Cause, { trial }: Evidence): string {
+  const remedy = trial.sent.find((statement) => writes(statement, row))?.traits.remedy;
+  if (remedy !== undefined) return remedy;
   if (checked !== undefined)
     return (
       `Let a write to \`${checked.table}\` make the check, such as a conditional UPDATE, an INSERT with a unique key ` +

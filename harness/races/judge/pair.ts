@@ -133,7 +133,7 @@ function reportCause(evidence: Evidence, { expected, mismatches }: Comparison, c
     severity: 'failure',
     ...nameCause(cause),
     sentence: `${describePair(trial)} ${premise}${did}; one after the other, they ${verb} ${instead}`,
-    remedy: suggestRemedy(cause),
+    remedy: suggestRemedy(cause, evidence),
     ...showData([shown, ...ordered], expected, evidence),
     table: cause.row.table,
     formerNames: (cause.formerly ?? []).map(nameCause),
