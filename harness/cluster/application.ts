@@ -5,14 +5,12 @@
 import type { Reading, Reply, Statement, Traits } from '../history/external/statement.ts';
 import type { NodeId } from '../node/program.ts';
 
-/** What a database speaks. `bytes` is any other protocol: the proxy then knows requests and replies, but no more. */
-export type Wire = 'postgres' | 'mysql' | 'redis' | 'http' | 'bytes';
-
 /** A database as the harness reaches it, without faults. */
 export interface DatabaseAddress {
   /** The name of its role. */
   readonly name: string;
-  readonly wire: Wire;
+  /** Its `protocol`. */
+  readonly wire: string;
   /** `host:port`. */
   readonly address: string;
   /** Whether it is an `httpMock`, which keeps the requests that it receives. */
@@ -134,7 +132,7 @@ export interface Application {
   turnAway(instance: NodeId): Promise<() => Promise<number>>;
   /** Makes the proxy of a database accept or refuse connections. Ignores other nodes. */
   setReachable(node: NodeId, isUp: boolean): Promise<void>;
-  /** Releases any statement that is held, and sets the next breakpoint. From the first call on, statements are not saved. */
+  /** Releases any held statement, and sets the next breakpoint. From the first call on, statements are not saved. */
   steer(breakpoint?: Breakpoint): Promise<void>;
   /** Makes the polls with these names wait at their proxies, and lets all others go. */
   gate(names: readonly string[]): Promise<void>;

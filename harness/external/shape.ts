@@ -9,6 +9,7 @@ import { didYouMean } from '../base/errors.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
 import { hostAndPort } from '../cluster/access.ts';
 import { NAMESPACE } from '../platform/kubectl.ts';
+import { PROTOCOLS } from './databases/wire.ts';
 import { canRunAsProcesses } from './roles.ts';
 
 const INTERNAL = ['kind', 'locate', 'findServer', 'main', 'runs'];
@@ -56,7 +57,7 @@ const PROTOCOL = z
   })
   .partial().shape;
 
-const WIRE = z.enum(['postgres', 'mysql', 'redis', 'http', 'bytes']);
+const WIRE = z.enum(Object.keys(PROTOCOLS));
 
 export const IMAGE = z.union(
   [

@@ -6,7 +6,7 @@
 import type { Link } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, Addresses, NodeAccess } from '../cluster/access.ts';
-import type { Wire } from '../cluster/application.ts';
+import type { Wire } from './databases/wire.ts';
 
 type Texts = Readonly<Record<string, string>>;
 

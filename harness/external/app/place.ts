@@ -1,7 +1,7 @@
 /** What the programs of an application are told: their own addresses and directories, and the services. */
 import { hostAndPort } from '../../cluster/access.ts';
 import type { NodeId } from '../../node/program.ts';
-import { findKind } from '../databases/databases.ts';
+import { findKind } from '../databases/kinds.ts';
 import type { Place, Placement, Role } from '../system.ts';
 import { INSTANCE_PORT } from './instance-protocol.ts';
 
@@ -50,9 +50,9 @@ export function describePlace({ id, listen, data, config, roles }: Placement): P
   return { id, ...hostAndPort(listen[INSTANCE_PORT]), data, config, roles: Object.fromEntries(addresses) };
 }
 
-export function describeService(addresses: readonly string[], wire: Role['protocol']): UsedService {
+export function describeService(addresses: readonly string[], wire = 'bytes'): UsedService {
   const [first] = addresses;
-  const kind = findKind({ wire: wire ?? 'bytes' });
+  const kind = findKind({ wire });
   const url = kind.toUrl(first);
   return { url, standardUrl: kind.toStandardUrl?.(first) ?? url, ...hostAndPort(first), addresses };
 }

@@ -1,23 +1,5 @@
-/** The table of the protocols. */
-import type { Wire } from '../../cluster/application.ts';
-import { ByteFraming, OK, UNKNOWN, readCommandTraits } from './framing.ts';
-import { HTTP_PROTOCOL } from './http/protocol.ts';
-import { MYSQL_PROTOCOL } from './mysql/protocol.ts';
-import { POSTGRES_PROTOCOL } from './postgres/protocol.ts';
-import type { WireProtocol } from './protocol.ts';
-import { REDIS_PROTOCOL } from './redis/protocol.ts';
-
-export const PROTOCOLS: Readonly<Record<Wire, WireProtocol>> = {
-  postgres: POSTGRES_PROTOCOL,
-  mysql: MYSQL_PROTOCOL,
-  redis: REDIS_PROTOCOL,
-  http: HTTP_PROTOCOL,
-  bytes: {
-    isSql: false,
-    dataKind: 'call',
-    createFraming: () => new ByteFraming(),
-    readTraits: readCommandTraits,
-    decode: () => UNKNOWN,
-    decodeReply: () => OK,
-  },
-};
+/** The table of the protocols. The name of each export is a value of `protocol`. Other code asks wire.ts. */
+export { HTTP_PROTOCOL as http } from './http/protocol.ts';
+export { MYSQL_PROTOCOL as mysql } from './mysql/protocol.ts';
+export { POSTGRES_PROTOCOL as postgres } from './postgres/protocol.ts';
+export { REDIS_PROTOCOL as redis } from './redis/protocol.ts';

@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { LinkShape } from '../../cluster/cluster.ts';
-import type { Wire } from '../../cluster/application.ts';
+import type { Wire } from '../databases/wire.ts';
 import { invoke, serve } from '../../platform/agents/agent.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';

@@ -17,7 +17,7 @@ import { volumeMount } from '../../platform/docker/volumes.ts';
 import { oneAtATime } from '../../base/settle.ts';
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import type { NodeAddresses } from '../../cluster/access.ts';
-import type { Wire } from '../../cluster/application.ts';
+import type { Wire } from '../databases/wire.ts';
 import type { AllAddresses } from '../deployment.ts';
 import type { AgentConfig, PodAgent } from './agent-main.ts';
 import { DETOUR_CONFIG, TUN_PATH, UNTRACK_DETOUR } from './detour.ts';

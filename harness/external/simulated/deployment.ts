@@ -15,7 +15,7 @@ import { type InstanceProgram, SimInstance } from '../../simulator/application/i
 import type { Simulation } from '../../simulator/application/simulation.ts';
 import { HARNESS } from '../../simulator/application/tcp.ts';
 import { supervisor } from '../../simulator/guard/supervisor.ts';
-import { DATABASES } from '../databases/databases.ts';
+import { DATABASES } from '../databases/kinds.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { FIRST_STAGE, type Stage, atStage } from '../launch.ts';
 import { tracesRun } from '../origins/tracer.ts';

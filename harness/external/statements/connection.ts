@@ -6,13 +6,13 @@
  */
 import type { Socket } from 'node:net';
 import type { Random } from '../../base/random.ts';
-import type { Position, StatementTrouble, Wire } from '../../cluster/application.ts';
+import type { Position, StatementTrouble } from '../../cluster/application.ts';
 import { nameAccepted } from '../../cluster/links/connection-name.ts';
 import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import { ByteFraming, type Framing, type GetEffects, withoutReply } from '../databases/framing.ts';
-import { PROTOCOLS } from '../databases/protocols.ts';
+import { PROTOCOLS, type Wire } from '../databases/wire.ts';
 import type { LiveStatement, Sent, Steerable, Steering } from './steering.ts';
 
 /** The pause between a part of a reply and the end. If both arrive together, the driver may never read the part. */

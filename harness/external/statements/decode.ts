@@ -2,11 +2,10 @@
  * Takes the facts of a saved statement from its words: the reading from its text, and the reply from its outcome. The
  * logs of releases have nothing else. Newer logs leave out the facts that the words give back, and so stay as small.
  */
-import type { Wire } from '../../cluster/application.ts';
 import { type Reading, type Reply, type Statement, isHttpWrite } from '../../history/external/statement.ts';
 import { NO_REPLIES } from '../databases/framing.ts';
 import type { WireProtocol } from '../databases/protocol.ts';
-import { PROTOCOLS } from '../databases/protocols.ts';
+import { PROTOCOLS } from '../databases/wire.ts';
 
 /** The proxy writes the commands of Redis in upper case. SET could be either, and is taken for one of those. */
 const LIKE_SQL =
@@ -49,5 +48,5 @@ function guessWire(text: string): string {
 
 /** A stored run may name any protocol. */
 export function findProtocol(text: string, wire = guessWire(text)): WireProtocol {
-  return PROTOCOLS[Object.hasOwn(PROTOCOLS, wire) ? (wire as Wire) : 'bytes'];
+  return PROTOCOLS[Object.hasOwn(PROTOCOLS, wire) ? wire : 'bytes'];
 }

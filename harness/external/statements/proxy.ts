@@ -17,7 +17,6 @@ import type {
   StatementTally,
   StatementTrouble,
   Trace,
-  Wire,
 } from '../../cluster/application.ts';
 import type { Relay, Route } from '../../cluster/links/relay.ts';
 import { TcpProxy } from '../../cluster/links/tcp-proxy.ts';
@@ -26,7 +25,7 @@ import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
 import { DatabaseConnection, findPosition } from './connection.ts';
 import type { Effects } from '../databases/framing.ts';
-import { PROTOCOLS } from '../databases/protocols.ts';
+import { PROTOCOLS, type Wire } from '../databases/wire.ts';
 import { Steering } from './steering.ts';
 import { Turns } from './turns.ts';
 

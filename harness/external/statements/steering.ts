@@ -5,10 +5,10 @@
  * The number of a request's statements varies with the application's caches. So a breakpoint names its statement by
  * a template, which is the text without values, and by how often that template has come before.
  */
-import type { Breakpoint, Position, Trace, TracedStatement, Wire } from '../../cluster/application.ts';
+import type { Breakpoint, Position, Trace, TracedStatement } from '../../cluster/application.ts';
 import type { Reply, Statement } from '../../history/external/statement.ts';
 import type { WireProtocol } from '../databases/protocol.ts';
-import { PROTOCOLS } from '../databases/protocols.ts';
+import { PROTOCOLS, type Wire } from '../databases/wire.ts';
 
 export interface Steerable {
   readonly isInTransaction: boolean;

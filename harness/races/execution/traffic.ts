@@ -3,10 +3,10 @@
  * and when its work is over, which may be long after its response.
  */
 import { sleep } from '../../base/time.ts';
-import type { Application, TracedStatement, Wire } from '../../cluster/application.ts';
+import type { Application, TracedStatement } from '../../cluster/application.ts';
 import type { ChangeLog } from '../../external/databases/change-log.ts';
 import { findFootprint } from '../../external/databases/footprint.ts';
-import { PROTOCOLS } from '../../external/databases/protocols.ts';
+import { PROTOCOLS } from '../../external/databases/wire.ts';
 import {
   type ClassifiedStatement,
   type SentStatement,
@@ -34,7 +34,7 @@ export class Traffic {
   /** See `Trace.hasQueue`. */
   hasQueue = false;
   readonly #application: Application;
-  readonly #wires: readonly Wire[];
+  readonly #wires: readonly string[];
   readonly #log: ChangeLog;
   readonly #profile: AppProfile;
   readonly #sent = new Map<string, ClassifiedStatement>();
@@ -51,7 +51,7 @@ export class Traffic {
   #uncommitted: readonly string[] = [];
 
   /** @param wires of the application's services */
-  constructor(application: Application, wires: readonly Wire[], log: ChangeLog, profile: AppProfile) {
+  constructor(application: Application, wires: readonly string[], log: ChangeLog, profile: AppProfile) {
     this.#application = application;
     this.#wires = wires;
     this.#log = log;

@@ -5,7 +5,7 @@ import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { findKind } from '../../external/databases/databases.ts';
+import { findKind } from '../../external/databases/kinds.ts';
 import { isMock, placeRoles } from '../../external/roles.ts';
 import { runtimeOfSystem } from '../../external/runtimes.ts';
 import type { System } from '../../external/system.ts';

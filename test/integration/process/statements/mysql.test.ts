@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { Duplex, Transform } from 'node:stream';
 import { createConnection } from 'mysql2/promise';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
-import { DATABASES } from '../../../../harness/external/databases/databases.ts';
+import { DATABASES } from '../../../../harness/external/databases/kinds.ts';
 import { mysql } from '../../../../harness/external/databases/mysql/service.ts';
 import { InvariantReader } from '../../../../harness/external/invariants/invariant.ts';
 import { MysqlFraming } from '../../../../harness/external/databases/mysql/framing.ts';

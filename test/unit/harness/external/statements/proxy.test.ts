@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { LOOPBACK, choosePort } from '../../../../../harness/cluster/ports.ts';
-import { DATABASES } from '../../../../../harness/external/databases/databases.ts';
+import { DATABASES } from '../../../../../harness/external/databases/kinds.ts';
 import { withRedis } from '../../../../../harness/external/databases/redis/client.ts';
 import { StatementProxy } from '../../../../../harness/external/statements/proxy.ts';
 import { requirePrograms } from '../../../../support/programs.ts';
