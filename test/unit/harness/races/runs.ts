@@ -1,7 +1,7 @@
 /** Builds what the judge sees of a search: runs, a profile that has learned from them, and experiments. */
 import assert from 'node:assert/strict';
 import { findFootprint } from '../../../../harness/external/databases/footprint.ts';
-import { PROTOCOLS } from '../../../../harness/external/databases/protocols.ts';
+import { PROTOCOLS } from '../../../../harness/external/databases/wire.ts';
 import { findReading, findReply } from '../../../../harness/external/statements/decode.ts';
 import { judge } from '../../../../harness/races/judge/judge.ts';
 import { ProfileData } from '../../../../harness/races/profile/data.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { ANY, findFootprint } from '../../../../../harness/external/databases/footprint.ts';
 import { HttpFraming } from '../../../../../harness/external/databases/http/framing.ts';
 import { PostgresFraming } from '../../../../../harness/external/databases/postgres/framing.ts';
-import { PROTOCOLS } from '../../../../../harness/external/databases/protocols.ts';
+import { PROTOCOLS } from '../../../../../harness/external/databases/wire.ts';
 import { RedisFraming } from '../../../../../harness/external/databases/redis/framing.ts';
 import { digestReply } from '../../../../../harness/races/observation/statement.ts';
 import { extended, message, redisCommand, startup, values } from './wire.ts';

@@ -1,7 +1,7 @@
 /** The typed facts that each protocol gives. ../statements/mysql.test.ts has the replies of MySQL. */
 import assert from 'node:assert/strict';
 import { readWhole } from '../../../../../harness/external/databases/mysql/sql.ts';
-import { PROTOCOLS } from '../../../../../harness/external/databases/protocols.ts';
+import { PROTOCOLS } from '../../../../../harness/external/databases/wire.ts';
 import { findReply, listFactsToSave } from '../../../../../harness/external/statements/decode.ts';
 import { extended, message, redisCommand, startup, values } from './wire.ts';
 

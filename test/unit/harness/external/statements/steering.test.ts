@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { PROTOCOLS } from '../../../../../harness/external/databases/protocols.ts';
+import { PROTOCOLS } from '../../../../../harness/external/databases/wire.ts';
 import { RedisFraming } from '../../../../../harness/external/databases/redis/framing.ts';
 import { findReply } from '../../../../../harness/external/statements/decode.ts';
 import { Steering } from '../../../../../harness/external/statements/steering.ts';

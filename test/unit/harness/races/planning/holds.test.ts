@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { findFootprint } from '../../../../../harness/external/databases/footprint.ts';
-import { PROTOCOLS } from '../../../../../harness/external/databases/protocols.ts';
+import { PROTOCOLS } from '../../../../../harness/external/databases/wire.ts';
 import { findReading, findReply } from '../../../../../harness/external/statements/decode.ts';
 import { Steering } from '../../../../../harness/external/statements/steering.ts';
 import { listBreaks } from '../../../../../harness/races/planning/breakpoints.ts';
