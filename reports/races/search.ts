@@ -87,7 +87,8 @@ export function readSearch({ plan, results, history }: RunRecord): ShownSearch |
 
 function toShownFinding(group: readonly Race[], number: number): ShownFinding {
   // To ignore one table would hide a part of a bug that also spoils data which requests read.
-  const mayIgnore = group.every(({ ignore, rows }) => ignore !== undefined || rows.length === 0);
+  const spoilt = group.filter(({ severity, rows }) => severity === 'failure' && rows.length > 0);
+  const mayIgnore = spoilt.every(({ ignore }) => ignore !== undefined);
   const [first, ...followers] = group.map(({ ignore, ...race }): NamedRace => ({
     ...race,
     name: formatName(race.key),

@@ -196,7 +196,9 @@ export function groupRaces({ findings, strict = false }: Pick<RaceEntry, 'findin
     fails: strict || rest.severity === 'failure',
   }));
   const rank = ({ severity }: Race): number => Number(severity === 'warning');
-  return groupByCause(races, rank).sort(([a], [b]) => rank(a) - rank(b));
+  // Data that no request reads matters least.
+  const rankCause = ([cause]: Race[]): number => 2 * rank(cause) + Number(cause.ignore !== undefined);
+  return groupByCause(races, rank).sort((a, b) => rankCause(a) - rankCause(b));
 }
 
 /** Undefined unless the history has a search that has failed. */

@@ -10,6 +10,7 @@ import {
   type InTable,
   type Mismatch,
   type Row,
+  expires,
   filterTable,
   findRow,
   hasTable,
@@ -37,7 +38,7 @@ const REMEDIES = {
     `Repeat the check in a conditional update of ${table} (UPDATE … WHERE), or lock the row (SELECT … FOR UPDATE).`,
   'lost update': (table) =>
     `Lock the row of ${table} when reading it (SELECT … FOR UPDATE), or change only what must change, in one ` +
-    'atomic statement (SET n = n + 1).',
+    'statement that also makes any check (SET n = n - 1 WHERE n > 0).',
   'limit exceeded': (table) =>
     `Check the limit and write ${table} under one lock (a row lock on the parent, or an advisory lock), or in one ` +
     'conditional update, or use SERIALIZABLE.',
@@ -100,7 +101,12 @@ export function suggestRemedy({ kind, row, checked }: Cause, { trial }: Evidence
       `or SET NX. Change \`${row.table}\` only if that write took effect.`
     );
   if (row.kind !== 'key') return REMEDIES[kind](`\`${row.table}\``);
-  return `Change \`${row.table}\` with one atomic command (INCR, RPUSH, SET NX, GETDEL), a script, or under a lock.`;
+  if (kind === 'inconsistent data' && expires(row))
+    return `If \`${row.table}\` is a cache, it is stale. Put a version of the data into its key, or fill it under a lock.`;
+  return (
+    `Check and change \`${row.table}\` in one step: with one command whose reply decides (INCR, SET NX, GETDEL), ` +
+    'with one script, or under a lock.'
+  );
 }
 
 /** The likeliest first. Empty only if there is no mismatch, and no row that both requests claim. */

@@ -78,8 +78,11 @@ export function findStaleRead(
   { schedule, trial, orders }: Evidence,
   place?: InTable,
 ): ObservedStatement | undefined {
-  // The request that was held comes last, because its reads are the older ones.
-  const stale = schedule.order.toReversed().flatMap((position) => {
+  const findEndMs = (position: number): number =>
+    listStatements(trial, position).findLast((statement) => !isRead(statement))?.endedMs ?? 0;
+  // The request that has finished its writes last has acted on the oldest data, unless it has locked that data.
+  const positions = schedule.order.toReversed().sort((a, b) => findEndMs(a) - findEndMs(b));
+  const stale = positions.flatMap((position) => {
     const queries = listStatements(trial, position).filter(isRead);
     const asFirst = matchStatements(queries, listInOrder(orders, position, 0));
     const asSecond = matchStatements(queries, listInOrder(orders, position, 1));
@@ -87,5 +90,7 @@ export function findStaleRead(
       !hasSameReply(query, asSecond[at] ?? query);
     return queries.filter((query, at) => hasSameReply(query, asFirst[at]) && differing(query, at));
   });
-  return (place && stale.findLast((query) => reads(query, place))) ?? stale.at(-1);
+  const unlocked = stale.filter(({ reading }) => !reading.tables?.some(([action]) => action === 'lock'));
+  const suspects = unlocked.length > 0 ? unlocked : stale;
+  return (place && suspects.findLast((query) => reads(query, place))) ?? suspects.at(-1);
 }

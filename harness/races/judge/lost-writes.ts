@@ -1,7 +1,7 @@
 /** Finds the writes that a fault has cost a request or its job (fault.ts). */
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Fault, type Observation, findDisturbed, hasSucceeded } from '../observation/observation.ts';
-import { type Mismatch, type State, expires, isMissing, toMismatch } from '../observation/state.ts';
+import { type Mismatch, type Row, type State, expires, isMissing, toMismatch } from '../observation/state.ts';
 import { isCommit, isNoOp, isRead, matchStatements, mayWrite } from '../observation/statement.ts';
 import { ONE_TRANSACTION } from './cause.ts';
 import { type Evidence, groupContestedFirst } from './evidence.ts';
@@ -9,6 +9,13 @@ import { findExemption } from './exemptions.ts';
 import { describeMismatch, showData } from './show.ts';
 
 const OTHER_DATA = 'other data after an error';
+const WRITE_REMEDIES: Record<Row['kind'], (table: string) => string> = {
+  row: (table) =>
+    `Write ${table} in the request's transaction, and let an error there or in the commit fail the request.`,
+  key: (table) => `Let an error in writing ${table} fail the request, or retry the write.`,
+  call: (table) =>
+    `Store the call to ${table} for a retry (an outbox), or let the response say that it has failed.`,
+};
 const JOB_REMEDIES = {
   'lost job': 'Store the job in the transaction of its request (an outbox), and retry it until it is done.',
   'stuck job': 'Give the claim a lease, and let another worker take the job when the lease has ended.',
@@ -42,13 +49,13 @@ export function judgeSuccess(evidence: FaultEvidence): Anomaly[] {
   );
   const report = (shown: readonly Mismatch[], severity: Anomaly['severity']): Anomaly => {
     const { did, instead, verb } = describeMismatch(shown[0], found, expected);
-    const { table } = shown[0];
+    const { table, row } = shown[0];
     return {
       severity,
       kind: severity === 'warning' ? OTHER_DATA : 'lost write',
       origin: table,
       sentence: `${lead} reported success, but ${did}; without the fault, it ${verb}s ${instead}`,
-      remedy: `Let an error in writing \`${table}\` or in the COMMIT fail the request, or retry the transaction.`,
+      remedy: WRITE_REMEDIES[row.kind](`\`${table}\``),
       ...showData(shown, expected, evidence),
       formerNames: severity === 'warning' || isMissing(shown[0]) ? [] : [{ kind: OTHER_DATA, origin: table }],
     };

@@ -61,7 +61,10 @@ describe('the verdicts of a search for races', () => {
       [stats.cause, wallet.cause],
       [undefined, { kind: 'lost update', origin: 'stats.clicks' }],
     );
-    assert.deepEqual([stats.ignore, wallet.ignore, find('access_log').ignore], [undefined, undefined, 'access_log']);
+    assert.deepEqual(
+      [stats.ignore, wallet.ignore, find('access_log').ignore],
+      [undefined, undefined, 'access_log'],
+    );
   });
 
   it('should show the exception behind a 500', () => {

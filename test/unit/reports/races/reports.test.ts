@@ -72,6 +72,16 @@ describe('the reports of a search for races', () => {
     }
   });
 
+  it('should offer to ignore a log although a warning about other data follows it, and show it last', () => {
+    const [, clicks, cause] = sampleGroup();
+    const warning = { ...clicks, severity: 'warning', ignore: undefined };
+    const findings = [{ ...cause, ignore: 'payment' }, warning, { ...cause, origin: 'refund' }];
+    assert.match(
+      terminal(racesRecord(false, { findings })),
+      /\[refund\].*\[payment\].*ignore: \['payment'\]/s,
+    );
+  });
+
   it('should offer to ignore a cause only if no request reads any of its data', () => {
     const [error, clicks, cause] = sampleGroup();
     const unread = { ...cause, ignore: 'payment' };

@@ -140,6 +140,24 @@ describe('the cause of a race', () => {
     });
   });
 
+  it('should blame the request that has read without a lock, whichever was held', () => {
+    const [plain, locking] = ['SELECT * FROM account', 'SELECT * FROM account FOR UPDATE'];
+    for (const queries of [
+      [plain, locking],
+      [locking, plain],
+    ]) {
+      const send = (by, seen) => [
+        [by, queries[by], `SELECT 1: ${seen}`],
+        [by, 'UPDATE account SET balance = 1'],
+      ];
+      const order = (first) => () =>
+        run('a:ok b:ok', [balance(80)], [...send(first, 100), ...send(1 - first, 90)]);
+      const alone = (request) => () => run(`${request}:ok`, [balance(90)]);
+      const trial = run('a:ok b:ok', [balance(90)], [...send(0, 100), ...send(1, 100)]);
+      assert.equal(judgeFirst(trial, [order(0), order(1)], alone('a'), alone('b')).decidedBy.text, plain);
+    }
+  });
+
   it('should name the read whose reply a serial order changes, in the request that was held', () => {
     const check = 'SELECT * FROM booking';
     const [{ decidedBy }] = judgeChecked(check, ['INSERT INTO booking VALUES (1)'], (length) =>
