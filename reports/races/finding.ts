@@ -64,7 +64,7 @@ function followerList({ followers, outcomes }: ShownFinding): Markup {
   // A follower may come from another trial than the one whose statements are shown.
   const otherExceptions = (race: NamedRace): Child =>
     race.outcomes.map(({ exception }) =>
-      outcomes.some((one) => one.exception === exception) ? '' : exceptionLine(exception),
+      outcomes.some((outcome) => outcome.exception === exception) ? '' : exceptionLine(exception),
     );
   const items = followers.map(
     (race) => markup`<li><p>${findingBadge(race)} <code>${race.name}</code></p>
@@ -102,8 +102,8 @@ function rowsTable(
   { service, table, found, expected, columns }: RowDifference,
   sides: readonly string[],
 ): Markup {
-  const all = [...found, ...expected].flatMap((row) => Object.keys(row));
-  const names = [...new Set([...all.slice(0, 1), ...columns, ...all])];
+  const keys = [...found, ...expected].flatMap((row) => Object.keys(row));
+  const names = [...new Set([...keys.slice(0, 1), ...columns, ...keys])];
   const cell = (row: JsonObject, name: string): Markup => {
     const text = Object.hasOwn(row, name) ? JSON.stringify(row[name]) : '';
     return columns.includes(name)

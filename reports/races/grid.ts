@@ -10,8 +10,8 @@ const REQUESTS_MAX = 80;
 const SIGNS = { failed: '✗', unknown: '?', warned: '!', passed: '✓', independent: '○' };
 const STATES = Object.keys(SIGNS);
 const LEGEND = `✗ failed, ! warned, ? unknown, ✓ passed, ○ independent (their statements do not conflict).
-  A pair without a sign was not tried. A number after a sign is that of a finding. "Alone" has the findings and doubts
-  about a single request.`;
+  A pair without a sign was not tried. A number after a sign is that of a finding. "Alone" has the results of a
+  single request.`;
 
 const toKey = (names: readonly string[]): string => JSON.stringify(names.toSorted());
 
@@ -37,8 +37,8 @@ export function pairsGrid(search: ShownSearch): Child {
 function chooseRequests({ requests, pairs, findings }: ShownSearch): { names: string[]; omitted: number } {
   const worstFirst = pairs.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
   const tried = new Set([
-    ...findings.flatMap((one) => one.pairs.flat()),
-    ...worstFirst.flatMap((one) => one.requests),
+    ...findings.flatMap((finding) => finding.pairs.flat()),
+    ...worstFirst.flatMap((pair) => pair.requests),
   ]);
   const shown = new Set([...tried].slice(0, REQUESTS_MAX));
   return {
@@ -60,13 +60,13 @@ function pairCell(
   const link = (state: PairResult['state'], id: string, number?: number): Markup =>
     markup`<a class="${state}" href="#${id}" title="${title(state)}">${SIGNS[state]}${number}</a>`;
   const links = findings
-    .filter(({ pairs }) => pairs.some((one) => toKey(one) === key))
+    .filter(({ pairs }) => pairs.some((requests) => toKey(requests) === key))
     .map(({ fails, number }) => link(fails ? 'failed' : 'warned', `finding-${number}`, number));
-  const own = doubts.findIndex(({ requests }) => toKey(requests) === key);
-  // Without a doubt of its own, a pair is unknown because of one of its requests, or of the whole search.
+  const ofPair = doubts.findIndex(({ requests }) => toKey(requests) === key);
+  // Without a reason of its own, a pair is unknown because of one of its requests, or of the whole search.
   const wider = doubts.findIndex(({ requests }) => requests.every((name) => pair.includes(name)));
-  const doubt = own === -1 && results.some(({ state }) => state === 'unknown') ? wider : own;
-  if (doubt !== -1) links.push(link('unknown', `doubt-${doubt + 1}`));
+  const reason = ofPair === -1 && results.some(({ state }) => state === 'unknown') ? wider : ofPair;
+  if (reason !== -1) links.push(link('unknown', `doubt-${reason + 1}`));
   const worst = results
     .map(({ state }) => state)
     .sort((a, b) => STATES.indexOf(a) - STATES.indexOf(b))

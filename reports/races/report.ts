@@ -41,7 +41,7 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
     ({ table, rule, reason }) => markup`<li><code>${table}</code>: ${rule}. ${reason}</li>`,
   );
   const codeItem = (name: string): Markup => markup`<li><code>${name}</code></li>`;
-  const all: [id: string, title: string, content: Child][] = [
+  const candidates: [id: string, title: string, content: Child][] = [
     ['findings', 'Findings', findings.length === 0 ? undefined : findings.map(findingCard)],
     ['problems', 'Problems of the run', problems.length === 0 ? undefined : problems],
     ['pairs', 'Pairs', pairsGrid(search)],
@@ -51,7 +51,7 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
     ['excused', 'Excused', list(excuses, EXCUSED)],
     ['notes', 'Notes', list(notes.map((note) => markup`<li>${withCode(note)}</li>`))],
   ];
-  const sections = all.filter(([, , content]) => content !== undefined);
+  const sections = candidates.filter(([, , content]) => content !== undefined);
   const links = sections.map(([id, title]) => markup`<li><a href="#${id}">${title}</a></li>`);
   return framedPage({
     title: `${verdictWords(results.valid).word}: ${plan.targetName}, races`,

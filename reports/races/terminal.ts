@@ -113,8 +113,10 @@ function listPart(label: string, items: readonly Item[], size: Part['size']): Pa
 /** The data that was not compared. */
 function omittedPart(label: string, head: string, names: readonly string[], room: number): Part {
   const lines = (most: number): string[] => {
-    const all = names.length === 0 ? [] : wrap(`${head}: ${names.join(', ')}`, room, Infinity);
-    return all.length <= most ? all : wrap(`${head}, listed in the report: ${names.join(', ')}`, room, most);
+    const whole = names.length === 0 ? [] : wrap(`${head}: ${names.join(', ')}`, room, Infinity);
+    return whole.length <= most
+      ? whole
+      : wrap(`${head}, listed in the report: ${names.join(', ')}`, room, most);
   };
   return { label, lines, size: [4, 1] };
 }

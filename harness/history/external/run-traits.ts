@@ -40,7 +40,7 @@ export interface RunTraits {
   readonly isExhaustive: boolean;
   /** Present if the run is a search that reports its own findings. Each of them is a failure by itself. */
   readonly search?: {
-    /** The start of the run's summary, the doubt without a report, and what a repro contains. */
+    /** The start of the run's summary, the unknown reason without a report, and what a repro contains. */
     readonly words: Readonly<Record<'passed' | 'failed' | 'noReport' | 'repro', string>>;
     readonly describeSettings: (plan: RunKindSettings) => { facts: string[]; budgetMs: number };
     /** Undefined unless the search has failed. */

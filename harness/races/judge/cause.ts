@@ -102,7 +102,7 @@ export function suggestRemedy({ kind, row, checked }: Cause, { trial }: Evidence
     );
   if (row.kind !== 'key') return REMEDIES[kind](`\`${row.table}\``);
   if (kind === 'inconsistent data' && expires(row))
-    return `If \`${row.table}\` is a cache, it is stale. Put a version of the data into its key, or fill it under a lock.`;
+    return `If \`${row.table}\` is a cache, it is stale. Put a version into its key, or fill it under a lock.`;
   return (
     `Check and change \`${row.table}\` in one step: with one command whose reply decides (INCR, SET NX, GETDEL), ` +
     'with one script, or under a lock.'
