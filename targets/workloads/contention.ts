@@ -3,6 +3,7 @@
  * time that a holder thinks, and repeated attempts.
  */
 import {
+  concurrentKeys,
   delay,
   limit,
   processLimit,
@@ -21,7 +22,6 @@ import {
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
 import type { WorkloadOptions } from '../../harness/run/target.ts';
-import { onNumberedKeys } from './keys.ts';
 
 /** Limits the size of a resource's value, which grows with each update and is read whole. */
 const OPERATIONS_PER_LOCK = 150;
@@ -62,8 +62,10 @@ export function byContenders(
   contenders = CONTENDERS,
 ): Generator {
   const life = Math.round(OPERATIONS_PER_LOCK * Math.max(1, options.keyLife ?? 1));
-  return onNumberedKeys(contendersOf(options, contenders), () =>
-    processLimit(PROCESSES_PER_LOCK, limit(life, operations)),
+  return concurrentKeys(
+    contendersOf(options, contenders),
+    (index) => index,
+    () => processLimit(PROCESSES_PER_LOCK, limit(life, operations)),
   );
 }
 

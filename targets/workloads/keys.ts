@@ -112,11 +112,6 @@ function lifeOf(usual: number, { keyLife = 1 }: WorkloadOptions): number {
   return Math.max(Math.min(usual, OPERATIONS_MIN), Math.round(usual * keyLife));
 }
 
-/** Each group of this many clients works on one key at a time. The keys are the numbers from 0. */
-export function onNumberedKeys(clients: number, operationsOn: (key: Json) => Generator): Generator {
-  return concurrentKeys(clients, (index) => index, operationsOn);
-}
-
 /** The number in a key, which is either a number or a pair of kind and number. */
 export function numberOf(key: Json): number {
   return Array.isArray(key) ? Number((key as readonly Json[]).at(-1)) : Number(key);

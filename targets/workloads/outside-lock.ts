@@ -21,7 +21,6 @@ import { type TypedWorkload, defineWorkload, is } from '../../harness/run/define
 import type { Workload } from '../../harness/run/target.ts';
 import { type Holders, type LockProtocol, holdersOf } from '../lib/guarded-resource/outside-holders.ts';
 import { RELEASED_WITHIN_MS, CONTENDERS, attempts } from './contention.ts';
-import { onNumberedKeys } from './keys.ts';
 
 /** A holder's time between its read and its write, in lease lengths. A pause is long, as systems expire leases late. */
 const THINK = { usual: 0.02, paused: 2.5 };
@@ -54,7 +53,12 @@ const steps: Omit<Workload, 'name' | 'operations' | 'checkers'> = {
   summary:
     'acquire a lock, update the resource that it guards, and release the lock; ' +
     'some lock holders pause, and some crash',
-  generator: () => onNumberedKeys(CONTENDERS, () => eachThread(cycle(holding))),
+  generator: () =>
+    concurrentKeys(
+      CONTENDERS,
+      (index) => index,
+      () => eachThread(cycle(holding)),
+    ),
   // The last holders die, and each lock must become free all the same.
   finalGenerator: ({ keys }) =>
     phases(

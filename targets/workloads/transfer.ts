@@ -23,7 +23,6 @@ import {
 import { canonical, type Json } from '../../harness/base/json.ts';
 import type { Workload } from '../../harness/run/target.ts';
 import { contendersOf } from './contention.ts';
-import { onNumberedKeys } from './keys.ts';
 import { AUDIT, audit } from './trip.ts';
 
 const COMPANIES = ['flights', 'hotels', 'cars'];
@@ -79,11 +78,14 @@ export const transfer: Workload = {
     audit: AUDIT,
   },
   generator: (options) =>
-    onNumberedKeys(contendersOf(options, CONTENDERS), (key) =>
-      limit(
-        OPERATIONS_PER_KEY,
-        weightedMix([1 - READ_SHARE, transfers(key)], [READ_SHARE, reads(key, 'read')]),
-      ),
+    concurrentKeys(
+      contendersOf(options, CONTENDERS),
+      (index) => index,
+      (key) =>
+        limit(
+          OPERATIONS_PER_KEY,
+          weightedMix([1 - READ_SHARE, transfers(key)], [READ_SHARE, reads(key, 'read')]),
+        ),
     ),
   progressGenerator: () =>
     onKey('progress', sequence(attempts(transfers('progress')), attempts(reads('progress', 'read')))),

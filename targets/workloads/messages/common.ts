@@ -15,7 +15,6 @@ import {
   untilOk,
 } from '../../../harness/generator/index.ts';
 import type { Workload, WorkloadOptions } from '../../../harness/run/target.ts';
-import { onNumberedKeys } from '../keys.ts';
 
 /** The words that an option allows, its range, `ms` for a duration, or `any` if the caller checks it. */
 type Allowed =
@@ -75,7 +74,11 @@ export const settleMsOf = ({ settleMs = 1000 }: SettleOptions): number => settle
  */
 export function onTwoKeys({ concurrency }: WorkloadOptions, operations: Generator): Generator {
   const onOneKey = limit(OPERATIONS_PER_KEY, operations);
-  return onNumberedKeys(Math.ceil(concurrency / 2), () => onOneKey);
+  return concurrentKeys(
+    Math.ceil(concurrency / 2),
+    (index) => index,
+    () => onOneKey,
+  );
 }
 
 /**

@@ -7,6 +7,7 @@ import { idempotence } from '../../../checkers/messages/idempotence.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import {
   type Generator,
+  concurrentKeys,
   defer,
   op,
   phases,
@@ -19,7 +20,7 @@ import {
 import { pairCalls } from '../../../harness/history/operation.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
 import type { Need } from '../../../harness/run/target.ts';
-import { onNumberedKeys, updateAndRead } from '../keys.ts';
+import { updateAndRead } from '../keys.ts';
 import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 
 /** The options of `idempotent.with()`. */
@@ -89,7 +90,12 @@ function workloadOf(options: IdempotentOptions): Requests {
     name: 'idempotent',
     summary: 'repeat requests with the same idempotency key; each request must take effect only once',
     operations: OPERATIONS,
-    generator: () => onNumberedKeys(rounds[0].length, () => onAccount),
+    generator: () =>
+      concurrentKeys(
+        rounds[0].length,
+        (index) => index,
+        () => onAccount,
+      ),
     progressGenerator: () => updateAndRead(repeat(op('request', 1))),
     // There are too many accounts to read each of them several times.
     ...finalReads('read', 1, options),
