@@ -11,6 +11,7 @@ const LISTS_OF_LIKE_THINGS = [
   'docs/guides',
   'targets/workloads',
   'test/fixtures/as-saved/ordinary',
+  'test/fixtures/captured-races',
   'test/tools/track-record/targets',
 ];
 

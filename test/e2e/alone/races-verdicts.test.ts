@@ -8,7 +8,8 @@ import {
   listPairs,
   searchRaces,
 } from '../../fixtures/external/races/search.ts';
-import { requirePrograms } from '../../support/programs.ts';
+import { testCases } from '../../support/e2e/cases.ts';
+import { requirePrograms, requireRedis } from '../../support/programs.ts';
 
 const TARGET = join(dirname(TEN_RACES), 'verdicts.ts');
 /** What each pair, or each request with broken connections, must give. */
@@ -85,5 +86,24 @@ describe('the verdicts of a search for races', () => {
     const passing = await searchRaces(TARGET, ['--param=ignores=access_log', '--only=edit,edit', '--strict']);
     assert.equal(passing.code, 0, passing.output);
     assert.match(passing.output, /Ignored .*: access_log/);
+  });
+});
+
+describe('splitbrain races, with a hash field that expires @full', () => {
+  before(function () {
+    requireRedis(this, '7.4');
+  });
+
+  testCases('verdicts', {
+    'should pass if the field is taken atomically': {
+      command: 'races ./redis-field-expiry.ts',
+      exit: 0,
+      says: /no race found.* 1 pair of 1 request/,
+    },
+    'should find that the field is used twice': {
+      command: 'races ./redis-field-expiry.ts --param bug=true',
+      exit: 1,
+      says: /redeem and redeem at once/,
+    },
   });
 });

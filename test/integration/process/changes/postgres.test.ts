@@ -1,6 +1,6 @@
 /** The log of changes of PostgreSQL. All cases share a real server, and each begins with an empty schema. */
 import assert from 'node:assert/strict';
-import { usePostgresLog } from '../../../support/postgres-log.ts';
+import { usePostgresLog } from './postgres-log.ts';
 import { until } from '../../../support/until.ts';
 
 describe('the log of changes of PostgreSQL', () => {

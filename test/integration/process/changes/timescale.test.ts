@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { attempt } from '../../../../harness/base/attempt.ts';
 import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { usePostgresLog } from '../../../support/postgres-log.ts';
+import { usePostgresLog } from './postgres-log.ts';
 import { skip } from '../../../support/skip.ts';
 
 /** The dropped column gives the chunks other column numbers than the hypertable has. */

@@ -4,13 +4,13 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import pg from 'pg';
-import { choosePort } from '../../harness/cluster/ports.ts';
-import { postgres } from '../../harness/external/databases/postgres/service.ts';
-import { openPostgresLog } from '../../harness/external/databases/postgres/log/server.ts';
-import { findLocalUser } from '../../harness/platform/process/user.ts';
-import { temporaryDirectory } from './e2e/cli.ts';
-import { requirePrograms } from './programs.ts';
-import { until } from './until.ts';
+import { choosePort } from '../../../../harness/cluster/ports.ts';
+import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
+import { openPostgresLog } from '../../../../harness/external/databases/postgres/log/server.ts';
+import { findLocalUser } from '../../../../harness/platform/process/user.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { requirePrograms } from '../../../support/programs.ts';
+import { until } from '../../../support/until.ts';
 
 /** Call it in a `describe`. `app` runs statements as the application, and returns the last one's values. */
 export function usePostgresLog(settings = {}) {
