@@ -10,6 +10,7 @@ import { listEarlier } from '../planning/breakpoints.ts';
 import type { HoldPlanner } from '../planning/holds.ts';
 import type { Pair } from '../planning/starting-state.ts';
 import { planBetween } from './job-orders.ts';
+import { hasOnlyQueued } from './queueing.ts';
 import { repeat, runToBreakpoint } from './repeat.ts';
 import { type StateContext, submit } from './submit.ts';
 
@@ -102,7 +103,9 @@ async function attempt(precautions: Precautions, context: PairContext): Promise<
   for (const [at, trial] of orders.entries())
     findings.add({ schedule: serial[at], precautions, trial, orders, alone });
   for (const run of held) await submit({ ...run, precautions, orders, alone }, context);
-  tally.finish(pair, held.filter(({ trial }) => trial.hold === 'reached').length);
+  const reached = held.filter(({ trial }) => trial.hold === 'reached');
+  const isQueued = reached.every(({ schedule, trial }) => hasOnlyQueued(schedule, trial, session.profile));
+  tally.finish(pair, reached.length, isQueued);
   noteGaps(held, planHolds(repetitions, planner), context);
   return [...orders, ...between.runs];
 }

@@ -10,6 +10,8 @@ interface Entry {
   planned: number;
   finished: number;
   schedules: number;
+  /** Those in which the second request has only queued behind the first. */
+  queued: number;
 }
 
 export function concerns({ requests }: UnknownReason, pair: Pair): boolean {
@@ -53,15 +55,18 @@ export class Tally {
     for (const name of singles) this.#singles.add(name);
     this.#singlesLeft += singles.length;
     for (const requests of pairs) {
-      const create = (): Entry => ({ requests, planned: 0, finished: 0, schedules: 0 });
+      const create = (): Entry => ({ requests, planned: 0, finished: 0, schedules: 0, queued: 0 });
       getOrInsert(this.#pairs, namePair(requests), create).planned++;
     }
   }
 
-  finish(pair: Pair, schedules: number): void {
+  /** @param isQueued see `PairResult.isQueued` */
+  finish(pair: Pair, schedules: number, isQueued = false): void {
     const entry = this.#pairs.get(namePair(pair));
-    if (entry !== undefined)
-      Object.assign(entry, { finished: entry.finished + 1, schedules: entry.schedules + schedules });
+    if (entry === undefined) return;
+    entry.finished++;
+    entry.schedules += schedules;
+    if (isQueued) entry.queued += schedules;
   }
 
   finishSingles(requests = 1): void {
@@ -147,6 +152,7 @@ export class Tally {
       requests: entry.requests,
       state: findState(entry),
       schedules: entry.schedules,
+      ...(entry.queued === Math.max(1, entry.schedules) ? { isQueued: true } : {}),
     }));
     return {
       requests: this.#listRequests(),

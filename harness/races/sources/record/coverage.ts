@@ -158,7 +158,7 @@ export class Coverage {
         entry.misses++;
         entry.open = { unknownReasons: unknownReasons.filter((reason) => concerns(reason, pair)), segment };
       } else {
-        tally.finish(pair, result.schedules);
+        tally.finish(pair, result.schedules, result.isQueued);
         this.#raced.add(state.writer.name);
         Object.assign(entry, { score, open: undefined });
       }
