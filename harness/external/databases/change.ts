@@ -54,7 +54,7 @@ export interface ServiceLog {
   read(since: number): Promise<Change[]>;
   /** Takes data and sequences back to the position. That and earlier positions stay valid, and later ones do not. */
   undo(to: number): Promise<void>;
-  /** Returns a function that brings back the present data after an undo to the position. Call it once. */
+  /** Returns a function that brings back the present data and positions after an undo to the position. Call it once. */
   prepareRedo(since: number): Promise<() => Promise<void>>;
   /** What keeps an undo from reaching the position, as of the last `mark`: `ran DROP TABLE public.guest`. */
   findBarrier?(position: number): string | undefined;
@@ -86,11 +86,22 @@ interface TablePlace extends Readonly<Record<'schema' | 'name' | 'table', string
   readonly database?: string;
 }
 
+export interface StoredRow {
+  readonly values: JsonObject;
+  /** Deletes it as the application would, so the log has that change. Returns false if the database refuses. */
+  remove(): Promise<boolean>;
+}
+
+/** Of `SqlLog.listRows`. */
+export const LISTED_ROWS_MAX = 100;
+
 /** The log of a database with tables and transactions. A *backend* is the server's id for one connection. */
 export interface SqlLog extends ServiceLog {
   readonly schema: Schema;
   /** Leaves the databases that the statement names, so that it can drop or copy them. The next `mark` returns. */
   release?(statement: string): Promise<void>;
+  /** The rows that were written last, the latest first. Of several tables with this name, it takes the newest. */
+  listRows(table: string, database: string | undefined): Promise<StoredRow[]>;
   /** Whether one of these backends waits for a lock. */
   isBlocked(backends: readonly number[]): Promise<boolean>;
   /** Makes the backend wait after its next write, before it can commit, until the returned function is called. */

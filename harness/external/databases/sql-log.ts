@@ -38,6 +38,13 @@ export async function startLog<Log extends ServiceLog>(log: Log): Promise<Log> {
   return log;
 }
 
+export function hasSucceeded(work: Promise<unknown>): Promise<boolean> {
+  return work.then(
+    () => true,
+    () => false,
+  );
+}
+
 /** @param waitedMs present if the error is the end of a wait for a lock */
 export function explainFailure(lead: string, error: unknown, waitedMs?: number): Error {
   if (error instanceof UsageError) return error;

@@ -105,10 +105,14 @@ export interface TestName {
   readonly file: string;
   /** With the titles of its suites. Empty for requests outside a test. */
   readonly title: string;
+  /** What splitbrain has done to the test's data before the race, such as "after 3 more of its requests". */
+  readonly setup?: string;
 }
 
 /** `orders.test.js > payments > pays once`. */
-export const formatTest = ({ file, title }: TestName): string => [file, title].filter(Boolean).join(' > ');
+export function formatTest({ file, title, setup }: TestName): string {
+  return [[file, title].filter(Boolean).join(' > '), setup].filter(Boolean).join(', ');
+}
 
 /** An anomaly that has occurred again after a fresh start. Its name is `races: <kind> [<origin>]`. */
 export interface RaceFinding extends Anomaly {
@@ -174,6 +178,8 @@ export interface RaceReport {
   readonly ignored?: readonly string[];
   /** The tables, patterns of keys and calls that the requests have changed when they ran serially. */
   readonly reached?: readonly string[];
+  /** Inside tests: the routes that write the same table, and were never raced with each other. */
+  readonly unpaired?: readonly { readonly requests: readonly [string, string]; readonly table: string }[];
   /** What limits a pass without changing it. */
   readonly notes: readonly string[];
 }

@@ -24,7 +24,7 @@ export function selectTrials(state: StartingState, settings: RaceSettings): Sele
   };
 }
 
-function isSelected(requests: readonly string[], { only, part }: RaceSettings): boolean {
+export function isSelected(requests: readonly string[], { only, part }: RaceSettings): boolean {
   if (only?.some((given) => isNamed(requests, given)) === false) return false;
   // By a hash of the names, because the recordings of two shards need not agree in anything else.
   return part === undefined || (fnv1a(namePair(requests)) >>> 8) % part.count === part.index - 1;

@@ -24,6 +24,7 @@ export class Tally {
   readonly writers = new Set<string>();
   /** The tables that they change when they run serially. */
   readonly reached = new Set<string>();
+  unpaired: RaceReport['unpaired'];
   readonly #pairs = new Map<string, Entry>();
   readonly #unknownReasons = new Map<string, UnknownReason>();
   readonly #notes = new Set<string>();
@@ -97,6 +98,17 @@ export class Tally {
     for (const note of other.#notes) this.note(note);
   }
 
+  /** Takes over the pairs of another tally that have a verdict, with its facts. Returns whether there are any. */
+  addFinished(other: Tally): boolean {
+    const finished = other.toReport().pairs.filter(({ state }) => state !== 'unknown');
+    for (const { requests, schedules, isQueued } of finished) {
+      this.plan([requests], []);
+      this.finish(requests, schedules, isQueued);
+    }
+    if (finished.length > 0) this.addFacts(other);
+    return finished.length > 0;
+  }
+
   /** @param sentence without its full stop */
   markUnknown(requests: readonly string[], sentence: string): void {
     this.#unknownReasons.set(sentence, { requests, sentence: `${sentence.replace(/\.$/, '')}.` });
@@ -161,6 +173,7 @@ export class Tally {
       findings,
       doubts: reasons,
       reached: [...this.reached].sort(),
+      ...(this.unpaired && { unpaired: this.unpaired }),
       notes: [...this.#describeUnawaited(), ...this.#notes],
     };
   }

@@ -104,7 +104,16 @@ class RedisLog implements ServiceLog {
         ...entry,
         key: this.#copy.get(id),
       }));
-      return () => this.#update('redo changes', () => this.#write(present, time));
+      const base = this.#positions[since].entries;
+      const [positions, entries] = [this.#positions.slice(since + 1), this.#entries.slice(base)];
+      return () =>
+        this.#update('redo changes', async () => {
+          await this.#write(present, time);
+          this.#positions.length = since + 1;
+          this.#entries.length = base;
+          for (const position of positions) this.#positions.push(position);
+          for (const entry of entries) this.#entries.push(entry);
+        });
     });
   }
 

@@ -82,8 +82,11 @@ export interface HarnessCalls {
 
 export interface ProcessCalls {
   serve(id: number): Promise<Served>;
-  /** `obstacle`: what the copy was not allowed to do. */
-  copy(id: number): Promise<{ readonly response: HttpResponse; readonly obstacle?: string | undefined }>;
+  /** Sends the request again, or `other` in its place. `obstacle`: what the copy was not allowed to do. */
+  copy(
+    id: number,
+    other?: Head & Pick<Served, 'body'>,
+  ): Promise<{ readonly response: HttpResponse; readonly obstacle?: string | undefined }>;
   beginRace(): Promise<void>;
   /** No earlier request will be copied any more. */
   endSegment(): void;

@@ -8,14 +8,16 @@ import { oneAtATime } from '../../../base/settle.ts';
 import { sleep } from '../../../base/time.ts';
 import { ProcessTracer } from '../../../external/origins/tracer.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
+import type { TestName } from '../../../history/external/races.ts';
+import type { StartingState } from '../../planning/starting-state.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { type Coverage, withRedo } from '../record/coverage.ts';
 import { BODY_MIB_MAX, type Exchange } from '../record/exchange.ts';
 import { Recorder, type Segment } from '../record/recorder.ts';
-import type { RecordedState } from '../record/states.ts';
-import { type RecordedRequest, isUnfinishedWrite } from '../record/requests.ts';
+import { isUnfinishedWrite } from '../record/requests.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { TestCommand, type TestProcess } from './command.ts';
+import { type Sample, takeSample } from './derived/sample.ts';
 import type { Head } from './protocol.ts';
 import { TestStatements } from './statements.ts';
 
@@ -31,6 +33,21 @@ const REASONS = {
   outsideTest: 'no test ended after it, and another run of the tests did not send it again',
 };
 
+export interface Race {
+  readonly state: Pick<StartingState, 'start'>;
+  work(): Promise<void>;
+}
+
+/** A test, or the part of it before a pause. */
+export interface EndedTest {
+  readonly test: TestName;
+  readonly segment: Segment;
+  /** Its requests. Empty if no undo can reach them. */
+  readonly samples: readonly Sample[];
+  /** How long the run has taken so far, without its races. */
+  readonly testsMs: number;
+}
+
 /** What a run does with the requests. */
 export interface Task {
   /** Default: every file. */
@@ -38,14 +55,10 @@ export interface Task {
   /** The ends of the segments that are raced at once, before their test gets the response. */
   readonly pauses?: ReadonlySet<string>;
   readonly tracesOrigins?: boolean;
-  /** What to do for each state that is worth it, the latest state first. */
-  readonly plan: (
-    segment: Segment,
-    session: AppSession,
-  ) => { readonly state: RecordedState; work(): Promise<void> }[];
+  /** Rounds of races. Each round has its latest state first, and ends with the data as the test has left it. */
+  readonly plan: (ended: EndedTest, session: AppSession) => Iterable<readonly Race[]>;
   /** Ends the command early. */
   readonly isDone?: () => boolean;
-  readonly onRequest?: (request: RecordedRequest) => void;
 }
 
 interface RunOptions extends Task {
@@ -56,6 +69,7 @@ interface RunOptions extends Task {
   readonly outputFile: string;
   /** The titles of the tests in which segments have ended, by their `end`. All runs share them. */
   readonly titles: Map<string, string>;
+  readonly onRequest: (sample: Sample) => void;
 }
 
 /** What a run notes while the tests go on. */
@@ -87,6 +101,10 @@ export class TestRun {
   readonly #ends: string[] = [];
   readonly #progress: Progress = { hasEndedTest: false, hasRaced: false, failedTests: [] };
   readonly #statements: TestStatements;
+  /** The requests since the last race. */
+  readonly #samples: Sample[] = [];
+  /** When the run would have begun, had it made no races. */
+  #begunMs = performance.now();
   #error: Error | undefined;
   #waiting = 0;
   #serving: TestProcess | undefined;
@@ -104,6 +122,7 @@ export class TestRun {
       isCutByTests: true,
       settle: () => this.#statements.settle(),
       onLost: (segment, reason) => {
+        this.#samples.length = 0;
         this.#ends.push(segment.end);
         coverage?.noteLost(segment, reason);
       },
@@ -193,7 +212,9 @@ export class TestRun {
     const isUncommitted = isLogged ? this.#statements.hasOpenWrites && tables.length === 0 : mayWrite;
     if (outcome === 'ok' && isUncommitted) coverage?.noteUnraced(name, REASONS.transaction);
     if (isUnfinishedWrite(request)) coverage?.noteUnraced(name, REASONS.unfinished);
-    onRequest?.(request);
+    const sample = takeSample(request, recorder.file, this.#statements.ofRequest);
+    this.#samples.push(sample);
+    onRequest(sample);
     search.options.say(`running the tests: ${recorder.progress}; ${search.tally.progress}`, 'routine');
     if (pauses?.has(recorder.end) === true) await this.#race(titles.get(recorder.end) ?? '');
   }
@@ -214,8 +235,8 @@ export class TestRun {
       response: served?.response,
       lateMs: await this.#statements.awaitTimers(head, served?.lateMs ?? 0),
       findObstacle: () => obstacle,
-      async resend() {
-        const copy = await from('copy', id);
+      async resend(other) {
+        const copy = await from('copy', id, other && { ...other, body: other.body.toString('base64') });
         obstacle = copy.obstacle && `it ${copy.obstacle}, which copies may not do; mock that in the test`;
         if (obstacle !== undefined) throw new Error(obstacle);
         return copy.response;
@@ -253,12 +274,15 @@ export class TestRun {
       return { ...state, source: { id, test } };
     });
     const isSafe = (await this.#command.findForeign()) === undefined;
-    const races = isSafe ? plan({ ...segment, states }, this.#session) : [];
-    if (races.length > 0) {
+    const testsMs = performance.now() - this.#begunMs;
+    const ended = { test, segment: { ...segment, states }, samples: this.#samples.splice(0), testsMs };
+    for (const races of isSafe ? plan(ended, this.#session) : []) {
+      if (races.length === 0) continue;
       this.#progress.hasRaced = true;
       this.#tellSecrets();
       await this.#command.whileRacing(() => withRedo(this.#session, races, (race) => race.work()));
     }
+    this.#begunMs = performance.now() - testsMs;
     await this.#command.tellAll('endSegment');
     if (isDone?.() === true) this.#ended.abort();
   }

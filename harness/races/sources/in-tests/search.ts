@@ -11,19 +11,21 @@
 import { join, resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
 import { fromHere } from '../../../base/shell.ts';
-import { formatList } from '../../../base/words.ts';
+import { formatList, listFew } from '../../../base/words.ts';
 import { wakesSoon } from '../../execution/idle-watch.ts';
 import { PATIENT_MS } from '../../profile/profile.ts';
 import { noteLimits } from '../../search/limits.ts';
 import type { SearchContext } from '../../search/context.ts';
+import type { Tally } from '../../search/tally.ts';
 import { Coverage, type RecordedSelection } from '../record/coverage.ts';
-import type { RecordedRequest } from '../record/requests.ts';
 import { couldNotRun } from '../record/senders.ts';
 import { type RecordedState, nameAnother } from '../record/states.ts';
 import type { AppSession } from '../../execution/app-session.ts';
+import type { Sample } from './derived/sample.ts';
+import { DerivedSearch } from './derived/search.ts';
 import { sendFirstCopies } from './first-copies.ts';
 import { explainRun, listNotes } from './messages.ts';
-import { type RunResult, type Task, TestRun } from './run.ts';
+import { type EndedTest, type Race, type RunResult, type Task, TestRun } from './run.ts';
 
 /** Of the whole command, while it fails after copies were sent. */
 const RUNS_MAX = 4;
@@ -41,6 +43,7 @@ class TestsSearch {
   readonly #search: SearchContext;
   readonly #command: string;
   readonly #coverage: Coverage;
+  readonly #derived: DerivedSearch;
   readonly #titles = new Map<string, string>();
   /** For each request that looks as if it writes: whether it has. */
   readonly #hasWritten = new Map<string, boolean>();
@@ -52,6 +55,7 @@ class TestsSearch {
     this.#search = search;
     this.#command = command;
     this.#coverage = new Coverage(search);
+    this.#derived = new DerivedSearch(search, this.#coverage.noteKnown);
   }
 
   async run(session: AppSession): Promise<void> {
@@ -60,6 +64,8 @@ class TestsSearch {
     const racing = this.#raceTests(session).finally(() => this.#coverage.report());
     await search.confirmAfter(racing, () => this.#confirm());
     if (tally.isEmpty && tally.isUnknown) return;
+    this.#derived.report();
+    noteQueued(tally);
     await noteLimits(search, session);
     const raced = new Set(tally.planned.flat());
     const unwritten = [...this.#hasWritten].flatMap(([name, hasWritten]) => (hasWritten ? [] : name));
@@ -70,20 +76,16 @@ class TestsSearch {
 
   async #raceTests(session: AppSession): Promise<void> {
     const { tally, options } = this.#search;
-    const task: Task = {
-      plan: (segment, running) =>
-        this.#coverage
-          .plan(segment)
-          .map((selection) => ({ state: selection.state, work: () => this.#race(running, selection) })),
-      onRequest: (request) => this.#learn(request),
-    };
+    const task: Task = { plan: (...args) => this.#plan(...args) };
     let result = await this.#runTests('running the tests', task, session);
     if (couldNotRun(result.exit, result.recorder.requests))
       throw new UsageError(
         `the shell cannot find or run the tests' command; its message is in ${result.outputFile}`,
       );
     while (mayHaveFailedByCopies(result) && this.#runs < RUNS_MAX)
-      result = await this.#runTests('running the tests again, because copies may have made them fail', task);
+      result = await this.#runTests('running the tests again, because copies may have made them fail', {
+        plan: (...args) => [this.#planSent(...args)],
+      });
     const unknownReasons = explainRun(result, options.settings);
     for (const reason of unknownReasons) tally.markUnknown([], reason);
     if (result.foreign !== undefined) return;
@@ -93,18 +95,30 @@ class TestsSearch {
     if (segments.length === 0) return;
     for (const { end } of segments) this.#pauses.add(end);
     await this.#runTests('running some tests again, to race their requests before they end', {
-      ...task,
-      plan: (segment, running) => (this.#pauses.has(segment.end) ? task.plan(segment, running) : []),
+      plan: (ended, running) => (this.#pauses.has(ended.segment.end) ? this.#plan(ended, running) : []),
       files: pickFiles(segments),
       pauses: this.#pauses,
     });
   }
 
+  *#plan(ended: EndedTest, session: AppSession): Generator<Race[]> {
+    yield this.#planSent(ended, session);
+    yield* this.#derived.plan(ended, session);
+  }
+
+  /** The pairs of requests that the test has sent itself. */
+  #planSent({ segment }: EndedTest, session: AppSession): Race[] {
+    return this.#coverage
+      .plan(segment)
+      .map((selection) => ({ state: selection.state, work: () => this.#race(session, selection) }));
+  }
+
   /** A file may need the data that other files leave, so the second run has every file. */
   async #confirm(): Promise<void> {
     const { findings, profile } = this.#search;
-    const isPending = ({ source }: RecordedState): boolean =>
-      findings.listSources().some((sources) => sources.some(({ id }) => id === source?.id));
+    const derived = this.#derived;
+    const isPending = (sourceId: string | undefined): boolean =>
+      findings.listSources().some((sources) => sources.some(({ id }) => id === sourceId));
     const repeat = async (session: AppSession, state: RecordedState): Promise<void> => {
       profile.noise.forgetWords();
       await session.enter(state);
@@ -119,8 +133,11 @@ class TestsSearch {
         files,
         pauses: this.#pauses,
         tracesOrigins: true,
-        plan: ({ states }, session) =>
-          states.filter(isPending).map((state) => ({ state, work: () => repeat(session, state) })),
+        *plan(ended, session) {
+          const states = ended.segment.states.filter(({ source }) => isPending(source?.id));
+          yield states.map((state) => ({ state, work: () => repeat(session, state) }));
+          yield* derived.planConfirmation(ended, session, isPending);
+        },
         isDone,
       });
     }
@@ -135,14 +152,23 @@ class TestsSearch {
     const outputFile = fromHere(join(directory, logName));
     say(session === undefined ? line : `${line}; their output goes to ${outputFile}`);
     const coverage = task.pauses === undefined ? this.#coverage : undefined;
-    const options = { ...task, search, coverage, command: this.#command, outputFile, titles: this.#titles };
+    const shared = {
+      search,
+      command: this.#command,
+      titles: this.#titles,
+      onRequest: this.#learn.bind(this),
+    };
+    const options = { ...task, ...shared, coverage, outputFile };
+    this.#derived.memory.forgetFile();
     const run = (running: AppSession): Promise<RunResult> => new TestRun(running, options).run();
     if (session !== undefined) return run(session);
     return withFreshCluster((cluster) => search.withSession(cluster, run));
   }
 
   /** A request's timers tell whether it works after its response, so the survey need not wait and see. */
-  #learn({ name, lateMs = 0, mayWrite, hasWritten }: RecordedRequest): void {
+  #learn(sample: Sample): void {
+    const { name, lateMs = 0, mayWrite, hasWritten } = sample.recorded;
+    this.#derived.memory.add(sample);
     const { lags } = this.#search.profile.data;
     for (const request of [name, nameAnother(name)])
       if (lateMs > 0) lags.set(request, Math.max(lateMs + LAG_MS, lags.get(request) ?? 0));
@@ -169,6 +195,15 @@ class TestsSearch {
     search.findings.postpone();
     search.announce();
   }
+}
+
+function noteQueued(tally: Tally): void {
+  const queued = tally
+    .toReport()
+    .pairs.filter(({ isQueued, requests: [a, b] }) => isQueued === true && a === b);
+  if (queued.length === 0) return;
+  const names = listFew(queued.map(({ requests }) => requests[0]));
+  tally.note(`Equal copies only queued on a lock, so a race would need different requests: ${names}.`);
 }
 
 function mayHaveFailedByCopies({ exit, hasRaced, foreign }: RunResult): boolean {

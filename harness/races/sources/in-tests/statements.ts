@@ -3,6 +3,7 @@ import { sleep } from '../../../base/time.ts';
 import { toRoute } from '../../../external/databases/route.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { AppSession } from '../../execution/app-session.ts';
+import type { SentStatement } from '../../observation/statement.ts';
 import type { Head } from './protocol.ts';
 
 /** The silence after which the work of a request is over. A test waits meanwhile, and its timeout runs. */
@@ -12,6 +13,8 @@ export class TestStatements {
   /** Whether the last request has written, and a transaction is still open. */
   hasOpenWrites = false;
   missingTable: string | undefined;
+  /** Those of the last request. */
+  ofRequest: readonly SentStatement[] = [];
   readonly #session: AppSession;
   readonly #idleTimers = new Set<string>();
 
@@ -40,7 +43,8 @@ export class TestStatements {
   async settle(): Promise<Reading[]> {
     const { traffic } = this.#session;
     await traffic.settle(SETTLE.quietMs, SETTLE.limitMs);
-    const readings = traffic.statements.map(({ reading }) => reading);
+    this.ofRequest = traffic.statements;
+    const readings = this.ofRequest.map(({ reading }) => reading);
     this.hasOpenWrites = traffic.hasUncommitted && readings.some(({ kind }) => kind === 'write');
     return readings;
   }

@@ -9,7 +9,7 @@ import type { UnknownReason } from '../../../history/external/races.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { type Selection, assertKnown, selectTrials } from '../../planning/selection.ts';
 import type { AppSession } from '../../execution/app-session.ts';
-import type { Pair } from '../../planning/starting-state.ts';
+import type { Pair, StartingState } from '../../planning/starting-state.ts';
 import { type StateTask, searchState } from '../../search/state-search.ts';
 import { Tally, concerns } from '../../search/tally.ts';
 import type { Segment } from './recorder.ts';
@@ -74,6 +74,11 @@ export class Coverage {
         this.#findEntry(state, pair, segment.end).open ??= { unknownReasons, segment };
       for (const single of singles) this.#unfaulted.set(single, segment);
     }
+  };
+
+  /** For names that no recorded request has. */
+  readonly noteKnown = (names: readonly string[]): void => {
+    for (const name of names) this.#known.add(name);
   };
 
   readonly noteUnraced = (name: string, reason: string): void => {
@@ -182,7 +187,7 @@ export class Coverage {
 export const describeUnraced = (name: string, reason: string): string => `${name} was not raced: ${reason}`;
 
 /** Does the work for each state, and then brings the data back to where the tests have left it. */
-export async function withRedo<Item extends Pick<Selection, 'state'>>(
+export async function withRedo<Item extends { readonly state: Pick<StartingState, 'start'> }>(
   { log }: AppSession,
   latestFirst: readonly Item[],
   work: (item: Item) => Promise<void>,

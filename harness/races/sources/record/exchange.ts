@@ -16,8 +16,8 @@ export interface Exchange {
   readonly request: SentRequest;
   /** Absent if the turn ended first, or a body is too large. */
   readonly response?: HttpResponse | undefined;
-  /** Sends a copy. Without it, copies go to an instance. */
-  readonly resend?: () => Promise<HttpResponse>;
+  /** Sends a copy, or another request to the same application. Without it, copies go to an instance. */
+  readonly resend?: (other?: SentRequest) => Promise<HttpResponse>;
   /** What its last copy has tried, and was not allowed to do. */
   readonly findObstacle?: () => string | undefined;
   /** How long after the response its timers send statements, if that is known. */

@@ -48,7 +48,7 @@ export class Recorder {
   readonly secrets = new Set<string>();
   readonly #options: RecorderOptions;
   readonly #counts = new Map<string, number>();
-  #reader: RequestReader;
+  readonly #reader: RequestReader;
   #picker: StatePicker;
   #start: Position | undefined;
   #unsuccessful = 0;
@@ -67,7 +67,7 @@ export class Recorder {
   enterFile(file: string): void {
     this.file = file;
     this.#counts.clear();
-    this.#reader = new RequestReader(this.#options.noise, this.secrets, this.#options.isCutByTests);
+    this.#reader.forgetIds();
   }
 
   /**

@@ -26,7 +26,8 @@ import type { Exchange } from './exchange.ts';
 const IDS_MAX = 100_000;
 /** A shorter secret is hidden only under its name, because it would match too much. */
 const SECRET_MIN = 6;
-const ID_FIELD = /(?:^|[_-])(?:id|uuid|slug|key|code|sku|(?:user)?name|login|handle|email)$|[a-z](?:Id|ID)$/;
+export const ID_FIELD =
+  /(?:^|[_-])(?:id|uuid|slug|key|code|sku|(?:user)?name|login|handle|email)$|[a-z](?:Id|ID)$/;
 /** Without `name` and `key`, by which permissions and settings are looked up. Those are often named like routes. */
 const KEY_COLUMN = /(?:id|slug|code|sku|username|login|handle|email)$/;
 /** Such as `sendOTP`, `getURLById`, `sha256`, `3ds` and `v1beta2`. */
@@ -59,6 +60,8 @@ export interface RecordedRequest extends Omit<Exchange, 'response'> {
   readonly ids: ReadonlySet<string>;
   /** The credentials in its headers. */
   readonly user: string;
+  /** The tokens and cookies that its response has handed out. */
+  readonly grants: readonly Field[];
   /** The index of the latest request that has made an id or a token that this request sends, or -1. */
   readonly needs: number;
 }
@@ -109,7 +112,7 @@ export class RequestReader {
     const needs = [...sent].reduce((latest, value) => Math.max(latest, this.#ids.get(value) ?? -1), -1);
     for (const word of credentials) this.secrets.add(word);
     for (const field of fields) this.#learnSecret(field);
-    if (response !== undefined) this.#learnFromResponse(response);
+    const grants = response === undefined ? [] : this.#learnFromResponse(response);
     const written = writes.flatMap((change) => this.#learnFromRow(change, index, sent));
     this.#learnFromLookups(readings, decoded);
     const sentIds = values.filter((value) => this.#ids.has(value));
@@ -131,8 +134,13 @@ export class RequestReader {
       sentIds,
       ids: new Set([...sentIds, ...written]),
       user: credentials.join(),
+      grants,
       needs,
     };
+  }
+
+  forgetIds(): void {
+    this.#ids.clear();
   }
 
   #isId(value: string): boolean {
@@ -148,16 +156,21 @@ export class RequestReader {
       if (this.#looksUpWords || toRoute(key) !== key) this.#learnId(key, -1);
   }
 
-  #learnFromResponse(response: HttpResponse): void {
+  /** Returns its secrets. A cookie goes by its own name. */
+  #learnFromResponse(response: HttpResponse): Field[] {
+    const grants: Field[] = [];
     for (const [name, value] of Object.entries(response.headers))
       for (const text of [value ?? []].flat()) {
         const header: Field = name === 'set-cookie' ? ['cookie', text.split(';', 1)[0]] : [name, text];
-        for (const word of listCredentials(header)) this.secrets.add(word);
+        const words = listCredentials(header);
+        for (const word of words) this.secrets.add(word);
+        if (words.length > 0) grants.push([name === 'set-cookie' ? text.split('=', 1)[0] : name, words[0]]);
       }
     for (const field of listResponseFields(response)) {
-      this.#learnSecret(field);
+      if (this.#learnSecret(field)) grants.push(field);
       if (ID_FIELD.test(field[0])) this.#learnId(field[1], -1);
     }
+    return grants;
   }
 
   /** Returns the ids in the row. */
@@ -190,7 +203,7 @@ function mayBeName(segment: string): boolean {
   return toRoute(segment) === segment || segment.split(/[-_.:$]/).every((part) => IDENTIFIER.test(part));
 }
 
-function classify(response: HttpResponse | undefined, isGraphql: boolean): RecordedRequest['outcome'] {
+export function classify(response: HttpResponse | undefined, isGraphql: boolean): RecordedRequest['outcome'] {
   if (response === undefined) return 'unfinished';
   if (isGraphql && findGraphqlError(response) !== undefined) return 'refused';
   return response.status < 400 ? 'ok' : response.status < 500 ? 'refused' : 'failed';

@@ -165,7 +165,7 @@ function toPair({ writer, other }: Occurrence): Pair {
   return [writer.name, nameBeside(writer, other)].sort() as [string, string];
 }
 
-function toRaceRequest({ request, resend }: RecordedRequest): RaceRequest {
+export function toRaceRequest({ request, resend }: Pick<RecordedRequest, 'request' | 'resend'>): RaceRequest {
   const isGraphql = findOperation(request) !== undefined;
   return async (instance) => {
     const response = await (resend?.() ?? instance.request(INSTANCE_PORT, request.path, request));

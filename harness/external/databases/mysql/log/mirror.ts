@@ -4,12 +4,13 @@
  */
 import { getOrInsert } from '../../../../base/collections.ts';
 import { UsageError } from '../../../../base/errors.ts';
+import type { JsonObject } from '../../../../base/json.ts';
 import { LIMITS } from '../../../../base/limits.ts';
 import { quoteName } from '../client.ts';
 import type { Table } from './catalog.ts';
 import type { Session } from './session.ts';
 import { QUEUE, type QueueEntry } from './triggers.ts';
-import { type Value, writeKey, writeMatch, writeRead, writeValue } from './values.ts';
+import { type Value, toJson, writeKey, writeMatch, writeRead, writeValue } from './values.ts';
 
 /** Of one statement, which must fit into a packet. */
 const BATCH = { items: 500, characters: 500_000 };
@@ -24,6 +25,19 @@ export type Patch = Map<string, Rows>;
 
 export const splitRows = (lines: string): string[] => (lines === '' ? [] : lines.split('\n'));
 
+export function parseRow({ columns }: Table, line: string): JsonObject {
+  const values = JSON.parse(line) as Value[];
+  return Object.fromEntries(columns.map((column, at) => [column.name, toJson(column, values[at])]));
+}
+
+export function writeDelete({ sqlName, lookup, columns }: Table, line: string): string {
+  const values = JSON.parse(line) as Value[];
+  const conditions = (lookup.length > 0 ? lookup : columns).map(
+    (column) => `${quoteName(column.name)} <=> ${writeValue(column, values[columns.indexOf(column)])}`,
+  );
+  return `DELETE FROM ${sqlName} WHERE ${conditions.join(' AND ')} LIMIT 1`;
+}
+
 export class Mirror {
   readonly #service: string;
   readonly #session: Session;
@@ -36,6 +50,14 @@ export class Mirror {
 
   get(tableId: string, key: string): string {
     return this.#copy.get(tableId)?.get(key) ?? '';
+  }
+
+  listLatest(tableId: string, count: number): string[] {
+    return [...(this.#copy.get(tableId)?.values() ?? [])]
+      .slice(-count)
+      .flatMap(splitRows)
+      .slice(-count)
+      .reverse();
   }
 
   /** Fetches what has been committed, from one snapshot. Returns the patch that takes it back. */

@@ -5,16 +5,30 @@
 import { getOrInsert } from '../../../../base/collections.ts';
 import { asPromise, oneAtATime } from '../../../../base/settle.ts';
 import type { DatabaseAddress } from '../../../../cluster/application.ts';
-import type { Change, IdRange, LogOptions, Schema, SqlLog } from '../../change.ts';
+import {
+  type Change,
+  type IdRange,
+  LISTED_ROWS_MAX,
+  type LogOptions,
+  type Schema,
+  type SqlLog,
+  type StoredRow,
+} from '../../change.ts';
 import { listChanges, sumEffect } from '../../rows.ts';
-import { Barrier, LOCK_TIMEOUT_MS, UNDO_ATTEMPTS, explainFailure, startLog } from '../../sql-log.ts';
-import { MYSQL_DATABASE } from '../client.ts';
+import {
+  Barrier,
+  LOCK_TIMEOUT_MS,
+  UNDO_ATTEMPTS,
+  explainFailure,
+  hasSucceeded,
+  startLog,
+} from '../../sql-log.ts';
+import { MYSQL_DATABASE, withMysql } from '../client.ts';
 import { type Table, describeSchema, readCatalog } from './catalog.ts';
 import { type Counters, readCounters, setCounters } from './counters.ts';
-import { Mirror, type Patch, splitRows } from './mirror.ts';
+import { Mirror, type Patch, parseRow, splitRows, writeDelete } from './mirror.ts';
 import { LOCK_TIMEOUT, Session, findErrno } from './session.ts';
 import { HOLD_LOCK, installTriggers } from './triggers.ts';
-import { type Value, toJson } from './values.ts';
 
 /** The application has got in the way: a duplicate key, a deadlock, or DDL on a database, a column or a table. */
 const OVERTAKEN = [1062, 1213, 1049, 1054, 1146, 1412];
@@ -26,6 +40,7 @@ export function openMysqlLog(service: DatabaseAddress, options: LogOptions = {})
 class ServerLog implements SqlLog {
   schema: Schema = { tables: {}, views: [], functions: [], triggered: [] };
   readonly #service: string;
+  readonly #address: string;
   readonly #lockTimeoutMs: number;
   readonly #nameTable: (table: Table) => string;
   readonly #session: Session;
@@ -45,6 +60,7 @@ class ServerLog implements SqlLog {
   constructor({ name, address }: DatabaseAddress, options: LogOptions) {
     const { lockTimeoutMs = LOCK_TIMEOUT_MS, hasShortNames = false } = options;
     this.#service = name;
+    this.#address = address;
     this.#lockTimeoutMs = lockTimeoutMs;
     this.#nameTable = (table) =>
       hasShortNames || table.db === MYSQL_DATABASE ? table.name : `${table.db}.${table.name}`;
@@ -113,6 +129,22 @@ class ServerLog implements SqlLog {
       for (const { sequence, last } of own)
         if (last >= (goals.get(sequence) ?? Infinity)) goals.set(sequence, BigInt(last) + 1n);
       return setCounters(this.#session, this.#counters, goals);
+    });
+  }
+
+  listRows(name: string, database: string | undefined): Promise<StoredRow[]> {
+    return this.#update('read rows', () => {
+      const namesakes = this.#tables.filter((table) => this.#nameTable(table) === name);
+      const table = namesakes.find(({ db }) => db === database) ?? namesakes.at(-1);
+      if (table === undefined) return [];
+      return this.#mirror.listLatest(table.id, LISTED_ROWS_MAX).map((text) => ({
+        values: parseRow(table, text),
+        // The log's own connection fires no triggers.
+        remove: () =>
+          hasSucceeded(
+            withMysql(this.#address, this.#lockTimeoutMs, (client) => client.query(writeDelete(table, text))),
+          ),
+      }));
     });
   }
 
@@ -196,17 +228,14 @@ class ServerLog implements SqlLog {
   }
 
   async #listChanges(table: Table, patch: Patch): Promise<Change[]> {
-    const { id, key, roles, columns } = table;
+    const { id, key, roles } = table;
     const entries = [...(patch.get(id) ?? [])].flatMap(([own, lines]) => [
       ...splitRows(lines).map((text) => ({ kind: 'removed', text })),
       ...splitRows(this.#mirror.get(id, own)).map((text) => ({ kind: 'added', text })),
     ]);
     if (entries.length === 0) return [];
     const common = { service: this.#service, table: this.#nameTable(table), key, roles };
-    return listChanges([{ ...common, ...(await sumEffect(entries)) }], ({ text }) => {
-      const values = JSON.parse(text) as Value[];
-      return Object.fromEntries(columns.map((column, at) => [column.name, toJson(column, values[at])]));
-    });
+    return listChanges([{ ...common, ...(await sumEffect(entries)) }], ({ text }) => parseRow(table, text));
   }
 
   async #restore(patch: Patch, counters: Counters): Promise<void> {

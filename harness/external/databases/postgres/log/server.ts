@@ -2,11 +2,21 @@
  * The log of a PostgreSQL server: one for each of its databases (database.ts), with common positions. A table
  * or database that appears later is logged from the next position on, and no read or undo may reach back beyond that.
  */
-import { asPromise, oneAtATime, settleAll } from '../../../../base/settle.ts';
+import type { JsonObject } from '../../../../base/json.ts';
+import { asPromise, oneAtATime, settleAll, within } from '../../../../base/settle.ts';
 import type { DatabaseAddress } from '../../../../cluster/application.ts';
-import type { Change, IdRange, LogOptions, Schema, SqlLog } from '../../change.ts';
+import {
+  type Change,
+  type IdRange,
+  LISTED_ROWS_MAX,
+  type LogOptions,
+  type Schema,
+  type SqlLog,
+  type StoredRow,
+} from '../../change.ts';
+import { parseExactly } from '../../exact-json.ts';
 import { toKeyPattern } from '../../route.ts';
-import { Barrier, LOCK_TIMEOUT_MS, explainFailure, startLog } from '../../sql-log.ts';
+import { Barrier, LOCK_TIMEOUT_MS, explainFailure, hasSucceeded, startLog } from '../../sql-log.ts';
 import { createClient, disconnect } from '../client.ts';
 import { isTable } from './catalog.ts';
 import { DatabaseLog, LOCK_TIMEOUT, findCode } from './database.ts';
@@ -99,6 +109,29 @@ class ServerLog implements SqlLog {
     await this.#update('skip ids', () =>
       this.#forEach((log, name) => log.skipIds((sequence) => findRanges(qualify(name, sequence)))),
     );
+  }
+
+  async listRows(table: string, database = MAIN_DATABASE): Promise<StoredRow[]> {
+    const log = this.#databases.get(database);
+    const namesakes = log?.relations.filter(({ name }) => this.#qualify(database, name) === table) ?? [];
+    const roots = namesakes.filter(
+      (relation) => isTable(relation) && relation.bareName === relation.rootName,
+    );
+    const { sqlName } = roots.sort((a, b) => b.oid - a.oid).at(0) ?? {};
+    if (log === undefined || sqlName === undefined) return [];
+    const rows = await log.query<{ json: string; tableoid: number; ctid: string }>(
+      `SELECT to_json(r.*)::text AS json, tableoid, ctid FROM ${sqlName} r ORDER BY ctid DESC LIMIT ${LISTED_ROWS_MAX}`,
+    );
+    return rows.map(({ json, tableoid, ctid }) => ({
+      values: parseExactly(json) as JsonObject,
+      remove: async () => {
+        // The log's own connection fires no triggers.
+        const client = await createClient(this.#service.address, database);
+        const text = `DELETE FROM ${sqlName} WHERE tableoid = $1 AND ctid = $2`;
+        const deleted = client.connect().then(() => client.query(text, [tableoid, ctid]));
+        return hasSucceeded(within(this.#lockTimeoutMs, deleted)).finally(() => disconnect(client));
+      },
+    }));
   }
 
   async isBlocked(backends: readonly number[]): Promise<boolean> {

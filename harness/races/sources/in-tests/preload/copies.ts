@@ -36,6 +36,7 @@ export class Copies {
   }
 
   async begin(): Promise<void> {
+    if (this.#stops.length > 0) return;
     // An error that a race causes must neither end the process, nor fail a test.
     const stopCatching = wrapMethod(process, 'emit', (_, [event, error], emit) => {
       if (event !== 'uncaughtException' && event !== 'unhandledRejection') return emit();
@@ -52,10 +53,11 @@ export class Copies {
     for (const stop of this.#stops.splice(0)) stop();
   }
 
-  async send(id: number): ReturnType<ProcessCalls['copy']> {
+  async send(...[id, other]: Parameters<ProcessCalls['copy']>): ReturnType<ProcessCalls['copy']> {
     const original = this.#originals.get(id);
     if (original === undefined) throw new Error('the request was not kept');
-    const { sent, handle, calls } = original;
+    const { handle, calls } = original;
+    const sent = other ? { ...other, body: Buffer.from(other.body, 'base64') } : original.sent;
     let end: (response: HttpResponse) => void;
     const ended = new Promise<HttpResponse>((resolve) => (end = resolve));
     const copy: Copy = {

@@ -50,7 +50,7 @@ async function call<Name extends keyof HarnessCalls>(
 const servers = new Servers(SETTINGS, copies, (id, head) => call('request', id, head));
 const calls: ProcessCalls = {
   serve: (id) => servers.serve(id),
-  copy: (id) => copies.send(id),
+  copy: (...args) => copies.send(...args),
   beginRace() {
     if (SETTINGS.tracer !== undefined) learnSourceMaps();
     return copies.begin();

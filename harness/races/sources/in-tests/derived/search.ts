@@ -1,0 +1,177 @@
+/**
+ * Races the derived pairs of each test, after the pairs that the test has sent itself. There are far more than a search
+ * has time for, so they get a share of the time that the tests take. They can add findings, but a pair that was left
+ * out does not keep the search from passing; the report lists it.
+ */
+import { plural } from '../../../../base/words.ts';
+import type { AppSession } from '../../../execution/app-session.ts';
+import { hasTable } from '../../../observation/state.ts';
+import { isSelected } from '../../../planning/selection.ts';
+import { namePair } from '../../../planning/starting-state.ts';
+import type { SearchContext } from '../../../search/context.ts';
+import { type StateTask, searchState } from '../../../search/state-search.ts';
+import { Tally } from '../../../search/tally.ts';
+import type { EndedTest, Race } from '../run.ts';
+import { Attempt, toNames } from './attempt.ts';
+import { Memory } from './memory.ts';
+import { type DerivedPair, PROMISE, listDerivedPairs, ratePair } from './pairs.ts';
+
+/** In how many tests a pair is tried, until its requests succeed together. */
+const TRIES = 3;
+/** The first attempts of each promise do not depend on the clock, so that a small suite has the same result each time. */
+const FREE_ATTEMPTS = 4;
+/** Of the tests' own time, with a budget of `USUAL_BUDGET_MS`. A larger budget raises both in proportion. */
+const SHARES = { likely: 1.5, other: 0.75 };
+const USUAL_BUDGET_MS = 600_000;
+const LISTED_MAX = 4;
+
+export class DerivedSearch {
+  readonly memory = new Memory();
+  readonly #search: SearchContext;
+  /** By `identifyPair`. A pair that has been raced has Infinity. */
+  readonly #tries = new Map<string, number>();
+  /** By promise. */
+  readonly #attempts = new Map<number, number>();
+  readonly #postponed = new Set<string>();
+  readonly #onPlanned: (names: readonly string[]) => void;
+  #spentMs = 0;
+
+  constructor(search: SearchContext, onPlanned: (names: readonly string[]) => void) {
+    this.#search = search;
+    this.#onPlanned = onPlanned;
+  }
+
+  /** Take the next race only when the race before it is done. */
+  *plan(ended: EndedTest, session: AppSession): Generator<Race[]> {
+    const { tally, options } = this.#search;
+    const planned = new Set(tally.planned.map(namePair));
+    for (const pair of this.#list(ended, session)) {
+      const key = identifyPair(pair);
+      // The tests' own requests of one route may differ in nothing that matters.
+      const isRaced = pair.name === pair.model && planned.has(namePair(toNames(pair)));
+      const isOpen = !isRaced && (this.#tries.get(key) ?? 0) < TRIES;
+      if (!isOpen) continue;
+      if (options.settings.only === undefined && !this.#hasTime(pair, ended)) this.#postponed.add(key);
+      else yield [{ state: pair.writer.recorded, work: () => this.#race(pair, ended, session) }];
+    }
+  }
+
+  /** The same for a fresh run, which repeats what the first run has found. */
+  *planConfirmation(
+    ended: EndedTest,
+    session: AppSession,
+    isPending: (id: string) => boolean,
+  ): Generator<Race[]> {
+    const confirm = async (pair: DerivedPair): Promise<void> => {
+      const { task } = await this.#attempt(pair, ended, session);
+      if (task !== undefined) await this.#search.findings.confirm(session, task.state);
+    };
+    for (const pair of this.#list(ended, session))
+      if (isPending(identifySource(pair, ended)))
+        yield [{ state: pair.writer.recorded, work: () => confirm(pair) }];
+  }
+
+  /** Says how far the search has got. */
+  report(): void {
+    const { tally, options, profile } = this.#search;
+    if (options.settings.only !== undefined) return;
+    const planned = new Set(tally.planned.map(namePair));
+    const routes = [...this.memory.routes].filter(([name]) => !profile.ignored.hasTable(name));
+    const unpaired = routes.flatMap(([name, samples], at) =>
+      routes.slice(at + 1).flatMap(([otherName, others]) => {
+        const requests = [name, otherName].sort() as [string, string];
+        if (planned.has(namePair(requests)) || !isSelected(requests, options.settings)) return [];
+        const tables = others.flatMap(({ recorded }) => recorded.tables);
+        const shared = samples
+          .flatMap(({ recorded }) => recorded.tables)
+          .find((table) => hasTable(tables, table));
+        return shared === undefined
+          ? []
+          : { requests, table: shared.table, promise: ratePair(samples[0], others[0]) };
+      }),
+    );
+    const listed = unpaired
+      .sort((a, b) => b.promise - a.promise)
+      .map(({ requests, table }) => `${requests.join(' and ')} (\`${table}\`)`);
+    if (listed.length > 0) {
+      const rest = listed.length - LISTED_MAX;
+      const more = rest > 0 ? `; and ${plural(rest, 'more pair')}` : '';
+      tally.note(
+        `Never paired, although they write the same table: ${listed.slice(0, LISTED_MAX).join('; ')}${more}.`,
+      );
+    }
+    tally.unpaired = unpaired.map(({ requests, table }) => ({ requests, table }));
+    const left = [...this.#postponed].filter((key) => !this.#tries.has(key)).length;
+    if (left > 0)
+      tally.note(
+        `To save time, ${plural(left, 'derived pair')} got no try. A larger --budget gives them more time.`,
+      );
+  }
+
+  #list({ samples }: EndedTest, session: AppSession): DerivedPair[] {
+    const { options, profile } = this.#search;
+    return listDerivedPairs(samples, this.memory, session.log).filter((pair) => {
+      this.#onPlanned(toNames(pair));
+      const isIgnored = [pair.writer.recorded.name, pair.model].some((name) =>
+        profile.ignored.hasTable(name),
+      );
+      return !isIgnored && isSelected(toNames(pair), options.settings);
+    });
+  }
+
+  #hasTime({ promise }: DerivedPair, { testsMs }: EndedTest): boolean {
+    const { deadlineMs, options } = this.#search;
+    const { budgetMs } = options.settings;
+    // The second half of the budget belongs to the pairs without which the search cannot pass.
+    if (deadlineMs - performance.now() < budgetMs / 2) return false;
+    if ((this.#attempts.get(promise) ?? 0) < FREE_ATTEMPTS) return true;
+    const share = promise >= PROMISE.LIKELY ? SHARES.likely : SHARES.other;
+    return this.#spentMs < testsMs * share * Math.max(1, budgetMs / USUAL_BUDGET_MS);
+  }
+
+  async #attempt(
+    pair: DerivedPair,
+    ended: EndedTest,
+    session: AppSession,
+  ): Promise<{ task: StateTask | undefined; hasBegun: boolean }> {
+    const { profile, options } = this.#search;
+    const { lags } = profile.data;
+    const lagMs = lags.get(pair.model);
+    if (lagMs !== undefined) lags.set(pair.name, lagMs);
+    profile.noise.forgetWords();
+    const source = { id: identifySource(pair, ended), test: ended.test };
+    const attempt = new Attempt(pair, source, session, this.memory);
+    const task = await attempt.run(options.settings.only !== undefined);
+    return { task, hasBegun: attempt.hasBegun };
+  }
+
+  async #race(pair: DerivedPair, ended: EndedTest, session: AppSession): Promise<void> {
+    const search = this.#search;
+    const key = identifyPair(pair);
+    const begunMs = performance.now();
+    const { task, hasBegun } = await this.#attempt(pair, ended, session);
+    if (hasBegun) {
+      const cost = pair.toLimit === 'repeat' ? TRIES : 1;
+      this.#tries.set(key, (this.#tries.get(key) ?? 0) + cost);
+      this.#attempts.set(pair.promise, (this.#attempts.get(pair.promise) ?? 0) + 1);
+    }
+    if (task !== undefined) {
+      const tally = new Tally();
+      tally.plan(task.pairs, []);
+      await searchState(search, session, { ...task, tally });
+      if (search.tally.addFinished(tally)) this.#tries.set(key, Infinity);
+      search.findings.postpone();
+      search.announce();
+    }
+    this.#spentMs += performance.now() - begunMs;
+  }
+}
+
+const identifyPair = (pair: DerivedPair): string => JSON.stringify([toNames(pair), pair.kind]);
+
+/** The same in each run of the test's file. */
+function identifySource(pair: DerivedPair, { test, samples }: EndedTest): string {
+  const { writer, host } = pair;
+  const isEarlier = writer.recorded !== host.recorded;
+  return JSON.stringify([test, samples.indexOf(host), toNames(pair), pair.toLimit, isEarlier]);
+}
