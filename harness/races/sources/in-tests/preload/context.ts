@@ -19,7 +19,7 @@ export interface Call {
   readonly chunks: readonly Buffer[];
 }
 
-interface Context {
+export interface Context {
   readonly calls: Call[];
   readonly copy?: Copy;
   /** For a test's own request: the timers that it has set. */

@@ -13,6 +13,8 @@ import {
 } from '../protocol.ts';
 import { Copies } from './copies.ts';
 import { installGuard } from './guard.ts';
+import { watchHapi } from './hapi.ts';
+import { watchHono } from './hono.ts';
 import { connectPlainly } from './own-network.ts';
 import { hookRunners } from './runners/hook.ts';
 import { Servers } from './servers.ts';
@@ -48,6 +50,8 @@ async function call<Name extends keyof HarnessCalls>(
 }
 
 const servers = new Servers(SETTINGS, copies, (id, head) => call('request', id, head));
+watchHono(servers, SETTINGS);
+watchHapi(servers);
 const calls: ProcessCalls = {
   serve: (id) => servers.serve(id),
   copy: (...args) => copies.send(...args),

@@ -8,9 +8,9 @@ import http, { type IncomingMessage, type RequestListener, type ServerResponse }
 import https from 'node:https';
 import { type Head, type Served, type Settings, isRacing } from '../protocol.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
-import { type Call, findOriginal, runInContext } from './context.ts';
+import { type Call, type Context, context, findOriginal, runInContext } from './context.ts';
 import { type Copies, seen } from './copies.ts';
-import { Tap } from './tap.ts';
+import { type Ending, Tap } from './tap.ts';
 
 // Tests may fake it.
 const { queueMicrotask } = globalThis;
@@ -26,6 +26,15 @@ interface Fastify {
   readonly routing: RequestListener;
 }
 
+interface Arrival {
+  readonly head: Head;
+  /** Serves its copies. */
+  readonly handle: RequestListener;
+  /** Hands it to the application. It has no context if it is not recorded. */
+  readonly start: (store: Context | undefined) => void;
+  readonly ended: Promise<Ending>;
+}
+
 type Announce = (id: number, head: Head) => Promise<void>;
 
 export class Servers {
@@ -35,6 +44,7 @@ export class Servers {
   readonly #waiting = new Map<number, () => Promise<Served>>();
   /** What the request that has the turn has sent itself, perhaps to a stub. That must not wait for a turn. */
   #nested: Set<string> | undefined;
+  readonly #unreleased = new WeakSet<Context>();
   #count = 0;
 
   constructor(settings: Settings, copies: Copies, announce: Announce) {
@@ -76,21 +86,46 @@ export class Servers {
     proceed: () => unknown,
     handle: RequestListener,
   ): void {
-    const { directory, lateMsMax } = this.#settings;
     const { method = 'GET', url = '/' } = incoming;
     const { originalUrl: path = url } = incoming as { originalUrl?: string };
     const isNested = this.#nested?.delete(`${method} ${url}`) === true;
-    const isOfTest = !seen.has(incoming) && !isNested && !isRacing(directory);
+    const isOfTest = !seen.has(incoming) && !isNested && !isRacing(this.#settings.directory);
     seen.add(incoming);
     if (!isOfTest) return void proceed();
-    const id = ++this.#count;
     const headers = Object.entries(incoming.headers).filter(([name]) => !name.startsWith(':'));
-    const head = { method, path, headers: Object.fromEntries(headers) as Head['headers'] };
     const tap = new Tap(incoming, outgoing);
+    void this.admit({
+      head: { method, path, headers: Object.fromEntries(headers.map(toText)) },
+      handle,
+      start(store) {
+        if (store === undefined) proceed();
+        else runInContext(incoming, store, proceed);
+      },
+      ended: tap.ended,
+    }).then(() => tap.release());
+  }
+
+  /** For a request that a function gets in place of a server, as with hapi's `inject`. */
+  inject(incoming: IncomingMessage, outgoing: ServerResponse, handle: RequestListener): void {
+    if (this.isInternal) seen.add(incoming);
+    this.#intercept(incoming, outgoing, () => handle(incoming, outgoing), handle);
+  }
+
+  /** Whether the application is the caller. A test's callback may still have the context of an earlier request. */
+  get isInternal(): boolean {
+    const store = context.getStore();
+    if (store === undefined) return isRacing(this.#settings.directory);
+    return store.copy !== undefined || this.#unreleased.has(store);
+  }
+
+  /** Starts the request in its turn. Resolves when the client may have the response. */
+  async admit({ head, handle, start, ended }: Arrival): Promise<void> {
+    const id = ++this.#count;
     const stops: (() => unknown)[] = [];
     this.#waiting.set(id, async () => {
       const calls: Call[] = [];
       const timers: NodeJS.Timeout[] = [];
+      const store = { timers, calls };
       const hook = createHook({
         init(_id, type, _trigger, timer) {
           if (type === 'Timeout' && findOriginal()?.timers === timers) timers.push(timer as NodeJS.Timeout);
@@ -98,19 +133,24 @@ export class Servers {
       }).enable();
       stops.push(() => hook.disable(), this.#copies.mocks.watch());
       this.#nested = new Set();
+      this.#unreleased.add(store);
+      // A request that has lost its turn is still at work.
+      stops.push(() => ended.then(() => this.#unreleased.delete(store)));
       // What the application throws must stay an uncaught error.
-      queueMicrotask(() => runInContext(incoming, { timers, calls }, proceed));
-      const { body, response } = await tap.ended;
+      queueMicrotask(() => start(store));
+      const { body, response } = await ended;
       this.#copies.keep(id, { sent: { ...head, body }, handle, calls });
-      return { body: body.toString('base64'), response, lateMs: findLongestDelay(timers, lateMsMax) };
+      const lateMs = findLongestDelay(timers, this.#settings.lateMsMax);
+      return { body: body.toString('base64'), response, lateMs };
     });
-    void this.#announce(id, head).then(() => {
-      for (const stop of stops) stop();
-      tap.release();
-      if (this.#waiting.delete(id)) proceed();
-    });
+    await this.#announce(id, head);
+    for (const stop of stops) stop();
+    if (this.#waiting.delete(id)) queueMicrotask(() => start(undefined));
   }
 }
+
+/** `inject` leaves numbers as they are. */
+const toText = ([name, value]: [string, unknown]): [string, string] => [name, String(value)];
 
 /** Of the timers that will still run, once. Node's own, such as that of the `Date` header, have no ref. */
 function findLongestDelay(timers: readonly NodeJS.Timeout[], limitMs: number): number {

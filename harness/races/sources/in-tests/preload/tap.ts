@@ -1,5 +1,5 @@
 /** Copies the bytes of a request and its response as they pass, and keeps the end of the response from the client. */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import { brotliDecompressSync, unzipSync } from 'node:zlib';
 import { attempt } from '../../../../base/attempt.ts';
@@ -10,9 +10,15 @@ import { Body, isEventStream } from '../../record/exchange.ts';
 // Tests may fake their timers.
 const { setImmediate } = globalThis;
 
+export interface Ending {
+  /** Of the request. */
+  readonly body: Buffer;
+  /** Absent if the request cannot be sent again. */
+  readonly response?: HttpResponse | undefined;
+}
+
 export class Tap {
-  /** Has no response if the request cannot be sent again. */
-  readonly ended: Promise<{ readonly body: Buffer; readonly response?: HttpResponse | undefined }>;
+  readonly ended: Promise<Ending>;
   readonly #onRelease: (() => unknown)[] = [];
   #isReleased = false;
 
@@ -48,7 +54,8 @@ export class Tap {
           const { 'content-length': length, 'transfer-encoding': chunked } = incoming.headers;
           const hasStatedLength = chunked === undefined && body.length === Number(length ?? 0);
           const canResend = (isWhole || hasStatedLength) && !sent.isTooLarge;
-          resolve({ body, response: canResend ? readResponse(outgoing, received.bytes) : undefined });
+          const response = readResponse(outgoing.statusCode, outgoing.getHeaders(), received.bytes);
+          resolve({ body, response: canResend ? response : undefined });
         });
         return end();
       });
@@ -72,13 +79,12 @@ export class Tap {
   }
 }
 
-function readResponse(outgoing: ServerResponse, bytes: Buffer): HttpResponse {
-  const headers = { ...outgoing.getHeaders() };
+export function readResponse(status: number, headers: OutgoingHttpHeaders, bytes: Buffer): HttpResponse {
   const encoding = headers['content-encoding'];
   const decompress = encoding === 'br' ? brotliDecompressSync : unzipSync;
   const plain = encoding === undefined ? bytes : (attempt(() => decompress(bytes)) ?? bytes);
   const texts = Object.entries(headers).map(
     ([name, value]) => [name, Array.isArray(value) ? value : String(value)] as const,
   );
-  return { status: outgoing.statusCode, headers: Object.fromEntries(texts), text: String(plain) };
+  return { status, headers: Object.fromEntries(texts), text: String(plain) };
 }

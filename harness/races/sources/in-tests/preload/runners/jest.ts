@@ -1,6 +1,7 @@
 /** Jest's `testRunner`: jest-circus, with a `handleTestEvent` on whichever environment the tests have. */
 import { createRequire } from 'node:module';
 import { tests } from '../../../../../external/project/foreign.ts';
+import { watchJestModules } from '../packages.ts';
 import { type Named, type Runner, isWanted, listTitles } from './runner.ts';
 
 interface JestEvent {
@@ -14,19 +15,20 @@ interface JestEnvironment {
   handleTestEvent?: (event: JestEvent, state: { readonly testTimeout: number }) => unknown;
 }
 
-type JestRunner = (...args: [unknown, unknown, JestEnvironment, unknown, string]) => Promise<unknown>;
+type JestRunner = (...args: [unknown, unknown, JestEnvironment, object, string]) => Promise<unknown>;
 
 export function createJestRunner(runner: Runner, circus: string): JestRunner {
   const load = createRequire(circus);
   const loaded = load(circus) as JestRunner & { default?: JestRunner };
   return async (...args) => {
-    const [, , environment, , file] = args;
+    const [, , environment, runtime, file] = args;
     if (!isWanted(runner, file)) {
       const results = load('@jest/test-result') as { createEmptyTestResult(): object };
       const skipped = { title: '', ancestorTitles: [], failureMessages: [], status: 'pending' };
       return { ...results.createEmptyTestResult(), numPendingTests: 1, testResults: [skipped] };
     }
     tests.global = environment.global;
+    watchJestModules(runtime);
     const handleEvent = environment.handleTestEvent?.bind(environment);
     environment.handleTestEvent = async (event, state) => {
       const { name, test, hook } = event;
