@@ -7,6 +7,8 @@ import type { Link } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, Addresses, NodeAccess } from '../cluster/access.ts';
 import type { Wire } from './databases/wire.ts';
+import type { Address } from '../node/config.ts';
+import type { LoginFilter } from './statements/connection.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -191,6 +193,8 @@ export interface Role extends Service {
   readonly initialData?: string;
   /** Internal: a port of this machine on which the service's statement proxy listens too. */
   readonly proxyPort?: number;
+  /** Internal: gets the server's address, and returns what creates a filter for each connection of that proxy. */
+  filterLogins?(this: void, server: Address): () => LoginFilter;
 }
 
 /** Options of `service` for a system whose nodes differ. */

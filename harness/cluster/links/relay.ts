@@ -30,6 +30,7 @@ export class Relay extends ProxyConnection {
   #pumps: readonly BytePump[] = [];
   #isUnanswered = false;
   readonly #held = { forth: false, back: false };
+  #awaited = 0;
 
   /** @param inbound paused, and allowed to be half open */
   constructor(inbound: Socket, route: Route) {
@@ -72,6 +73,15 @@ export class Relay extends ProxyConnection {
     if (!isHeld) this.proceed();
   }
 
+  /** Keeps back the dialler's bytes during the work, whatever `hold` is told meanwhile. */
+  protected holdUntil(work: Promise<unknown>): void {
+    this.#awaited++;
+    void work.finally(() => {
+      this.#awaited--;
+      this.proceed();
+    });
+  }
+
   /** Lets a proxy that knows the protocol shorten or delay the bytes that have just arrived. */
   protected intercept?(way: keyof Route, bytes: Buffer): Pick<Parcel, 'bytes' | 'delayMs'>;
 
@@ -89,7 +99,7 @@ export class Relay extends ProxyConnection {
     const pump = new BytePump(source, sink, {
       isCut: () => {
         if (!isAnyCut(this.route[reverse])) unacknowledged = 0;
-        if (this.#held[way]) return true;
+        if (this.#held[way] || (way === 'forth' && this.#awaited > 0)) return true;
         return isAnyCut(this.route[way]) || unacknowledged >= WINDOW_BYTES;
       },
       bucket: () => this.route[way].find(({ bucket }) => bucket !== undefined)?.bucket,

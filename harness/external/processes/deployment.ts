@@ -241,7 +241,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
 
   async #openStatementProxy(
     { id: to, ports }: Member,
-    { spec: { protocol, proxyPort } }: LocalRole,
+    { spec: { protocol, proxyPort, filterLogins } }: LocalRole,
   ): Promise<void> {
     const application = splitApplication(this.#roles);
     if (application === undefined || protocol === undefined) return;
@@ -265,6 +265,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
       entrances,
       `${this.#plan.seed}/${to}`,
     );
+    proxy.createLoginFilter = filterLogins?.({ host: LOOPBACK, port });
     this.#statementProxies.set(to, proxy);
     await proxy.open();
   }

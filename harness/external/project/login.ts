@@ -1,10 +1,7 @@
-/** `--database`: the user, name and port of the SQL server, for tests that have them in their code. */
+/** The user, name and port of the SQL server for a project that names none, or those of `--database`. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { UsageError } from '../../base/errors.ts';
-import { quoteName, withMysql } from '../databases/mysql/client.ts';
-import { withPostgres } from '../databases/postgres/client.ts';
-import type { Role } from '../system.ts';
 import { type SqlDatabase, findFixedValue } from './databases.ts';
 
 const ADDRESS =
@@ -18,6 +15,8 @@ export interface Login {
   readonly kind: SqlDatabase;
   readonly user: string;
   readonly name: string;
+  /** What the project's variables get even if they have a value. */
+  readonly replaces: readonly ('user' | 'name')[];
   /** Default: any free one. */
   readonly port?: number | undefined;
 }
@@ -35,38 +34,8 @@ export function parseLogin(url: string | undefined, defaultName: string, kind: S
         'For another database, name a target that has it in `uses`',
     );
   const [, user = String(findFixedValue(kind, 'user')), port, name = defaultName] = match;
-  return { kind, user, name, port: port === undefined ? undefined : Number(port) };
-}
-
-export function addLogin(server: Role, login: Login): Role {
-  const create = login.kind === 'mysql' ? createInMysql : createInPostgres;
-  return {
-    ...server,
-    ...(login.port !== undefined && { proxyPort: login.port }),
-    async setup(node) {
-      await server.setup?.(node);
-      await create(Object.values(node.reach)[0], node.timeoutMs, login);
-    },
-  };
-}
-
-/** The server accepts any password. */
-function createInPostgres(address: string, timeoutMs: number, { user, name }: Login): Promise<void> {
-  return withPostgres(address, timeoutMs, async (client) => {
-    if ((await client.query('SELECT FROM pg_roles WHERE rolname = $1', [user])).rowCount === 0)
-      await client.query(`CREATE USER ${client.escapeIdentifier(user)} SUPERUSER`);
-    if ((await client.query('SELECT FROM pg_database WHERE datname = $1', [name])).rowCount === 0)
-      await client.query(`CREATE DATABASE ${client.escapeIdentifier(name)}`);
-  });
-}
-
-/** The server accepts only an empty password. */
-function createInMysql(address: string, timeoutMs: number, { user, name }: Login): Promise<void> {
-  return withMysql(address, timeoutMs, async (client) => {
-    await client.query('CREATE USER IF NOT EXISTS ?', [user]);
-    await client.query('GRANT ALL ON *.* TO ? WITH GRANT OPTION', [user]);
-    await client.query(`CREATE DATABASE IF NOT EXISTS ${quoteName(name)}`);
-  });
+  const replaces = (['user', 'name'] as const).filter((_, at) => match[1 + 2 * at] !== undefined);
+  return { kind, user, name, replaces, port: port === undefined ? undefined : Number(port) };
 }
 
 /** `localhost` has two addresses, and the tests could reach another server at the one that we do not take. */

@@ -8,20 +8,12 @@ import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
 import { app } from '../app/app.ts';
-import type { UsedService } from '../app/place.ts';
 import { lookForDriverFrom } from '../databases/mysql/client.ts';
 import { mysql } from '../databases/mysql/service.ts';
 import { postgres } from '../databases/postgres/service.ts';
 import { redis } from '../databases/redis/service.ts';
 import type { System } from '../system.ts';
-import {
-  type Database,
-  type FoundDatabases,
-  type SqlDatabase,
-  findDatabases,
-  findFixedValue,
-} from './databases.ts';
-import type { Login } from './login.ts';
+import { type Database, type FoundDatabases, type SqlDatabase, findDatabases } from './databases.ts';
 import { findExampleFile, parseVariables, readProjectFile } from './variables.ts';
 
 export const MANIFEST = 'package.json';
@@ -69,41 +61,12 @@ export function readDatabases(
 }
 
 /** Tests may drop their database, and some refuse any but the one that they have named for tests. */
-export function nameTestDatabase({ all, owners, sql }: FoundDatabases): string {
+export function nameTestDatabase({ all, owners, sql }: FoundDatabases, projectName?: string): string {
   const names = all.flatMap(({ part, value }, at) => {
     if (owners[at] !== sql) return [];
     return part === 'name' ? value : (URL.parse(value)?.pathname.slice(1) ?? []);
   });
-  return names.find((name) => /^[\w-]*test[\w-]*$/i.test(name)) ?? 'splitbrain_test';
-}
-
-/** The project's variables for these services. The tests keep all their other settings. */
-export function pointVariables(
-  { all, owners }: FoundDatabases,
-  services: Readonly<Partial<Record<Database, UsedService>>>,
-  login: Login,
-): Record<string, string | number> {
-  const settings = all.flatMap(({ name, part, scheme }, at) => {
-    const kind = owners[at];
-    const service = kind && services[kind];
-    if (kind === undefined || service === undefined || part === undefined) return [];
-    const { host } = service;
-    const port = (kind === login.kind && login.port) || service.port;
-    // A project may check that the URL begins as its example does.
-    const ownScheme = scheme ?? (kind === 'postgres' ? 'postgresql' : kind);
-    const own: Partial<Record<typeof part, string | number>> = {
-      url: service.url,
-      port,
-      hostAndPort: `${host}:${port}`,
-      ...(kind === login.kind && {
-        url: `${ownScheme}://${login.user}@${host}:${port}/${login.name}`,
-        user: login.user,
-        name: login.name,
-      }),
-    };
-    return [[name, own[part] ?? findFixedValue(kind, part) ?? host] as const];
-  });
-  return Object.fromEntries(settings.toReversed());
+  return names.find((name) => /^[\w-]*test[\w-]*$/i.test(name)) ?? projectName ?? 'splitbrain_test';
 }
 
 function readManifest(directory: string): z.infer<typeof FIELDS> {

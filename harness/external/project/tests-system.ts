@@ -7,16 +7,20 @@ import { fileURLToPath } from 'node:url';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { moduleBeside } from '../../base/module-url.ts';
+import { hostAndPort } from '../../cluster/access.ts';
 import { MIGRATION, describeShellCommand } from '../app/app.ts';
 import { INSTANCE_PORT } from '../app/instance-protocol.ts';
-import { describePlace, describeService } from '../app/place.ts';
+import { describePlace } from '../app/place.ts';
 import { launchOf } from '../launch.ts';
 import { bundlePreload } from '../origins/tracer.ts';
 import { listPorts } from '../roles.ts';
 import type { Placement, Role, System } from '../system.ts';
 import { findFixedValue } from './databases.ts';
-import { addLogin, assertUnused, parseLogin } from './login.ts';
-import { MANIFEST, nameTestDatabase, pointVariables, readDatabases } from './project.ts';
+import { type Login, assertUnused, parseLogin } from './login.ts';
+import { acceptAnyLogin } from './logins.ts';
+import { MANIFEST, nameTestDatabase, readDatabases } from './project.ts';
+import { KINDS, ROUTES_VARIABLE, type Routes, redirectUrls } from './routes.ts';
+import { findDatabaseName, listKindsByPort, listSettings, pointVariables } from './test-variables.ts';
 
 const GUARD = {
   main: fileURLToPath(moduleBeside(import.meta.url, './migration-main')),
@@ -37,28 +41,45 @@ export async function adaptToTests(
   const [name, own] = application;
   const server = roles.find(([, { protocol }]) => protocol === 'postgres' || protocol === 'mysql')?.[1];
   const found = readDatabases(dirname(targetFile), server?.protocol === 'mysql' ? 'mysql' : 'postgres');
-  const login = parseLogin(
+  const settings = listSettings(found, process.env);
+  const hasTarget = basename(targetFile) !== MANIFEST;
+  const projectName = findDatabaseName(settings, found.sql);
+  const chosen = parseLogin(
     database,
-    basename(targetFile) === MANIFEST ? nameTestDatabase(found) : String(findFixedValue(found.sql, 'name')),
+    hasTarget ? String(findFixedValue(found.sql, 'name')) : nameTestDatabase(found, projectName),
     found.sql,
   );
+  // The `setup` of a target has filled only its own database.
+  const login: Login = hasTarget ? { ...chosen, replaces: [...chosen.replaces, 'name'] } : chosen;
   if (login.port !== undefined) await assertUnused(login.port);
   const services = roles
     .filter(([, { protocol }]) => protocol !== undefined)
-    .map(([service, role]) => [service, role === server ? addLogin(role, login) : role] as const);
+    .map(([service, role]) => [service, openToLogins(role, role === server ? login : undefined)] as const);
 
+  const findRoutes = (node: Placement): Routes => {
+    const addresses = describePlace(node).roles;
+    const ports = services
+      .filter(([, { filterLogins }]) => filterLogins !== undefined)
+      .map(([service, { protocol, proxyPort }]) => [
+        protocol,
+        proxyPort ?? hostAndPort(addresses[service][0]).port,
+      ]);
+    return {
+      servers: Object.fromEntries(ports.toReversed()) as Routes['servers'],
+      kinds: listKindsByPort(settings),
+    };
+  };
+  /** A connection that names no database is often the one that drops the project's, so it must not get that name. */
   const withAddresses =
-    ({ env }: Role) =>
+    ({ env }: Pick<Role, 'env'>, needsName = projectName === undefined || login.replaces.includes('name')) =>
     (node: Placement): Variables => {
-      const addresses = describePlace(node).roles;
-      const firsts = services
-        .toReversed()
-        .map(
-          ([service, { protocol }]) =>
-            [String(protocol), describeService(addresses[service], protocol)] as const,
-        );
+      const routes = findRoutes(node);
+      const wanted = settings.filter(
+        (setting) => needsName || setting.name !== 'PGDATABASE' || setting.value !== '',
+      );
       return {
-        ...pointVariables(found, Object.fromEntries(firsts), login),
+        ...pointVariables(wanted, routes.servers, login),
+        [ROUTES_VARIABLE]: JSON.stringify(routes),
         ...(typeof env === 'function' ? env(node) : env),
       };
     };
@@ -75,12 +96,28 @@ export async function adaptToTests(
   const migration: Role | undefined =
     migrate === undefined
       ? declared && { ...declared, env: withAddresses(declared) }
-      : { ...tests, ...describeShellCommand(migrate), runs: 'once' };
+      : {
+          ...tests,
+          ...(/\bpsql\b/.test(migrate) && { env: withAddresses(own, true) }),
+          args: (node) => describeShellCommand(redirectUrls(migrate, findRoutes(node))).args,
+          runs: 'once',
+        };
   const all: Record<string, Role> = Object.fromEntries(services);
   if (migration !== undefined) all[MIGRATION] = await guardMigration(migration, Object.values(all));
   return {
     kind: 'roles',
     roles: { ...all, [name]: { ...tests, after: Object.keys(all), clients: true, runs: 'tests' } },
+  };
+}
+
+/** @param login for the server that the project's variables mean */
+function openToLogins(server: Role, login: Login | undefined): Role {
+  const kind = KINDS.find((candidate) => candidate === server.protocol);
+  if (kind === undefined) return server;
+  return {
+    ...server,
+    ...defined({ proxyPort: login?.port }),
+    filterLogins: (address) => acceptAnyLogin(kind, address, login),
   };
 }
 
@@ -98,7 +135,8 @@ async function guardMigration(migration: Role, services: readonly Role[]): Promi
     },
     files(node) {
       const { env, files } = launchOf(migration, node);
-      const settings = JSON.stringify({ ports: listPorts(node, services), variables: Object.keys(env) });
+      const routes = JSON.parse(env[ROUTES_VARIABLE]) as Routes;
+      const settings = JSON.stringify({ ports: listPorts(node, services), routes });
       return { ...files, [GUARD.file]: `const SETTINGS = ${settings};\n${script}` };
     },
   };

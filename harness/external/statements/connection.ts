@@ -24,6 +24,13 @@ const NOTHING = { bytes: Buffer.alloc(0), delayMs: 0 };
 
 type Draft = { -readonly [Field in keyof LiveStatement]: LiveStatement[Field] };
 
+/** Stands before the framing of one connection, for a server that must accept any login. */
+export interface LoginFilter {
+  rewrite(this: void, way: keyof Route, bytes: Buffer): Buffer;
+  /** Gets the client's rewritten bytes, which wait for the promise, and the statements in them as they are shown. */
+  prepare(bytes: Buffer, statements: readonly string[]): Promise<void> | undefined;
+}
+
 export interface ConnectionOptions {
   readonly from: NodeId;
   /** Unique in the proxy, and greater for later connections. */
@@ -31,6 +38,7 @@ export interface ConnectionOptions {
   readonly wire: Wire;
   readonly route: Route;
   readonly random: Random;
+  readonly login?: LoginFilter | undefined;
   readonly getEffects: GetEffects;
   readonly getSteering: () => Steering | undefined;
   /** The trouble of this kind that takes the occasion, if there is one. A commit comes with its shape. */
@@ -62,6 +70,8 @@ export class DatabaseConnection extends Relay implements Steerable {
   readonly #verbs = new Set<string>();
   readonly #ports: string;
   #arrivedBytes = 0;
+  /** How many more bytes the client has sent, because its login was rewritten. */
+  #removedBytes = 0;
   #receivedBytes = 0;
   #forwardedBytes = 0;
   #activeMs = now();
@@ -124,7 +134,10 @@ export class DatabaseConnection extends Relay implements Steerable {
   protected override intercept(way: keyof Route, bytes: Buffer): { bytes: Buffer; delayMs: number } {
     if (this.#isEnding) return NOTHING;
     this.#activeMs = now();
-    return way === 'forth' ? this.#passRequest(bytes) : this.#passReply(bytes);
+    const rewritten = this.#options.login?.rewrite(way, bytes) ?? bytes;
+    if (way === 'back') return this.#passReply(rewritten);
+    this.#removedBytes += bytes.length - rewritten.length;
+    return this.#passRequest(rewritten);
   }
 
   protected override forwarded(way: keyof Route, count: number): void {
@@ -136,14 +149,21 @@ export class DatabaseConnection extends Relay implements Steerable {
   }
 
   #passRequest(bytes: Buffer): { bytes: Buffer; delayMs: number } {
-    const { from, number: connection, take, random, getSteering } = this.#options;
+    const { from, number: connection, take, random, login, getSteering } = this.#options;
     const framed = this.#read((framing) => framing.sent(bytes));
     const isInside = this.#framing.isInTransaction;
     let isBroken = framed.length > 0 && isInside && take('transaction') !== undefined;
     const delayMs = framed.length === 0 || isBroken ? 0 : random.next() * (take('delay')?.delayMs ?? 0);
     const fault = isBroken ? 'connection broken' : delayMs >= 1 ? describeDelay(delayMs) : '';
     const continues = this.isInTransaction;
-    const span = [this.#arrivedBytes, (this.#arrivedBytes += bytes.length)] as const;
+    const start = this.#arrivedBytes + this.#removedBytes;
+    const span = [start, start + bytes.length] as const;
+    this.#arrivedBytes += bytes.length;
+    const preparing = login?.prepare(
+      bytes,
+      framed.map(({ text }) => text),
+    );
+    if (preparing !== undefined) this.holdUntil(preparing);
     const steering = getSteering();
     const isAlone = this.#open.length + framed.length === 1;
     for (const { text, reading, source, database } of framed) {

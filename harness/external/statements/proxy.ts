@@ -23,7 +23,7 @@ import { TcpProxy } from '../../cluster/links/tcp-proxy.ts';
 import type { Statement } from '../../history/external/statement.ts';
 import type { Address } from '../../node/config.ts';
 import type { NodeId } from '../../node/program.ts';
-import { DatabaseConnection, findPosition } from './connection.ts';
+import { DatabaseConnection, type LoginFilter, findPosition } from './connection.ts';
 import type { Effects } from '../databases/framing.ts';
 import { PROTOCOLS, type Wire } from '../databases/wire.ts';
 import { Steering } from './steering.ts';
@@ -60,6 +60,7 @@ interface Active {
 export class StatementProxy {
   /** Follows a simulated run, and is asked before a trouble breaks a connection. */
   follower: { mayBreak(): boolean; record(statement: Statement): void } | undefined;
+  createLoginFilter: (() => LoginFilter) | undefined;
   readonly #wire: Wire;
   readonly #database: Address;
   readonly #entrances: readonly Entrance[];
@@ -249,6 +250,7 @@ export class StatementProxy {
       wire: this.#wire,
       route,
       random: this.#random,
+      login: this.createLoginFilter?.(),
       getEffects: () => this.#effects,
       getSteering: () => this.#steering,
       take: (kind, shape, doubt) => this.#take(kind, from, shape, doubt),

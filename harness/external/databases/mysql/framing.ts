@@ -17,17 +17,21 @@ import {
 } from '../framing.ts';
 import type { Part } from '../sql-reader.ts';
 import { readCommandTag, toFramed } from '../sql-statement.ts';
-import { FULL_BYTES, Fields, PROTOCOL_VERSION, type Packet, Packets, UNSIGNED, hasBit } from './packets.ts';
+import {
+  CAPABILITY,
+  FULL_BYTES,
+  Fields,
+  PROTOCOL_VERSION,
+  type Packet,
+  Packets,
+  UNSIGNED,
+  hasBit,
+} from './packets.ts';
 import { type Prepared, type Request, Requests, readDatabase } from './requests.ts';
 import type { Sql } from './sql.ts';
 import { MysqlWrites, countsRows, isProcedural } from './writes.ts';
 
 const HEAD = { ok: 0x00, upload: 0xfb, end: 0xfe, error: 0xff };
-// prettier-ignore
-const CAPABILITY = {
-  database: 1 << 3, compress: 1 << 5, protocol41: 1 << 9, tls: 1 << 11, deprecateEof: 1 << 24, zstd: 1 << 26,
-  attributes: 1 << 27,
-};
 const STATUS = { inTransaction: 0x01, moreResults: 0x08, cursor: 0x40 };
 /** MariaDB reports the progress of a statement as errors with this code. */
 const PROGRESS = 0xff_ff;

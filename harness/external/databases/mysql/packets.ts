@@ -4,6 +4,11 @@ import { showValue } from '../framing.ts';
 
 /** The first byte of a server's greeting. */
 export const PROTOCOL_VERSION = 10;
+// prettier-ignore
+export const CAPABILITY = {
+  database: 1 << 3, compress: 1 << 5, protocol41: 1 << 9, tls: 1 << 11, deprecateEof: 1 << 24, zstd: 1 << 26,
+  attributes: 1 << 27,
+};
 /** Bytes of a packet that are read. The rest is only counted. */
 export const KEPT_BYTES = 32_768;
 /** A packet of this length goes on in the next one. */

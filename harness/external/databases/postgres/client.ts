@@ -13,21 +13,28 @@ export function withPostgres<T>(
   address: string,
   timeoutMs: number,
   work: (client: pg.Client) => Promise<T>,
+  database?: string,
 ): Promise<T> {
-  const sessions = new PostgresSessions();
+  const sessions = new PostgresSessions(database);
   return sessions.use(address, timeoutMs, work).finally(() => sessions.close());
 }
 
 /** Keeps one idle connection to each server. A new one costs PostgreSQL a process, and far more than a query. */
 export class PostgresSessions {
   readonly #idle = new Map<string, pg.Client>();
+  readonly #database: string | undefined;
   #isClosed = false;
+
+  constructor(database?: string) {
+    this.#database = database;
+  }
 
   /** The connection is kept only if the work succeeds. */
   async use<T>(address: string, timeoutMs: number, work: (client: pg.Client) => Promise<T>): Promise<T> {
     const idle = this.#idle.get(address);
     this.#idle.delete(address);
-    const client = idle?.connection.stream.writable === true ? idle : await createClient(address);
+    const client =
+      idle?.connection.stream.writable === true ? idle : await createClient(address, this.#database);
     try {
       const result = await within(
         timeoutMs,

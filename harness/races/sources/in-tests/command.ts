@@ -13,6 +13,7 @@ import { PRELOAD_FILE } from '../../../external/origins/frames.ts';
 import { bundlePreload } from '../../../external/origins/tracer.ts';
 import { socketsOf } from '../../../external/processes/socket-table.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
+import { ROUTES_VARIABLE, type Routes, redirectUrls } from '../../../external/project/routes.ts';
 import { findOnPath } from '../../../platform/executable.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
 import { listSearchPath, runSender } from '../record/senders.ts';
@@ -30,6 +31,7 @@ import {
 const MAIN = fileURLToPath(moduleBeside(import.meta.url, './preload/preload-main'));
 /** A process that waits for its child with `execSync` does not respond. */
 const RESPONSE_MS = 10_000;
+const FOREIGN_POLL_MS = 100;
 
 export type TestProcess = Caller<ProcessCalls>;
 
@@ -62,11 +64,13 @@ export class TestCommand {
     this.#server.on('connection', (socket) => this.#accept(socket, options));
     const port = await listenOnLoopback(this.#server);
     this.#ownPorts = [port, tracer?.port ?? port, ...ports];
+    const routes = JSON.parse(env[ROUTES_VARIABLE]) as Routes;
     const settings: Settings = {
       directory: this.#directory,
       port,
       secret: this.#secret,
       ownPorts: this.#ownPorts,
+      routes,
       lateMsMax: PATIENT_MS,
       files,
       timeoutMsMin,
@@ -78,7 +82,17 @@ export class TestCommand {
     const { NODE_OPTIONS: given = '', PATH: path } = { ...process.env, ...env };
     const PATH = this.#wrapNode(option, listSearchPath(path));
     const NODE_OPTIONS = `${option} ${given}`.trim();
-    return runSender(command, { ...env, PATH, NODE_OPTIONS }, outputFile, signal);
+    // Drivers retry a refused connection for minutes.
+    const stop = new AbortController();
+    const watch = setInterval(() => this.#foreign && stop.abort(), FOREIGN_POLL_MS);
+    const variables = { ...env, PATH, NODE_OPTIONS };
+    const running = runSender(
+      redirectUrls(command, routes),
+      variables,
+      outputFile,
+      AbortSignal.any([signal, stop.signal]),
+    );
+    return running.finally(() => clearInterval(watch));
   }
 
   close(): void {
@@ -112,8 +126,12 @@ export class TestCommand {
       for (const { peerPort } of outgoing.filter(({ pid }) => pid === serverPid)) {
         if (peerPort === undefined || known.has(peerPort)) continue;
         const variables = await call('findVariables', peerPort).catch(() => []);
-        this.#native ??= { kind: 'a server', address: `port ${peerPort}`, variables };
+        this.#native ??= { cause: 'native', port: peerPort, variables };
       }
+    return this.#foreign;
+  }
+
+  get #foreign(): Foreign | undefined {
     return listEvents(this.#directory, 'foreign').at(0) ?? this.#native;
   }
 

@@ -1,6 +1,6 @@
 /** Says why a run of the tests is not enough for a pass, and what to do about it. */
 import { plural } from '../../../base/words.ts';
-import { suggestRemedy } from '../../../external/project/foreign.ts';
+import { describeForeign, suggestRemedy } from '../../../external/project/foreign.ts';
 import type { RaceSettings } from '../../../history/external/races.ts';
 import { describeExit } from '../record/senders.ts';
 import type { RunResult } from './run.ts';
@@ -19,8 +19,8 @@ export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSetti
   const { exit, outputFile, recorder, foreign, wasLoaded, hasRaced, missingTable } = result;
   if (foreign !== undefined)
     return [
-      `The tests connect to ${foreign.kind} at ${foreign.address}, which splitbrain has not started, so it sent no ` +
-        `${hasRaced ? 'further ' : ''}copies. ${suggestRemedy(foreign, result.variables, tests)}`,
+      `The tests connect to ${describeForeign(foreign)}, which cannot be redirected, so they were stopped. ` +
+        suggestRemedy(foreign, result.variables, tests),
     ];
   if (exit !== 0) {
     const when = hasRaced ? 'in every run' : 'with no copy sent';

@@ -10,6 +10,7 @@ import { tryParseJson } from '../../../base/attempt.ts';
 import type { HttpResponse } from '../../../cluster/access.ts';
 import type { TracerSettings } from '../../../external/origins/client.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
+import type { Routes } from '../../../external/project/routes.ts';
 import type { SentRequest } from '../record/exchange.ts';
 
 // Tests may replace these later.
@@ -25,6 +26,7 @@ export interface Settings {
   readonly secret: string;
   /** Where the harness and its services listen, on loopback. */
   readonly ownPorts: readonly number[];
+  readonly routes: Routes;
   /** A timer that a request sets for longer is not a part of its work. */
   readonly lateMsMax: number;
   /** The test files to run. Default: every file. */

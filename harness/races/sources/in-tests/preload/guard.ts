@@ -18,6 +18,8 @@ import {
   isLocal,
   readDestination,
 } from '../../../../external/project/destination.ts';
+import { refuseConnection } from '../../../../external/project/redirect.ts';
+import type { IsOwn } from '../../../../external/project/routes.ts';
 import { findCopy } from './context.ts';
 import { connectPlainly } from './own-network.ts';
 
@@ -25,10 +27,11 @@ import { connectPlainly } from './own-network.ts';
 const { setImmediate } = globalThis;
 
 /** Gets each connection that is allowed. */
-type OnDial = (socket: Socket, to: Destination) => void;
+type OnDial = (to: Destination) => void;
 type Refuse<What> = (what: What) => Error | undefined;
 
-export function installGuard({ directory, ownPorts }: Settings, onDial: OnDial): void {
+/** Returns a function that tells the servers which splitbrain or the tests have started. */
+export function installGuard({ directory, ownPorts }: Settings, onDial: OnDial): IsOwn {
   const isActive = (): boolean => findCopy() !== undefined || isRacing(directory);
   const refuseAction = (action: string): Error | undefined => {
     if (!isActive()) return undefined;
@@ -65,6 +68,7 @@ export function installGuard({ directory, ownPorts }: Settings, onDial: OnDial):
   });
   guardSockets(refuse, onDial);
   guardOtherWays(refuse, refuseAction);
+  return (to) => isAmong(to, ownPorts) || isServerOfTests(to);
 }
 
 function guardSockets(refuse: Refuse<Destination>, onDial: OnDial): void {
@@ -79,20 +83,15 @@ function guardSockets(refuse: Refuse<Destination>, onDial: OnDial): void {
       socket.prependOnceListener('connect', () => {
         if (reached?.has(`${socket.remoteAddress} ${socket.remotePort}`) !== true) return;
         destinations.set(socket, to);
-        onDial(socket, to);
+        onDial(to);
       });
       return connect();
     }
     destinations.set(socket, to);
     const error = refuse(to);
-    if (error === undefined) {
-      onDial(socket, to);
-      return connect();
-    }
-    // As with a refusal of the network, the caller gets time to add its listeners.
-    Reflect.set(socket, 'connecting', true);
-    setImmediate(() => socket.destroy(error));
-    return socket;
+    if (error !== undefined) return refuseConnection(socket, error);
+    onDial(to);
+    return connect();
   });
   // A test's own request may have left a connection open, with TLS on top of it or not.
   const refuseWrite = (socket: object | null | undefined): Error | undefined => {

@@ -1,8 +1,9 @@
 /** Every Node process and thread of the user's test command loads this before its own code. */
 import { connectToTracer } from '../../../../external/origins/client.ts';
 import { learnSourceMaps } from '../../../../external/origins/frames.ts';
-import { formatDestination, isAmong } from '../../../../external/project/destination.ts';
-import { findVariables, watchForDatabase } from '../../../../external/project/foreign.ts';
+import { formatDestination } from '../../../../external/project/destination.ts';
+import { findVariables } from '../../../../external/project/foreign.ts';
+import { redirectDatabases } from '../../../../external/project/redirect.ts';
 import {
   type Caller,
   type HarnessCalls,
@@ -22,17 +23,13 @@ import { Servers } from './servers.ts';
 declare const SETTINGS: Settings;
 
 const copies = new Copies();
-let hasForeign = false;
-installGuard(SETTINGS, (socket, to) => {
+const isOwn = installGuard(SETTINGS, (to) => {
   const { dialled } = copies.mocks;
   if (!dialled.has(formatDestination(to))) addEvent(SETTINGS.directory, 'dials', to.endpoint);
   dialled.add(formatDestination(to));
-  if (isAmong(to, SETTINGS.ownPorts)) return;
-  watchForDatabase(socket, to, (foreign) => {
-    if (!hasForeign) addEvent(SETTINGS.directory, 'foreign', foreign);
-    hasForeign = true;
-  });
 });
+// This lies above the guard, which then sees only the new address.
+redirectDatabases(SETTINGS.routes, isOwn, (foreign) => addEvent(SETTINGS.directory, 'foreign', foreign));
 
 let harness: Caller<HarnessCalls> | undefined;
 

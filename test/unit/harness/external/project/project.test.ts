@@ -1,14 +1,17 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describeService } from '../../../../../harness/external/app/place.ts';
 import { parseLogin } from '../../../../../harness/external/project/login.ts';
 import {
   describeProject,
   nameTestDatabase,
-  pointVariables,
   readDatabases,
 } from '../../../../../harness/external/project/project.ts';
+import {
+  findDatabaseName,
+  listSettings,
+  pointVariables,
+} from '../../../../../harness/external/project/test-variables.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 
 describe('a project without a target', () => {
@@ -23,13 +26,12 @@ describe('a project without a target', () => {
       JSON.stringify({ dependencies: Object.fromEntries(names.map((name) => [name, '*'])) }),
     );
   const listRoles = () => Object.keys(describeProject(project.path).system.roles);
-  function listVariables(url) {
+  function listVariables(url, shell = {}) {
     const found = readDatabases(project.path);
-    const services = {
-      [found.sql]: describeService(['127.0.0.1:1'], found.sql),
-      redis: describeService(['127.0.0.1:2'], 'redis'),
-    };
-    return pointVariables(found, services, parseLogin(url, nameTestDatabase(found), found.sql));
+    const settings = listSettings(found, shell);
+    const name = nameTestDatabase(found, findDatabaseName(settings, found.sql));
+    const login = parseLogin(url, name, found.sql);
+    return pointVariables(settings, { [found.sql]: login.port ?? 1, redis: 2 }, login);
   }
 
   it('should get Redis only if it uses it', () => {
@@ -46,7 +48,7 @@ describe('a project without a target', () => {
     const { DATABASE_URL, DB_PASSWORD, MYSQL_TCP_PORT } = listVariables();
     assert.deepEqual(
       [DATABASE_URL, DB_PASSWORD, MYSQL_TCP_PORT],
-      ['mysql://root@127.0.0.1:1/shop_test', '', 1],
+      ['mysql://root@127.0.0.1:1/shop_test', 'hunter22', 1],
     );
     assert.equal(
       listVariables('mysql://ann@localhost:3307/shop').DATABASE_URL,
@@ -55,7 +57,7 @@ describe('a project without a target', () => {
     assert.throws(() => listVariables('postgres://localhost/shop'), /the tests get mysql\(\)/);
   });
 
-  it('should get every variable of its databases, no other, and no value of its own', () => {
+  it('should get every variable of its databases, and no other, with its own user, password and name', () => {
     write(
       '.env',
       '\ufeffREPORTS=postgres://ann:hunter22@db.test/live\r\nDB_HOST=db.test\r\nJWT_SECRET=a\r\nPORT=3000',
@@ -63,17 +65,40 @@ describe('a project without a target', () => {
     write('.env.example', 'DB_PASSWORD=hunter22\n# REDIS_PORT=6379\n');
     mkdirSync(join(project.path, '.env.local'));
     assert.deepEqual(listVariables(), {
-      DATABASE_URL: 'postgresql://postgres@127.0.0.1:1/splitbrain_test',
-      REPORTS: 'postgres://postgres@127.0.0.1:1/splitbrain_test',
+      DATABASE_URL: 'postgresql://postgres@127.0.0.1:1/live',
+      REPORTS: 'postgres://ann:hunter22@127.0.0.1:1/live',
       DB_HOST: '127.0.0.1',
-      DB_PASSWORD: 'unused',
+      DB_PASSWORD: 'hunter22',
       PGHOST: '127.0.0.1',
       PGPORT: 1,
       PGUSER: 'postgres',
-      PGDATABASE: 'splitbrain_test',
+      PGDATABASE: 'live',
       REDIS_URL: 'redis://127.0.0.1:2',
       REDIS_PORT: 2,
     });
+  });
+
+  for (const [given, expected] of [
+    ['postgres://<user>:<password>@<host>:<port>/<name>', 'postgres://postgres@127.0.0.1:1/splitbrain_test'],
+    ['postgres://${OWNER}:${UNSET}@db:${PORT}/${NAME:-shop}', 'postgres://ann@127.0.0.1:1/shop'],
+    [
+      'postgres://a:p@ss@[::1]/b?sslmode=require&schema=c&host=/tmp',
+      'postgres://a:p@ss@127.0.0.1:1/b?schema=c',
+    ],
+    ['rediss://:secret@cache.test:6380/3', 'redis://:secret@127.0.0.1:2/3'],
+  ])
+    it(`should get ${expected} for ${given}`, () => {
+      write('.env.example', `OWNER=ann\nSTORE_URL=${given}`);
+      assert.equal(listVariables().STORE_URL, expected);
+    });
+
+  it("should prefer the shell's values, and get a password if it has none", () => {
+    write('.env', 'DB_USER=ann\nDB_PASSWORD=');
+    const { DB_USER, DB_PASSWORD, OLD } = listVariables(undefined, {
+      DB_USER: 'bob',
+      OLD: 'postgres://db.test/old',
+    });
+    assert.deepEqual([DB_USER, DB_PASSWORD, OLD], ['bob', 'unused', 'postgres://postgres@127.0.0.1:1/old']);
   });
 
   it('should keep the name of its test database, unless --database has one', () => {

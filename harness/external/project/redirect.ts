@@ -1,0 +1,129 @@
+/**
+ * Runs in each Node process of the tests and of their migration, and leads every connection to PostgreSQL, MySQL or
+ * Redis to splitbrain's server, whatever address it names. The choice is made before the connection: a host such as
+ * `db` has no address, a client of MySQL waits for the server, and the user's own database must not even be dialled.
+ */
+import childProcess from 'node:child_process';
+import { syncBuiltinESMExports } from 'node:module';
+import { Socket } from 'node:net';
+import { wrapMethod } from '../origins/wrap-method.ts';
+import type { Database } from './databases.ts';
+import { type Destination, formatDestination, readDestination } from './destination.ts';
+import { type Foreign, tests, watchForLogin } from './foreign.ts';
+import { pretendTls } from './pretend-tls.ts';
+import { DEFAULT_PORTS, type IsOwn, KINDS, type Routes, parseUrl, redirectUrls } from './routes.ts';
+
+const DRIVERS = {
+  postgres: /\/node_modules\/(?:pg|postgres)\//,
+  mysql: /\/node_modules\/(?:mysql2?|mariadb)\//,
+  redis: /\/node_modules\/(?:ioredis|iovalkey|redis|@(?:node-)?redis\/client)\//,
+};
+const SOCKET_PATHS = { postgres: /\.s\.PGSQL\.\d+$/, mysql: /mysqld?\.sock$/, redis: /redis[\w-]*\.sock$/ };
+/** Node's functions that only pass a call of `connect` on. */
+const PASSES_ON = /^(?:node:)?(?:net|_tls_wrap|internal\/tls\/wrap)(?:\.js)?$/;
+const FRAMES_MAX = 20;
+
+/** @param onForeign gets a connection that cannot be redirected. It fails, and its server gets no byte. */
+export function redirectDatabases(routes: Routes, isOwn: IsOwn, onForeign: (foreign: Foreign) => void): void {
+  const findKind = (to: Destination): Database | undefined =>
+    isOwn(to) ? findServer(to, routes) : recognize(to, routes);
+  const offerTls = pretendTls((args) => findKind(readDestination(args)) !== undefined);
+  wrapMethod(Socket.prototype, 'connect', (socket, args, connect) => {
+    const to = readDestination(args);
+    const kind = findKind(to);
+    if (kind === undefined) {
+      if (!isOwn(to)) watchForLogin(socket, to, onForeign);
+      return connect();
+    }
+    const port = routes.servers[kind];
+    if (port === undefined) {
+      onForeign({ cause: 'no server', kind, address: formatDestination(to) });
+      return refuseConnection(socket, new Error(`splitbrain has started no server for ${kind}`));
+    }
+    const onConnect = args.flat().filter((argument) => typeof argument === 'function');
+    args.splice(0, args.length, { host: '127.0.0.1', port }, ...onConnect);
+    offerTls(socket, kind);
+    return connect();
+  });
+  redirectNativeCode((text) => redirectUrls(text, routes, isOwn));
+  syncBuiltinESMExports();
+}
+
+// Tests may fake their timers.
+const { setImmediate } = globalThis;
+
+/** As with a refusal of the network, the caller gets time to add its listeners. */
+export function refuseConnection(socket: Socket, error: Error): Socket {
+  Reflect.set(socket, 'connecting', true);
+  setImmediate(() => socket.destroy(error));
+  return socket;
+}
+
+function findServer({ endpoint }: Destination, { servers }: Routes): Database | undefined {
+  return KINDS.find((kind) => String(servers[kind]) === endpoint);
+}
+
+/** The driver tells the most. A bundle, a tracing library or a script that waits for a port leaves only the address. */
+function recognize(to: Destination, routes: Routes): Database | undefined {
+  const caller = findCaller();
+  // These are Node's own clients of HTTP.
+  if (/^node:(?:_?http|internal\/(?:http2|deps\/undici))/.test(caller)) return undefined;
+  const { endpoint } = to;
+  const { env } = tests.global.process;
+  return (
+    KINDS.find((kind) => DRIVERS[kind].test(caller)) ??
+    findServer(to, routes) ??
+    routes.kinds[endpoint] ??
+    KINDS.find((kind) => DEFAULT_PORTS[kind] === endpoint || SOCKET_PATHS[kind].test(endpoint)) ??
+    Object.values(env)
+      .map((value) => parseUrl(String(value)))
+      .find((url) => url?.to.endpoint === endpoint)?.kind
+  );
+}
+
+/** The file that connects. Frames further down do not count: a driver calls back code that may connect elsewhere. */
+function findCaller(): string {
+  const { stackTraceLimit } = Error;
+  const prepare = Reflect.get(Error, 'prepareStackTrace') as unknown;
+  Error.stackTraceLimit = FRAMES_MAX;
+  Error.prepareStackTrace = (_, sites) => sites.map((site) => site.getFileName() ?? '');
+  const stack = new Error().stack as unknown;
+  Object.assign(Error, { stackTraceLimit, prepareStackTrace: prepare });
+  const [script, ...files] = Array.isArray(stack) ? (stack as string[]) : [];
+  return files.find((file) => file !== '' && file !== script && !PASSES_ON.test(file)) ?? '';
+}
+
+/**
+ * Programs such as psql and add-ons such as Prisma's engine connect past Node. They get their address from a variable
+ * or an argument, which a script may have set after splitbrain.
+ */
+function redirectNativeCode(redirect: (text: string) => string): void {
+  const inVariables = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
+    Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inArgument(value) as string]));
+  function inArgument(value: unknown): unknown {
+    if (typeof value === 'string') return redirect(value);
+    if (Array.isArray(value)) return value.map(inArgument);
+    const { env } = Object(value) as { env?: NodeJS.ProcessEnv };
+    return env ? { ...(value as object), env: inVariables(env) } : value;
+  }
+  const inProcess = (): void => {
+    for (const env of new Set([process.env, tests.global.process.env]))
+      for (const [name, value] of Object.entries(inVariables(env)))
+        if (env[name] !== value) env[name] = value;
+  };
+  wrapMethod(childProcess.ChildProcess.prototype, 'spawn', (_, [options], spawn) => {
+    const { args, envPairs } = options as Record<string, unknown>;
+    Object.assign(options as object, { args: inArgument(args), envPairs: inArgument(envPairs) });
+    return spawn();
+  });
+  for (const name of ['spawnSync', 'execSync', 'execFileSync'])
+    wrapMethod(childProcess, name, (_, args, run) => {
+      inProcess();
+      args.splice(0, args.length, ...args.map(inArgument));
+      return run();
+    });
+  wrapMethod(process, 'dlopen', (_, _args, load) => {
+    inProcess();
+    return load();
+  });
+}
