@@ -24,12 +24,14 @@ const BREAKS = `Each request also runs alone, with its connection broken at each
 const NOISE =
   'These columns differ between equal serial runs, so a race that shows only in them is not found.';
 const IGNORED = "The target's ignore names this data, so a race that shows only in it is not found.";
+const UNPAIRED =
+  'These routes write the same table, but were not raced with each other. A test that sends both would pair them.';
 const EXCUSED =
   'This data differed from every serial run, and a rule has accepted that. An invariant would check it.';
 
 export function renderRacesPage(record: RunRecord, search: ShownSearch): string {
   const { plan, results } = record;
-  const { findings, doubts, noise, ignored, excused = [], notes } = search;
+  const { findings, doubts, noise, ignored, excused = [], unpaired = [], notes } = search;
   const problems = search.problems.map(
     (problem) =>
       markup`<h3>${problemSentence(problem)}</h3><pre>${problem.explanation}</pre>${codeFrame(problem.place)}`,
@@ -40,11 +42,15 @@ export function renderRacesPage(record: RunRecord, search: ShownSearch): string 
   const excuses = excused.map(
     ({ table, rule, reason }) => markup`<li><code>${table}</code>: ${rule}. ${reason}</li>`,
   );
+  const unpairedItems = unpaired.map(
+    ({ requests, table }) => markup`<li>${requests.join(' and ')}: <code>${table}</code></li>`,
+  );
   const codeItem = (name: string): Markup => markup`<li><code>${name}</code></li>`;
   const candidates: [id: string, title: string, content: Child][] = [
     ['findings', 'Findings', findings.length === 0 ? undefined : findings.map(findingCard)],
     ['problems', 'Problems of the run', problems.length === 0 ? undefined : problems],
     ['pairs', 'Pairs', pairsGrid(search)],
+    ['unpaired', 'Never paired', list(unpairedItems, UNPAIRED)],
     ['doubts', 'What is unknown', list(doubtItems)],
     ['noise', `Noise: ${plural(noise.length, 'column')}`, list(noise.map(codeItem), NOISE)],
     ['ignored', 'Ignored', list(ignored.map(codeItem), IGNORED)],

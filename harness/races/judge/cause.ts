@@ -204,9 +204,7 @@ function joinDuplicates(causes: readonly Cause[]): Cause[] {
 function classify(mismatch: Mismatch, race: Race): Cause {
   const { row, found, columns } = mismatch;
   if (row.kind === 'call') return { kind: isExtraRow(mismatch) ? 'repeated call' : 'inconsistent data', row };
-  const plain: Cause = isExtraRow(mismatch)
-    ? { kind: classifyExtraRow(row, race), row }
-    : classifyValues(mismatch, race);
+  const plain = isExtraRow(mismatch) ? classifyExtraRow(row, race) : classifyValues(mismatch, race);
   if (found === undefined || !refersToDeleted(found, race)) return plain;
   const orphan: Cause = { kind: 'orphaned row', row };
   // Small ids are equal by chance. But no serial order leaves an orphan, and a number that goes up or down is a count.
@@ -217,7 +215,22 @@ function classify(mismatch: Mismatch, race: Race): Cause {
     : { ...orphan, formerly: [plain, ...(plain.formerly ?? [])] };
 }
 
-function classifyExtraRow(row: Row, { found, aloneStates, isRefused, checks }: Race): Kind {
+/** An application may count by listing the rows. No unique constraint keeps out a second row that is different. */
+function classifyExtraRow(row: Row, race: Race): Cause {
+  const cause = { kind: findKindOfExtraRow(row, race), row };
+  const isListed = race.checks
+    .filter(({ reply }) => Number(reply.rows) > 1)
+    .some((check) => reads(check, row));
+  const added = new Set(
+    filterTable(sample(race.found), row)
+      .filter(isInserted)
+      .map(({ text }) => text),
+  );
+  const isOverLimit = cause.kind === 'duplicate row' && isListed && added.size > 1;
+  return isOverLimit ? { kind: 'limit exceeded', row, formerly: [cause] } : cause;
+}
+
+function findKindOfExtraRow(row: Row, { found, aloneStates, isRefused, checks }: Race): Kind {
   const counts = checks.filter(({ traits }) => traits.aggregates);
   if (isRefused && counts.some((count) => reads(count, row))) return 'limit exceeded';
   const listValues = ({ cells }: Row): string => [...cells.values()].sort().join();

@@ -94,6 +94,22 @@ describe('the log of changes of MySQL', () => {
     assert.equal(await listTables(log, 'DELETE FROM t'), 't');
   });
 
+  it('should list the latest rows, and log the removal of a row that nothing refers to', async () => {
+    const log = await open(`${ITEM} CREATE TABLE part (item int, FOREIGN KEY (item) REFERENCES item (id));
+      INSERT INTO part VALUES (1), (1)`);
+    const position = await log.mark();
+    const rows = [...(await log.listRows('item', 'app')), (await log.listRows('part', 'app'))[0]];
+    assert.deepEqual(
+      rows.map(({ values }) => values),
+      [{ id: 5, n: 5 }, { id: 1, n: 1 }, { item: 1 }],
+    );
+    assert.deepEqual(await Promise.all(rows.map((row) => row.remove())), [true, false, true]);
+    assert.deepEqual(
+      (await log.read(position)).map(({ before }) => before),
+      [{ id: 5, n: 5 }, { item: 1 }],
+    );
+  });
+
   it('should log writes under LOCK TABLES', async () => {
     const log = await open(`${ITEM} CREATE TABLE t (id serial)`);
     const writes = 'INSERT INTO t VALUES (); DELETE FROM item WHERE id = 1; UPDATE item SET n = 0';

@@ -22,6 +22,18 @@ describe('the log of changes of PostgreSQL', () => {
     ]);
   });
 
+  it('should list the latest rows, and log the removal of a row that nothing refers to', async () => {
+    const log = await open(`CREATE TABLE "r" (id int PRIMARY KEY); CREATE TABLE part (id int REFERENCES r);
+      INSERT INTO r VALUES (1), (2); INSERT INTO part VALUES (1)`);
+    const position = await log.mark();
+    const rows = await log.listRows('r', undefined);
+    assert.deepEqual(await Promise.all(rows.map((row) => row.remove())), [true, false]);
+    assert.deepEqual(
+      (await log.read(position)).map(({ before }) => before),
+      [rows[0].values],
+    );
+  });
+
   it('should redo rows, their order and sequences after trials from earlier states', async () => {
     const log = await open(`CREATE TABLE t (id serial PRIMARY KEY, v text); CREATE TABLE passing (id int);
       INSERT INTO t (v) VALUES ('a'), ('b'), ('c')`);

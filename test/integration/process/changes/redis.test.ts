@@ -84,6 +84,21 @@ describe('the log of changes of Redis', () => {
     assert.ok((await run('TTL added')) > 0);
   });
 
+  it('should reach earlier positions again after a redo', async () => {
+    await open('SET n 1');
+    const first = await log.mark();
+    await run('INCR n');
+    const second = await log.mark();
+    await run('INCR n');
+    const redo = await log.prepareRedo(first);
+    await log.undo(first);
+    await redo();
+    await log.undo(second);
+    assert.equal(await run('GET n'), '2');
+    await log.undo(first);
+    assert.equal(await run('GET n'), '1');
+  });
+
   it('should report the net effect on each key', async () => {
     await open('SET cart:17 tea; SET same 1');
     const position = await log.mark();

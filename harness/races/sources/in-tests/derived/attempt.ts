@@ -5,7 +5,7 @@
 import type { Position } from '../../../../external/databases/change-log.ts';
 import type { AppSession, Trial } from '../../../execution/app-session.ts';
 import { ALONE, type Observation, hasSucceeded, listStatements } from '../../../observation/observation.ts';
-import { type InTable, hasTable } from '../../../observation/state.ts';
+import { type InTable, hasTable, isSameState } from '../../../observation/state.ts';
 import {
   type SentStatement,
   hasSameReply,
@@ -73,7 +73,7 @@ export class Attempt {
       await this.#enter(request);
       const second = await this.#tryAlone(name);
       if (second === undefined) continue;
-      const meets = await this.#haveMet(first, second);
+      const meets = !this.#isEqualCopy(first, second) && (await this.#haveMet(first, second));
       if (meets || isWanted) found = meets ? [request, second] : (found ?? [request, second]);
       if (meets) break;
     }
@@ -114,6 +114,14 @@ export class Attempt {
 
   #tryWriter(): Promise<Trial | undefined> {
     return this.#tryAlone(this.#pair.writer.recorded.name);
+  }
+
+  /** A variant that leaves the same data as the writer adds nothing to the race of two equal copies. */
+  #isEqualCopy(...runs: [Trial, Trial]): boolean {
+    const { writer, model, toLimit } = this.#pair;
+    if (model !== writer.recorded.name || toLimit !== undefined) return false;
+    const [state, other] = this.#session.profile.noise.mask(runs);
+    return isSameState(state, other);
   }
 
   /** Whether either request gets other replies after the other request. If not, they are about different rows. */

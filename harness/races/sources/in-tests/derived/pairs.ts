@@ -134,14 +134,15 @@ function listWithOtherRoutes(writer: Sample, { routes }: Memory): DerivedPair[] 
 
 /** Tests that share their rows have already sent the earlier request. So the race begins before that request. */
 function listWithEarlier(host: Sample, earlier: readonly Sample[]): DerivedPair[] {
-  const { name: model, needs, outcome, request } = host.recorded;
-  const writers = earlier.filter((writer) => needs < writer.recorded.index && sharesRow(host, writer));
+  const { name: model, outcome, request } = host.recorded;
+  const writers = earlier.filter((writer) => sharesRow(host, writer));
   return keep(writers, Infinity, ({ recorded }) => recorded.name).flatMap((writer) => {
     const isCause = outcome === 'refused' && dependsOn(host, writer);
     const promise = isCause ? PROMISE.refusal : ratePair(host, writer);
-    const requests = promise === 0 ? [] : dropEquals(writer, [request]);
+    if (promise === 0 || dropEquals(writer, [request]).length === 0) return [];
     const name = model === writer.recorded.name ? nameAnother(model) : model;
-    const list = (): Promise<SentRequest[]> => Promise.resolve(requests);
-    return requests.length === 0 ? [] : { writer, host, name, model, promise, list };
+    // The tests may share some rows, and still have users of their own.
+    const list: DerivedPair['list'] = async (variants) => [request, ...(await variants.adopt([host]))];
+    return { writer, host, name, model, promise, list };
   });
 }

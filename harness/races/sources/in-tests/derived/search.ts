@@ -19,7 +19,7 @@ import { type DerivedPair, PROMISE, listDerivedPairs, ratePair } from './pairs.t
 /** In how many tests a pair is tried, until its requests succeed together. */
 const TRIES = 3;
 /** The first attempts of each promise do not depend on the clock, so that a small suite has the same result each time. */
-const FREE_ATTEMPTS = 4;
+const FREE_ATTEMPTS = 8;
 /** Of the tests' own time, with a budget of `USUAL_BUDGET_MS`. A larger budget raises both in proportion. */
 const SHARES = { likely: 1.5, other: 0.75 };
 const USUAL_BUDGET_MS = 600_000;

@@ -50,6 +50,7 @@ export class Variants {
     const swapped: SentRequest[] = [];
     for (const slot of ids) {
       const peers = listPeers(this.#writer, slot);
+      if (peers.length === 0) continue;
       for (const peer of ids.filter(({ value }) => peers.some((lookup) => lookup.value === value))) {
         const values = new Map([slot, peer].map((side, at) => [side, [peer, slot][at].value]));
         swapped.push(replaceSlots(recorded.request, values));

@@ -57,6 +57,19 @@ describe('the cause of a race', () => {
     );
   });
 
+  for (const [kind, names] of Object.entries({ 'limit exceeded': 'ab', 'duplicate row': 'aa' }))
+    it(`should name two rows after a listing: ${kind}`, () => {
+      const [first, second] = [0, 1].map((at) => () => insert('guest', { name: names[at] }));
+      const listing = (by) => [[by, 'SELECT * FROM guest', 'SELECT 2']];
+      const orders = [
+        () => run('a:ok b:refused', [first()], listing(1)),
+        () => run('a:refused b:ok', [second()], listing(0)),
+      ];
+      const alone = [() => run('a:ok', [first()]), () => run('b:ok', [second()])];
+      const anomaly = judgeFirst(run('a:ok b:ok', [first(), second()]), orders, ...alone);
+      assert.equal(name(anomaly), `failure: ${kind} [guest]`);
+    });
+
   it('should name a row that a deletion has missed', () => {
     const orders = ['a:ok b:ok', 'a:refused b:ok'].map((outcomes) => () => run(outcomes, [remove('login')]));
     const alone = [() => run('a:ok', [insert('login')]), () => run('b:ok', [remove('login')])];
