@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, fstatSync, openSync } from 'node:fs';
-import { delimiter, resolve } from 'node:path';
+import { delimiter, resolve, sep } from 'node:path';
 import { createInterface } from 'node:readline';
 import { UsageError } from '../../../base/errors.ts';
 import { settledWithin } from '../../../base/settle.ts';
@@ -31,8 +31,14 @@ export function describeExit(exit: number | string): string {
   return typeof exit === 'number' ? `failed with exit code ${exit}` : `was ended by ${exit}`;
 }
 
-export const listSearchPath = (path = process.env['PATH']): string =>
-  [resolve('node_modules/.bin'), path].join(delimiter);
+/** A workspace may have installed the programs of its packages at its root. */
+export function listSearchPath(path = process.env['PATH']): string {
+  const [nearest, ...parents] = process
+    .cwd()
+    .split(sep)
+    .map((_, levels) => resolve('../'.repeat(levels), 'node_modules/.bin'));
+  return [nearest, path, ...parents].join(delimiter);
+}
 
 /** Keeps all processes of a command from running during the work. */
 export async function whilePaused(group: Group | undefined, work: () => Promise<void>): Promise<void> {
