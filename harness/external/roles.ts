@@ -18,7 +18,7 @@ export const READY_MS = 60_000;
 /** What a cluster knows of a role. */
 export type Behaviour = Protocol &
   Pick<Role, 'after' | 'clients' | 'supervised' | 'protocol' | 'start' | 'members' | 'upgrade'> &
-  Pick<Role, 'main' | 'runs' | 'initialData' | 'proxyPort' | 'filterLogins'>;
+  Pick<Role, 'main' | 'runs' | 'initialData' | 'proxyPort' | 'filterLogins' | 'notes'>;
 
 export interface PlacedRole<Spec extends Behaviour = Behaviour> {
   /** Empty for a plain service. */

@@ -158,6 +158,8 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly protocol?: Wire;
   /** Internal: finds the program on this machine. Throws a UsageError that says how to install it. */
   locate?(this: void): Partial<Service<Port>>;
+  /** Internal: what the user should know about this service. Its `setup` may add to them. */
+  readonly notes?: ReadonlySet<string>;
   /** Internal: fills the data directory of a local process before its first start. */
   prepareData?(this: void, env: NodeJS.ProcessEnv, user?: { uid: number; gid: number }): void;
   /** Internal: finds the database server that the simulator runs. Throws like `locate`. */

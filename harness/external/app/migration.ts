@@ -101,7 +101,8 @@ async function migrate(
     return directory;
   } catch (error) {
     // No trial can make a finding of it: it has happened without faults and without concurrency.
-    throw error instanceof NotStarted ? new UsageError(error.message, { cause: error }) : error;
+    if (!(error instanceof NotStarted)) throw error;
+    throw new UsageError([error.message, ...(cluster.notes ?? [])].join('\n'), { cause: error });
   } finally {
     await cluster.stop();
   }

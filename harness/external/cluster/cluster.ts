@@ -128,7 +128,9 @@ export class OutsideCluster implements Cluster {
 
   get notes(): readonly string[] {
     const parts = [this.#deployment, this.#watch, this.#probes, this.#workers];
-    return parts.flatMap((part) => part?.notes ?? []).concat(this.#unawaitedNote ?? []);
+    return [...this.#spec.roles.map(({ spec }) => spec), ...parts]
+      .flatMap((part) => [...(part?.notes ?? [])])
+      .concat(this.#unawaitedNote ?? []);
   }
 
   start(): Promise<void> {

@@ -56,10 +56,8 @@ export function findExecutable(
 ): string {
   const { version, image } = options;
   if (image !== undefined) throw new UsageError(`${program} has an image, so it runs only in a container`);
-  const directories = [...(process.env['PATH'] ?? '').split(delimiter), ...further];
-  const files = [...new Set(directories.flatMap((directory) => findOnPath(program, directory) ?? []))];
-  const readVersion = (file: string): string =>
-    /\d+\.[\d.]*\d/.exec(String(spawnSync(file, ['--version']).stdout))?.[0] ?? '?';
+  const files = listFiles(program, further);
+  const readVersion = (file: string): string => inspectServer(file, program).version;
   const found = files.find(
     (file) => version === undefined || `${readVersion(file)}.`.startsWith(`${version}.`),
   );
@@ -67,6 +65,37 @@ export function findExecutable(
   const message = explainMissing(program, debianPackage, version, [...new Set(files.map(readVersion))]);
   if (debianPackage === undefined) throw new UsageError(message);
   throw new MissingPackage(message, { name: debianPackage, version: version?.toString() });
+}
+
+/** A server's program on this machine. */
+export interface InstalledServer {
+  readonly product: string;
+  readonly version: string;
+}
+
+/**
+ * In the order in which `findExecutable` tries them. Programs that do not tell their version are left out.
+ *
+ * @param product what the program is, unless it says that it is a fork
+ */
+export function listServers(product: string, program: string, further: readonly string[]): InstalledServer[] {
+  return listFiles(program, further)
+    .map((file) => inspectServer(file, product))
+    .filter(({ version }) => version !== '?');
+}
+
+function listFiles(program: string, further: readonly string[]): string[] {
+  const directories = [...(process.env['PATH'] ?? '').split(delimiter), ...further];
+  return [...new Set(directories.flatMap((directory) => findOnPath(program, directory) ?? []))];
+}
+
+function inspectServer(file: string, product: string): InstalledServer {
+  // MySQL begins with its path, which may have a version too.
+  const output = String(spawnSync(file, ['--version']).stdout).replace(/^\/.*?(?= {2}Ver )/, '');
+  return {
+    product: /MariaDB|Valkey/.exec(output)?.[0] ?? product,
+    version: /\d+\.[\d.]*\d/.exec(output)?.[0] ?? '?',
+  };
 }
 
 function explainMissing(

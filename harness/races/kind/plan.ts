@@ -48,7 +48,9 @@ export async function resolveRaceRuntime(
   const system = races.tests === undefined ? undefined : findSystem(target, flags.variant);
   if (system === undefined) return resolveRuntime(target, targetModule, flags);
   const { adaptToTests } = await import('../../external/project/tests-system.ts');
-  const adapted = await adaptToTests(system, fileURLToPath(targetModule), races);
+  const { chooseServers } = await import('../../external/project/servers.ts');
+  const targetFile = fileURLToPath(targetModule);
+  const adapted = await adaptToTests(await chooseServers(system, targetFile), targetFile, races);
   return runtimeOfSystem(adapted, targetModule, 'process', flags.variant ?? '');
 }
 

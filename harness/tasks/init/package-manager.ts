@@ -1,12 +1,12 @@
 /** Finds the package manager of a project, and the commands with which users and pipelines call it. */
 import { existsSync } from 'node:fs';
 import { dirname, join, matchesGlob, relative } from 'node:path';
-import { parse } from 'yaml';
 import { z } from 'zod';
-import { attempt, tryReadFile } from '../../base/attempt.ts';
+import { tryReadFile } from '../../base/attempt.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
 import { quoted } from '../../base/shell.ts';
+import { PNPM_WORKSPACE, WORKSPACES, readWorkspaces } from '../../external/project/folders.ts';
 
 export interface PackageManager {
   readonly name: 'npm' | 'pnpm' | 'yarn';
@@ -29,22 +29,16 @@ export interface PackageManager {
 const Dependencies = z.looseObject({ splitbrain: z.string().optional() }).optional();
 /** People keep comments among their scripts, also as lists. */
 const Scripts = z.record(z.string(), z.string().catch(''));
-const Patterns = z.array(z.string());
-const Workspaces = z.union([
-  Patterns,
-  z.object({ packages: Patterns.default([]) }).transform(({ packages }) => packages),
-]);
 const Manifest = z.object({
   name: z.string().optional().catch(undefined),
   type: z.string().optional(),
   scripts: Scripts.optional().catch(undefined),
   packageManager: z.string().optional(),
-  workspaces: Workspaces.optional(),
+  workspaces: WORKSPACES.optional(),
   dependencies: Dependencies,
   devDependencies: Dependencies,
 });
 
-const PNPM_WORKSPACE = 'pnpm-workspace.yaml';
 /** npm comes last, because an accidental `npm install` leaves its lock file in any project. */
 const MARKERS = [
   ['pnpm-lock.yaml', 'pnpm'],
@@ -131,13 +125,6 @@ function findWorkspaceRoot(project: string, directory: string): string | undefin
   if (patterns?.findLast(matches)?.startsWith('!') === false) return directory;
   if (existsSync(join(directory, '.git')) || dirname(directory) === directory) return undefined;
   return findWorkspaceRoot(project, dirname(directory));
-}
-
-function readWorkspaces(directory: string): string[] | undefined {
-  return (
-    attempt(() => Workspaces.parse(parse(tryReadFile(join(directory, PNPM_WORKSPACE))))) ??
-    attempt(() => readManifest(directory)?.workspaces)
-  );
 }
 
 /** The major version that installed the project, or else one that can read its lock file. */

@@ -7,7 +7,14 @@ import { findLocalUser } from '../../../platform/process/user.ts';
 import type { Placement, System } from '../../system.ts';
 import { MYSQL_DATABASE, isGreeting, lookForDriverFrom, withMysql } from './client.ts';
 import { runScript } from './script.ts';
-import { type DatabaseOptions, OPTIONS, assertOptions, findExecutable } from '../options.ts';
+import {
+  type DatabaseOptions,
+  type InstalledServer,
+  OPTIONS,
+  assertOptions,
+  findExecutable,
+  listServers,
+} from '../options.ts';
 import { SETUP, findSetupFile, readSetupFile } from '../setup-file.ts';
 
 /** Options of `mysql`. */
@@ -112,6 +119,10 @@ export function mysql(options: MysqlOptions = {}): System<'db'> {
       });
     },
   };
+}
+
+export function listMysqlServers(): InstalledServer[] {
+  return ['mysqld', 'mariadbd'].flatMap((program) => listServers('MySQL', program, MYSQL_HOMES));
 }
 
 /** Newer packages of MariaDB have no `mysqld`. */

@@ -39,6 +39,8 @@ export function isDump(script: string): boolean {
   );
 }
 
+export const isIgnored = (statement: string): boolean => IGNORED.test(statement);
+
 export function isHarmless(statement: string, sqlState: string | undefined): boolean {
   return HARMLESS.some(([pattern, states]) => states.includes(sqlState ?? '') && pattern.test(statement));
 }
@@ -51,7 +53,7 @@ export function planStatements(
   const database = parts.map(readConnect).find((name) => name !== undefined);
   return parts.flatMap((part): ScriptPart | [] => {
     const { kind, text, index, rows } = part;
-    if (IGNORED.test(text)) return [];
+    if (isIgnored(text)) return [];
     if (rows?.isComplete === false)
       refuse(index, 'the rows of this COPY do not end with a line "\\."; is the dump cut off?');
     if (kind === 'statement') {
@@ -76,8 +78,8 @@ export function planStatements(
   });
 }
 
-/** pg_dump writes an unusual name as a connection string. */
-function readConnect({ text }: ScriptPart): string | undefined {
+/** The database that a `\connect` names. pg_dump writes an unusual name as a connection string. */
+export function readConnect({ text }: ScriptPart): string | undefined {
   const word = CONNECT.exec(text)?.at(1);
   if (word === undefined) return undefined;
   const name = unquote(word);

@@ -9,9 +9,11 @@ import { withPostgres } from './client.ts';
 import { createFirstData } from './initdb-cache.ts';
 import {
   type DatabaseOptions,
+  type InstalledServer,
   OPTIONS,
   assertOptions,
   findExecutable,
+  listServers,
   mayHaveEntrypoint,
 } from '../options.ts';
 import { runSetup } from './setup.ts';
@@ -92,6 +94,10 @@ export function postgres(options: PostgresOptions = {}): System<'db'> {
         await runSetup(file === undefined ? String(setup) : { file }, reach.db, timeoutMs);
     },
   };
+}
+
+export function listPostgresServers(): InstalledServer[] {
+  return listServers('PostgreSQL', 'postgres', listPostgresDirectories());
 }
 
 /** The newest version first. */

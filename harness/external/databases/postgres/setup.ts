@@ -69,7 +69,7 @@ async function sendWithRoles(
 }
 
 /** Resolves to the error, if there is one. The driver's own queries cannot send rows. */
-function send(
+export function send(
   client: pg.Client,
   { text, rows }: Pick<ScriptPart, 'text' | 'rows'>,
 ): Promise<Failure | undefined> {

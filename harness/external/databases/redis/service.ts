@@ -4,9 +4,11 @@ import type { Placement, System } from '../../system.ts';
 import { withRedis } from './client.ts';
 import {
   type DatabaseOptions,
+  type InstalledServer,
   OPTIONS,
   assertOptions,
   findExecutable,
+  listServers,
   mayHaveEntrypoint,
 } from '../options.ts';
 
@@ -50,4 +52,8 @@ export function redis(options: DatabaseOptions = {}): System<'db'> {
     findServer: () => ({ kind: 'redis', executable: find(), settings: { ...REDIS_SETTINGS, ...settings } }),
     ready: ({ reach, timeoutMs }) => withRedis(reach.db, timeoutMs, (client) => client.ping()),
   };
+}
+
+export function listRedisServers(): InstalledServer[] {
+  return listServers('Redis', 'redis-server', []);
 }

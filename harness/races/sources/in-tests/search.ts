@@ -26,6 +26,7 @@ import { DerivedSearch } from './derived/search.ts';
 import { sendFirstCopies } from './first-copies.ts';
 import { explainRun, listNotes } from './messages.ts';
 import { type EndedTest, type Race, type RunResult, type Task, TestRun } from './run.ts';
+import { explainServers } from './server-failures.ts';
 
 /** Of the whole command, while it fails after copies were sent. */
 const RUNS_MAX = 4;
@@ -48,6 +49,8 @@ class TestsSearch {
   /** For each request that looks as if it writes: whether it has. */
   readonly #hasWritten = new Map<string, boolean>();
   readonly #pauses = new Set<string>();
+  /** How the servers differ from the project's own, which may be why tests fail. */
+  readonly #serverNotes: readonly string[];
   #runs = 0;
   #watchedMs = 0;
 
@@ -56,11 +59,13 @@ class TestsSearch {
     this.#command = command;
     this.#coverage = new Coverage(search);
     this.#derived = new DerivedSearch(search, this.#coverage.noteKnown);
+    this.#serverNotes = search.options.cluster.notes ?? [];
   }
 
   async run(session: AppSession): Promise<void> {
     const search = this.#search;
     const { tally } = search;
+    for (const note of this.#serverNotes) search.options.say(note);
     const racing = this.#raceTests(session).finally(() => this.#coverage.report());
     await search.confirmAfter(racing, () => this.#confirm());
     if (tally.isEmpty && tally.isUnknown) return;
@@ -78,15 +83,19 @@ class TestsSearch {
     const { tally, options } = this.#search;
     const task: Task = { plan: (...args) => this.#plan(...args) };
     let result = await this.#runTests('running the tests', task, session);
-    if (couldNotRun(result.exit, result.recorder.requests))
+    const explain = (): string[] => explainServers(result, options.settings, this.#serverNotes);
+    if (couldNotRun(result.exit, result.recorder.requests)) {
+      // The missing program may be Docker.
+      explain();
       throw new UsageError(
         `the shell cannot find or run the tests' command; its message is in ${result.outputFile}`,
       );
+    }
     while (mayHaveFailedByCopies(result) && this.#runs < RUNS_MAX)
       result = await this.#runTests('running the tests again, because copies may have made them fail', {
         plan: (...args) => [this.#planSent(...args)],
       });
-    const unknownReasons = explainRun(result, options.settings);
+    const unknownReasons = [...explainRun(result, options.settings), ...explain()];
     for (const reason of unknownReasons) tally.markUnknown([], reason);
     if (result.foreign !== undefined) return;
     if (unknownReasons.length === 0) this.#coverage.assertOnlyIsKnown();
