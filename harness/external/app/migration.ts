@@ -12,7 +12,7 @@ import { getOrInsert } from '../../base/collections.ts';
 import { UsageError } from '../../base/errors.ts';
 import { settleAll } from '../../base/settle.ts';
 import type { Preparation, Runtime } from '../../cluster/cluster.ts';
-import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
+import { startUnlessAborted } from '../../cluster/not-started.ts';
 import { RunMarks } from '../../platform/process/marks.ts';
 import { isMock } from '../roles.ts';
 import type { Role, Roles, Service } from '../system.ts';
@@ -101,7 +101,7 @@ async function migrate(
     return directory;
   } catch (error) {
     // No trial can make a finding of it: it has happened without faults and without concurrency.
-    if (!(error instanceof NotStarted)) throw error;
+    if (!(error instanceof UsageError)) throw error;
     throw new UsageError([error.message, ...(cluster.notes ?? [])].join('\n'), { cause: error });
   } finally {
     await cluster.stop();
