@@ -56,7 +56,7 @@ export function racesCommand(): Command {
     .option('--migrate <command>', 'with tests: a shell command that prepares the empty database')
     .option(
       '--database <url>',
-      'with tests that have the address in their code: start the database with this user, port and name',
+      'with tests whose native driver has the address in their code: start the database at this port',
     )
     .option(
       '--record [command]',

@@ -1,11 +1,11 @@
-/** A connection to a database that redirect.ts cannot lead to splitbrain's servers, and what the user can do about it. */
+/** A connection to a database that redirect.ts cannot lead to splitbrain's servers, and its remedy. */
 import type { Socket } from 'node:net';
 import { attempt } from '../../base/attempt.ts';
 import { quoted } from '../../base/shell.ts';
 import { wrapMethod } from '../origins/wrap-method.ts';
 import type { Database } from './databases.ts';
 import { type Destination, formatDestination } from './destination.ts';
-import { KINDS, TITLES, parseUrl } from './routes.ts';
+import { type IsOwn, KINDS, TITLES, parseUrl } from './routes.ts';
 
 export type Foreign =
   | {
@@ -33,7 +33,12 @@ const LOGIN_BYTES = 32;
 export const tests = { global: globalThis };
 
 /** Ends the connection if its first bytes are meant for a database, and does not send them. */
-export function watchForLogin(socket: Socket, to: Destination, onFound: (foreign: Foreign) => void): void {
+export function watchForLogin(
+  socket: Socket,
+  to: Destination,
+  isOwn: IsOwn,
+  onFound: (foreign: Foreign) => void,
+): void {
   let hasWritten = false;
   // Node's `connect` puts the original `write` back, so this wraps what lies below it.
   for (const name of ['_write', '_writev'])
@@ -43,7 +48,7 @@ export function watchForLogin(socket: Socket, to: Destination, onFound: (foreign
       const chunk = Array.isArray(data) ? (data[0] as { chunk: unknown }).chunk : data;
       const first = attempt(() => Buffer.from((chunk as string).slice(0, LOGIN_BYTES)).toString('hex')) ?? '';
       const kind = KINDS.find((candidate) => LOGINS[candidate].test(first));
-      if (kind === undefined) return write();
+      if (kind === undefined || isOwn(to)) return write();
       onFound({ cause: 'unrecognized', kind, address: formatDestination(to) });
       return socket.destroy(new Error(`splitbrain has not started this ${TITLES[kind]}`));
     });

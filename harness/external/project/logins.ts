@@ -3,10 +3,10 @@
  * login until its role and its database exist (stand-ins.ts). PostgreSQL trusts every client. For MySQL and Redis, the
  * login is rewritten.
  */
-import type { Address } from '../../node/config.ts';
 import { CAPABILITY, Fields } from '../databases/mysql/packets.ts';
 import type { LoginFilter } from '../statements/connection.ts';
-import type { Database } from './databases.ts';
+import type { Role } from '../system.ts';
+import type { Database, SqlDatabase } from './databases.ts';
 import { type Account, StandIns } from './stand-ins.ts';
 
 /** Changes the bytes of one connection. */
@@ -18,33 +18,36 @@ const POSTGRES_VERSION = 3;
 /** Where the user's name begins in MySQL's login. A request for TLS ends here. */
 const USER_OFFSET = 32;
 const HEADER_BYTES = 4;
-/** AUTH, or the end of HELLO, with a password and perhaps a user. */
-const REDIS_LOGIN = /(\*[23]\r\n)?\$4\r\nAUTH\r\n(?:\$\d+\r\n.*\r\n){1,2}/i;
+/** AUTH, or the option of HELLO, with a password and perhaps a user. */
+const REDIS_LOGIN = /(?:\*[23]|(HELLO\r\n\$1\r\n\d))\r\n\$4\r\nAUTH\r\n(?:\$\d+\r\n.*\r\n){1,2}/i;
 
-/**
- * Returns a function that creates the filter of each connection to this server.
- *
- * @param main exists from the first login on, as the user and the database of a Compose file do
- */
-export function acceptAnyLogin(kind: Database, server: Address, main?: Account): () => LoginFilter {
-  if (kind === 'redis') return () => ({ rewrite: rewriteRedis(), prepare: () => undefined });
-  const standIns = new StandIns(kind, `${server.host}:${server.port}`);
-  return () => {
-    let account: Account | undefined;
-    let isNew = false;
-    const onLogin: OnLogin = (found) => {
-      account = found;
-      isNew = true;
-    };
-    return {
-      rewrite: kind === 'mysql' ? rewriteMysql(onLogin) : readPostgres(onLogin),
-      prepare(bytes, statements) {
-        if (account === undefined) return undefined;
-        if (!isNew) return standIns.prepareFor(bytes.toString(), statements, account);
-        isNew = false;
-        return standIns.provide([main ?? account, account]);
-      },
-    };
+/** @param main exists from the first login on, as the user and the database of a Compose file do */
+export function acceptAnyLogin(kind: Database, main?: Account): NonNullable<Role['filterLogins']> {
+  if (kind === 'redis') return () => () => ({ rewrite: rewriteRedis(), prepare: () => undefined });
+  // The migration runs on the first server, and the later servers begin with its data.
+  let first: StandIns | undefined;
+  return ({ host, port }) => {
+    const standIns = new StandIns(kind, `${host}:${port}`, first);
+    first ??= standIns;
+    return () => createSqlFilter(kind, standIns, main);
+  };
+}
+
+function createSqlFilter(kind: SqlDatabase, standIns: StandIns, main: Account | undefined): LoginFilter {
+  let account: Account | undefined;
+  let isNew = false;
+  const onLogin: OnLogin = (found) => {
+    account = found;
+    isNew = true;
+  };
+  return {
+    rewrite: kind === 'mysql' ? rewriteMysql(onLogin) : readPostgres(onLogin),
+    prepare(bytes, statements) {
+      if (account === undefined) return undefined;
+      if (!isNew) return standIns.prepareFor(bytes.toString(), statements, account);
+      isNew = false;
+      return standIns.provide([main ?? account, account]);
+    },
   };
 }
 
@@ -124,9 +127,9 @@ function rewriteRedis(): Rewrite {
   return (way, bytes) => {
     if (way === 'back' || !isFirst) return bytes;
     isFirst = false;
-    const text = bytes.toString('latin1').replace(REDIS_LOGIN, (_, head?: string) => {
-      return `${head === undefined ? '' : '*3\r\n'}$4\r\nAUTH\r\n$7\r\ndefault\r\n$3\r\nany\r\n`;
-    });
+    const toDefault = (_: string, head = '*3'): string =>
+      `${head}\r\n$4\r\nAUTH\r\n$7\r\ndefault\r\n$3\r\nany\r\n`;
+    const text = bytes.toString('latin1').replace(REDIS_LOGIN, toDefault);
     return Buffer.from(text, 'latin1');
   };
 }

@@ -5,11 +5,11 @@ import { describeForeign, suggestRemedy } from './foreign.ts';
 import { redirectDatabases } from './redirect.ts';
 import type { Routes } from './routes.ts';
 
-declare const SETTINGS: { readonly ports: readonly number[]; readonly routes: Routes };
+declare const SETTINGS: Routes;
 
 redirectDatabases(
-  SETTINGS.routes,
-  (to) => isAmong(to, SETTINGS.ports),
+  SETTINGS,
+  (to) => isAmong(to, SETTINGS.ownPorts),
   (foreign) => {
     writeSync(
       2,

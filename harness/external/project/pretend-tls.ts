@@ -18,12 +18,10 @@ const { setImmediate } = globalThis;
 const OFFERS: Partial<Record<Database, (socket: Socket) => void>> = {
   postgres(socket) {
     const restore = wrapMethod(socket, '_write', (_, [data, , done], write) => {
-      // A socket that still connects calls this again.
-      if (socket.connecting) return write();
       restore();
       if (!(data instanceof Uint8Array) || !SSL_REQUEST.equals(data)) return write();
       setImmediate(() => socket.push('S'));
-      return (done as () => void)();
+      return (done as () => unknown)();
     });
   },
   // The driver's request for TLS is dropped by the proxy (logins.ts).
@@ -56,7 +54,8 @@ export function pretendTls(
     else announce();
     const onSecure = args.at(-1);
     if (typeof onSecure === 'function') socket.once('secureConnect', onSecure as () => void);
-    return Object.assign(socket, { authorized: true });
+    // A driver does not check the certificate of a session that it has seen before.
+    return Object.assign(socket, { authorized: true, isSessionReused: () => true });
   });
   return (socket, kind) => {
     sockets.add(socket);

@@ -4,6 +4,7 @@
  * `db` has no address, a client of MySQL waits for the server, and the user's own database must not even be dialled.
  */
 import childProcess from 'node:child_process';
+import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
 import { wrapMethod } from '../origins/wrap-method.ts';
@@ -21,18 +22,21 @@ const DRIVERS = {
 const SOCKET_PATHS = { postgres: /\.s\.PGSQL\.\d+$/, mysql: /mysqld?\.sock$/, redis: /redis[\w-]*\.sock$/ };
 /** Node's functions that only pass a call of `connect` on. */
 const PASSES_ON = /^(?:node:)?(?:net|_tls_wrap|internal\/tls\/wrap)(?:\.js)?$/;
+const HTTP_CLIENTS = /^node:(?:_?http|internal\/http2)|\/undici\//;
 const FRAMES_MAX = 20;
 
 /** @param onForeign gets a connection that cannot be redirected. It fails, and its server gets no byte. */
 export function redirectDatabases(routes: Routes, isOwn: IsOwn, onForeign: (foreign: Foreign) => void): void {
-  const findKind = (to: Destination): Database | undefined =>
-    isOwn(to) ? findServer(to, routes) : recognize(to, routes);
+  function findKind(to: Destination): Database | undefined {
+    const kind = recognize(to, routes);
+    return kind !== undefined && isOwn(to) ? findServer(to, routes) : kind;
+  }
   const offerTls = pretendTls((args) => findKind(readDestination(args)) !== undefined);
   wrapMethod(Socket.prototype, 'connect', (socket, args, connect) => {
     const to = readDestination(args);
     const kind = findKind(to);
     if (kind === undefined) {
-      if (!isOwn(to)) watchForLogin(socket, to, onForeign);
+      watchForLogin(socket, to, isOwn, onForeign);
       return connect();
     }
     const port = routes.servers[kind];
@@ -44,6 +48,11 @@ export function redirectDatabases(routes: Routes, isOwn: IsOwn, onForeign: (fore
     args.splice(0, args.length, { host: '127.0.0.1', port }, ...onConnect);
     offerTls(socket, kind);
     return connect();
+  });
+  // node-redis looks up its host before it connects.
+  wrapMethod(dns, 'lookup', (_, args, lookUp) => {
+    if (DRIVERS.redis.test(findCaller())) args[0] = '127.0.0.1';
+    return lookUp();
   });
   redirectNativeCode((text) => redirectUrls(text, routes, isOwn));
   syncBuiltinESMExports();
@@ -66,8 +75,7 @@ function findServer({ endpoint }: Destination, { servers }: Routes): Database | 
 /** The driver tells the most. A bundle, a tracing library or a script that waits for a port leaves only the address. */
 function recognize(to: Destination, routes: Routes): Database | undefined {
   const caller = findCaller();
-  // These are Node's own clients of HTTP.
-  if (/^node:(?:_?http|internal\/(?:http2|deps\/undici))/.test(caller)) return undefined;
+  if (HTTP_CLIENTS.test(caller)) return undefined;
   const { endpoint } = to;
   const { env } = tests.global.process;
   return (

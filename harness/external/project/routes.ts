@@ -8,6 +8,8 @@ export const ROUTES_VARIABLE = 'SPLITBRAIN_ROUTES';
 export interface Routes {
   /** The port on loopback of each server that splitbrain has started. */
   readonly servers: Readonly<Partial<Record<Database, number>>>;
+  /** These and the other ports of the system, such as those of a target's mocks. */
+  readonly ownPorts: readonly number[];
   /** The kind of database at each port that the project's variables name. */
   readonly kinds: Readonly<Partial<Record<string, Database>>>;
 }
@@ -46,28 +48,32 @@ export function parseUrl(text: string): DatabaseUrl | undefined {
 
 /** The same user, database and options, at a port on loopback. */
 export function formatUrl({ scheme, login, name, options }: Omit<DatabaseUrl, 'to'>, port: number): string {
-  const kept = options.split('&').filter((option) => !PLACE_OPTION.test(option));
-  const query = kept.join('&');
+  // Go's driver, as in dbmate, requires TLS by default.
+  const keep = (option: string): string[] => {
+    if (option.startsWith('sslmode=')) return ['sslmode=disable'];
+    return PLACE_OPTION.test(option) ? [] : [option];
+  };
+  const query = options.split('&').flatMap(keep).join('&');
   const plainScheme = scheme.replace(/^(redis|valkey)s$/, '$1');
   return `${plainScheme}://${login && `${login}@`}127.0.0.1:${port}${name && `/${name}`}${query && `?${query}`}`;
 }
 
 const SQL_URL = new RegExp(
-  String.raw`\b(?:${SCHEMES.postgres}|${SCHEMES.mysql})://[^\s"'\x60\\;|()<>&]*(?:&\w+=[\w%.+-]*)*`,
+  String.raw`\b(?:${SCHEMES.postgres}|${SCHEMES.mysql})://(?:[^\s"'\x60/]*@)?[^\s"'\x60\\;|()<>&]+(?:&\w+=[\w%.+-]*)*`,
   'g',
 );
 
-/** Leads the URLs of SQL servers in a command or a variable to splitbrain's. A shell may still have to expand a host. */
+/** Leads the URLs of SQL servers in a text to splitbrain's, unless a shell must expand them first. */
 export function redirectUrls(
   text: string,
-  { servers }: Routes,
-  isOwn: IsOwn = (to) => isAmong(to, Object.values(servers)),
+  { servers, ownPorts }: Routes,
+  isOwn: IsOwn = (to) => isAmong(to, ownPorts),
 ): string {
   return text.replace(SQL_URL, (found) => {
     const url = parseUrl(found);
     const port = url && servers[url.kind];
     if (url === undefined || port === undefined) return found;
-    const staysAsItIs = isOwn(url.to) || /[${}]/.test(url.to.host + url.to.endpoint);
-    return staysAsItIs ? found : formatUrl(url, port);
+    const isLiteral = /^[\w.:%-]*$/.test(url.to.host) && /^\d+$/.test(url.to.endpoint);
+    return isLiteral && !isOwn(url.to) ? formatUrl(url, port) : found;
   });
 }

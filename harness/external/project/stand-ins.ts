@@ -3,7 +3,8 @@
  * would have provided, so a role has all rights. What the project has created itself stays as it is.
  *
  * A script may test a login, and then create the same role or database. So a stand-in that holds nothing is dropped
- * before such a statement. What the project has dropped is not created again: a pool that reconnects would take the name.
+ * before such a statement. What the project has dropped is not created again, because a pool that reconnects would
+ * take the name before the project does.
  */
 import { oneAtATime } from '../../base/settle.ts';
 import { type MysqlClient, quoteName, withMysql } from '../databases/mysql/client.ts';
@@ -44,9 +45,11 @@ export class StandIns {
   readonly #settled = { role: new Set<string>(), database: new Set<string>() };
   readonly #created = { role: new Set<string>(), database: new Set<string>() };
 
-  constructor(kind: SqlDatabase, address: string) {
+  /** @param earlier of the server from whose data this server may start */
+  constructor(kind: SqlDatabase, address: string, earlier?: StandIns) {
     this.#kind = kind;
     this.#address = address;
+    if (earlier !== undefined) this.#created = structuredClone(earlier.#created);
   }
 
   /** Undefined if there is nothing to wait for. */

@@ -1,7 +1,7 @@
 /**
- * The variables of the tests and their migration. They lead to splitbrain's servers, for programs that redirect.ts cannot
- * reach, and for projects that have no address of their own. A user, a password and the name of a database stay as the
- * project has them, because scripts and roles depend on them, and the servers accept any (logins.ts).
+ * The variables of the tests and their migration. They lead to splitbrain's servers, for programs that redirect.ts
+ * cannot reach, and for projects that have no address of their own. A user, a password and the name of a database stay
+ * as the project has them, because scripts and roles depend on them, and the servers accept any (logins.ts).
  */
 import {
   type Database,

@@ -2,7 +2,7 @@
  * The system for tests that run the application inside their own process: the services and the migration, without
  * instances and workers. The tests are a role that is never started, so that they get proxies and variables.
  */
-import { basename, dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
@@ -21,10 +21,12 @@ import { acceptAnyLogin } from './logins.ts';
 import { MANIFEST, nameTestDatabase, readDatabases } from './project.ts';
 import { KINDS, ROUTES_VARIABLE, type Routes, redirectUrls } from './routes.ts';
 import { findDatabaseName, listKindsByPort, listSettings, pointVariables } from './test-variables.ts';
+import { writeWrappers } from './wrappers.ts';
 
-const GUARD = {
+const PRELOAD = {
   main: fileURLToPath(moduleBeside(import.meta.url, './migration-main')),
-  file: '.splitbrain-guard.cjs',
+  file: '.splitbrain-redirect.cjs',
+  wrappers: '.splitbrain-bin',
 };
 
 type Variables = Readonly<Record<string, string | number>>;
@@ -66,6 +68,10 @@ export async function adaptToTests(
       ]);
     return {
       servers: Object.fromEntries(ports.toReversed()) as Routes['servers'],
+      ownPorts: listPorts(
+        node,
+        services.map(([, role]) => role),
+      ),
       kinds: listKindsByPort(settings),
     };
   };
@@ -103,7 +109,7 @@ export async function adaptToTests(
           runs: 'once',
         };
   const all: Record<string, Role> = Object.fromEntries(services);
-  if (migration !== undefined) all[MIGRATION] = await guardMigration(migration, Object.values(all));
+  if (migration !== undefined) all[MIGRATION] = await redirectMigration(migration);
   return {
     kind: 'roles',
     roles: { ...all, [name]: { ...tests, after: Object.keys(all), clients: true, runs: 'tests' } },
@@ -117,27 +123,37 @@ function openToLogins(server: Role, login: Login | undefined): Role {
   return {
     ...server,
     ...defined({ proxyPort: login?.port }),
-    filterLogins: (address) => acceptAnyLogin(kind, address, login),
+    filterLogins: acceptAnyLogin(kind, login),
   };
 }
 
 /** Like the tests, it gets the variables of the user's shell. */
-async function guardMigration(migration: Role, services: readonly Role[]): Promise<Role> {
-  const script = await bundlePreload(GUARD.main);
+async function redirectMigration(migration: Role): Promise<Role> {
+  const script = await bundlePreload(PRELOAD.main);
+  const toOption = (config: string): string => `--require ${JSON.stringify(join(config, PRELOAD.file))}`;
   return {
     ...migration,
     env(node) {
-      const { NODE_OPTIONS: own = '', ...env } = { ...process.env, ...launchOf(migration, node).env };
+      const { NODE_OPTIONS: given = '', ...env } = { ...process.env, ...launchOf(migration, node).env };
       return {
         ...(env as Variables),
-        NODE_OPTIONS: `--require ${JSON.stringify(join(node.config, GUARD.file))} ${own}`,
+        PATH: [join(node.config, PRELOAD.wrappers), env['PATH']].join(delimiter),
+        NODE_OPTIONS: `${toOption(node.config)} ${given}`,
       };
     },
     files(node) {
       const { env, files } = launchOf(migration, node);
-      const routes = JSON.parse(env[ROUTES_VARIABLE]) as Routes;
-      const settings = JSON.stringify({ ports: listPorts(node, services), routes });
-      return { ...files, [GUARD.file]: `const SETTINGS = ${settings};\n${script}` };
+      return { ...files, [PRELOAD.file]: `const SETTINGS = ${env[ROUTES_VARIABLE]};\n${script}` };
+    },
+    // `files` cannot be executed.
+    prepareData({ PATH = '', [ROUTES_VARIABLE]: routes = '' }) {
+      const [wrappers, ...path] = PATH.split(delimiter);
+      writeWrappers(
+        wrappers,
+        path.join(delimiter),
+        toOption(dirname(wrappers)),
+        JSON.parse(routes) as Routes,
+      );
     },
   };
 }

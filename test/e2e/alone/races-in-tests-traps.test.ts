@@ -112,14 +112,6 @@ describe('races inside difficult tests', () => {
     assert.deepEqual(received, []);
   });
 
-  it('should stop a migration before it logs in to another database', async () => {
-    const env = { LEGACY_URL: `postgres://ann@127.0.0.1:${ports.OUTSIDE_PORT}/shop` };
-    const words = ['races', '--migrate', 'NO_RUNNER=1 node traps.js foreign', '--', 'node traps.js plain'];
-    const { code, stderr } = await splitbrain(words, { cwd: project.path, env });
-    assert.match(stderr, /splitbrain has not started PostgreSQL at 127.*\s+Set LEGACY_URL/);
-    assert.deepEqual([code, received], [254, []]);
-  });
-
   it('should list each route that it cannot race, with the reason', async () => {
     const { doubted, ...found } = await search('node traps.js plain transaction oneShot schema', 2);
     assert.deepEqual(listPairs(found, 'passed'), ['POST /plain,POST /plain']);
@@ -150,24 +142,13 @@ describe('races inside difficult tests', () => {
     }
   });
 
-  it('should send no copies if the tests connect to another database, and name the variable', async () => {
-    const env = { LEGACY_URL: `postgres://ann:hunter22@127.0.0.1:${ports.OUTSIDE_PORT}/shop` };
-    const { doubted, pairs, output } = await search('node traps.js foreign plain', 2, env);
-    assert.deepEqual([received, pairs], [['login'], []]);
-    assert.doesNotMatch(output, /hunter22/);
-    const [, remedy] = /PostgreSQL at 127.* sent no copies\. Set LEGACY_URL, as in: '(.*)'/.exec(doubted);
-    await search(remedy, 0, env);
-  });
-
-  it('should name a variable that the tests overwrite @full', async () => {
-    const command = `DATABASE_URL=postgres://ann@127.0.0.1:${ports.OUTSIDE_PORT}/shop node traps.js plain`;
-    assert.match((await search(command, 2)).doubted, /overwrites DATABASE_URL/);
-  });
-
   it('should send no copies beside a connection that Node has not made, as that of a native driver', async () => {
     const command = "bash -c 'node traps.js plain 7<>/dev/tcp/127.0.0.1/$OUTSIDE_PORT'";
     const { doubted, pairs } = await search(command, 2, ports);
-    assert.match(doubted, /a server at port \d+, .* sent no copies\. Set OUTSIDE_PORT/);
+    assert.match(
+      doubted,
+      /a server at port \d+ with a driver outside JavaScript, .* stopped\. Set OUTSIDE_PORT/,
+    );
     assert.deepEqual(pairs, []);
   });
 });

@@ -3,9 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { mysql } from '../../../harness/external/databases/mysql/service.ts';
 import { listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
-import { startServer } from '../../integration/process/statements/conversation.ts';
 import { splitbrain } from '../../support/e2e/cli.ts';
 import { RUNNERS, copyProject } from '../../support/e2e/in-tests.ts';
 import { OTHER_NODES, requireLibraries } from '../../support/libraries.ts';
@@ -59,22 +57,6 @@ describe('races inside tests', () => {
 
     it('should pass with a gap lock, as the user of --database @full', () =>
       assertPasses(['--database=mysql://ann@localhost/box-office', ...flags], pairs));
-
-    it('should send no copy to a server that it has not started @full', async () => {
-      const server = await startServer(mysql());
-      try {
-        await server.ready();
-        const code = read('tickets.test.js').replace(
-          '(DATABASE_URL)',
-          `('mysql://root@${server.address}/app')`,
-        );
-        writeFileSync(join(project.path, 'tickets.test.js'), code);
-        const { doubts } = await search(flags);
-        assert.match(doubts[0].sentence, /connect to MySQL at .* sent no copies.* --database mysql:/);
-      } finally {
-        await server.stop();
-      }
-    });
   });
 
   const others = Object.entries(OTHER_NODES).map(([version, node]) => [

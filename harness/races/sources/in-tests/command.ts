@@ -1,12 +1,11 @@
 /** Runs the user's test command with the preloaded script, and keeps the connections to its processes. */
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { type Socket, createServer } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { moduleBeside } from '../../../base/module-url.ts';
 import { settledWithin } from '../../../base/settle.ts';
-import { quoted } from '../../../base/shell.ts';
 import type { InstanceSettings } from '../../../cluster/access.ts';
 import { listenOnLoopback } from '../../../cluster/ports.ts';
 import { PRELOAD_FILE } from '../../../external/origins/frames.ts';
@@ -14,7 +13,7 @@ import { bundlePreload } from '../../../external/origins/tracer.ts';
 import { socketsOf } from '../../../external/processes/socket-table.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
 import { ROUTES_VARIABLE, type Routes, redirectUrls } from '../../../external/project/routes.ts';
-import { findOnPath } from '../../../platform/executable.ts';
+import { writeWrappers } from '../../../external/project/wrappers.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
 import { listSearchPath, runSender } from '../record/senders.ts';
 import { PATIENT_MS } from '../../profile/profile.ts';
@@ -80,7 +79,9 @@ export class TestCommand {
     writeFileSync(script, `const SETTINGS = ${JSON.stringify(settings)};\n${await bundlePreload(MAIN)}`);
     const option = `--require ${JSON.stringify(script)}`;
     const { NODE_OPTIONS: given = '', PATH: path } = { ...process.env, ...env };
-    const PATH = this.#wrapNode(option, listSearchPath(path));
+    const wrappers = join(this.#directory, 'bin');
+    writeWrappers(wrappers, listSearchPath(path), option, routes);
+    const PATH = [wrappers, listSearchPath(path)].join(delimiter);
     const NODE_OPTIONS = `${option} ${given}`.trim();
     // Drivers retry a refused connection for minutes.
     const stop = new AbortController();
@@ -133,21 +134,6 @@ export class TestCommand {
 
   get #foreign(): Foreign | undefined {
     return listEvents(this.#directory, 'foreign').at(0) ?? this.#native;
-  }
-
-  /** Many scripts replace NODE_OPTIONS. Returns a PATH whose `node` adds the option again. */
-  #wrapNode(option: string, path: string): string {
-    const node = findOnPath('node', path);
-    if (node === undefined) return path;
-    const directory = join(this.#directory, 'bin');
-    const lines = [
-      '#!/bin/sh',
-      `case $NODE_OPTIONS in *${quoted(option)}*) ;; *) export NODE_OPTIONS=${quoted(option)}" $NODE_OPTIONS" ;; esac`,
-      `exec ${quoted(node)} "$@"\n`,
-    ];
-    mkdirSync(directory);
-    writeFileSync(join(directory, 'node'), lines.join('\n'), { mode: 0o700 });
-    return [directory, path].join(delimiter);
   }
 
   #accept(socket: Socket, { createCalls }: CommandOptions): void {

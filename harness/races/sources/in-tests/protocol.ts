@@ -42,6 +42,7 @@ interface Events {
   /** The process of a test runner, in the order in which they may run. */
   readonly runner: number;
   readonly listens: string;
+  readonly closes: string;
   readonly dials: string;
   readonly foreign: Foreign;
 }

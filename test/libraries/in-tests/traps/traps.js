@@ -12,7 +12,7 @@ import axios from 'axios';
 import pg from 'pg';
 import request from 'supertest';
 
-const { DATABASE_URL, OUTSIDE_PORT, OUTSIDE_HTTP2_PORT, OUTSIDE_UDP_PORT, LEGACY_URL } = process.env;
+const { DATABASE_URL, OUTSIDE_PORT, OUTSIDE_HTTP2_PORT, OUTSIDE_UDP_PORT } = process.env;
 const openPool = (connectionString = DATABASE_URL) =>
   new pg.Pool({ connectionString, allowExitOnIdle: true });
 const pool = openPool();
@@ -137,7 +137,6 @@ const TRAPS = {
     };
     await request(pay).post('/pay').expect(409);
   },
-  foreign: () => sendAfter('foreigner', () => openPool(LEGACY_URL).query('SELECT 1')),
 };
 
 for (const name of process.argv.slice(2))

@@ -52,13 +52,20 @@ export function installGuard({ directory, ownPorts }: Settings, onDial: OnDial):
     return isAllowed ? undefined : refuseAction(`calls ${formatDestination(to)}`);
   };
 
+  const endpoints = new WeakMap<Server, string>();
+  wrapMethod(Server.prototype, 'close', (server, _, close) => {
+    const endpoint = endpoints.get(server);
+    if (endpoint !== undefined) addEvent(directory, 'closes', endpoint);
+    endpoints.delete(server);
+    return close();
+  });
   wrapMethod(Server.prototype, 'listen', (server, _, listen) => {
     const note = (): void => {
       const address = server.address();
-      if (address === null) return;
+      if (address === null || endpoints.has(server)) return;
       const endpoint = typeof address === 'string' ? address : String(address.port);
-      if (!listening.has(endpoint)) addEvent(directory, 'listens', endpoint);
-      listening.add(endpoint);
+      addEvent(directory, 'listens', endpoint);
+      endpoints.set(server, endpoint);
     };
     server.prependOnceListener('listening', note);
     const result = listen();
@@ -68,7 +75,10 @@ export function installGuard({ directory, ownPorts }: Settings, onDial: OnDial):
   });
   guardSockets(refuse, onDial);
   guardOtherWays(refuse, refuseAction);
-  return (to) => isAmong(to, ownPorts) || isServerOfTests(to);
+  // A script may have listened only to find a free port, for a database in a container.
+  const count = (name: 'listens' | 'closes', { endpoint }: Destination): number =>
+    listEvents(directory, name).filter((other) => other === endpoint).length;
+  return (to) => isAmong(to, ownPorts) || (isLocal(to) && count('listens', to) > count('closes', to));
 }
 
 function guardSockets(refuse: Refuse<Destination>, onDial: OnDial): void {

@@ -83,7 +83,7 @@ describe('a project without a target', () => {
     ['postgres://${OWNER}:${UNSET}@db:${PORT}/${NAME:-shop}', 'postgres://ann@127.0.0.1:1/shop'],
     [
       'postgres://a:p@ss@[::1]/b?sslmode=require&schema=c&host=/tmp',
-      'postgres://a:p@ss@127.0.0.1:1/b?schema=c',
+      'postgres://a:p@ss@127.0.0.1:1/b?sslmode=disable&schema=c',
     ],
     ['rediss://:secret@cache.test:6380/3', 'redis://:secret@127.0.0.1:2/3'],
   ])

@@ -1,0 +1,56 @@
+/**
+ * Small scripts at the front of PATH, for what a shell script of the project does between two Node processes. It may
+ * replace NODE_OPTIONS, and it may give a host and a port to a client such as `dropdb`.
+ */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { quoted } from '../../base/shell.ts';
+import { findOnPath } from '../../platform/executable.ts';
+import { KINDS, type Routes } from './routes.ts';
+
+/** `redirect` changes the arguments. Of two options with one name, the clients take the later. */
+const CLIENTS = {
+  postgres: {
+    programs: ['psql', 'createdb', 'dropdb', 'createuser', 'dropuser', 'pg_isready', 'pg_dump', 'pg_restore'],
+    redirect: (port: number) => `set -- "$@" --host=127.0.0.1 --port=${port}`,
+  },
+  mysql: {
+    programs: ['mysql', 'mysqladmin', 'mysqldump', 'mariadb', 'mariadb-admin', 'mariadb-dump'],
+    redirect: (port: number) => `set -- "$@" --protocol=tcp --host=127.0.0.1 --port=${port}`,
+  },
+  redis: {
+    programs: ['redis-cli'],
+    // The options end where the command begins.
+    redirect: (port: number) => `
+      isAddress=
+      for word; do
+        shift
+        case $isAddress$word in -[hpsu]) isAddress=yes ;; *) [ "$isAddress" ] || set -- "$@" "$word"; isAddress= ;; esac
+      done
+      set -- -h 127.0.0.1 -p ${port} "$@"`,
+  },
+};
+
+/** @param option of Node, which loads splitbrain's script */
+export function writeWrappers(directory: string, path: string, option: string, routes: Routes): void {
+  const write = (name: string, preparation: string): void => {
+    const program = findOnPath(name, path);
+    if (program === undefined) return;
+    const script = `#!/bin/sh\n${preparation}\nexec ${quoted(program)} "$@"\n`;
+    writeFileSync(join(directory, name), script, { mode: 0o755 });
+  };
+  mkdirSync(directory);
+  const addOption = `export NODE_OPTIONS=${quoted(option)}" $NODE_OPTIONS"`;
+  write('node', `case $NODE_OPTIONS in *${quoted(option)}*) ;; *) ${addOption} ;; esac`);
+  for (const kind of KINDS) {
+    const port = routes.servers[kind];
+    if (port === undefined) continue;
+    const { programs, redirect } = CLIENTS[kind];
+    // A target may have a second server of this kind.
+    const others = routes.ownPorts
+      .filter((other) => !Object.values(routes.servers).includes(other))
+      .map((other) => `*[!0-9]${other}[!0-9]*) ;;`);
+    for (const name of programs)
+      write(name, `case " $* $PGPORT " in ${others.join(' ')} *) ${redirect(port)} ;; esac`);
+  }
+}
