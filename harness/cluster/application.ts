@@ -106,6 +106,8 @@ export interface Trace {
   readonly statements: readonly TracedStatement[];
   /** The id of the latest statement of each open transaction that has written. Some ORMs never end one that reads. */
   readonly uncommitted: readonly number[];
+  /** The same for each open transaction, whatever it has done. */
+  readonly unended: readonly number[];
   /** Whether more has been sent on the connection of a statement that is held. */
   readonly hasQueue: boolean;
 }

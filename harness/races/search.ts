@@ -5,7 +5,7 @@
  */
 import { formatDuration } from '../base/time.ts';
 import type { RaceReport } from '../history/external/races.ts';
-import { FailedRestart } from './execution/app-session.ts';
+import { FailedRestart, LeakedTransaction } from './execution/app-session.ts';
 import { toLine } from './judge/show.ts';
 import { OutOfTime, type RaceSearch, SearchContext } from './search/context.ts';
 import { searchInTests } from './sources/in-tests/search.ts';
@@ -25,6 +25,8 @@ export async function searchRaces(options: RaceSearch): Promise<RaceReport> {
         `The budget of ${formatDuration(settings.budgetMs)} ended with ${tally.describeRest()}; ` +
         `the start took ${startTook} of it. Raise --budget`
       );
+    if (error instanceof LeakedTransaction)
+      return `A request of ${error.run.trial.requests.join(' and ')} left a transaction open, which ended the search`;
     if (!(error instanceof FailedRestart)) throw error;
     return (
       `The application did not start again after a kill, so the search ended with ${tally.describeRest()}. ` +

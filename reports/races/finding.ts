@@ -29,6 +29,7 @@ const EVENTS = {
   broken: 'Its connection was broken before this statement arrived',
   'reply lost': 'This statement arrived, and its reply was lost',
   killed: 'Its process was killed before this statement arrived, and started again',
+  'left open': 'Began a transaction that was neither committed nor rolled back',
 };
 const STALE = 'Acted on this reply, which the other request made outdated';
 /** For each fault: the heading of the rows that it has left, and what became of its statement. */
@@ -42,8 +43,6 @@ const OUTCOMES = { ok: 'succeeded', refused: 'was refused', failed: 'failed' };
 export function findingCard(finding: ShownFinding): Markup {
   const { number, sentence, name, requests, pairs, remedy, fails, place, followers } = finding;
   const others = pairs.filter((pair) => describePair(pair.toSorted()) !== describePair(requests.toSorted()));
-  const isOfStaleRead = finding.statements.some((statement) => statement.isStale && statement.place);
-  const role = isOfStaleRead ? 'read outdated data' : (findFault(finding)?.[1] ?? 'was held');
   const ignoreLine = formatIgnore(finding);
   return markup`
     <article class="problem ${verdictClass(fails ? false : 'unknown')}" id="finding-${number}">
@@ -54,10 +53,19 @@ export function findingCard(finding: ShownFinding): Markup {
       ${dataFigures(finding)}
       ${followers.length === 0 ? '' : followerList(finding)}
       ${statementsFigure(finding)}
-      ${codeFrame(place, Infinity, `sent the statement that ${role}`)}
+      ${codeFrame(place, Infinity, `sent the statement that ${describeRole(finding)}`)}
       <p class="remedy"><strong>Usual remedy:</strong> ${withCode(remedy)}</p>
       ${ignoreLine && markup`<p class="hint">${IF_BOOKKEEPING} <code>${ignoreLine}</code></p>`}
     </article>`;
+}
+
+/** Of the statement whose line is shown. */
+function describeRole(finding: ShownFinding): string {
+  const placed = finding.statements.filter(({ place }) => place !== undefined);
+  if (placed.some(({ event }) => event === 'left open')) return 'began the open transaction';
+  return placed.some(({ isStale }) => isStale)
+    ? 'read outdated data'
+    : (findFault(finding)?.[1] ?? 'was held');
 }
 
 function followerList({ followers, outcomes }: ShownFinding): Markup {

@@ -65,8 +65,9 @@ export function withoutReply(status: keyof typeof NO_REPLIES): Outcome {
   return { outcome: NO_REPLIES[status], reply: { status } };
 }
 
-export function toFailure(message: string, missingTable?: string): Outcome {
-  return { outcome: `error: ${message}`, reply: { status: 'error', missingTable } };
+export function toFailure(message: string, missingTable?: string, errorCode?: string): Outcome {
+  const reply = { status: 'error', missingTable } as const;
+  return { outcome: `error: ${message}`, reply: errorCode === undefined ? reply : { ...reply, errorCode } };
 }
 
 export const withoutIds = (text: string): string =>

@@ -154,7 +154,8 @@ export class Steering {
     const uncommitted = [...this.#latest].flatMap(([{ isInTransaction }, { id, write }]) =>
       isInTransaction && write !== undefined ? id : [],
     );
-    return { statements, uncommitted, hasQueue: this.#held?.hasQueue === true };
+    const unended = [...this.#latest].flatMap(([{ isInTransaction }, { id }]) => (isInTransaction ? id : []));
+    return { statements, uncommitted, unended, hasQueue: this.#held?.hasQueue === true };
   }
 
   #meetsBreakpoint(template: string): boolean {

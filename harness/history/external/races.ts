@@ -59,9 +59,9 @@ export interface RaceStatement {
    * `held`: it was held while the other request ran, and stands where it was let go. `held inside`: it had written
    * before the other request ran, and committed afterwards. `waited`: it waited for a lock. `broken`: its connection
    * was broken before it arrived. `reply lost`: its connection was broken afterwards. `killed`: its process was killed
-   * before it arrived.
+   * before it arrived. `left open`: it began a transaction that its request never ended.
    */
-  readonly event?: 'held' | 'held inside' | 'waited' | 'broken' | 'reply lost' | 'killed';
+  readonly event?: 'held' | 'held inside' | 'waited' | 'broken' | 'reply lost' | 'killed' | 'left open';
   /** Whether it is the read on whose outdated reply its request has acted. */
   readonly isStale?: boolean;
   /** The user's line that sent it. Only a Node application tells. */
@@ -219,10 +219,13 @@ export function listFailingRaces(history: History): KeptFinding[] | undefined {
   const failing = groupRaces(entry).flatMap((group) =>
     group
       .filter(({ fails }) => fails)
-      .map(({ key, formerKeys, requests, table = group[0].table }) => ({
+      .map(({ key, formerKeys, requests, pairs, table = group[0].table }) => ({
         key,
         formerKeys,
-        requests,
+        // A recorded request that has failed alone may need the starting state of its pair.
+        requests: pairs.some(({ length }) => length === requests.length)
+          ? requests
+          : (pairs.at(0) ?? requests),
         // A table that only the race writes, such as one of refunds, stays untouched once the bug is fixed.
         tables: entry.reached?.filter((reached) => reached === table),
       })),
@@ -264,11 +267,11 @@ export function describeRaceSettings(settings: RaceSettings): { facts: string[];
   return { facts, budgetMs };
 }
 
-/** The line of the read that has decided wrongly, or else of the statement that was held or has met the fault. */
+/** The line of an outdated read or of a leak, or else of the statement that was held or has met the fault. */
 export function findPlace({ statements }: Pick<RaceFinding, 'statements'>): CodePlace | undefined {
   const placed = statements.filter(({ place }) => place !== undefined);
-  return (placed.find(({ isStale }) => isStale) ?? placed.find(({ event = 'waited' }) => event !== 'waited'))
-    ?.place;
+  const culprit = placed.find(({ isStale, event }) => isStale ?? event === 'left open');
+  return (culprit ?? placed.find(({ event = 'waited' }) => event !== 'waited'))?.place;
 }
 
 /** `rate:* (bookkeeping of the loser)`, one for each table. */

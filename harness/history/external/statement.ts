@@ -35,6 +35,8 @@ export interface Reply {
   readonly values?: readonly string[] | undefined;
   /** The message of an error that a table does not exist. */
   readonly missingTable?: string | undefined;
+  /** The kind of an error: `SQLSTATE 40001`, or MySQL's `error 1213`. Absent if it only follows an earlier error. */
+  readonly errorCode?: string;
 }
 
 /** What the form of a statement tells a search for races, whatever its values are. What is false is left out. */

@@ -18,6 +18,7 @@ import { type AppProfile, PATIENT_MS } from '../profile/profile.ts';
 import { Background, GAP_MS } from './background.ts';
 import { Invariants } from './invariants.ts';
 import type { WatchOptions } from './job-watch.ts';
+import { LeakWatch } from './leak-watch.ts';
 import type { RunningApp } from './running-app.ts';
 import type { Redirect, Response, Success } from './send.ts';
 import { Traffic } from './traffic.ts';
@@ -27,8 +28,6 @@ const EXIT_MS = 100;
 const LEAK_TRIES = 3;
 /** A key of the starting state may expire during a longer pause, and only an undo brings it back. */
 const PAUSE_MAX_MS = 250;
-/** A request's deadline is set a moment before it begins. */
-const TIMEOUT_SHARE = 0.9;
 
 export const USUAL_CAUSES =
   'The usual causes are background work, and files or other stores that splitbrain cannot take back';
@@ -36,6 +35,16 @@ const CAUSES_IN_TESTS = 'The usual causes are a cache, a rate limit, and a mock 
 
 /** No further trial can run in the session, but what the search has found still holds. */
 export class FailedRestart extends HarnessError {}
+
+/** A request has left a transaction open. Each further trial like it would take another connection from a pool. */
+export class LeakedTransaction extends Error {
+  readonly run: { readonly schedule: TrialPlan; readonly precautions: Precautions; readonly trial: Trial };
+
+  constructor(run: LeakedTransaction['run']) {
+    super('a request has left a transaction open');
+    this.run = run;
+  }
+}
 
 export interface SessionOptions extends Pick<RunningApp, 'profile' | 'signal' | 'timeoutMs'> {
   readonly invariants: readonly (readonly [string, DataInvariant])[];
@@ -59,7 +68,6 @@ export interface Trial extends ObservedTrial, Omit<TrialRecord, 'responses'> {
   /** One for each request. */
   readonly redirects: readonly (Redirect | undefined)[];
   readonly source: StartingState['source'];
-  readonly hasTimedOut: boolean;
 }
 
 export class AppSession implements RunningApp {
@@ -68,11 +76,14 @@ export class AppSession implements RunningApp {
   readonly application: Application;
   readonly log: ChangeLog;
   readonly traffic: Traffic;
+  readonly leakWatch: LeakWatch;
   readonly profile: AppProfile;
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
   readonly isInTests: boolean;
   readonly background: Background;
+  /** Whether a leak has taken a connection of the tests' process. Only another run of the tests brings that back. */
+  isSpoilt = false;
   readonly #checkTime: () => void;
   readonly #invariants: Invariants;
   #entered: { state: StartingState; successes: readonly Success[]; violations: Violation[] } | undefined;
@@ -96,6 +107,7 @@ export class AppSession implements RunningApp {
     this.timeoutMs = options.timeoutMs;
     this.isInTests = options.isInTests;
     this.traffic = new Traffic(system.application, wires, log, this.profile);
+    this.leakWatch = new LeakWatch(this.traffic, system.tracer, this.isInTests);
     this.background = new Background(this, openedMs, options.showProgress);
     this.#checkTime = options.checkTime;
     this.#invariants = new Invariants(options.invariants, databases);
@@ -164,11 +176,12 @@ export class AppSession implements RunningApp {
     return instances.filter((_, at) => states[at] === 'down');
   }
 
-  /** Runs a trial, and repeats it if some of its work came only after its data was read. */
+  /** Runs a trial, and repeats it if some of its work came only after its data was read. Throws LeakedTransaction. */
   async run(requests: readonly string[], plan: TrialPlan, precautions: Precautions = {}): Promise<Trial> {
     const { profile, traffic } = this;
     for (let tries = 1; ; tries++) {
       const trial = await this.#runOnce(requests, plan, precautions);
+      if (trial.leaks?.length) throw new LeakedTransaction({ schedule: plan, precautions, trial });
       if (plan.breakpoint === undefined) profile.learnSerialRun(trial);
       await traffic.poll();
       const isCleanup = traffic.statements.every((late) => late.role === 'work' && profile.queues.owns(late));
@@ -195,16 +208,16 @@ export class AppSession implements RunningApp {
     if (performance.now() - this.#undoneMs > PAUSE_MAX_MS) await this.undo();
     this.#isFresh = false;
     const senders = requests.map((name) => this.#state.requests[name]);
-    const runner = new TrialRunner(this, plan, senders, this.#planWatch(requests, plan, precautions));
+    const watch = this.#planWatch(requests, plan, precautions);
+    const send = (): Promise<TrialRecord> => new TrialRunner(this, plan, senders, watch).run();
     await this.log.skipIds(plan.skips ?? []);
     const begunMs = Date.now();
-    const { responses, ...record } = await runner.run();
+    const { responses, ...record } = await send();
     const span = [begunMs, Date.now()] as const;
     if (requests.length === 1) this.#inspectSingle(requests[0], plan, responses[0], record);
 
     const isLost = responses.some((response) => response.isLost);
     const hasExited = (isLost || plan.fault !== undefined) && (await this.#hasExited(isLost));
-    const hasTimedOut = isLost && record.tookMs >= TIMEOUT_SHARE * this.timeoutMs;
     const changes = await this.log.read(start);
     const ids = this.log.listIds(start);
     const job = record.unfinishedJob;
@@ -213,10 +226,15 @@ export class AppSession implements RunningApp {
     const awaitsRedelivery = job !== undefined && (job.isSwept || queues.hasDeadline(changes, afterMs));
     const violations = await this.#findViolations(plan, responses, awaitsRedelivery);
     // A request that is still at work would spoil the next trial, and its locks would block the undo.
-    const mayStillWork = record.isStuck || hasTimedOut;
-    await (mayStillWork || hasExited || record.hasLostWorker ? this.restart() : this.undo());
+    const mayStillWork = record.isStuck || record.hasTimedOut;
+    const isBroken = mayStillWork || hasExited || record.hasLostWorker;
+    const repeat = (): Promise<TrialRecord> => this.undo().then(send);
+    const leaks = await this.leakWatch.findLeaks({ ...record, responses }, isBroken ? undefined : repeat);
+    if (leaks.length > 0) this.isSpoilt = this.isInTests;
+    await (isBroken || leaks.length > 0 ? this.restart() : this.undo());
     return {
       ...record,
+      leaks,
       requests,
       source,
       outcomes: responses.map((response, at) => findOutcome(response, data.redirects.get(requests[at]))),
@@ -229,7 +247,6 @@ export class AppSession implements RunningApp {
       awaitsRedelivery,
       hasClaimedJob: job?.state === 'claimed',
       hasCrashed: hasExited || record.hasRebooted,
-      hasTimedOut,
     };
   }
 

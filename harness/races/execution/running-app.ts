@@ -3,6 +3,7 @@ import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
 import type { ChangeLog } from '../../external/databases/change-log.ts';
 import type { AppProfile } from '../profile/profile.ts';
+import type { LeakWatch } from './leak-watch.ts';
 import type { Traffic } from './traffic.ts';
 
 export interface RunningApp {
@@ -10,6 +11,7 @@ export interface RunningApp {
   readonly application: Application;
   readonly log: ChangeLog;
   readonly traffic: Traffic;
+  readonly leakWatch: LeakWatch;
   readonly profile: AppProfile;
   readonly signal: AbortSignal;
   /** The time that one request may take. */

@@ -49,6 +49,7 @@ export class Traffic {
   #breakpointKey = '';
   #heldConnection: string | undefined;
   #uncommitted: readonly string[] = [];
+  #unended: readonly string[] = [];
 
   /** @param wires of the application's services */
   constructor(application: Application, wires: readonly string[], log: ChangeLog, profile: AppProfile) {
@@ -81,6 +82,16 @@ export class Traffic {
     return this.#working.has(transaction);
   }
 
+  /** Whether the statement is the latest of a transaction that is still open. */
+  isUnended({ service, id }: SentStatement): boolean {
+    return this.#unended.includes(`${this.#application.services.indexOf(service)} ${id}`);
+  }
+
+  /** Whether that transaction has also written, or taken a lock. */
+  isUncommitted({ service, id }: SentStatement): boolean {
+    return this.#uncommitted.includes(`${this.#application.services.indexOf(service)} ${id}`);
+  }
+
   clear(): void {
     for (const part of [this.#sent, this.#transactions, this.#working]) part.clear();
   }
@@ -90,6 +101,7 @@ export class Traffic {
     for (const [at, { statements }] of traces.entries())
       for (const statement of statements) this.#add(statement, at);
     this.#uncommitted = traces.flatMap(({ uncommitted }, at) => uncommitted.map((id) => `${at} ${id}`));
+    this.#unended = traces.flatMap(({ unended }, at) => unended.map((id) => `${at} ${id}`));
     this.hasQueue = traces.some(({ hasQueue }) => hasQueue);
   }
 

@@ -16,6 +16,7 @@ import { type ObservedStatement, type SentStatement, now } from '../observation/
 import { attribute } from './attribution.ts';
 import { Gate } from './gate.ts';
 import { JobWatch, type Phase, SETTLE_LIMIT_MS, type WatchOptions } from './job-watch.ts';
+import type { OpenTransaction } from './leak-watch.ts';
 import { type UnfinishedJob, findUnfinishedJob } from './redelivery.ts';
 import type { RunningApp } from './running-app.ts';
 import { type Response, type Success, send } from './send.ts';
@@ -26,6 +27,8 @@ import { findBlocked, isSpinning } from './waits.ts';
 const SILENCE = { ms: 2000, perSerialMs: 5 };
 /** Work that merely keeps coming has a pause in this time. */
 const STUCK_MS = 500;
+/** A request's deadline is set a moment before it begins. */
+const TIMEOUT_SHARE = 0.9;
 
 export interface TrialPlan extends Schedule {
   /** The request at position 0 goes to this instance, and the other request to the next. Default: 0. */
@@ -54,9 +57,12 @@ export interface TrialRecord {
   readonly unfinishedJob: UnfinishedJob | undefined;
   /** Of the slowest request. */
   readonly tookMs: number;
+  readonly hasTimedOut: boolean;
   readonly isSettled: boolean;
   /** Whether a statement, or a transaction that has written, is still open. */
   readonly isStuck: boolean;
+  /** Those that the requests have begun, and have not ended long after their responses. */
+  readonly openTransactions: readonly OpenTransaction[];
   readonly hasLostWorker: boolean;
   /** Whether a process has exited in a job, and has been started again. */
   readonly hasRebooted: boolean;
@@ -95,12 +101,18 @@ export class TrialRunner {
   }
 
   async run(): Promise<TrialRecord> {
-    const { traffic } = this.#app;
+    const { traffic, leakWatch, timeoutMs } = this.#app;
     await traffic.poll();
     traffic.clear();
     await this.#gate.close();
     const { hold, unfinishedJob } = await this.#perform().finally(() => this.#gate.open());
     const responses = await Promise.all(this.#running.map(({ response }) => response));
+    const timedOut = this.#running.map(
+      ({ begunMs, endedMs = begunMs }, at) =>
+        responses[at].isLost && endedMs - begunMs >= TIMEOUT_SHARE * timeoutMs,
+    );
+    const respondedMs = this.#running.map(({ endedMs }, at) => (timedOut[at] ? undefined : endedMs));
+    const openTransactions = await leakWatch.awaitEnds(() => this.#attribute(), respondedMs);
     const isStuck = !this.#isSettled && !(await traffic.settle(0, STUCK_MS));
     const sent = this.#attribute();
     traffic.clear();
@@ -115,6 +127,8 @@ export class TrialRunner {
       tookMs: Math.max(...this.#running.map(({ begunMs, endedMs = begunMs }) => endedMs - begunMs)),
       isSettled: this.#isSettled,
       isStuck,
+      hasTimedOut: timedOut.includes(true),
+      openTransactions,
       hasLostWorker: this.#watch.hasLostWorker,
       hasRebooted: this.#hasRebooted,
     };

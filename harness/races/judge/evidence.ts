@@ -23,6 +23,8 @@ export interface JudgedAnomaly extends Anomaly {
   readonly decidedBy?: ObservedStatement | undefined;
   /** Whether it is named after data that no request reads. */
   readonly isUnread?: boolean;
+  /** For a warning: that of the database's error behind it. */
+  readonly errorCode?: string;
 }
 
 export interface Evidence extends Experiment {

@@ -9,6 +9,7 @@ import type { AppProfile } from '../profile/profile.ts';
 import { type Evidence, type JudgedAnomaly, gatherEvidence } from './evidence.ts';
 import { Excuses } from './exemptions.ts';
 import { judgeFault } from './fault.ts';
+import { reportLeak } from './leak.ts';
 import { judgeOwnJobs } from './own-jobs.ts';
 import { judgePair } from './pair.ts';
 import { judgeSerialError } from './responses.ts';
@@ -22,6 +23,12 @@ export interface Judgement {
 
 export function judge(experiment: Experiment, profile: AppProfile): Judgement {
   const { schedule, trial } = experiment;
+  const { leaks = [] } = trial;
+  // What an open transaction has written is in no state, so the data would only mislead.
+  if (leaks.length > 0) {
+    const anomalies = leaks.map((opener) => reportLeak(opener, trial, describeTrial(experiment)));
+    return { anomalies: mergeAlike(anomalies), excuses: new Excuses() };
+  }
   const evidence = schedule.breakpoint && gatherEvidence(experiment, profile);
   const anomalies = [
     ...(evidence === undefined ? [] : judgeData(evidence)),
@@ -29,7 +36,7 @@ export function judge(experiment: Experiment, profile: AppProfile): Judgement {
     ...(trial.hasCrashed ? [reportCrash(experiment)] : []),
     ...(evidence === undefined ? judgeSerialError(experiment) : []),
   ];
-  const named = [...Map.groupBy(anomalies, ({ kind, origin }) => `${kind}\n${origin}`).values()].map(merge);
+  const named = mergeAlike(anomalies);
   named.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
   return { anomalies: named, excuses: evidence?.excuses ?? new Excuses() };
 }
@@ -38,6 +45,10 @@ function judgeData(evidence: Evidence): JudgedAnomaly[] {
   const { fault, order } = evidence.schedule;
   if (fault !== undefined) return judgeFault(evidence, fault);
   return order.length === 1 ? judgeOwnJobs(evidence) : judgePair(evidence);
+}
+
+function mergeAlike(anomalies: readonly JudgedAnomaly[]): JudgedAnomaly[] {
+  return [...Map.groupBy(anomalies, ({ kind, origin }) => `${kind}\n${origin}`).values()].map(merge);
 }
 
 /** Takes anomalies with one name. Names and values come from the application, and may have line breaks. */

@@ -5,6 +5,7 @@ import { listMismatches } from '../observation/state.ts';
 import { HANDLE_CONFLICT } from './cause.ts';
 import { type Evidence, groupContestedFirst } from './evidence.ts';
 import { Excuses } from './exemptions.ts';
+import { nameByError } from './responses.ts';
 import { describeMismatch, describeOutcome, showData } from './show.ts';
 
 const KINDS = {
@@ -31,15 +32,19 @@ export function judgeOwnJobs(evidence: Evidence): Anomaly[] {
   const { how, serially, remedy } = KINDS[kind];
   if (!hasSucceeded(trial)) {
     const sentence = `${how}, ${request} ${describeOutcome(trial.outcomes[0])}; ${serially}, it succeeds`;
+    const warning: Anomaly = {
+      severity: 'warning',
+      kind: 'concurrent error',
+      origin: request,
+      sentence,
+      remedy: HANDLE_CONFLICT,
+      rows: [],
+    };
     return [
-      {
-        severity: 'warning',
-        kind: 'concurrent error',
-        origin: request,
-        sentence,
-        remedy: HANDLE_CONFLICT,
-        rows: [],
-      },
+      nameByError(
+        warning,
+        trial.sent.filter(({ isJob }) => !isJob),
+      ),
     ];
   }
   const comparisons = serialStates.map((expected) => {

@@ -10,7 +10,7 @@ import {
   isSameState,
   toMismatch,
 } from '../observation/state.ts';
-import { hasFailed, mayWrite, tookEffect } from '../observation/statement.ts';
+import { type ObservedStatement, hasFailed, mayWrite, tookEffect } from '../observation/statement.ts';
 import { FRESH, UNKNOWN, isNumber, isTime, maskTimes } from '../observation/words.ts';
 import { HANDLE_CONFLICT, findFailedTable, listCauses, nameCause } from './cause.ts';
 import {
@@ -21,7 +21,7 @@ import {
   listSerialOutcomes,
 } from './evidence.ts';
 import type { Subjects } from './exemptions.ts';
-import { describeMismatch, describeOutcome, describePair } from './show.ts';
+import { describeMismatch, describeOutcome, describePair, showMessage } from './show.ts';
 
 /**
  * For a trial whose data is that of an order in which one of its successes is a refusal.
@@ -128,24 +128,43 @@ export function judgeErrors(evidence: Evidence): Anomaly[] {
         : HANDLE_CONFLICT,
       rows: [],
     } as const;
-    return [table === undefined ? anomaly : { ...anomaly, table }];
+    return [nameByError(table === undefined ? anomaly : { ...anomaly, table }, statements)];
   });
 }
 
 /** Warns about a request that fails whenever it follows the other. The comparison with serial orders accepts that. */
-export function judgeSerialError({ schedule, trial: { requests, outcomes }, alone }: Experiment): Anomaly[] {
+export function judgeSerialError({ schedule, trial, alone }: Experiment): Anomaly[] {
+  const { requests, outcomes } = trial;
   if (schedule.order.length === 1) return [];
   const [first, second] = schedule.order;
   if (outcomes[second].type !== 'failed' || alone[second].outcomes[0].type === 'failed') return [];
   const name = requests[second];
-  return [
-    {
-      severity: 'warning',
-      kind: 'serial error',
-      origin: name,
-      sentence: `after ${requests[first]}, ${name} ${describeOutcome(outcomes[second])}; alone, it does not`,
-      remedy: `Let ${name} expect the data that ${requests[first]} leaves, and refuse with a 4xx if need be.`,
-      rows: [],
-    },
-  ];
+  const anomaly: Anomaly = {
+    severity: 'warning',
+    kind: 'serial error',
+    origin: name,
+    sentence: `after ${requests[first]}, ${name} ${describeOutcome(outcomes[second])}; alone, it does not`,
+    remedy: `Let ${name} expect the data that ${requests[first]} leaves, and refuse with a 4xx if need be.`,
+    rows: [],
+  };
+  return [nameByError(anomaly, listStatements(trial, second))];
+}
+
+/**
+ * A duplicate key and a serialization failure in one table need different fixes, so each is a warning of its own.
+ *
+ * @param statements those of the request that has failed. It has got over all its errors but the last.
+ */
+export function nameByError(warning: Anomaly, statements: readonly ObservedStatement[]): JudgedAnomaly {
+  const failed = statements.findLast(({ reply }) => reply.errorCode !== undefined);
+  if (failed?.reply.errorCode === undefined) return warning;
+  const { kind, origin, sentence } = warning;
+  const { errorCode } = failed.reply;
+  return {
+    ...warning,
+    origin: `${origin}, ${errorCode}`,
+    sentence: `${sentence}. The database replied with ${showMessage(failed.outcome)}`,
+    errorCode,
+    formerNames: [{ kind, origin }],
+  };
 }

@@ -54,7 +54,11 @@ export function showData(
 export function describeOutcome({ type, message }: RequestOutcome): string {
   const verb = { ok: 'succeeded', refused: 'was refused', failed: 'failed' }[type];
   if (message === undefined) return verb;
-  return `${verb} (${shorten(cutTokens(hidePasswords(message.split('\n', 1)[0])), SHOWN_MAX.inRow)})`;
+  return `${verb} (${showMessage(message)})`;
+}
+
+export function showMessage(message: string): string {
+  return shorten(cutTokens(hidePasswords(message.split('\n', 1)[0])), SHOWN_MAX.inRow);
 }
 
 /**

@@ -63,6 +63,8 @@ export interface ObservedTrial extends Observation {
   readonly hasClaimedJob: boolean;
   /** Whether a queue may deliver an unfinished job again, later than the trial has waited. */
   readonly awaitsRedelivery: boolean;
+  /** The first statement of each transaction that a request has left open. Older captures lack it. */
+  readonly leaks?: readonly ObservedStatement[];
 }
 
 /** A trial, with the serial runs from the same starting state that it is compared with. */
@@ -84,6 +86,9 @@ export const isHold = ({ breakpoint, fault }: Schedule): boolean =>
 export const isOk = ({ type }: RequestOutcome): boolean => type === 'ok';
 /** For a run of one request. */
 export const hasSucceeded = ({ outcomes }: Observation): boolean => isOk(outcomes[0]);
+
+/** A recording calls the second of two different requests of a route `another POST /orders`. */
+export const nameRoute = (request: string): string => request.replace(/^another (?=[A-Z]+ \/)/, '');
 
 export function describeFault(fault: Fault): string {
   return { break: 'a broken connection', lose: 'a lost reply', kill: 'a killed process' }[fault];

@@ -2,7 +2,12 @@
 import { withOrigins } from '../../external/origins/tracer.ts';
 import type { CodePlace } from '../../history/code-place.ts';
 import type { RaceFinding, RaceStatement } from '../../history/external/races.ts';
-import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
+import {
+  type AppSession,
+  LeakedTransaction,
+  type Precautions,
+  type Trial,
+} from '../execution/app-session.ts';
 import { withExceptions } from '../execution/exception.ts';
 import type { JudgedAnomaly } from '../judge/evidence.ts';
 import { ALONE, type Schedule, isHold, listOrders } from '../observation/observation.ts';
@@ -23,9 +28,36 @@ export interface Confirmation extends LiveExperiment {
 
 /**
  * The trial comes first, so that nothing that its serial runs leave behind can cause it. Returns undefined if a serial
- * run does not repeat.
+ * run does not repeat, or leaves a transaction open.
  */
-export async function runAgain(
+export function runAgain(session: AppSession, experiment: LiveExperiment): Promise<Confirmation | undefined> {
+  return runWithSerialRuns(session, experiment).catch((error: unknown) => void readLeak(error));
+}
+
+/** Runs trials after a fresh start. If one of them leaves a transaction open, that ends the work, and is the result. */
+export async function runUntilLeak<T>(
+  session: AppSession,
+  work: () => Promise<T>,
+): Promise<{ result?: T | undefined; leak?: Confirmation }> {
+  const [{ result, run }, locate] = await withOrigins<{ result?: T; run?: LeakedTransaction['run'] }>(
+    session.cluster,
+    () =>
+      work().then(
+        (value) => ({ result: value }),
+        (error: unknown) => ({ run: readLeak(error) }),
+      ),
+  );
+  if (run === undefined) return { result };
+  return { leak: { ...run, orders: [], alone: [], places: locate(run.trial.sent), exceptions: new Map() } };
+}
+
+/** Throws any other error again. */
+function readLeak(error: unknown): LeakedTransaction['run'] {
+  if (error instanceof LeakedTransaction) return error.run;
+  throw error;
+}
+
+async function runWithSerialRuns(
   session: AppSession,
   experiment: LiveExperiment,
 ): Promise<Confirmation | undefined> {
@@ -37,10 +69,15 @@ export async function runAgain(
   const wantsExceptions = schedule.fault === undefined && !session.isInTests;
   const [[trial, locate], exceptions] = await withExceptions(
     session.cluster,
-    () => withOrigins(session.cluster, () => session.run(requests, schedule, precautions)),
+    () =>
+      withOrigins(session.cluster, () =>
+        session.run(requests, schedule, precautions).catch((error: unknown) => readLeak(error).trial),
+      ),
     ([{ instances, outcomes }]) =>
       wantsExceptions ? instances.filter((_, at) => outcomes[at].type === 'failed') : [],
   );
+  if (trial.leaks?.length)
+    return { schedule, precautions, trial, orders: [], alone: [], places: locate(trial.sent), exceptions };
   const serialRuns = await runSerially(session, requests, precautions);
   if (serialRuns === undefined) return undefined;
   const places =
@@ -50,7 +87,7 @@ export async function runAgain(
 }
 
 export function toFinding(
-  { decidedBy, isUnread: _, ...anomaly }: JudgedAnomaly,
+  { decidedBy, isUnread: _, errorCode: _code, ...anomaly }: JudgedAnomaly,
   confirmation: Confirmation,
 ): Omit<RaceFinding, 'pairs'> {
   const { schedule, trial, places, exceptions } = confirmation;
@@ -70,12 +107,14 @@ export function toFinding(
     const given = Object.entries(marks).filter(([, mark]) => Boolean(mark));
     return { by, instance, service, text, kind: reading.kind, outcome, ...Object.fromEntries(given) };
   });
-  const { kind, origin, formerNames = [] } = anomaly;
-  const formerOrigin = requests.includes(origin) ? toFormerName(origin) : origin;
+  const { formerNames = [] } = anomaly;
+  const formerRoutes = [anomaly, ...formerNames]
+    .filter(({ origin }) => requests.includes(origin))
+    .flatMap(({ kind, origin }) =>
+      toFormerName(origin) === origin ? [] : { kind, origin: toFormerName(origin) },
+    );
   const named =
-    formerOrigin === origin
-      ? anomaly
-      : { ...anomaly, formerNames: [...formerNames, { kind, origin: formerOrigin }] };
+    formerRoutes.length === 0 ? anomaly : { ...anomaly, formerNames: [...formerNames, ...formerRoutes] };
   return { ...named, requests, outcomes, statements, ...(source && { test: source.test }) };
 }
 
@@ -84,6 +123,7 @@ function findEvent(
   { fault, breakpoint }: Schedule,
   trial: Trial,
 ): RaceStatement['event'] {
+  if (trial.leaks?.includes(statement)) return 'left open';
   if (!statement.isAtBreakpoint) return trial.waited.includes(statement) ? 'waited' : undefined;
   if (fault !== undefined) return EVENTS[fault];
   return breakpoint?.isInside === true ? 'held inside' : 'held';

@@ -9,6 +9,8 @@ export interface LiveExperiment extends Experiment {
   readonly trial: Trial;
   readonly orders: readonly Trial[];
   readonly alone: readonly Trial[];
+  /** For a trial of one request: the pair that a repro must name to come to its starting state. */
+  readonly pair?: readonly string[] | undefined;
 }
 
 export type SerialRuns = Pick<LiveExperiment, 'orders' | 'alone'>;

@@ -12,9 +12,9 @@ import { toLine } from '../judge/show.ts';
 import { isHold } from '../observation/observation.ts';
 import { type StartingState, namePair } from '../planning/starting-state.ts';
 import type { AppProfile } from '../profile/profile.ts';
-import { runAgain, toFinding } from './confirm.ts';
+import { type Confirmation, runAgain, runUntilLeak, toFinding } from './confirm.ts';
 import type { LiveExperiment } from './experiment.ts';
-import { type Sighting, findCause, isFailure, nameAnomaly } from './grouping.ts';
+import { type Sighting, findCause, isFailure, isLeak, nameAnomaly } from './grouping.ts';
 
 /** Once a held request is released, both requests run freely, so a schedule need not end alike each time. */
 const TRIES = 3;
@@ -37,6 +37,8 @@ const isPending = ({ finding, experiments }: Suspicion): boolean =>
 const nameData = ({ table, origin }: Anomaly): string => table ?? origin;
 
 export class Findings {
+  /** The routes that have left a transaction open (leaks.ts). */
+  readonly leakingRoutes = new Set<string>();
   readonly #suspicions = new Map<string, Suspicion>();
   /** By `nameHeld`: the tables and invariants of a request's races with its own jobs. Pairs only show them again. */
   readonly #ownRaces = new Map<string, Set<string>>();
@@ -87,6 +89,7 @@ export class Findings {
     const {
       schedule,
       trial: { requests },
+      pair = requests,
     } = experiment;
     const { anomalies, excuses } = this.#judge(experiment);
     EXPERIMENTS.publish({ experiment, profile: this.#profile.data });
@@ -104,7 +107,7 @@ export class Findings {
       if (racesOwnJobs && isFailure(suspicion))
         getOrInsert(this.#ownRaces, nameHeld(experiment), () => new Set()).add(nameData(anomaly));
       if (anomaly === anomalies[0]) suspicion.follows = undefined;
-      suspicion.pairs.set(namePair(requests), requests);
+      suspicion.pairs.set(namePair(pair), pair);
       if (suspicion.finding === undefined && !suspicion.experiments.includes(experiment))
         suspicion.experiments.push(experiment);
     }
@@ -127,7 +130,11 @@ export class Findings {
     const isOfState = ({ trial }: LiveExperiment): boolean =>
       trial.source?.id === source?.id && trial.requests.every((name) => name in requests);
     const pending = this.#listPending().filter(({ experiments }) => experiments.some(isOfState));
-    for (const group of [pending.filter(isFailure), pending.filter((suspicion) => !isFailure(suspicion))])
+    // A leak comes last, because no trial can follow it inside tests.
+    const groups = Map.groupBy(pending, (suspicion) =>
+      isLeak(suspicion) ? 2 : Number(!isFailure(suspicion)),
+    );
+    for (const group of [0, 1, 2].map((rank) => groups.get(rank) ?? []))
       for (let round = 0; round < TRIES; round++) {
         const repeated = new Set<LiveExperiment>();
         for (const { finding, experiments } of group) {
@@ -138,10 +145,17 @@ export class Findings {
         }
       }
     this.#judgeAgain();
-    for (const suspicion of pending) {
+    for (const suspicion of session.isSpoilt ? [] : pending) {
       suspicion.experiments = suspicion.experiments.filter((experiment) => !isOfState(experiment));
       suspicion.whyUnconfirmed = `That did not occur again after a fresh start. ${USUAL_CAUSES}.`;
     }
+  }
+
+  /** For the trials that lead to a starting state after a fresh start. A pending leak may end them. */
+  async confirmDuring<T>(session: AppSession, work: () => Promise<T>): Promise<T | undefined> {
+    const { result, leak } = await runUntilLeak(session, work);
+    if (leak !== undefined) this.#accept(leak);
+    return result;
   }
 
   /** Call if no fresh start has come to the states of the pending anomalies again. */
@@ -151,8 +165,11 @@ export class Findings {
   }
 
   async #repeat(experiment: LiveExperiment, session: AppSession): Promise<void> {
-    const confirmation = await runAgain(session, experiment);
-    if (confirmation === undefined) return;
+    const confirmation = session.isSpoilt ? undefined : await runAgain(session, experiment);
+    if (confirmation !== undefined) this.#accept(confirmation);
+  }
+
+  #accept(confirmation: Confirmation): void {
     for (const anomaly of this.#judge(confirmation).anomalies) {
       const suspicion = this.#suspicions.get(nameAnomaly(anomaly));
       if (suspicion === undefined || suspicion.finding !== undefined) continue;

@@ -1,5 +1,6 @@
 /** Says which findings have one cause, so that reports can show them together. It excuses none of them. */
 import type { JudgedAnomaly } from '../judge/evidence.ts';
+import { LEAKED_TRANSACTION } from '../judge/leak.ts';
 
 /** An anomaly, with where it has shown. */
 export interface Sighting {
@@ -15,6 +16,7 @@ export interface Sighting {
 export const nameAnomaly = ({ severity, kind, origin }: JudgedAnomaly): string =>
   [severity, kind, origin].join('\n');
 export const isFailure = ({ anomaly }: Sighting): boolean => anomaly.severity === 'failure';
+export const isLeak = ({ anomaly }: Sighting): boolean => anomaly.kind === LEAKED_TRANSACTION;
 const listRequests = ({ pairs }: Sighting): Set<string> => new Set([...pairs.values()].flat());
 
 /**
@@ -24,13 +26,19 @@ const listRequests = ({ pairs }: Sighting): Set<string> => new Set([...pairs.val
  */
 export function findCause(sighting: Sighting, sightings: readonly Sighting[]): Sighting {
   const ranked = sightings.toSorted((a, b) => rank(a) - rank(b));
-  const earlier = ranked.slice(0, ranked.indexOf(sighting));
+  const earlier = ranked.slice(0, ranked.indexOf(sighting)).filter((other) => mayShareCause(other, sighting));
   const cause =
     earlier.find(({ anomaly }) => nameAnomaly(anomaly) === sighting.follows) ??
     earlier.find((other) => showsInSamePairs(other, sighting)) ??
     earlier.find((other) => sharesStaleRead(other, sighting)) ??
     earlier.find((other) => showsSameParts(other, sighting));
   return cause === undefined ? sighting : findCause(cause, sightings);
+}
+
+/** Different errors of the database have different fixes, and so has a leak, even if the same pairs show them. */
+function mayShareCause(...sightings: Sighting[]): boolean {
+  if (sightings.some(isLeak)) return false;
+  return new Set(sightings.flatMap(({ anomaly }) => anomaly.errorCode ?? [])).size < 2;
 }
 
 /** Wrong data tells more about a race than a response does, unless no request reads that data. */

@@ -15,8 +15,8 @@ const countUntilFault = ({ sent }: Trial): number =>
   sent.findIndex(({ isAtBreakpoint }) => isAtBreakpoint) + 1;
 
 export class SingleSearch {
+  readonly name: string;
   readonly #alone: Trial;
-  readonly #name: string;
   readonly #context: StateContext;
   readonly #profile: AppProfile;
   readonly #effects: readonly Breakpoint[];
@@ -28,14 +28,14 @@ export class SingleSearch {
   /** @param alone a run in which the request has succeeded */
   constructor(alone: Trial, context: StateContext) {
     this.#alone = alone;
-    [this.#name] = alone.requests;
+    [this.name] = alone.requests;
     this.#context = context;
     this.#profile = context.session.profile;
     this.#effects = listEffects(alone, this.#profile);
   }
 
   async raceOwnJobs(): Promise<void> {
-    const job = this.#profile.jobs.find(this.#name);
+    const job = this.#profile.jobs.find(this.name);
     if (job === undefined) return;
     // A worker can only find a job that some effect has given it. A timer needs none.
     for (const breakpoint of this.#effects.slice(job.polls.length === 0 ? 0 : 1))
@@ -71,7 +71,7 @@ export class SingleSearch {
   listKills(): Breakpoint[] {
     const afterFirstEffect = this.#effects.filter(({ isJob }, at) => at > 0 || isJob);
     const candidates = afterFirstEffect.filter((breakpoint) => !breakpoint.isClaim);
-    if (this.#profile.jobs.find(this.#name) !== undefined) return candidates;
+    if (this.#profile.jobs.find(this.name) !== undefined) return candidates;
     return candidates.filter((breakpoint) => this.#handled.has(identify(breakpoint)));
   }
 
@@ -112,17 +112,17 @@ export class SingleSearch {
     const { session, tally } = this.#context;
     const alone = [this.#alone];
     const schedule = { order: [0], breakpoint, fault, serialRuns: alone };
-    const trial = await runToBreakpoint(session, [this.#name], schedule);
+    const trial = await runToBreakpoint(session, [this.name], schedule);
     if (fault !== undefined) {
-      if (trial.awaitsRedelivery) tally.noteUnawaited(this.#name, describeFault(fault));
+      if (trial.awaitsRedelivery) tally.noteUnawaited(this.name, describeFault(fault));
       if (trial.hasLostWorker)
         tally.note(
-          `A worker stopped polling after ${describeFault(fault)} in ${this.#name}, so it was restarted.`,
+          `A worker stopped polling after ${describeFault(fault)} in ${this.name}, so it was restarted.`,
         );
     }
     if (trial.hold === 'missed' && (breakpoint.isJob || fault === 'kill'))
       tally.note(
-        `Untested: a kill or a step of a job of ${this.#name}, because its statement did not come again.`,
+        `Untested: a kill or a step of a job of ${this.name}, because its statement did not come again.`,
       );
     return { schedule, precautions: {}, trial, orders: [], alone };
   }

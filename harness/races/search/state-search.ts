@@ -6,9 +6,9 @@ import { HoldPlanner } from '../planning/holds.ts';
 import type { Selection } from '../planning/selection.ts';
 import type { Pair, StartingState } from '../planning/starting-state.ts';
 import type { SearchContext } from './context.ts';
+import { type SelectionContext, catchLeak, dropLeaking, mayTry } from './leaks.ts';
 import { tryPair } from './pair.ts';
 import { SingleSearch } from './single.ts';
-import type { StateContext } from './submit.ts';
 import { type Survey, surveyRequests } from './survey.ts';
 import type { Tally } from './tally.ts';
 
@@ -28,17 +28,25 @@ export async function searchState(
   task: StateTask,
 ): Promise<void> {
   search.profile.noise.forgetWords();
-  const names = [...new Set([...task.pairs.flat(), ...task.singles])];
+  const context = { session, findings: search.findings, tally: task.tally ?? search.tally, selection: task };
+  const rest = dropLeaking(task, context);
+  const names = [...new Set([...rest.pairs.flat(), ...rest.singles])];
   if (names.length === 0) return;
-  const survey = await surveyRequests(names, session, search.showProgress, task.firstRuns);
-  await new StateSearch(search, session, task, survey).run();
+  const survey = await catchLeak(
+    surveyRequests(names, session, search.showProgress, task.firstRuns),
+    context,
+  );
+  // After a leak, the survey begins again without that route.
+  await (survey === undefined
+    ? searchState(search, session, task)
+    : new StateSearch(search, context, rest, survey).run());
 }
 
 class StateSearch {
   readonly #search: SearchContext;
   readonly #task: StateTask;
   readonly #state: StartingState;
-  readonly #context: StateContext;
+  readonly #context: SelectionContext;
   readonly #survey: Survey;
   readonly #planner: HoldPlanner;
   /** Whether other runs try the other pairs. */
@@ -46,11 +54,11 @@ class StateSearch {
   /** The requests that have succeeded in any serial run. */
   readonly #succeeded = new Set<string>();
 
-  constructor(search: SearchContext, session: AppSession, task: StateTask, survey: Survey) {
+  constructor(search: SearchContext, context: SelectionContext, task: StateTask, survey: Survey) {
     this.#search = search;
     this.#task = task;
     this.#state = task.state;
-    this.#context = { session, findings: search.findings, tally: task.tally ?? search.tally };
+    this.#context = context;
     this.#survey = survey;
     this.#planner = new HoldPlanner(search.profile, [...survey.alone.values()]);
     this.#isPart = search.options.settings.part !== undefined;
@@ -62,7 +70,8 @@ class StateSearch {
       if (this.#isRequired(name)) this.#context.tally.markUnknown([name], obstacle);
     for (const trial of alone.values()) this.#noteAlone(trial);
     const required = [...alone.keys()].filter((name) => this.#isRequired(name));
-    for (const single of this.#listSingles(required)) await this.#step(single.raceOwnJobs());
+    for (const single of this.#listSingles(required))
+      await this.#step([single.name], () => single.raceOwnJobs());
     // Nearly all races begin with a read of what the other request writes, and most are of a request with itself.
     const rank = (pair: Pair): number => {
       const runs = pair.flatMap((name) => alone.get(name) ?? []);
@@ -70,17 +79,21 @@ class StateSearch {
     };
     const byRank = Map.groupBy(this.#task.pairs, rank);
     const pairs = [0, 1, 2].flatMap((place) => byRank.get(place) ?? []);
-    for (const pair of pairs) await this.#step(this.#tryPair(pair));
+    for (const pair of pairs) await this.#step(pair, () => this.#tryPair(pair));
     const revived: string[] = [];
-    for (const name of required) if (await this.#revive(name)) revived.push(name);
+    for (const name of required) if (await this.#try([name], () => this.#revive(name))) revived.push(name);
     await this.#findWriter();
     for (const pair of pairs.filter((names) => names.some((name) => revived.includes(name))))
-      await this.#tryPair(pair);
+      await this.#try(pair, () => this.#tryPair(pair));
     await this.#tryFaults();
   }
 
-  async #step(work: Promise<void>): Promise<void> {
-    await work;
+  async #try<T>(requests: readonly string[], work: () => Promise<T>): Promise<T | undefined> {
+    return mayTry(requests, this.#context) ? await catchLeak(work(), this.#context) : undefined;
+  }
+
+  async #step(requests: readonly string[], work: () => Promise<void>): Promise<void> {
+    await this.#try(requests, work);
     this.#search.showTally();
     await this.#task.afterStep?.();
   }
@@ -146,14 +159,14 @@ class StateSearch {
     // A fault may crash the process, which would be that of the tests.
     const singles = session.isInTests ? [] : this.#listSingles(this.#task.singles);
     for (const single of singles) {
-      await single.breakConnections();
-      await this.#step(single.loseReplies());
+      await this.#try([single.name], () => single.breakConnections());
+      await this.#step([single.name], () => single.loseReplies());
     }
     // Further starting states of a recording need its sessions.
     const mayKill = this.#state.recorded === undefined || session.system.entries.length > 1;
     for (const single of singles)
       for (const breakpoint of single.listKills())
-        if (mayKill) await this.#step(single.kill(breakpoint));
+        if (mayKill) await this.#step([single.name], () => single.kill(breakpoint));
         else
           tally.note(
             'Untested: kills, because they could end the sessions of a recording. Use two instances.',
@@ -192,7 +205,8 @@ class StateSearch {
   async #findWriter(): Promise<void> {
     const { session, tally } = this.#context;
     for (const name of this.#isPart ? Object.keys(this.#state.requests) : [])
-      if (tally.writers.size === 0) this.#noteAlone(await session.run([name], ALONE));
+      if (tally.writers.size === 0)
+        await this.#try([name], async () => this.#noteAlone(await session.run([name], ALONE)));
   }
 
   /** The pair in which the request succeeds may belong to another part. */

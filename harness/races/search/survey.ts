@@ -43,7 +43,6 @@ export async function surveyRequests(
   const { data } = profile;
   const unwatched = names.filter((name) => !data.watched.has(name));
   const slow = data.hasBackground && firstRuns === undefined ? unwatched : [];
-  for (const name of names) data.watched.add(name);
   const quick = await (firstRuns === undefined
     ? runPasses(names, slow, unwatched.length > 0, session)
     : repeatRuns(names, firstRuns, session));
@@ -76,6 +75,7 @@ export async function surveyRequests(
       learnRedirect(result, runs, profile);
     }
   }
+  for (const name of names) data.watched.add(name);
   return survey;
 }
 

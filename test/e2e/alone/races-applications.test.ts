@@ -125,7 +125,10 @@ describe('races in small cases', () => {
     it('should warn about a commit in parts, and about an error that needs two requests', () => {
       assert.deepEqual(
         listFindings(search, 'warning'),
-        ['moveInParts: commits in parts [moveInParts]', 'register,register: concurrent error [member]'],
+        [
+          'moveInParts: commits in parts [moveInParts]',
+          'register,register: concurrent error [member, SQLSTATE 23505]',
+        ],
         search.output,
       );
     });

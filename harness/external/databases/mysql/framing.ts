@@ -178,7 +178,7 @@ export class MysqlFraming implements Framing {
       this.#writes.fail(parts.at(0) ?? NO_SQL, ROLLED_BACK.includes(error.code));
       if (error.code !== SYNTAX_ERROR && SCHEMA_CHANGE.test(sql?.source ?? '')) this.#writes.commit();
       const message = hideQuotedSecrets(error.message, sql?.secrets ?? []);
-      return toFailure(message, error.code === NO_SUCH_TABLE ? message : undefined);
+      return toFailure(message, error.code === NO_SUCH_TABLE ? message : undefined, `error ${error.code}`);
     }
   }
 

@@ -155,7 +155,13 @@ export class PostgresFraming implements Framing {
     const shown = message.replaceAll(/"(.*?)"/g, (quoted, value: string) =>
       isSecret(value) ? `"${HIDDEN}"` : quoted,
     );
-    return toFailure(shown, /^relation .* does not exist/.exec(shown)?.[0]);
+    // After an error, each further statement of the transaction gets 25P02.
+    const sqlState = /(?:^|\0)C(?!25P02)(\w{5})\0/.exec(body.toString())?.[1];
+    return toFailure(
+      shown,
+      /^relation .* does not exist/.exec(shown)?.[0],
+      sqlState && `SQLSTATE ${sqlState}`,
+    );
   }
 
   /** @param current the first request that was not answered in full */

@@ -86,6 +86,8 @@ export interface RunResult extends Readonly<Progress> {
   readonly variables: readonly string[];
   readonly foreign: Foreign | undefined;
   readonly wasLoaded: boolean;
+  /** Whether the run was ended because a copy had left a transaction open. */
+  readonly hasLeaked: boolean;
   /** The first error of the database about a table that is missing. */
   readonly missingTable: string | undefined;
 }
@@ -167,6 +169,7 @@ export class TestRun {
         variables: Object.keys(instance.env),
         foreign: await this.#command.findForeign(),
         wasLoaded: this.#command.wasLoaded,
+        hasLeaked: this.#session.isSpoilt,
         ...this.#progress,
         missingTable: this.#statements.missingTable,
       };
@@ -284,7 +287,7 @@ export class TestRun {
     }
     this.#begunMs = performance.now() - testsMs;
     await this.#command.tellAll('endSegment');
-    if (isDone?.() === true) this.#ended.abort();
+    if (this.#session.isSpoilt || isDone?.() === true) this.#ended.abort();
   }
 
   #tellSecrets(): void {

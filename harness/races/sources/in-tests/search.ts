@@ -6,6 +6,7 @@
  * - A copy may use up a rate limit, or add a call to a spy, and so fail a later test. No pair is raced twice, so the
  *   next run comes further.
  * - A test may close its application, restore a mock or drop a table before it ends. The next run pauses before that.
+ * - A copy that leaves a transaction open takes a connection from the pool for good. The next run leaves its route out.
  * - An anomaly must occur again when its test file runs anew.
  */
 import { join, resolve } from 'node:path';
@@ -154,7 +155,18 @@ class TestsSearch {
   }
 
   /** Without a session, the tests get fresh databases. */
-  #runTests(line: string, task: Task, session?: AppSession): Promise<RunResult> {
+  async #runTests(line: string, task: Task, session?: AppSession): Promise<RunResult> {
+    const { findings } = this.#search;
+    const countLeaks = (): number => findings.leakingRoutes.size + findings.confirmed.length;
+    const leaksBefore = countLeaks();
+    const result = await this.#runOnce(line, task, session);
+    // Each further run needs a new leak, so the runs come to an end.
+    const isCutShort = result.hasLeaked && countLeaks() > leaksBefore;
+    if (!isCutShort || task.isDone?.() === true) return result;
+    return this.#runTests('running the tests again, because a request has left a transaction open', task);
+  }
+
+  #runOnce(line: string, task: Task, session?: AppSession): Promise<RunResult> {
     const search = this.#search;
     const { directory, withFreshCluster, say } = search.options;
     const logName = ++this.#runs === 1 ? 'tests.log' : `tests-${this.#runs}.log`;
@@ -198,7 +210,7 @@ class TestsSearch {
     const { lags } = search.profile.data;
     await this.#watchIdle(session, FIRST_WATCH_MS);
     const lagsBefore = lags.size;
-    await this.#coverage.race(session, selection, (tally) => sendFirstCopies(selection, session, tally));
+    await this.#coverage.race(session, selection, (tally, rest) => sendFirstCopies(rest, session, tally));
     // What looks like late work may be a worker that polls.
     if (lags.size > lagsBefore) await this.#watchIdle(session, PATIENT_MS);
     search.findings.postpone();

@@ -9,7 +9,9 @@ import type { UnknownReason } from '../../../history/external/races.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { type Selection, assertKnown, selectTrials } from '../../planning/selection.ts';
 import type { AppSession } from '../../execution/app-session.ts';
+import { nameRoute } from '../../observation/observation.ts';
 import type { Pair, StartingState } from '../../planning/starting-state.ts';
+import { catchLeak, dropLeaking } from '../../search/leaks.ts';
 import { type StateTask, searchState } from '../../search/state-search.ts';
 import { Tally, concerns } from '../../search/tally.ts';
 import type { Segment } from './recorder.ts';
@@ -51,7 +53,10 @@ export class Coverage {
 
   /** Gives the open pairs one more try, and returns the segments that have them. */
   reopen(): SegmentName[] {
-    const entries = [...this.#entries.values()];
+    const { leakingRoutes } = this.#search.findings;
+    const entries = [...this.#entries.values()].filter(
+      ({ pair }) => !pair.some((name) => leakingRoutes.has(nameRoute(name))),
+    );
     for (const entry of entries) if (entry.open !== undefined) entry.misses = TRIES - 1;
     return [...entries.flatMap(({ open }) => open?.segment ?? []), ...this.#unfaulted.values()];
   }
@@ -90,7 +95,7 @@ export class Coverage {
   async race(
     session: AppSession,
     selection: RecordedSelection,
-    narrow?: (tally: Tally) => Promise<StateTask>,
+    narrow?: (tally: Tally, rest: RecordedSelection) => Promise<StateTask>,
   ): Promise<void> {
     const { state } = selection;
     const { tally } = this.#search;
@@ -101,8 +106,10 @@ export class Coverage {
       );
     const stateTally = new Tally();
     stateTally.plan(selection.pairs, selection.singles);
-    const task = (await narrow?.(stateTally)) ?? selection;
-    await searchState(this.#search, session, { ...task, tally: stateTally });
+    const context = { session, findings: this.#search.findings, tally: stateTally, selection };
+    const rest = dropLeaking(selection, context);
+    const task = narrow === undefined ? rest : await catchLeak(narrow(stateTally, rest), context);
+    if (task !== undefined) await searchState(this.#search, session, { ...task, tally: stateTally });
     this.#conclude(selection, stateTally);
   }
 

@@ -9,6 +9,7 @@ import { hasTable } from '../../../observation/state.ts';
 import { isSelected } from '../../../planning/selection.ts';
 import { namePair } from '../../../planning/starting-state.ts';
 import type { SearchContext } from '../../../search/context.ts';
+import { catchLeak, mayTry } from '../../../search/leaks.ts';
 import { type StateTask, searchState } from '../../../search/state-search.ts';
 import { Tally } from '../../../search/tally.ts';
 import type { EndedTest, Race } from '../run.ts';
@@ -63,8 +64,10 @@ export class DerivedSearch {
     isPending: (id: string) => boolean,
   ): Generator<Race[]> {
     const confirm = async (pair: DerivedPair): Promise<void> => {
-      const { task } = await this.#attempt(pair, ended, session);
-      if (task !== undefined) await this.#search.findings.confirm(session, task.state);
+      if (session.isSpoilt) return;
+      const { findings } = this.#search;
+      const attempt = await findings.confirmDuring(session, () => this.#attempt(pair, ended, session));
+      if (attempt?.task !== undefined) await findings.confirm(session, attempt.task.state);
     };
     for (const pair of this.#list(ended, session))
       if (isPending(identifySource(pair, ended)))
@@ -149,7 +152,10 @@ export class DerivedSearch {
     const search = this.#search;
     const key = identifyPair(pair);
     const begunMs = performance.now();
-    const { task, hasBegun } = await this.#attempt(pair, ended, session);
+    const selection = { state: { recorded: pair.writer.recorded.name }, pairs: [toNames(pair)], singles: [] };
+    const context = { session, findings: search.findings, tally: new Tally(), selection };
+    if (!mayTry(toNames(pair), context)) return;
+    const { task, hasBegun = false } = (await catchLeak(this.#attempt(pair, ended, session), context)) ?? {};
     if (hasBegun) {
       const cost = pair.toLimit === 'repeat' ? TRIES : 1;
       this.#tries.set(key, (this.#tries.get(key) ?? 0) + cost);

@@ -78,6 +78,11 @@ describe('the typed reply', () => {
       assert.equal(saveAndLoad(statement), JSON.stringify(reply));
     });
 
+  it('should tell the SQLSTATE of an error, unless that only follows an earlier error', () => {
+    const findCode = (state) => runSql(message('E', `SERROR\0C${state}\0Mrefused\0\0`)).reply.errorCode;
+    assert.deepEqual(['40001', '25P02'].map(findCode), ['SQLSTATE 40001', undefined]);
+  });
+
   it('should be saved only if the words do not give it back', () => {
     const said = 'relation "item" does not exist';
     const [missing, texts] = [refuse(said), runRedis('MGET a b', '*2|$3|tea|$4|milk')];

@@ -270,12 +270,16 @@ describe('the typed reply of MySQL', () => {
       ['SELECT n FROM item', select('hunter2'), { rows: 1, values: undefined }],
       ['COMMIT', [ok()], { status: 'ok', rows: undefined, isNoOp: false }],
       ['ROLLBACK', [ok()], { status: 'rolled back' }],
-      ['DELETE FROM item', [error(1213, 'Deadlock found')], { status: 'error' }],
     ]) {
       const { text, outcome, reply } = exchange(sql, ...bodies);
       assert.partialDeepStrictEqual(reply, expected, `${sql}: ${JSON.stringify(reply)}`);
       assert.equal(JSON.stringify(findReply({ text, outcome }, 'mysql')), JSON.stringify(reply), sql);
     }
+  });
+
+  it('should tell the number of an error', () => {
+    const { reply } = exchange('DELETE FROM item', error(1213, 'Deadlock found'));
+    assert.partialDeepStrictEqual(reply, { status: 'error', errorCode: 'error 1213' });
   });
 
   it('should tell a missing table by the code of the error', () => {

@@ -104,6 +104,17 @@ describe('two requests at once', () => {
     assert.equal(guess(run('a:refused:busy a:refused:wrong', attempts(1))), undefined);
   });
 
+  it('should name a warning by the code of the last error, and keep its released name', () => {
+    const write = () => [insert('member')];
+    const insertion = [0, 'INSERT INTO "member" VALUES (1)', 'error: refused'];
+    const failed = run('a:failed:500 a:ok', write(), [insertion, insertion, insertion]);
+    failed.sent[0].reply = { status: 'error', errorCode: 'SQLSTATE 40001' };
+    failed.sent[1].reply = { status: 'error', errorCode: 'SQLSTATE 23505' };
+    const warning = judgeOnce(failed, write);
+    assert.equal(name(warning), 'warning: concurrent error [member, SQLSTATE 23505]');
+    assert.deepEqual(warning.formerNames, [{ kind: 'concurrent error', origin: 'member' }]);
+  });
+
   it('should warn about an error that no serial order has', () => {
     const write = () => [insert('member')];
     const failed = run('a:failed:500 a:ok', write(), [

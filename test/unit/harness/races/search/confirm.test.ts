@@ -16,6 +16,21 @@ describe('toFinding', () => {
     assert.equal(listFormer('payment'), undefined);
   });
 
+  it('should keep that name also for a warning that has got the code of its error', () => {
+    const formerNames = [{ kind: 'serial error', origin: SEND }];
+    const finding = confirm({ kind: 'serial error', origin: `${SEND}, error 1062`, formerNames });
+    assert.deepEqual(finding.formerNames, [
+      ...formerNames,
+      { kind: 'serial error', origin: 'POST /api/:id' },
+    ]);
+  });
+
+  it('should take the line of a leak from the statement that has begun the transaction', () => {
+    const leaking = { ...trial, sent: trial.sent.toReversed(), leaks: [trial.sent[0]] };
+    const finding = toFinding({}, { schedule: { order: [0, 1] }, trial: leaking, places });
+    assert.equal(findPlace(finding).line, 12);
+  });
+
   it('should take its line from the read that has decided, and otherwise from the hold', () => {
     assert.equal(findPlace(confirm({ decidedBy: trial.sent[0] })).line, 11);
     assert.equal(findPlace(confirm({})).line, 12);

@@ -65,4 +65,12 @@ describe('the cause of a finding', () => {
     const inParts = (name) => sight(name, name, { severity: 'warning', kind: 'commits in parts' });
     assert.deepEqual(listCauses(partial, inParts('a'), inParts('c')), ['ticket', 'ticket', 'c']);
   });
+
+  it('should keep different errors of the database apart, and a leak apart from a race', () => {
+    const warn = (origin, errorCode) => sight(origin, 'a,a', { severity: 'warning', errorCode });
+    assert.deepEqual(listCauses(warn('x', 'error 1062'), warn('y', 'error 1213')), ['x', 'y']);
+    assert.deepEqual(listCauses(warn('x', 'error 1062'), warn('y', 'error 1062')), ['x', 'x']);
+    const leak = sight('y', 'a,a', { kind: 'leaked transaction' });
+    assert.deepEqual(listCauses(sight('x', 'a,a'), leak), ['x', 'y']);
+  });
 });
