@@ -99,7 +99,7 @@ function toShownFinding(group: readonly Race[], number: number): ShownFinding {
       exception === undefined ? [] : `${requests[by]} threw ${exception}`,
     ),
   );
-  const pairs = group.flatMap((race) => race.pairs);
+  const pairs = group.flatMap((race) => race.pairs).filter(({ length }) => length > 0);
   return {
     ...first,
     number,

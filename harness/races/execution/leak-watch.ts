@@ -7,7 +7,13 @@
  * test: its trial is repeated, and it is a leak if the application never returns to it, or begins another inside it.
  */
 import { ProcessTracer } from '../../external/origins/tracer.ts';
-import { type ObservedStatement, hasFailed, hasWritten, now } from '../observation/statement.ts';
+import {
+  type ObservedStatement,
+  type SentStatement,
+  hasFailed,
+  hasWritten,
+  now,
+} from '../observation/statement.ts';
 import { SETTLE_LIMIT_MS } from './job-watch.ts';
 import type { Response } from './send.ts';
 import type { Traffic } from './traffic.ts';
@@ -38,13 +44,25 @@ interface Run {
 
 const countFailed = ({ responses }: Run): number =>
   responses.filter(({ outcome }) => outcome.type === 'failed').length;
-const nameConnection = ({ service, connection }: ObservedStatement): string => `${service} ${connection}`;
-const ends = ({ reading: { kind, control = kind } }: ObservedStatement): boolean =>
+const nameConnection = ({ service, connection }: SentStatement): string => `${service} ${connection}`;
+const ends = ({ reading: { kind, control = kind } }: SentStatement): boolean =>
   control === 'commit' || control === 'rollback';
 /** `COMMIT; BEGIN` is read as its last part. */
-const renews = ({ text }: ObservedStatement): boolean => /\b(?:commit|rollback)\s*;/i.test(text);
-const begins = (statement: ObservedStatement): boolean =>
-  statement.reading.kind === 'begin' && !renews(statement);
+const renews = ({ text }: SentStatement): boolean => /\b(?:commit|rollback)\s*;/i.test(text);
+
+/** Inside a transaction of MySQL, BEGIN is read as a commit. */
+function begins(statement: SentStatement): boolean {
+  const { kind, control } = statement.reading;
+  return (kind === 'commit' ? control : kind) === 'begin' && !renews(statement);
+}
+
+/** Whether these statements of one request begin a transaction that they do not end. */
+export function hasUnendedBegin(sent: readonly SentStatement[]): boolean {
+  const ofRows = sent.filter(({ dataKind }) => dataKind === 'row');
+  return [...Map.groupBy(ofRows, nameConnection).values()].some(
+    (ofConnection) => ofConnection.findLastIndex(begins) > ofConnection.findLastIndex(ends),
+  );
+}
 
 export class LeakWatch {
   readonly #traffic: Traffic;

@@ -9,6 +9,8 @@ import type { StartingState } from '../planning/starting-state.ts';
 import type { StateContext } from './submit.ts';
 
 export interface SelectionContext extends StateContext {
+  /** See `LiveExperiment.pair`. Default: that of the selection. */
+  readonly pair?: readonly string[];
   readonly selection: Pick<Selection, 'pairs' | 'singles'> & {
     readonly state: Pick<StartingState, 'recorded'>;
   };
@@ -55,7 +57,7 @@ export async function catchLeak<T>(work: Promise<T>, context: SelectionContext):
       ...error.run,
       orders: [],
       alone: [],
-      pair: pairs.find((pair) => pair.includes(requests[0])),
+      pair: context.pair ?? pairs.find((pair) => pair.includes(requests[0])),
     });
     for (const { by } of leaks) findings.leakingRoutes.add(nameRoute(requests[by]));
     dropLeaking(selection, context);

@@ -268,6 +268,8 @@ export class TestRun {
     const recorder = this.#recorder;
     this.#requestsBefore = recorder.requests;
     if (!(await this.#statements.isCommitted())) recorder.lose(REASONS.transaction);
+    // Without a write, the recorder would not tell the log of a change of the schema since such a request.
+    else if (this.#samples.some(({ hasUnendedBegin }) => hasUnendedBegin)) await this.#session.log.mark();
     const segment = await recorder.cut();
     this.#ends.push(segment.end);
     const { file } = segment;

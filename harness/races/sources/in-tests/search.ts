@@ -27,6 +27,7 @@ import { DerivedSearch } from './derived/search.ts';
 import { sendFirstCopies } from './first-copies.ts';
 import { explainRun, listNotes } from './messages.ts';
 import { type EndedTest, type Race, type RunResult, type Task, TestRun } from './run.ts';
+import { UnendedSearch } from './unended.ts';
 import { explainServers } from './server-failures.ts';
 
 /** Of the whole command, while it fails after copies were sent. */
@@ -46,6 +47,7 @@ class TestsSearch {
   readonly #command: string;
   readonly #coverage: Coverage;
   readonly #derived: DerivedSearch;
+  readonly #unended: UnendedSearch;
   readonly #titles = new Map<string, string>();
   /** For each request that looks as if it writes: whether it has. */
   readonly #hasWritten = new Map<string, boolean>();
@@ -59,6 +61,7 @@ class TestsSearch {
     this.#search = search;
     this.#command = command;
     this.#coverage = new Coverage(search);
+    this.#unended = new UnendedSearch(search);
     this.#derived = new DerivedSearch(search, this.#coverage.noteKnown);
     this.#serverNotes = search.options.cluster.notes ?? [];
   }
@@ -112,6 +115,7 @@ class TestsSearch {
   }
 
   *#plan(ended: EndedTest, session: AppSession): Generator<Race[]> {
+    yield* this.#unended.plan(ended, session);
     yield this.#planSent(ended, session);
     yield* this.#derived.plan(ended, session);
   }
@@ -127,6 +131,7 @@ class TestsSearch {
   async #confirm(): Promise<void> {
     const { findings, profile } = this.#search;
     const derived = this.#derived;
+    const unended = this.#unended;
     const isPending = (sourceId: string | undefined): boolean =>
       findings.listSources().some((sources) => sources.some(({ id }) => id === sourceId));
     const repeat = async (session: AppSession, state: RecordedState): Promise<void> => {
@@ -147,6 +152,7 @@ class TestsSearch {
           const states = ended.segment.states.filter(({ source }) => isPending(source?.id));
           yield states.map((state) => ({ state, work: () => repeat(session, state) }));
           yield* derived.planConfirmation(ended, session, isPending);
+          yield* unended.planConfirmation(ended, session, isPending);
         },
         isDone,
       });

@@ -62,8 +62,13 @@ describe('a transaction that a request leaves open', () => {
     assert.ok(listPairs(found, 'passed').includes('POST /plain,POST /plain'), found.output);
   });
 
+  it("should be found if the test's own request leaks, and is in no pair", async () => {
+    const { code, output, findings } = await search('tests', ['plain', 'reads']);
+    assert.deepEqual([code, findings.map(({ origin }) => origin)], [1, ['POST /reads']], output);
+  });
+
   it('should not be found in the corrected routes', async () => {
-    const { code, output, findings } = await search('tests', ['keeps', 'locks'], 'fix=true');
+    const { code, output, findings } = await search('tests', ['keeps', 'locks', 'reads'], 'fix=true');
     assert.deepEqual([code, findings], [0, []], output);
   });
 

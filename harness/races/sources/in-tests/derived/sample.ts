@@ -3,6 +3,7 @@
  * by, and which rows it counts. The derived pairs are made from these facts.
  */
 import type { Columns } from '../../../../history/external/statement.ts';
+import { hasUnendedBegin } from '../../../execution/leak-watch.ts';
 import { type InTable, hasTable, nameTable } from '../../../observation/state.ts';
 import {
   type SentStatement,
@@ -31,6 +32,7 @@ export interface Lookup extends Access {
 export interface Sample {
   readonly recorded: RecordedRequest;
   readonly file: string;
+  readonly hasUnendedBegin: boolean;
   /** By service: the database of its connection. */
   readonly databases: ReadonlyMap<string, string | undefined>;
   /** The surest come first: the columns of a join may belong to any of its tables. */
@@ -74,6 +76,7 @@ export function takeSample(recorded: RecordedRequest, file: string, sent: readon
   return {
     recorded,
     file,
+    hasUnendedBegin: hasUnendedBegin(sent),
     databases: new Map(ofRows.map(({ service, database }) => [service, database])),
     lookups,
     ids: slots.filter(({ value }) => looked.has(value)),

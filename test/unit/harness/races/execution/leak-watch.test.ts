@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { LeakWatch } from '../../../../../harness/races/execution/leak-watch.ts';
+import { LeakWatch, hasUnendedBegin } from '../../../../../harness/races/execution/leak-watch.ts';
 import { judge } from '../../../../../harness/races/judge/judge.ts';
 import { now } from '../../../../../harness/races/observation/statement.ts';
 import { createProfile, name, run, toStatement } from '../runs.ts';
@@ -73,6 +73,16 @@ describe('transactions that stay open', () => {
     assert.deepEqual(await repeat({ hasTimedOut: true }), [['BEGIN'], 1]);
     assert.deepEqual(await repeat({}), [['BEGIN'], 20]);
     assert.deepEqual(await repeat({}, WRITE), [['BEGIN'], 0]);
+  });
+
+  it('should take a BEGIN for one also where MySQL commits before it', async () => {
+    const sent = send(['+BEGIN'], { reading: { kind: 'commit', control: 'begin' } });
+    assert.deepEqual(await watch(sent), [['BEGIN'], 0]);
+  });
+
+  it("should tell which of the tests' own requests are worth a copy", () => {
+    assert.equal(hasUnendedBegin(send(['BEGIN', '+COMMIT', 'BEGIN', `+${READ}`])), true);
+    assert.equal(hasUnendedBegin(send(['BEGIN', `+${READ}`, '+ROLLBACK', READ])), false);
   });
 
   it('should be a failure of the route, also if a second request of that route has leaked', () => {
