@@ -83,7 +83,8 @@ function explainContainers(settings: RaceSettings, directory: string): string[] 
   if (starter === undefined) return [];
   return [
     `If the tests start a database with \`${starter}\`, they get splitbrain's server in its place. That lacks ` +
-      "what they do inside the container, such as `exec` and snapshots; do that with --migrate '<command>'",
+      "what they do inside the container, such as `exec` and snapshots; do that with --migrate '<command>', " +
+      'and name their database with --database',
   ];
 }
 
