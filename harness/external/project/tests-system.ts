@@ -146,13 +146,14 @@ async function redirectMigration(migration: Role): Promise<Role> {
       return { ...files, [PRELOAD.file]: `const SETTINGS = ${env[ROUTES_VARIABLE]};\n${script}` };
     },
     // `files` cannot be executed.
-    prepareData({ PATH = '', [ROUTES_VARIABLE]: routes = '' }) {
+    prepareData({ PATH = '', [ROUTES_VARIABLE]: routes = '', ...env }) {
       const [wrappers, ...path] = PATH.split(delimiter);
       writeWrappers(
         wrappers,
         path.join(delimiter),
         toOption(dirname(wrappers)),
         JSON.parse(routes) as Routes,
+        env,
       );
     },
   };

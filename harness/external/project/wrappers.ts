@@ -1,6 +1,6 @@
 /**
  * Small scripts at the front of PATH, for what a shell script of the project does between two Node processes. It may
- * replace NODE_OPTIONS, and it may give a host and a port to a client such as `dropdb`.
+ * replace NODE_OPTIONS, and it may give a host and a port to a client such as `dropdb`, or start containers.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,8 +31,19 @@ const CLIENTS = {
   },
 };
 
-/** @param option of Node, which loads splitbrain's script */
-export function writeWrappers(directory: string, path: string, option: string, routes: Routes): void {
+const CONTAINER_TOOLS = ['docker', 'docker-compose', 'podman', 'podman-compose'];
+
+/**
+ * @param option of Node, which loads splitbrain's script
+ * @param env the variables that splitbrain sets for the command
+ */
+export function writeWrappers(
+  directory: string,
+  path: string,
+  option: string,
+  routes: Routes,
+  env: NodeJS.ProcessEnv,
+): void {
   const write = (name: string, preparation: string): void => {
     const program = findOnPath(name, path);
     if (program === undefined) return;
@@ -42,6 +53,7 @@ export function writeWrappers(directory: string, path: string, option: string, r
   mkdirSync(directory);
   const addOption = `export NODE_OPTIONS=${quoted(option)}" $NODE_OPTIONS"`;
   write('node', `case $NODE_OPTIONS in *${quoted(option)}*) ;; *) ${addOption} ;; esac`);
+  for (const name of CONTAINER_TOOLS) write(name, restoreAddresses(env, routes));
   for (const kind of KINDS) {
     const port = routes.servers[kind];
     if (port === undefined) continue;
@@ -53,4 +65,19 @@ export function writeWrappers(directory: string, path: string, option: string, r
     for (const name of programs)
       write(name, `case " $* $PGPORT " in ${others.join(' ')} *) ${redirect(port)} ;; esac`);
   }
+}
+
+/**
+ * Compose takes a variable such as DB_PORT before its `.env`. It would replace the user's container with one on the
+ * port of splitbrain's server, and fail to start that. A value that a script has set stays.
+ */
+function restoreAddresses(env: NodeJS.ProcessEnv, { ownPorts }: Routes): string {
+  const lines = Object.entries(env).flatMap(([name, value = '']) => {
+    const isAddress = value.includes('127.0.0.1') || ownPorts.includes(Number(value));
+    if (!isAddress || !/^[a-z_]\w*$/i.test(name)) return [];
+    const ofShell = process.env[name];
+    const restore = ofShell === undefined ? `unset ${name}` : `${name}=${quoted(ofShell)}`;
+    return `if [ "$${name}" = ${quoted(value)} ]; then ${restore}; fi`;
+  });
+  return lines.join('\n');
 }

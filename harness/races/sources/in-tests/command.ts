@@ -80,7 +80,7 @@ export class TestCommand {
     const option = `--require ${JSON.stringify(script)}`;
     const { NODE_OPTIONS: given = '', PATH: path } = { ...process.env, ...env };
     const wrappers = join(this.#directory, 'bin');
-    writeWrappers(wrappers, listSearchPath(path), option, routes);
+    writeWrappers(wrappers, listSearchPath(path), option, routes, env);
     const PATH = [wrappers, listSearchPath(path)].join(delimiter);
     const NODE_OPTIONS = `${option} ${given}`.trim();
     // Drivers retry a refused connection for minutes.
