@@ -14,13 +14,14 @@ import {
   hasWritten,
   now,
 } from '../observation/statement.ts';
-import { SETTLE_LIMIT_MS } from './job-watch.ts';
 import type { Response } from './send.ts';
 import type { Traffic } from './traffic.ts';
 
 /** Twice the connections of the usual pool, and more than the threads of the usual server. */
 const REPETITIONS_MAX = 20;
-/** For a commit that follows the response. Work that sends statements for longer has not been abandoned. */
+/** As long as any work may go on after a response. */
+const SILENCE_MS = 5000;
+/** Work that sends statements for longer after the response has not been abandoned. */
 const LATE_MS = 1000;
 
 type Statements = readonly ObservedStatement[];
@@ -96,8 +97,8 @@ export class LeakWatch {
       );
     // Without autocommit, nearly every request would have to wait. So the repetition comes first there.
     const isDue = ({ isHarmful, silentSinceMs }: OpenTransaction): boolean =>
-      now() - silentSinceMs >= (isHarmful || this.#reused.size === 0 ? SETTLE_LIMIT_MS : 0);
-    await traffic.until(() => listOpen().every(isDue), SETTLE_LIMIT_MS + LATE_MS);
+      now() - silentSinceMs >= (isHarmful || this.#reused.size === 0 ? SILENCE_MS : 0);
+    await traffic.until(() => listOpen().every(isDue), SILENCE_MS + LATE_MS);
     return listOpen().filter(isDue);
   }
 
@@ -135,7 +136,7 @@ export class LeakWatch {
       if (control !== undefined && begins(control)) return true;
       this.#reused.add(nameConnection(last));
     }
-    return !(await traffic.until(() => !traffic.isUnended(last), silentSinceMs + SETTLE_LIMIT_MS - now()));
+    return !(await traffic.until(() => !traffic.isUnended(last), silentSinceMs + SILENCE_MS - now()));
   }
 
   #findOpen(
