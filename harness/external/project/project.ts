@@ -19,7 +19,6 @@ import { type DeclaredServer, listDeclaredServers } from './declared.ts';
 import { MANIFEST, MANIFEST_FIELDS, listDependencies, listFolders } from './folders.ts';
 import { type Variable, findExampleFile, parseVariables, readProjectFile } from './variables.ts';
 
-export { MANIFEST };
 /** No search for races kills the server. Tests may leave a pool open for each file. */
 export const SERVERS: Record<Database, (options?: DatabaseOptions) => System> = {
   postgres: (options) =>
@@ -55,9 +54,9 @@ interface Signs {
 
 /** Loading a target must be quick, so servers.ts looks at the machine only when a search begins. */
 export function describeProject(directory: string): { name: string; system: System } {
-  const { sql, kinds } = readDatabases(directory);
+  const { sql, mayUseRedis } = readDatabases(directory);
   const system = app<string>({
-    uses: { db: SERVERS[sql](), ...(kinds.includes('redis') && { redis: redis() }) },
+    uses: { db: SERVERS[sql](), ...(mayUseRedis && { redis: redis() }) },
   });
   return { name: /\w[\w.-]*$/.exec(readName(directory))?.[0] ?? 'app', system };
 }

@@ -18,12 +18,15 @@ import { listRedisServers } from '../databases/redis/service.ts';
 import type { Service, System } from '../system.ts';
 import type { Database } from './databases.ts';
 import type { DeclaredServer } from './declared.ts';
+import { MANIFEST } from './folders.ts';
 import { runInitScripts } from './init-scripts.ts';
-import { MANIFEST, SERVERS, readDatabases } from './project.ts';
+import { SERVERS, readDatabases } from './project.ts';
 
 const INSTALLED = { postgres: listPostgresServers, mysql: listMysqlServers, redis: listRedisServers };
 const DEBIAN_PACKAGES = { postgres: 'PostgreSQL', mysql: 'MariaDB', redis: 'Redis' };
 const DOCKER_MS = 5000;
+/** An init script may be a large dump. */
+const SCRIPTS_MS = 600_000;
 
 /** What this machine can run. */
 export interface Supply {
@@ -87,7 +90,7 @@ async function chooseServer(declared: DeclaredServer, supply: Supply): Promise<C
 function prepareAsDeclared(
   declared: DeclaredServer,
   note: string | undefined,
-): Pick<Service, 'notes' | 'setup'> {
+): Pick<Service, 'notes' | 'readyTimeoutMs' | 'setup'> {
   const notes = new Set(note === undefined ? [] : [note]);
   const scripts = declared.scripts.filter((file) => !file.endsWith('.sh'));
   if (scripts.length > 0)
@@ -96,6 +99,7 @@ function prepareAsDeclared(
     );
   return {
     notes,
+    ...(scripts.length > 0 && { readyTimeoutMs: SCRIPTS_MS }),
     async setup({ reach, timeoutMs }) {
       const problems = await runInitScripts(declared, { address: Object.values(reach)[0], timeoutMs });
       for (const problem of problems) notes.add(problem);
