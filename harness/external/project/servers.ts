@@ -78,7 +78,7 @@ async function chooseServer(declared: DeclaredServer, supply: Supply): Promise<C
   const used = nearest ? `${nearest.product} ${nearest.version}` : `Debian's ${DEBIAN_PACKAGES[kind]}`;
   const install = hasExtensions
     ? 'install the extensions that the tests need'
-    : `put ${[product, series ?? []].flat().join(' ')} on PATH`;
+    : `put ${[product, series ?? []].flat().join(' ')} on PATH${product === 'Valkey' ? ' as redis-server' : ''}`;
   return {
     options: nearest ? { version: nearest.version } : {},
     note:

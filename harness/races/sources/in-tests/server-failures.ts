@@ -40,7 +40,7 @@ const DOCKER_ERRORS = [
 ] as const;
 const PREPARES = /\b(?:psql|pg_restore|mysql|mariadb)\b.*(?:<| -[cef] )/;
 
-type Failure = Pick<RunResult, 'exit' | 'outputFile' | 'hasRaced'>;
+type Failure = Pick<RunResult, 'exit' | 'outputFile' | 'hasRaced' | 'foreign'>;
 
 /**
  * Throws a UsageError if this machine cannot give the tests their servers, and nothing was raced.
@@ -48,12 +48,14 @@ type Failure = Pick<RunResult, 'exit' | 'outputFile' | 'hasRaced'>;
  * @param notes how the servers differ from the project's own
  */
 export function explainServers(
-  { exit, outputFile, hasRaced }: Failure,
+  { exit, outputFile, hasRaced, foreign }: Failure,
   settings: RaceSettings,
   notes: readonly string[],
   directory = process.cwd(),
 ): string[] {
   if (exit === 0) return [];
+  // splitbrain itself has ended the command, and says why.
+  if (foreign !== undefined) return [];
   const log = stripVTControlCharacters(tryReadFile(outputFile));
   const unsupported =
     notes.length > 0 ? UNSUPPORTED.flatMap((error) => error.exec(log) ?? []).at(0) : undefined;
@@ -88,14 +90,19 @@ function explainContainers(settings: RaceSettings, directory: string): string[] 
   ];
 }
 
-function suggestCommand({ tests = '', migrate }: RaceSettings, directory: string): string | undefined {
+function suggestCommand(
+  { tests = '', migrate, database }: RaceSettings,
+  directory: string,
+): string | undefined {
   const { dockerSteps, command } = removeDockerSteps(tests, tryReadManifest(directory).scripts);
   if (dockerSteps.length === 0 || command === '') return undefined;
   const preparation = dockerSteps.find((step) => PREPARES.test(step));
   const caveat = preparation === undefined ? '' : `, and give --migrate the work of \`${preparation}\``;
-  const flag = migrate === undefined ? '' : `--migrate ${quoted(migrate)} `;
+  const flags = Object.entries({ migrate, database }).map(([name, value]) =>
+    value === undefined ? '' : `--${name} ${quoted(value)} `,
+  );
   return (
     `splitbrain starts the databases itself, so leave out \`${dockerSteps[0]}\`${caveat}:\n` +
-    `  npx splitbrain races ${flag}-- ${quoted(command)}`
+    `  npx splitbrain races ${flags.join('')}-- ${quoted(command)}`
   );
 }
