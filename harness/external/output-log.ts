@@ -6,6 +6,7 @@
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
+import { stripVTControlCharacters } from 'node:util';
 import { tryParseJson } from '../base/attempt.ts';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import { hidePasswords, hideSecrets } from '../base/passwords.ts';
@@ -136,9 +137,10 @@ export class OutputLog {
   /** The first and last lines of the output, and the error if they lack it. For a node that does not start. */
   lastWords(): string {
     if (this.#shown.length === 0) return 'It printed nothing.';
-    const shown = ['It printed:', ...this.#shown.map((line) => line.slice(0, SHOWN_LENGTH_MAX))].join(
-      '\n    ',
-    );
+    const shown = [
+      'It printed:',
+      ...this.#shown.map((line) => hidePasswords(stripVTControlCharacters(line)).slice(0, SHOWN_LENGTH_MAX)),
+    ].join('\n    ');
     const { error } = this.#crash;
     return error === undefined || shown.includes(error) ? shown : `${shown}\n  Its error: ${error}`;
   }

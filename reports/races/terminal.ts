@@ -31,7 +31,7 @@ export function listRaceParts(search: ShownSearch, room: number): Part[] {
   const warnings = findings.filter(({ fails }) => !fails).map((finding) => findingLines(finding, room));
   const excused = failures.length === 0 ? listExcused(search) : [];
   const sentences = (texts: readonly string[]): Item[] =>
-    texts.map((text) => [wrap(text, room, 1), wrap(text, room, 4)]);
+    texts.map((text) => [wrap(text, room, 1), wrap(text, room, 8)]);
   return [
     { label: '', lines: () => wrap(reason, room, 4), size: [4, 4] },
     listPart('Failure', failures, [Infinity, 6]),

@@ -84,6 +84,7 @@ async function driveRaces(
   };
   const findings: RaceFinding[] = [];
   const freshWork: Promise<unknown>[] = [];
+  let reportInterrupted: (() => RaceReport) | undefined;
   try {
     const search = searchRaces({
       cluster,
@@ -102,6 +103,7 @@ async function driveRaces(
       signal: run.signal,
       say,
       onCredentials: (secret) => recordCredentials({ secret }),
+      onBegin: (report) => (reportInterrupted = report),
       onFinding(finding) {
         findings.push(finding);
         // One that follows from a finding which was told already can wait for the report.
@@ -115,7 +117,8 @@ async function driveRaces(
   } catch (error) {
     // What the user has been told stands.
     const doubts = [{ requests: [], sentence: `The search ended early: ${messageOf(error)}` }];
-    if (findings.length > 0) recordReport({ ...NOTHING_TRIED, findings, doubts });
+    if (run.signal.aborted && reportInterrupted) recordReport(reportInterrupted());
+    else if (findings.length > 0) recordReport({ ...NOTHING_TRIED, findings, doubts });
     throw error;
   } finally {
     stopListening?.();

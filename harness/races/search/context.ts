@@ -1,9 +1,10 @@
 /** What every search has, wherever its requests come from: its budget, what it has learned, and what it has found. */
+import { tryReadFile } from '../../base/attempt.ts';
 import { timerMs } from '../../base/time.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Requests } from '../../external/app/requests.ts';
 import type { DataInvariant } from '../../external/invariants/invariant.ts';
-import type { RaceFinding, RaceSettings } from '../../history/external/races.ts';
+import type { RaceFinding, RaceReport, RaceSettings } from '../../history/external/races.ts';
 import { AppSession, FailedRestart } from '../execution/app-session.ts';
 import { ProfileData } from '../profile/data.ts';
 import { AppProfile } from '../profile/profile.ts';
@@ -35,6 +36,8 @@ export interface RaceSearch {
   readonly say: (line: string, kind?: 'routine') => void;
   /** Gets each credential of the fresh clusters' users, as the first cluster's `system.listen` does for its own. */
   readonly onCredentials: (secret: readonly string[]) => void;
+  /** Gets a function that reports what is known, for a search that does not end after an interruption. */
+  readonly onBegin?: (reportInterrupted: () => RaceReport) => void;
   /** Called as soon as a finding is confirmed. */
   readonly onFinding: (finding: RaceFinding) => void;
 }
@@ -47,6 +50,8 @@ export class SearchContext {
   readonly tally = new Tally();
   readonly findings: Findings;
   deadlineMs: number;
+  /** How far the first run of the user's tests has come. */
+  tests: { requests: number; readonly outputFile: string; outputAtEnd?: string } | undefined;
   /** An anomaly is repeated even after the budget, because it may turn an unknown verdict into a failure. */
   #isConfirming = false;
   #hasAnnounced = false;
@@ -79,7 +84,12 @@ export class SearchContext {
     const leftMs = this.#isConfirming ? this.options.settings.budgetMs : this.deadlineMs - performance.now();
     const late = new AbortController();
     setTimeout(() => late.abort(new OutOfTime()), timerMs(Math.max(0, leftMs + 1))).unref();
-    return AbortSignal.any([this.options.signal, late.signal]);
+    const limit = AbortSignal.any([this.options.signal, late.signal]);
+    // A runner that is stopped reports its tests as failed, which would hide what they were doing.
+    limit.addEventListener('abort', () => {
+      if (this.tests?.requests === 0) this.tests.outputAtEnd ??= tryReadFile(this.tests.outputFile);
+    });
+    return limit;
   }
 
   readonly checkTime = (): void => {

@@ -17,6 +17,7 @@ import { writeWrappers } from '../../../external/project/wrappers.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
 import { listSearchPath, runSender } from '../record/senders.ts';
 import { PATIENT_MS } from '../../profile/profile.ts';
+import { UNCACHED } from './monorepo.ts';
 import {
   type Caller,
   type HarnessCalls,
@@ -57,6 +58,10 @@ export class TestCommand {
     return listEvents(this.#directory, 'loaded').length > 0;
   }
 
+  get loadedTasks(): string[] {
+    return listEvents(this.#directory, 'task');
+  }
+
   /** Returns the exit code, or the name of the signal. */
   async run(options: CommandOptions): Promise<number | string> {
     const { command, env, ports, files, timeoutMsMin, tracer, outputFile, signal } = options;
@@ -86,7 +91,7 @@ export class TestCommand {
     // Drivers retry a refused connection for minutes.
     const stop = new AbortController();
     const watch = setInterval(() => this.#foreign && stop.abort(), FOREIGN_POLL_MS);
-    const variables = { ...env, PATH, NODE_OPTIONS };
+    const variables = { ...env, ...UNCACHED, PATH, NODE_OPTIONS };
     const running = runSender(
       redirectUrls(command, routes),
       variables,

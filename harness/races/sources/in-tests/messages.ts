@@ -1,19 +1,22 @@
 /** Says why a run of the tests is not enough for a pass, and what to do about it. */
+import { tryReadFile } from '../../../base/attempt.ts';
 import { plural } from '../../../base/words.ts';
 import { describeForeign, suggestRemedy } from '../../../external/project/foreign.ts';
 import type { RaceSettings } from '../../../history/external/races.ts';
 import { describeExit } from '../record/senders.ts';
+import { findFirstError, takeLastLines } from './first-error.ts';
+import { explainSkippedTasks } from './monorepo.ts';
 import type { RunResult } from './run.ts';
 
 const NO_RUNNER =
-  'No hook into Jest, Vitest, Mocha or node:test took effect. So the requests were raced in a second run, and ' +
+  'No hook into Jest, Vitest, Mocha, AVA or node:test took effect. So the requests were raced in a second run, and ' +
   'findings name no test.';
 const NOT_LOADED =
   "No Node process of the tests has loaded splitbrain's script. Let their command keep NODE_OPTIONS, or use " +
   '--record for tests in another language or in a container';
 const NO_REQUEST =
-  "No request reached a server of node:http or Fastify's inject in the tests. Name a command that runs API tests, " +
-  'and keeps NODE_OPTIONS. For tests of a separate server, use --record';
+  "No request reached a server of node:http, Hono's app.request, or the inject of Fastify or hapi in the tests. " +
+  'Name a command that runs API tests, and keeps NODE_OPTIONS. For tests of a separate server, use --record';
 
 export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSettings): string[] {
   const { exit, outputFile, recorder, foreign, wasLoaded, hasRaced, missingTable } = result;
@@ -22,6 +25,7 @@ export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSetti
       `The tests connect to ${describeForeign(foreign)}, which cannot be redirected, so they were stopped. ` +
         suggestRemedy(foreign, result.variables, tests),
     ];
+  const output = tryReadFile(outputFile);
   if (exit !== 0) {
     const when = hasRaced ? 'in every run' : 'with no copy sent';
     const remedy = migrate === undefined ? "; create the tables with --migrate '<command>'" : '';
@@ -29,10 +33,20 @@ export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSetti
     const hint = lacksTables ? `The database said: ${missingTable}${remedy}. ` : '';
     return [
       `The tests' command ${describeExit(exit)} ${when}, so requests may be missing. ` +
-        `${hint}Its output is in ${outputFile}`,
+        `${hint}${quoteOutput(output)}Its output is in ${outputFile}`,
     ];
   }
+  const skipped = explainSkippedTasks(output, result.loadedTasks);
+  if (skipped.length > 0) return skipped;
   return wasLoaded ? recorder.explainEmpty(NO_REQUEST) : [NOT_LOADED];
+}
+
+/** A sentence with a space after it, or nothing if the tests have printed nothing. */
+export function quoteOutput(output: string): string {
+  const error = findFirstError(output);
+  if (error !== undefined) return `The first error is "${error}". `;
+  const last = takeLastLines(output);
+  return last && `The last lines are "${last}". `;
 }
 
 export function listNotes({ exit, recorder, hasEndedTest, failedTests }: RunResult): string[] {

@@ -41,6 +41,10 @@ interface Events {
   readonly loaded: true;
   /** The process of a test runner, in the order in which they may run. */
   readonly runner: number;
+  /** A process or thread without a hook, in the order in which they may run. */
+  readonly file: { readonly id: number; readonly ancestors: readonly number[]; readonly main: string };
+  /** A task of Turborepo or Nx in which a process has loaded the script. */
+  readonly task: string;
   readonly listens: string;
   readonly closes: string;
   readonly dials: string;
@@ -76,8 +80,12 @@ export interface Served {
 export interface HarnessCalls {
   /** The first call. */
   greet(secret: string, pid: number): void;
-  /** Resolves when the client may have its response. A request that was not served by then goes on unrecorded. */
-  request(id: number, head: Head): Promise<void>;
+  /**
+   * Resolves when the client may have its response. A request that was not served by then goes on unrecorded.
+   *
+   * @param file present if no hook tells the test files
+   */
+  request(id: number, head: Head, file?: string | null): Promise<void>;
   enterFile(file: string): Promise<void>;
   /** Resolves when the requests of the test have been raced. */
   endTest(title: string, hasFailed: boolean): Promise<void>;

@@ -88,6 +88,7 @@ export interface RunResult extends Readonly<Progress> {
   readonly wasLoaded: boolean;
   /** Whether the run was ended because a copy had left a transaction open. */
   readonly hasLeaked: boolean;
+  readonly loadedTasks: readonly string[];
   /** The first error of the database about a table that is missing. */
   readonly missingTable: string | undefined;
 }
@@ -151,8 +152,10 @@ export class TestRun {
         signal: AbortSignal.any([limit, this.#ended.signal]),
         createCalls: (from) => ({
           // While one process serves a request, a request to another process is a call of a stub.
-          request: async (id, head) => {
-            if ((this.#serving ?? from) === from) await this.#inTurn(() => this.#record(from, id, head));
+          request: async (id, head, file) => {
+            if ((this.#serving ?? from) !== from) return;
+            if (file) void this.#inTurn(() => this.#enterFile(file));
+            await this.#inTurn(() => this.#record(from, id, head));
           },
           enterFile: (file) => this.#inTurn(() => this.#enterFile(file)),
           endTest: (...args) => this.#inTurn(() => this.#endTest(...args)),
@@ -170,6 +173,7 @@ export class TestRun {
         foreign: await this.#command.findForeign(),
         wasLoaded: this.#command.wasLoaded,
         hasLeaked: this.#session.isSpoilt,
+        loadedTasks: this.#command.loadedTasks,
         ...this.#progress,
         missingTable: this.#statements.missingTable,
       };

@@ -177,6 +177,7 @@ class TestsSearch {
     const { directory, withFreshCluster, say } = search.options;
     const logName = ++this.#runs === 1 ? 'tests.log' : `tests-${this.#runs}.log`;
     const outputFile = fromHere(join(directory, logName));
+    search.tests ??= { requests: 0, outputFile };
     say(session === undefined ? line : `${line}; their output goes to ${outputFile}`);
     const coverage = task.pauses === undefined ? this.#coverage : undefined;
     const shared = {
@@ -196,6 +197,7 @@ class TestsSearch {
   #learn(sample: Sample): void {
     const { name, lateMs = 0, mayWrite, hasWritten } = sample.recorded;
     this.#derived.memory.add(sample);
+    if (this.#runs === 1 && this.#search.tests) this.#search.tests.requests++;
     const { lags } = this.#search.profile.data;
     for (const request of [name, nameAnother(name)])
       if (lateMs > 0) lags.set(request, Math.max(lateMs + LAG_MS, lags.get(request) ?? 0));

@@ -1,7 +1,7 @@
 /** Every Node process and thread of the user's test command loads this before its own code. */
 import { connectToTracer } from '../../../../external/origins/client.ts';
 import { learnSourceMaps } from '../../../../external/origins/frames.ts';
-import { formatDestination } from '../../../../external/project/destination.ts';
+import { formatDestination, isAmong } from '../../../../external/project/destination.ts';
 import { findVariables } from '../../../../external/project/foreign.ts';
 import { redirectDatabases } from '../../../../external/project/redirect.ts';
 import {
@@ -18,12 +18,15 @@ import { watchHapi } from './hapi.ts';
 import { watchHono } from './hono.ts';
 import { connectPlainly } from './own-network.ts';
 import { hookRunners } from './runners/hook.ts';
+import { Turns } from './runners/turns.ts';
 import { Servers } from './servers.ts';
 
 declare const SETTINGS: Settings;
 
 const copies = new Copies();
+const turns = new Turns(SETTINGS.directory);
 const isOwn = installGuard(SETTINGS, (to) => {
+  if (isAmong(to, SETTINGS.ownPorts)) turns.takeForFile();
   const { dialled } = copies.mocks;
   if (!dialled.has(formatDestination(to))) addEvent(SETTINGS.directory, 'dials', to.endpoint);
   dialled.add(formatDestination(to));
@@ -46,7 +49,7 @@ async function call<Name extends keyof HarnessCalls>(
   await harness(name, ...args).catch(() => undefined);
 }
 
-const servers = new Servers(SETTINGS, copies, (id, head) => call('request', id, head));
+const servers = new Servers(SETTINGS, copies, (id, head) => call('request', id, head, turns.takeForFile()));
 watchHono(servers, SETTINGS);
 watchHapi(servers);
 const calls: ProcessCalls = {
@@ -60,7 +63,7 @@ const calls: ProcessCalls = {
   findVariables,
 };
 
-hookRunners(SETTINGS, {
+hookRunners(SETTINGS, turns, {
   enterFile: (file) => call('enterFile', file),
   endTest: (...args) => call('endTest', ...args),
 });

@@ -1,8 +1,14 @@
-/** Jest's `testRunner`: jest-circus, with a `handleTestEvent` on whichever environment the tests have. */
+/**
+ * Jest's `testRunner`: jest-circus, with a `handleTestEvent` on whichever environment the tests have. It is set where
+ * Jest reads its configuration, so it also holds for `runCLI`, for wrappers such as react-scripts, and in workers.
+ */
+import { renameSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
 import { tests } from '../../../../../external/project/foreign.ts';
-import { watchJestModules } from '../packages.ts';
-import { type Named, type Runner, isWanted, listTitles } from './runner.ts';
+import { patchPackage, watchJestModules } from '../packages.ts';
+import { HOOKS, type Named, type Runner, isWanted, listTitles, writeModule } from './runner.ts';
 
 interface JestEvent {
   readonly name: string;
@@ -15,13 +21,44 @@ interface JestEnvironment {
   handleTestEvent?: (event: JestEvent, state: { readonly testTimeout: number }) => unknown;
 }
 
-type JestRunner = (...args: [unknown, unknown, JestEnvironment, object, string]) => Promise<unknown>;
+interface JestConfigs {
+  readonly globalConfig: object;
+  readonly configs: readonly { readonly testRunner: string }[];
+}
 
-export function createJestRunner(runner: Runner, circus: string): JestRunner {
-  const load = createRequire(circus);
-  const loaded = load(circus) as JestRunner & { default?: JestRunner };
+type JestRunner = (
+  ...args: [unknown, { circus: string }, JestEnvironment, object, string]
+) => Promise<unknown>;
+
+/** With one worker, Jest runs the files itself, unless they have a limit of memory. Nothing then ends an open pool. */
+const SERIAL = { maxWorkers: 1, maxConcurrency: 1, forceExit: true, watch: false, watchAll: false };
+
+export function patchJestConfig(runner: Runner, takeTurn: () => void): void {
+  function addHook(read: JestConfigs): JestConfigs {
+    takeTurn();
+    // The path is a part of the keys in Jest's cache, so all runs share it.
+    const testRunner = join(dirname(runner.directory), 'jest-runner.cjs');
+    renameSync(writeModule(runner, 'jest.cjs', `module.exports = ${HOOKS}.jest();`), testRunner);
+    const configs = read.configs.map((config) =>
+      config.testRunner.includes('jest-circus')
+        ? { ...config, testRunner, circus: config.testRunner }
+        : config,
+    );
+    return { ...read, globalConfig: { ...read.globalConfig, ...SERIAL }, configs };
+  }
+  patchPackage('jest-config', (exports) =>
+    wrapMethod(exports, 'readConfigs', (_, _args, read) => {
+      const configs = read();
+      return configs instanceof Promise ? configs.then(addHook) : configs;
+    }),
+  );
+}
+
+export function createJestRunner(runner: Runner): JestRunner {
   return async (...args) => {
-    const [, , environment, runtime, file] = args;
+    const [, { circus }, environment, runtime, file] = args;
+    const load = createRequire(circus);
+    const loaded = load(circus) as JestRunner & { default?: JestRunner };
     if (!isWanted(runner, file)) {
       const results = load('@jest/test-result') as { createEmptyTestResult(): object };
       const skipped = { title: '', ancestorTitles: [], failureMessages: [], status: 'pending' };
