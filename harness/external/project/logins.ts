@@ -18,6 +18,9 @@ const POSTGRES_VERSION = 3;
 /** Where the user's name begins in MySQL's login. A request for TLS ends here. */
 const USER_OFFSET = 32;
 const HEADER_BYTES = 4;
+const HEAD = { ok: 0x00, changePlugin: 0xfe };
+const CACHING_PLUGIN = 'caching_sha2_password';
+const PASSWORD_IS_CACHED = Buffer.of(1, 3);
 /** AUTH, or the option of HELLO, with a password and perhaps a user. */
 const REDIS_LOGIN = /(?:\*[23]|(HELLO\r\n\$1\r\n\d))\r\n\$4\r\nAUTH\r\n(?:\$\d+\r\n.*\r\n){1,2}/i;
 
@@ -78,7 +81,10 @@ function rewriteMysql(onLogin: OnLogin): Rewrite {
   let unread: Buffer = NOTHING;
   let stage: 'greeted' | 'named' | 'done' = 'greeted';
   let dropped = 0;
+  let hasPassword = false;
+  let isCaching = false;
   function rewritePacket(body: Buffer, sequence: number): Buffer {
+    hasPassword = body.length > 1;
     if (stage === 'named') return toPacket(NOTHING, sequence - dropped);
     if (body.length <= USER_OFFSET) {
       dropped++;
@@ -88,22 +94,27 @@ function rewriteMysql(onLogin: OnLogin): Rewrite {
     const capabilities = body.readUInt32LE();
     const fields = new Fields(body, USER_OFFSET);
     const user = fields.name() ?? '';
-    fields.string();
+    hasPassword = fields.string().length > 1;
     const rest = fields.bytes();
+    isCaching = rest.includes(CACHING_PLUGIN);
     onLogin({ user, name: capabilities & CAPABILITY.database ? new Fields(rest, 0).name() : undefined });
     const login = Buffer.concat([body.subarray(0, USER_OFFSET), Buffer.from(`${user}\0\0`), rest]);
     login.writeUInt16LE(body.readUInt16LE() & ~CAPABILITY.tls);
     return toPacket(login, sequence - dropped);
   }
+  function rewriteResponse(packet: Buffer): Buffer {
+    const sequence = packet[3] + dropped;
+    const body = packet.subarray(HEADER_BYTES);
+    if (body[0] === HEAD.changePlugin) isCaching = body.includes(CACHING_PLUGIN);
+    if (body[0] === HEAD.ok) stage = 'done';
+    // A client of this plugin expects a verdict on its password before the OK.
+    const awaitsVerdict = stage === 'done' && isCaching && hasPassword;
+    if (!awaitsVerdict) return toPacket(body, sequence);
+    return Buffer.concat([toPacket(PASSWORD_IS_CACHED, sequence), toPacket(body, sequence + 1)]);
+  }
   return (way, bytes) => {
     if (stage === 'done') return bytes;
-    if (way === 'back') {
-      if (stage === 'greeted') return bytes;
-      bytes[3] += dropped;
-      // The server's OK ends the login.
-      if (bytes[HEADER_BYTES] === 0) stage = 'done';
-      return bytes;
-    }
+    if (way === 'back') return stage === 'greeted' ? bytes : rewriteResponse(bytes);
     unread = Buffer.concat([unread, bytes]);
     const packets: Buffer[] = [];
     while (unread.length >= HEADER_BYTES && unread.length >= HEADER_BYTES + unread.readUIntLE(0, 3)) {

@@ -11,6 +11,8 @@ import type { Database } from './databases.ts';
 const SSL_REQUEST = Buffer.from('0000000804d2162f', 'hex');
 /** From the end of the server's version to its capabilities: a zero, the id, a part of the salt, and a zero. */
 const CAPABILITIES_OFFSET = 14;
+/** What drivers ask a secure socket. They do not check the certificate of a session that they have seen before. */
+const TRUSTED = { authorized: true, isSessionReused: () => true, getPeerCertificate: () => ({}) };
 // Tests may fake their timers.
 const { setImmediate } = globalThis;
 
@@ -49,13 +51,18 @@ export function pretendTls(
     const { socket: given } = Object(args.find((value) => typeof value === 'object')) as { socket?: Socket };
     if (given === undefined ? !isForDatabase(args) : !sockets.has(given)) return connect();
     const socket = given ?? new Socket().connect(...(args.slice(0, 2).filter(isAddress) as [number]));
-    const announce = (): unknown => setImmediate(() => socket.emit('secureConnect'));
+    // A driver takes its listeners off the plain socket after it has added them to the secure socket.
+    const restore = wrapMethod(socket.removeAllListeners('data'), 'removeAllListeners', () => socket);
+    const announce = (): unknown =>
+      setImmediate(() => {
+        restore();
+        socket.emit('secureConnect');
+      });
     if (socket.connecting) socket.once('connect', announce);
     else announce();
     const onSecure = args.at(-1);
     if (typeof onSecure === 'function') socket.once('secureConnect', onSecure as () => void);
-    // A driver does not check the certificate of a session that it has seen before.
-    return Object.assign(socket, { authorized: true, isSessionReused: () => true });
+    return Object.assign(socket, TRUSTED);
   });
   return (socket, kind) => {
     sockets.add(socket);

@@ -106,18 +106,16 @@ function findCaller(): string {
  * or an argument, which a script may have set after splitbrain.
  */
 function redirectNativeCode(redirect: (text: string) => string): void {
-  const inVariables = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
-    Object.fromEntries(Object.entries(env).map(([name, value]) => [name, inArgument(value) as string]));
   function inArgument(value: unknown): unknown {
     if (typeof value === 'string') return redirect(value);
     if (Array.isArray(value)) return value.map(inArgument);
-    const { env } = Object(value) as { env?: NodeJS.ProcessEnv };
-    return env ? { ...(value as object), env: inVariables(env) } : value;
+    const { env } = Object(value) as { env?: object };
+    return env ? { ...(value as object), env: redirectValues(env, redirect) } : value;
   }
   const inProcess = (): void => {
     for (const env of new Set([process.env, tests.global.process.env]))
-      for (const [name, value] of Object.entries(inVariables(env)))
-        if (env[name] !== value) env[name] = value;
+      for (const [name, value] of Object.entries(redirectValues(env, redirect)))
+        if (env[name] !== value) env[name] = value as string;
   };
   wrapMethod(childProcess.ChildProcess.prototype, 'spawn', (_, [options], spawn) => {
     const { args, envPairs } = options as Record<string, unknown>;
@@ -130,8 +128,30 @@ function redirectNativeCode(redirect: (text: string) => string): void {
       args.splice(0, args.length, ...args.map(inArgument));
       return run();
     });
-  wrapMethod(process, 'dlopen', (_, _args, load) => {
+  wrapMethod(process, 'dlopen', (_, [addOn], load) => {
     inProcess();
-    return load();
+    load();
+    redirectPrisma(Object((addOn as { exports?: unknown }).exports) as object, redirect);
   });
+}
+
+type Engine = new (...args: unknown[]) => object;
+
+/** Up to version 6, each client of Prisma gives its schema, its variables and its own URLs to a native engine. */
+export function redirectPrisma(addOn: { QueryEngine?: Engine }, redirect: (text: string) => string): void {
+  if (typeof addOn.QueryEngine !== 'function') return;
+  const construct = (engine: Engine, [given, ...rest]: unknown[]): object => {
+    const options = redirectValues(Object(given) as object, redirect);
+    for (const name of ['env', 'datasourceOverrides'])
+      options[name] &&= redirectValues(options[name], redirect);
+    return new engine(options, ...rest);
+  };
+  Reflect.set(addOn, 'QueryEngine', new Proxy(addOn.QueryEngine, { construct }));
+}
+
+function redirectValues(record: object, redirect: (text: string) => string): Record<string, unknown> {
+  const entries = Object.entries(record) as [string, unknown][];
+  return Object.fromEntries(
+    entries.map(([name, value]) => [name, typeof value === 'string' ? redirect(value) : value]),
+  );
 }

@@ -19,13 +19,13 @@ export type IsOwn = (to: Destination) => boolean;
 
 export const TITLES = { postgres: 'PostgreSQL', mysql: 'MySQL', redis: 'Redis' };
 export const DEFAULT_PORTS = { postgres: '5432', mysql: '3306', redis: '6379' };
-export const SCHEMES = { postgres: 'postgres(?:ql)?', mysql: 'mysql2?|mariadb', redis: 'rediss?|valkeys?' };
+const SCHEMES = { postgres: 'postgres(?:ql)?', mysql: 'mysql2?|mariadb', redis: 'rediss?|valkeys?' };
 export const KINDS = Object.keys(TITLES) as Database[];
 
 /** Each option that names a place or asks for TLS, which the servers do not speak. */
 const PLACE_OPTION = /^(?:ssl|tls|channel_binding|requiressl|host|port|socket|unix_socket)/i;
 
-export interface DatabaseUrl {
+interface DatabaseUrl {
   readonly kind: Database;
   readonly scheme: string;
   /** The user and the password, as the URL has them. */

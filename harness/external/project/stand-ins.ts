@@ -190,12 +190,17 @@ const ACTIONS: Record<SqlDatabase, Record<Sort, Actions>> = {
         withMysql(address, TIMEOUT_MS, async (client) => {
           const query = "SELECT host AS host FROM mysql.user WHERE user = ? AND '127.0.0.1' LIKE host";
           const [accounts] = (await client.query(query, [name])) as [{ host: string }[], unknown];
-          for (const { host } of accounts)
-            await client.query("ALTER USER ?@? IDENTIFIED BY ''", [name, host]);
-          if (accounts.length > 0) return false;
-          await client.query('CREATE USER ?', [name]);
-          await client.query('GRANT ALL ON *.* TO ? WITH GRANT OPTION', [name]);
-          return true;
+          const isNew = accounts.length === 0;
+          if (isNew) {
+            await client.query('CREATE USER ?', [name]);
+            await client.query('GRANT ALL ON *.* TO ? WITH GRANT OPTION', [name]);
+          }
+          // The package `mysql` knows only this plugin. MySQL 8.4 lacks it, and in MariaDB it is the default.
+          for (const { host } of isNew ? [{ host: '%' }] : accounts)
+            await client
+              .query("ALTER USER ?@? IDENTIFIED WITH mysql_native_password BY ''", [name, host])
+              .catch(() => client.query("ALTER USER ?@? IDENTIFIED BY ''", [name, host]));
+          return isNew;
         }),
       dropIfUnused: (address, name) =>
         inMysql(address, 'SELECT 1 FROM information_schema.processlist WHERE user = ?', name, (client) =>
