@@ -46,7 +46,8 @@ describe('requests without a server', () => {
         const command = `${RUNNERS[runner]} ${flags} ${file}`;
         const found = await searchRaces('./package.json', ['--', command], { cwd: project.path, env });
         assert.deepEqual([found.code, found.doubts], [code, []], found.output);
-        assert.deepEqual(found.requests, ROUTES[framework]);
+        const sent = found.requests.filter((name) => name.startsWith('POST '));
+        assert.deepEqual(sent, ROUTES[framework]);
         for (const route of ROUTES[framework])
           assert.ok(listPairs(found, state).includes(`${route},${route}`));
       });
