@@ -8,7 +8,7 @@ import { findMaskedConflict } from '../judge/repetition.ts';
 import { isOk, listOrders } from '../observation/observation.ts';
 import { listEarlier } from '../planning/breakpoints.ts';
 import type { HoldPlanner } from '../planning/holds.ts';
-import type { Pair } from '../planning/starting-state.ts';
+import { type Pair, namePair } from '../planning/starting-state.ts';
 import { planBetween } from './job-orders.ts';
 import { hasOnlyQueued } from './queueing.ts';
 import { repeat, runToBreakpoint } from './repeat.ts';
@@ -21,6 +21,8 @@ const ATTEMPTS: readonly Precautions[] = [
   { restarts: true },
   { restarts: true, isPatient: true },
 ];
+/** For each request that is held. */
+const QUICK_SCHEDULES = 3;
 const OBSTACLES = {
   queued: 'share one connection or a mutex, so one cannot be held while the other runs. Use two instances',
   missed:
@@ -33,6 +35,8 @@ interface PairContext extends StateContext {
   readonly alone: readonly Trial[];
   /** The positions of the requests that need not succeed. If such a request never does, the pair is left out. */
   readonly optional: readonly number[];
+  /** See `StateTask.isQuick`. */
+  readonly isQuick: boolean;
 }
 
 interface Held {
@@ -73,12 +77,10 @@ async function attempt(precautions: Precautions, context: PairContext): Promise<
   }
 
   const between = await planBetween(session, orders, precautions, planner);
-  const held = await runSchedules(
-    [...planHolds(orders, planner), ...between.plans],
-    orders,
-    precautions,
-    context,
-  );
+  const plans = [...planHolds(orders, planner), ...between.plans];
+  const chosen = context.isQuick ? pickLikeliest(plans) : plans;
+  if (chosen.length < plans.length) tally.shortened.add(namePair(pair));
+  const held = await runSchedules(chosen, orders, precautions, context);
   const repetitions: Trial[] = [];
   for (const [at, schedule] of held.length > 0 ? serial.entries() : []) {
     const { difference, run } = await repeat(
@@ -161,6 +163,15 @@ async function runSchedules(
     plans.push(...earlier.filter((further) => !plans.map(identify).includes(identify(further))));
   }
   return held;
+}
+
+/** Most races show when a request is held before its first write that conflicts, its last, or halfway. */
+function pickLikeliest(plans: readonly TrialPlan[]): TrialPlan[] {
+  return [...Map.groupBy(plans, ({ order }) => order[0]).values()].flatMap((ofRequest) => {
+    const atWrites = ofRequest.filter(({ breakpoint }) => breakpoint?.isRead === false);
+    const spread = [atWrites.at(0), atWrites.at(Math.floor(atWrites.length / 2)), atWrites.at(-2)];
+    return [...new Set([...spread, ...ofRequest])].flatMap((plan) => plan ?? []).slice(0, QUICK_SCHEDULES);
+  });
 }
 
 function planHolds(orders: readonly Trial[], planner: HoldPlanner): TrialPlan[] {

@@ -17,6 +17,8 @@ export interface StateTask extends Selection {
   readonly tally?: Tally;
   /** Runs of single requests that have been made already. */
   readonly firstRuns?: readonly Trial[];
+  /** Whether a pair gets only its likeliest schedules. The tally tells which pairs have more. */
+  readonly isQuick?: boolean;
   /** Called after each pair and each request. */
   readonly afterStep?: () => Promise<void>;
 }
@@ -142,7 +144,14 @@ class StateSearch {
     const alone = pair.flatMap((name) => this.#survey.alone.get(name) ?? []);
     const optional = [0, 1].filter((position) => !this.#isRequired(pair[position]));
     if (alone.length === 2)
-      for (const trial of await tryPair({ ...this.#context, planner: this.#planner, pair, alone, optional }))
+      for (const trial of await tryPair({
+        ...this.#context,
+        planner: this.#planner,
+        isQuick: this.#task.isQuick === true,
+        pair,
+        alone,
+        optional,
+      }))
         this.#noteSuccesses(trial);
     else if (optional.some((position) => !this.#survey.alone.has(pair[position])))
       this.#context.tally.drop(pair);

@@ -24,6 +24,8 @@ export class Tally {
   readonly writers = new Set<string>();
   /** The tables that they change when they run serially. */
   readonly reached = new Set<string>();
+  /** By `namePair`: the pairs of which a quick search has left out schedules. */
+  readonly shortened = new Set<string>();
   unpaired: RaceReport['unpaired'];
   readonly #pairs = new Map<string, Entry>();
   readonly #unknownReasons = new Map<string, UnknownReason>();

@@ -50,7 +50,7 @@ export function quoteOutput(output: string): string {
 }
 
 export function listNotes({ exit, recorder, hasEndedTest, failedTests }: RunResult): string[] {
-  if (recorder.requests > 0 && !hasEndedTest) return [NO_RUNNER];
+  if (recorder.writes > 0 && !hasEndedTest) return [NO_RUNNER];
   if (exit !== 0 || failedTests.length === 0) return [];
   return [
     `The command succeeded, but ${plural(failedTests.length, 'test')} failed, so requests may be missing. ` +

@@ -6,6 +6,7 @@
  * - A copy may use up a rate limit, or add a call to a spy, and so fail a later test. No pair is raced twice, so the
  *   next run comes further.
  * - A test may close its application, restore a mock or drop a table before it ends. The next run pauses before that.
+ * - If races are slow, each pair first gets its likeliest schedules, so that all tests are reached. The rest follows.
  * - A copy that leaves a transaction open takes a connection from the pool for good. The next run leaves its route out.
  * - An anomaly must occur again when its test file runs anew.
  */
@@ -121,9 +122,9 @@ class TestsSearch {
   }
 
   /** The pairs of requests that the test has sent itself. */
-  #planSent({ segment }: EndedTest, session: AppSession): Race[] {
+  #planSent({ segment, isSlow }: EndedTest, session: AppSession): Race[] {
     return this.#coverage
-      .plan(segment)
+      .plan(segment, isSlow && this.#pauses.size === 0)
       .map((selection) => ({ state: selection.state, work: () => this.#race(session, selection) }));
   }
 

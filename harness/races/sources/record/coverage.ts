@@ -10,7 +10,7 @@ import type { SearchContext } from '../../search/context.ts';
 import { type Selection, assertKnown, selectTrials } from '../../planning/selection.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { nameRoute } from '../../observation/observation.ts';
-import type { Pair, StartingState } from '../../planning/starting-state.ts';
+import { type Pair, type StartingState, namePair } from '../../planning/starting-state.ts';
 import { catchLeak, dropLeaking } from '../../search/leaks.ts';
 import { type StateTask, searchState } from '../../search/state-search.ts';
 import { Tally, concerns } from '../../search/tally.ts';
@@ -18,12 +18,14 @@ import type { Segment } from './recorder.ts';
 import { PAIRS_MAX, type RecordedState, findOccurrence } from './states.ts';
 
 const TRIES = 3;
+const POSTPONED = [{ requests: [], sentence: 'Some pairs were raced only in their likeliest schedules' }];
 
 type SegmentName = Pick<Segment, 'file' | 'end'>;
 
 export interface RecordedSelection extends Selection {
   readonly state: RecordedState;
   readonly segment: SegmentName;
+  readonly isQuick?: boolean;
 }
 
 interface Entry {
@@ -42,6 +44,8 @@ export class Coverage {
   readonly #known = new Set<string>();
   readonly #faulted = new Set<string>();
   readonly #raced = new Set<string>();
+  /** By `namePair`: the pairs that have had schedules in any state. */
+  readonly #begun = new Set<string>();
   /** The requests that have no state, with the reasons. */
   readonly #unraced = new Map<string, string>();
   /** By the name of a request whose faults are left to try: the lost segment that has it. */
@@ -61,9 +65,14 @@ export class Coverage {
     return [...entries.flatMap(({ open }) => open?.segment ?? []), ...this.#unfaulted.values()];
   }
 
-  /** What is left to try in the segment. Pass each selection to `race`. */
-  plan(segment: Segment): RecordedSelection[] {
-    const selections = this.#select(segment, this.#faulted);
+  /**
+   * What is left to try in the segment. Pass each selection to `race`.
+   *
+   * @param isQuick whether a pair gets only its likeliest schedules, in one state. The rest stays open.
+   */
+  plan(segment: Segment, isQuick = false): RecordedSelection[] {
+    const selected = this.#select(segment, this.#faulted);
+    const selections = isQuick ? selected.flatMap((selection) => this.#postponeRepeats(selection)) : selected;
     for (const { pairs, singles } of selections) {
       this.#search.tally.plan(pairs, singles);
       for (const name of singles) this.#unfaulted.delete(name);
@@ -149,6 +158,16 @@ export class Coverage {
     });
   }
 
+  #postponeRepeats(selection: RecordedSelection): RecordedSelection[] {
+    const { state, segment } = selection;
+    const { fresh = [], repeated = [] } = Object.groupBy(selection.pairs, (pair) =>
+      this.#begun.has(namePair(pair)) ? 'repeated' : 'fresh',
+    );
+    for (const pair of repeated)
+      this.#findEntry(state, pair, segment.end).open ??= { unknownReasons: POSTPONED, segment };
+    return fresh.length === 0 ? [] : [{ ...selection, pairs: fresh, isQuick: true }];
+  }
+
   #conclude({ state, pairs, singles, segment }: RecordedSelection, stateTally: Tally): void {
     const { tally } = this.#search;
     const { pairs: results, doubts: unknownReasons } = stateTally.toReport();
@@ -172,7 +191,9 @@ export class Coverage {
       } else {
         tally.finish(pair, result.schedules, result.isQueued);
         this.#raced.add(state.writer.name);
-        Object.assign(entry, { score, open: undefined });
+        this.#begun.add(namePair(pair));
+        if (stateTally.shortened.has(namePair(pair))) entry.open = { unknownReasons: POSTPONED, segment };
+        else Object.assign(entry, { score, open: undefined });
       }
     }
   }

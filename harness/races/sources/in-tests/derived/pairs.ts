@@ -10,8 +10,21 @@ import { type Memory, findUser, identifyRequest, keep } from './memory.ts';
 import { type Sample, dependsOn, sharesRow } from './sample.ts';
 import { type Variants, listPeers, rename } from './variants.ts';
 
-/** A pair from `LIKELY` on gets a larger share of the time. */
-export const PROMISE = { limit: 6, refusal: 5, sameRows: 4, LIKELY: 3, variant: 2, orphan: 1 };
+/**
+ * A pair is tried only while all derived pairs together have taken less than this multiple of the tests' own time. So
+ * the pairs that promise less leave time for those that promise more.
+ */
+const PROMISE = {
+  limit: 3,
+  refusal: 2.5,
+  sameRow: 2,
+  sameTable: 1.25,
+  cycle: 1,
+  variant: 0.75,
+  orphan: 0.5,
+};
+/** Of the earlier requests that have changed a row of the present request. */
+const EARLIER_MAX = 2;
 /** Further ids of one request are not varied. */
 const IDS_MAX = 3;
 
@@ -55,11 +68,16 @@ export function listDerivedPairs(samples: readonly Sample[], memory: Memory, log
 export function ratePair(a: Sample, b: Sample): number {
   const directions = [dependsOn(a, b), dependsOn(b, a)].filter(Boolean).length;
   const sharesOutput = !a.outputs.isDisjointFrom(b.outputs);
-  if (directions === 2) return sharesOutput ? PROMISE.sameRows : PROMISE.LIKELY;
+  if (directions === 2) return sharesOutput ? PROMISE.sameTable : PROMISE.cycle;
   if (directions === 1 && sharesOutput) return PROMISE.variant;
   const mayOrphan = (child: Sample, parent: Sample): boolean =>
     child.inserts.size > 0 && !child.inputs.isDisjointFrom(parent.deletes);
   return mayOrphan(a, b) || mayOrphan(b, a) ? PROMISE.orphan : 0;
+}
+
+function rateOnSharedRow(a: Sample, b: Sample): number {
+  const promise = ratePair(a, b);
+  return promise === PROMISE.sameTable ? PROMISE.sameRow : promise;
 }
 
 function listOthersOfRoute(sample: Sample, { routes }: Memory): Sample[] {
@@ -109,10 +127,10 @@ function listVariants(writer: Sample, memory: Memory): DerivedPair[] {
     rename(writer),
   ];
   const effects = String([effect, others.at(0)?.recorded.effect ?? effect].sort());
-  const pairs = [toPair(nameAnother(model), PROMISE.sameRows, listOthers, effects)];
+  const pairs = [toPair(nameAnother(model), PROMISE.sameTable, listOthers, effects)];
   if (writer.ids.some((slot) => listPeers(writer, slot).length > 0))
     pairs.push(
-      toPair(`${model} with actor and object swapped`, PROMISE.LIKELY, (variants) => variants.swap()),
+      toPair(`${model} with actor and object swapped`, PROMISE.cycle, (variants) => variants.swap()),
     );
   for (const slot of keep(writer.ids, IDS_MAX, ({ label }) => label))
     pairs.push(
@@ -136,9 +154,9 @@ function listWithOtherRoutes(writer: Sample, { routes }: Memory): DerivedPair[] 
 function listWithEarlier(host: Sample, earlier: readonly Sample[]): DerivedPair[] {
   const { name: model, outcome, request } = host.recorded;
   const writers = earlier.filter((writer) => sharesRow(host, writer));
-  return keep(writers, Infinity, ({ recorded }) => recorded.name).flatMap((writer) => {
+  return keep(writers, EARLIER_MAX, ({ recorded }) => recorded.name).flatMap((writer) => {
     const isCause = outcome === 'refused' && dependsOn(host, writer);
-    const promise = isCause ? PROMISE.refusal : ratePair(host, writer);
+    const promise = isCause ? PROMISE.refusal : rateOnSharedRow(host, writer);
     if (promise === 0 || dropEquals(writer, [request]).length === 0) return [];
     const name = model === writer.recorded.name ? nameAnother(model) : model;
     // The tests may share some rows, and still have users of their own.

@@ -32,6 +32,8 @@ export interface Lookup extends Access {
 export interface Sample {
   readonly recorded: RecordedRequest;
   readonly file: string;
+  /** The number of its statements. */
+  readonly size: number;
   readonly hasUnendedBegin: boolean;
   /** By service: the database of its connection. */
   readonly databases: ReadonlyMap<string, string | undefined>;
@@ -76,6 +78,7 @@ export function takeSample(recorded: RecordedRequest, file: string, sent: readon
   return {
     recorded,
     file,
+    size: sent.length,
     hasUnendedBegin: hasUnendedBegin(sent),
     databases: new Map(ofRows.map(({ service, database }) => [service, database])),
     lookups,

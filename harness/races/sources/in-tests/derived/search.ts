@@ -15,14 +15,16 @@ import { Tally } from '../../../search/tally.ts';
 import type { EndedTest, Race } from '../run.ts';
 import { Attempt, toNames } from './attempt.ts';
 import { Memory } from './memory.ts';
-import { type DerivedPair, PROMISE, listDerivedPairs, ratePair } from './pairs.ts';
+import { type DerivedPair, listDerivedPairs, ratePair } from './pairs.ts';
 
 /** In how many tests a pair is tried, until its requests succeed together. */
 const TRIES = 3;
-/** The first attempts of each promise do not depend on the clock, so that a small suite has the same result each time. */
-const FREE_ATTEMPTS = 8;
-/** Of the tests' own time, with a budget of `USUAL_BUDGET_MS`. A larger budget raises both in proportion. */
-const SHARES = { likely: 1.5, other: 0.75 };
+/**
+ * The first attempts of each promise do not depend on the clock, so that a small suite always has the same result. An
+ * attempt counts with the statements of its writer.
+ */
+const FREE_STATEMENTS = 60;
+/** A larger budget raises the shares of the time in proportion. */
 const USUAL_BUDGET_MS = 600_000;
 const LISTED_MAX = 4;
 
@@ -32,7 +34,7 @@ export class DerivedSearch {
   /** By `identifyPair`. A pair that has been raced has Infinity. */
   readonly #tries = new Map<string, number>();
   /** By promise. */
-  readonly #attempts = new Map<number, number>();
+  readonly #statements = new Map<number, number>();
   readonly #postponed = new Set<string>();
   readonly #onPlanned: (names: readonly string[]) => void;
   #spentMs = 0;
@@ -127,9 +129,8 @@ export class DerivedSearch {
     const { budgetMs } = options.settings;
     // The second half of the budget belongs to the pairs without which the search cannot pass.
     if (deadlineMs - performance.now() < budgetMs / 2) return false;
-    if ((this.#attempts.get(promise) ?? 0) < FREE_ATTEMPTS) return true;
-    const share = promise >= PROMISE.LIKELY ? SHARES.likely : SHARES.other;
-    return this.#spentMs < testsMs * share * Math.max(1, budgetMs / USUAL_BUDGET_MS);
+    if ((this.#statements.get(promise) ?? 0) < FREE_STATEMENTS) return true;
+    return this.#spentMs < testsMs * promise * Math.max(1, budgetMs / USUAL_BUDGET_MS);
   }
 
   async #attempt(
@@ -159,12 +160,12 @@ export class DerivedSearch {
     if (hasBegun) {
       const cost = pair.toLimit === 'repeat' ? TRIES : 1;
       this.#tries.set(key, (this.#tries.get(key) ?? 0) + cost);
-      this.#attempts.set(pair.promise, (this.#attempts.get(pair.promise) ?? 0) + 1);
+      this.#statements.set(pair.promise, (this.#statements.get(pair.promise) ?? 0) + pair.writer.size);
     }
     if (task !== undefined) {
       const tally = new Tally();
       tally.plan(task.pairs, []);
-      await searchState(search, session, { ...task, tally });
+      await searchState(search, session, { ...task, tally, isQuick: ended.isSlow });
       if (search.tally.addFinished(tally)) this.#tries.set(key, Infinity);
       search.findings.postpone();
       search.announce();

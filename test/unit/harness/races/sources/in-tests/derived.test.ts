@@ -151,7 +151,7 @@ describe('the derived pairs of a test', () => {
 
   it('should go back to an earlier test only if that has changed the same row, and an undo reaches it', () => {
     const earlier = [save('ship', 1, { start: [0] })];
-    assert.deepEqual(list(earlier, save('bill')), ['bill, ship', 'ship, bill']);
+    assert.deepEqual(list(earlier, save('bill')), ['ship, bill', 'bill, ship']);
     assert.deepEqual(list(earlier, save('bill', 2)), ['bill, ship']);
     assert.deepEqual(list(earlier, save('bill'), 'dropped a table'), ['bill, ship']);
   });
