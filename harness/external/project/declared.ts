@@ -10,7 +10,7 @@ import { readText, refuseAt } from '../compose/text-file.ts';
 import { interpolate } from '../compose/variables.ts';
 import { parseYaml } from '../compose/yaml.ts';
 import { type ServerImage, parseImage } from './images.ts';
-import { findExampleFile, parseVariables } from './variables.ts';
+import { type Variable, findExampleFile, parseVariables } from './variables.ts';
 
 export interface DeclaredServer extends ServerImage {
   readonly file: string;
@@ -48,6 +48,15 @@ export function listDeclaredServers(folders: readonly string[]): DeclaredServer[
   return putFirst(files, ({ name }) => !FOR_PRODUCTION.test(name)).flatMap(
     ({ folder, name }) => attempt(() => readServers(join(folder, name), folder)) ?? [],
   );
+}
+
+/** A project may have the address of its database only in the workflow that declares the server. */
+export function listWorkflowVariables(servers: readonly DeclaredServer[]): Variable[] {
+  const files = servers
+    .map(({ file }) => file)
+    .filter((file) => /\/\.(?:github\/|gitlab-ci)/.test(resolve(file)));
+  const variables = [...new Set(files)].flatMap((file) => parseVariables(readText(file, refuseAt(file))));
+  return variables.filter(({ name, isOptional }) => !isOptional && name === name.toUpperCase());
 }
 
 /** A glob takes far longer, and a monorepo may have hundreds of packages. */

@@ -15,7 +15,7 @@ import { postgres } from '../databases/postgres/service.ts';
 import { redis } from '../databases/redis/service.ts';
 import type { System } from '../system.ts';
 import { type Database, type FoundDatabases, type SqlDatabase, findDatabases } from './databases.ts';
-import { type DeclaredServer, listDeclaredServers } from './declared.ts';
+import { type DeclaredServer, listDeclaredServers, listWorkflowVariables } from './declared.ts';
 import { MANIFEST, MANIFEST_FIELDS, listDependencies, listFolders } from './folders.ts';
 import { type Variable, findExampleFile, parseVariables, readProjectFile } from './variables.ts';
 
@@ -70,7 +70,7 @@ export function readDatabases(directory: string, given?: SqlDatabase): ProjectDa
   const further = folders.slice(1).flatMap((folder) => attempt(() => readEnvFiles(folder)) ?? []);
   const wide: Signs = {
     packages: folders.flatMap(listDependencies),
-    variables: [...near.variables, ...further],
+    variables: [...near.variables, ...further, ...listWorkflowVariables(servers)],
   };
   const declaredSql = servers.flatMap(({ kind }) => (kind === 'redis' ? [] : kind));
   // A project that shows no database gets PostgreSQL, and so do names such as DB_HOST.

@@ -34,6 +34,16 @@ describe('the log of changes of PostgreSQL', () => {
     );
   });
 
+  it('should undo rows so large that they are stored apart, and fill the queue', async () => {
+    const log = await open('CREATE TABLE file (id int, content text)');
+    const large = "(SELECT string_agg(md5(i::text), '') FROM generate_series(1, 500) i)";
+    const changes = await tryOut(
+      log,
+      `INSERT INTO file SELECT n, CASE n WHEN 1 THEN ${large} END FROM generate_series(1, 5000) n`,
+    );
+    assert.equal(changes[0][2].content.length, 16_000);
+  });
+
   it('should redo rows, their order and sequences after trials from earlier states', async () => {
     const log = await open(`CREATE TABLE t (id serial PRIMARY KEY, v text); CREATE TABLE passing (id int);
       INSERT INTO t (v) VALUES ('a'), ('b'), ('c')`);

@@ -82,7 +82,9 @@ export const INSTALL = `
         RETURN NEXT ('excess'::text, largest, total::text, NULL::text, NULL::tid);
       END IF;
       LOCK _splitbrain.queue NOWAIT;
-      RETURN QUERY SELECT * FROM _splitbrain.queue WHERE total <= ${LIMITS.changes.most} OR place IS NULL;
+      -- Without the concatenation, a large row would still point into the table, which is emptied before it is sent.
+      RETURN QUERY SELECT kind, relation, text || '', json || '', place FROM _splitbrain.queue
+        WHERE total <= ${LIMITS.changes.most} OR place IS NULL;
       TRUNCATE _splitbrain.queue;
       RETURN;
     EXCEPTION WHEN lock_not_available THEN END; END IF;

@@ -1,14 +1,15 @@
 /** Patches the exports of a CommonJS package when the tests load it, wherever it is installed. */
 import Module from 'node:module';
+import { addTo } from '../../../../base/collections.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 
-const patches = new Map<string, (exports: object) => void>();
+const patches = new Map<string, ((exports: object) => void)[]>();
 const patched = new WeakSet<object>();
 
-/** @param name as other packages require it */
+/** @param name as other packages require it. Many packages have one relative name, so its patch must look first. */
 export function patchPackage(name: string, patch: (exports: object) => void): void {
   if (patches.size === 0) wrapMethod(Module, '_load', (_, [request], load) => applyPatch(request, load()));
-  patches.set(name, patch);
+  addTo(patches, name, patch);
 }
 
 /** Jest loads the modules of each test file by itself. */
@@ -17,10 +18,10 @@ export function watchJestModules(runtime: object): void {
 }
 
 function applyPatch(request: unknown, loaded: unknown): unknown {
-  const patch = patches.get(request as string);
+  const ofName = patches.get(request as string);
   const exports = Object(loaded) as object;
-  if (patch === undefined || patched.has(exports)) return loaded;
+  if (ofName === undefined || patched.has(exports)) return loaded;
   patched.add(exports);
-  patch(exports);
+  for (const patch of ofName) patch(exports);
   return loaded;
 }

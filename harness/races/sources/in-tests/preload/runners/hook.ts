@@ -3,14 +3,15 @@
  * and its timeout has stopped, but its application, its mocks and its data are still there. Files run one at a time,
  * because an undo takes back the writes of every process.
  *
- * Jest gets documented settings, and Vitest and Mocha get documented options, added to their command lines.
+ * Jest gets documented settings, and Vitest gets documented options. The other runners are patched.
  */
 import { createRequire } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
 import type { HarnessCalls, Settings } from '../../protocol.ts';
 import { patchAvaWorker, prepareAva } from './ava.ts';
 import { createJestRunner, patchJestConfig } from './jest.ts';
-import { createMochaHooks } from './mocha.ts';
+import { patchLab } from './lab.ts';
+import { patchMocha } from './mocha.ts';
 import { hookMonorepo } from './monorepo.ts';
 import { patchNodeTest } from './node-test.ts';
 import { replaceOptions } from './options.ts';
@@ -31,13 +32,14 @@ export function hookRunners(
   const runner = { ...settings, ...calls, enterFile };
   Reflect.set(process, Symbol.for(KEY), {
     jest: createJestRunner.bind(undefined, runner),
-    mocha: createMochaHooks.bind(undefined, runner),
     vitestReporter: createVitestReporter.bind(undefined, runner),
     vitestRunner: createVitestRunner.bind(undefined, runner),
   });
   patchAvaWorker(runner);
   if (!isMainThread) return;
   const main = findMain();
+  patchMocha(runner);
+  patchLab(runner);
   hookMonorepo(settings.directory, main);
   // The wait for a test slows promises down, so npm and the other runners are spared.
   if (!main.includes('/node_modules/')) patchNodeTest(runner, main);
@@ -59,9 +61,8 @@ function addOptions(runner: Runner, main: string): boolean {
     const file = writeModule(runner, 'reporter.mjs', `export default ${HOOKS}.vitestReporter('${version}');`);
     const added = ['--reporter=default', `--reporter=${file}`, '--no-file-parallelism', '--run'];
     replaceOptions(/^--(?:no-)?file-?parallelism/i, added);
-  } else if (/\/mocha\/bin\/_?mocha(?:\.js)?$/.test(main)) {
-    const file = writeModule(runner, 'mocha.cjs', `exports.mochaHooks = ${HOOKS}.mocha();`);
-    replaceOptions(/^(?:-p|--parallel)$/, [`--require=${file}`, '--no-parallel']);
-  } else return false;
+  } else if (/\/mocha\/bin\/_?mocha(?:\.js)?$/.test(main))
+    replaceOptions(/^(?:-p|--parallel)$/, ['--no-parallel']);
+  else return false;
   return true;
 }
