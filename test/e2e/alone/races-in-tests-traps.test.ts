@@ -122,7 +122,7 @@ describe('races inside difficult tests', () => {
 
   it('should say that no hook of a runner took effect, and race all the same @full', async () => {
     const { notes } = await search('node traps.js closed', 1, { NO_RUNNER: '1' });
-    assert.match(notes.join(), /No hook into Jest, Vitest, Mocha, AVA or node:test took effect/);
+    assert.match(notes.join(), /No hook into Jest, Vitest, Mocha, AVA, lab or node:test took effect/);
   });
 
   it('should not pass tests that send nothing, or that do not load the script', async () => {

@@ -148,8 +148,8 @@ export function openChannel<Theirs extends Calls<Theirs>>(socket: Socket, ours: 
   return (name, ...args) =>
     new Promise((resolve, reject) => {
       open.set(++count, { resolve, reject });
-      socket.ref();
       send({ id: count, name: String(name), args });
       if (socket.destroyed) rejectAll();
+      else socket.ref();
     });
 }

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { quoted } from '../../../../harness/base/shell.ts';
 import { listPairs, searchRaces } from '../../../fixtures/external/races/search.ts';
+import { ROOT } from '../../../support/e2e/cli.ts';
 import { copyProject } from '../../../support/e2e/in-tests.ts';
 import { requireLibraries } from '../../../support/libraries.ts';
 import { requirePrograms } from '../../../support/programs.ts';
@@ -37,6 +39,11 @@ describe('runners of tests', () => {
     ['AVA in threads', AVA, 'redeems'],
     ['AVA in processes', `${AVA} --no-worker-threads -c 2`, 'redeems'],
     ["Jest's runCLI with a worker", 'node jest-api.js', 'redeems'],
+    [
+      "Mocha's API",
+      `MOCHA=${quoted(join(ROOT, 'node_modules/mocha/lib/mocha.cjs'))} node mocha-api.js`,
+      'redeems',
+    ],
     ["Vitest's API", 'node vitest-api.mjs', ''],
     [
       'parallel scripts',

@@ -28,6 +28,20 @@ describe('the servers of a project without a target', () => {
       .map(({ image }) => image)
       .sort();
 
+  it('should take variables from a workflow that declares a server, and from no other workflow', () => {
+    const job = (name) => `jobs:\n  a:\n    env:\n      ${name}: postgres://ci@localhost/shop\n`;
+    write({
+      '.github/workflows/ci.yml': `${job('SHOP_TEST_DB')}    services:\n      db: { image: postgres }`,
+      '.github/workflows/deploy.yml': job('SHOP_LIVE_DB'),
+    });
+    assert.deepEqual(
+      read()
+        .all.map(({ name }) => name)
+        .filter((name) => name.startsWith('SHOP')),
+      ['SHOP_TEST_DB'],
+    );
+  });
+
   describe('an image', () => {
     for (const [image, expected] of Object.entries({
       'postgres:16.2-alpine': 'PostgreSQL 16 true',

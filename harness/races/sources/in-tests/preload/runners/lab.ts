@@ -19,13 +19,13 @@ export function patchLab(runner: Runner): void {
     if (!('report' in exports && 'execute' in exports)) return;
     wrapMethod(exports, 'execute', (_, [scripts], execute) => {
       for (const script of [scripts].flat())
-        visit(Reflect.get(Object(script), '_root') as Experiment, runner);
+        wrapTests(Reflect.get(Object(script), '_root') as Experiment, runner);
       return execute();
     });
   });
 }
 
-function visit(experiment: Experiment | undefined, runner: Runner): void {
+export function wrapTests(experiment: Experiment | undefined, runner: Runner): void {
   for (const test of experiment?.tests ?? []) {
     const { fn } = test;
     if (fn === undefined) continue;
@@ -41,5 +41,5 @@ function visit(experiment: Experiment | undefined, runner: Runner): void {
       }
     };
   }
-  for (const inner of experiment?.experiments ?? []) visit(inner, runner);
+  for (const inner of experiment?.experiments ?? []) wrapTests(inner, runner);
 }

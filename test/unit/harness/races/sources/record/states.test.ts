@@ -53,6 +53,8 @@ describe('the names in a recording', () => {
       'sendOTP',
       'verifyOTP',
       'user.getURLById',
+      'voteOnPost',
+      'markAsRead',
       'enable2FA',
       'sha256',
       '3ds',
