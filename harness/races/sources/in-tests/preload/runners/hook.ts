@@ -61,8 +61,10 @@ function addOptions(runner: Runner, main: string): boolean {
     const file = writeModule(runner, 'reporter.mjs', `export default ${HOOKS}.vitestReporter('${version}');`);
     const added = ['--reporter=default', `--reporter=${file}`, '--no-file-parallelism', '--run'];
     replaceOptions(/^--(?:no-)?file-?parallelism/i, added);
-  } else if (/\/mocha\/bin\/_?mocha(?:\.js)?$/.test(main))
-    replaceOptions(/^(?:-p|--parallel)$/, ['--no-parallel']);
-  else return false;
+  } else if (/\/mocha\/bin\/_?mocha(?:\.js)?$/.test(main)) {
+    const { version } = createRequire(main)('../package.json') as { version: string };
+    // Without workers, nothing else would end the timers that the tests leave. Old versions have no workers.
+    if (parseInt(version) >= 8) replaceOptions(/^(?:-p|--parallel)$/, ['--no-parallel', '--exit']);
+  } else return false;
   return true;
 }
