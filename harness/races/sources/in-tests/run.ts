@@ -18,6 +18,7 @@ import { isUnfinishedWrite } from '../record/requests.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { TestCommand, type TestProcess } from './command.ts';
 import { type Sample, takeSample } from './derived/sample.ts';
+import { Pace } from './pace.ts';
 import type { Head } from './protocol.ts';
 import { TestStatements } from './statements.ts';
 
@@ -27,8 +28,6 @@ const TIMEOUT_MS = { recorded: 30_000, paused: 2 ** 30 };
 const PATIENCE_MS = 1500;
 /** PostgreSQL gives other connections five seconds to leave a database that is dropped or copied. */
 const IDLE_POLL_MS = 25;
-/** The races of a run are slow once they have taken both shares. */
-const SLOW = { ofTests: 2, ofBudget: 0.05 };
 const REASONS = {
   transaction: 'its writes stay in an open transaction. Let the test commit, and clean up afterwards',
   unfinished: `it streamed, kept other requests waiting, or had a body above ${BODY_MIB_MAX} MiB`,
@@ -46,10 +45,7 @@ export interface EndedTest {
   readonly segment: Segment;
   /** Its requests. Empty if no undo can reach them. */
   readonly samples: readonly Sample[];
-  /** How long the run has taken so far, without its races. */
-  readonly testsMs: number;
-  /** Whether its races have taken so long that the budget may end before the tests do. */
-  readonly isSlow: boolean;
+  readonly pace: Pace;
 }
 
 /** What a run does with the requests. */
@@ -110,8 +106,7 @@ export class TestRun {
   readonly #statements: TestStatements;
   /** The requests since the last race. */
   readonly #samples: Sample[] = [];
-  readonly #begunMs = performance.now();
-  #racesMs = 0;
+  readonly #pace: Pace;
   #error: Error | undefined;
   #waiting = 0;
   #serving: TestProcess | undefined;
@@ -123,6 +118,7 @@ export class TestRun {
     this.#session = session;
     this.#statements = new TestStatements(session);
     this.#options = options;
+    this.#pace = new Pace(search.options.settings.budgetMs);
     this.#recorder = new Recorder({
       log: session.log,
       noise: search.profile.noise,
@@ -287,24 +283,20 @@ export class TestRun {
       return { ...state, source: { id, test } };
     });
     const isSafe = (await this.#command.findForeign()) === undefined;
-    const testsMs = performance.now() - this.#begunMs - this.#racesMs;
-    const { budgetMs, only } = this.#options.search.options.settings;
-    const isSlow =
-      only === undefined && this.#racesMs > Math.max(SLOW.ofTests * testsMs, SLOW.ofBudget * budgetMs);
     const ended = {
       test,
       segment: { ...segment, states },
       samples: this.#samples.splice(0),
-      testsMs,
-      isSlow,
+      pace: this.#pace,
     };
-    for (const races of isSafe ? plan(ended, this.#session) : []) {
-      if (races.length === 0) continue;
-      this.#progress.hasRaced = true;
-      this.#tellSecrets();
-      await this.#command.whileRacing(() => withRedo(this.#session, races, (race) => race.work()));
-    }
-    this.#racesMs = performance.now() - this.#begunMs - testsMs;
+    await this.#pace.measure(async () => {
+      for (const races of isSafe ? plan(ended, this.#session) : []) {
+        if (races.length === 0) continue;
+        this.#progress.hasRaced = true;
+        this.#tellSecrets();
+        await this.#command.whileRacing(() => withRedo(this.#session, races, (race) => race.work()));
+      }
+    });
     await this.#command.tellAll('endSegment');
     if (this.#session.isSpoilt || isDone?.() === true) this.#ended.abort();
   }

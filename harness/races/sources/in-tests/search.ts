@@ -122,10 +122,16 @@ class TestsSearch {
   }
 
   /** The pairs of requests that the test has sent itself. */
-  #planSent({ segment, isSlow }: EndedTest, session: AppSession): Race[] {
+  #planSent({ segment, pace }: EndedTest, session: AppSession): Race[] {
+    const mayPostpone = this.#pauses.size === 0 && this.#search.options.settings.only === undefined;
+    const race = async (selection: RecordedSelection): Promise<void> => {
+      if (!mayPostpone || !pace.isSlow) return this.#race(session, selection);
+      const rest = this.#coverage.postpone(selection, !pace.isTestOverdue);
+      if (rest.pairs.length > 0) await this.#race(session, rest);
+    };
     return this.#coverage
-      .plan(segment, isSlow && this.#pauses.size === 0)
-      .map((selection) => ({ state: selection.state, work: () => this.#race(session, selection) }));
+      .plan(segment)
+      .map((selection) => ({ state: selection.state, work: () => race(selection) }));
   }
 
   /** A file may need the data that other files leave, so the second run has every file. */

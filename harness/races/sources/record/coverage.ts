@@ -18,7 +18,9 @@ import type { Segment } from './recorder.ts';
 import { PAIRS_MAX, type RecordedState, findOccurrence } from './states.ts';
 
 const TRIES = 3;
-const POSTPONED = [{ requests: [], sentence: 'Some pairs were raced only in their likeliest schedules' }];
+const POSTPONED = [
+  { requests: [], sentence: 'Some pairs were postponed, and the search did not come back to them' },
+];
 
 type SegmentName = Pick<Segment, 'file' | 'end'>;
 
@@ -65,19 +67,29 @@ export class Coverage {
     return [...entries.flatMap(({ open }) => open?.segment ?? []), ...this.#unfaulted.values()];
   }
 
-  /**
-   * What is left to try in the segment. Pass each selection to `race`.
-   *
-   * @param isQuick whether a pair gets only its likeliest schedules, in one state. The rest stays open.
-   */
-  plan(segment: Segment, isQuick = false): RecordedSelection[] {
-    const selected = this.#select(segment, this.#faulted);
-    const selections = isQuick ? selected.flatMap((selection) => this.#postponeRepeats(selection)) : selected;
+  /** What is left to try in the segment. Pass each selection to `race`. */
+  plan(segment: Segment): RecordedSelection[] {
+    const selections = this.#select(segment, this.#faulted);
     for (const { pairs, singles } of selections) {
       this.#search.tally.plan(pairs, singles);
       for (const name of singles) this.#unfaulted.delete(name);
     }
     return selections;
+  }
+
+  /**
+   * Leaves a part of the selection open for a later run, and returns the rest.
+   *
+   * @param keepsFresh whether the pairs that were never raced stay, with their likeliest schedules
+   */
+  postpone(selection: RecordedSelection, keepsFresh: boolean): RecordedSelection {
+    const { state, pairs, segment } = selection;
+    const kept = keepsFresh ? pairs.filter((pair) => !this.#begun.has(namePair(pair))) : [];
+    for (const pair of pairs.filter((planned) => !kept.includes(planned))) {
+      this.#search.tally.drop(pair);
+      this.#findEntry(state, pair, segment.end).open ??= { unknownReasons: POSTPONED, segment };
+    }
+    return { ...selection, pairs: kept, isQuick: true };
   }
 
   readonly noteLost = (lost: Segment, reason: string): void => {
@@ -156,16 +168,6 @@ export class Coverage {
       for (const name of singles) faulted.add(name);
       return pairs.length + singles.length === 0 ? [] : { state, pairs, singles, segment: { file, end } };
     });
-  }
-
-  #postponeRepeats(selection: RecordedSelection): RecordedSelection[] {
-    const { state, segment } = selection;
-    const { fresh = [], repeated = [] } = Object.groupBy(selection.pairs, (pair) =>
-      this.#begun.has(namePair(pair)) ? 'repeated' : 'fresh',
-    );
-    for (const pair of repeated)
-      this.#findEntry(state, pair, segment.end).open ??= { unknownReasons: POSTPONED, segment };
-    return fresh.length === 0 ? [] : [{ ...selection, pairs: fresh, isQuick: true }];
   }
 
   #conclude({ state, pairs, singles, segment }: RecordedSelection, stateTally: Tally): void {

@@ -124,13 +124,13 @@ export class DerivedSearch {
     });
   }
 
-  #hasTime({ promise }: DerivedPair, { testsMs }: EndedTest): boolean {
+  #hasTime({ promise }: DerivedPair, { pace }: EndedTest): boolean {
     const { deadlineMs, options } = this.#search;
     const { budgetMs } = options.settings;
     // The second half of the budget belongs to the pairs without which the search cannot pass.
-    if (deadlineMs - performance.now() < budgetMs / 2) return false;
+    if (deadlineMs - performance.now() < budgetMs / 2 || pace.isTestOverdue) return false;
     if ((this.#statements.get(promise) ?? 0) < FREE_STATEMENTS) return true;
-    return this.#spentMs < testsMs * promise * Math.max(1, budgetMs / USUAL_BUDGET_MS);
+    return this.#spentMs < pace.testsMs * promise * Math.max(1, budgetMs / USUAL_BUDGET_MS);
   }
 
   async #attempt(
@@ -165,7 +165,7 @@ export class DerivedSearch {
     if (task !== undefined) {
       const tally = new Tally();
       tally.plan(task.pairs, []);
-      await searchState(search, session, { ...task, tally, isQuick: ended.isSlow });
+      await searchState(search, session, { ...task, tally, isQuick: ended.pace.isSlow });
       if (search.tally.addFinished(tally)) this.#tries.set(key, Infinity);
       search.findings.postpone();
       search.announce();

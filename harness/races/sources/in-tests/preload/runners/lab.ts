@@ -18,6 +18,8 @@ export function patchLab(runner: Runner): void {
   patchPackage('./runner', (exports) => {
     if (!('report' in exports && 'execute' in exports)) return;
     wrapMethod(exports, 'execute', (_, [scripts], execute) => {
+      // Its tests do not know their files.
+      void runner.enterFile('');
       for (const script of [scripts].flat())
         wrapTests(Reflect.get(Object(script), '_root') as Experiment, runner);
       return execute();
