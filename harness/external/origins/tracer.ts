@@ -79,12 +79,11 @@ async function buildScript(main: string): Promise<string> {
     bundle: true,
     write: false,
     platform: 'node',
-    target: 'node14',
+    target: 'node12',
     // stack.ts recognizes the frames of the harness by its own address.
     define: { 'import.meta.url': JSON.stringify(moduleBeside(import.meta.url, '../../base/stack')) },
   });
-  // An old Node, or a runtime that imitates Node, lacks the hooks and must run all the same.
-  return `try {\n${outputFiles[0].text}} catch {}\n`;
+  return outputFiles[0].text;
 }
 
 export class ProcessTracer implements Tracer {
@@ -111,7 +110,8 @@ export class ProcessTracer implements Tracer {
   }
 
   async open(): Promise<void> {
-    this.#script = await bundlePreload(MAIN);
+    // An old Node, or a runtime that imitates Node, lacks the hooks and must run all the same.
+    this.#script = `try {\n${await bundlePreload(MAIN)}} catch {}\n`;
     await once(this.#server.listen(0, '127.0.0.1'), 'listening');
     if (this.#tracesRun) this.#stopFollowing = this.origins.followClients();
   }

@@ -128,9 +128,18 @@ function openToLogins(server: Role, login: Login | undefined): Role {
   };
 }
 
+/** A process in which the script cannot run must end, because its connections would reach the user's own databases. */
+export async function bundleRedirect(main: string): Promise<string> {
+  return `if (![].at) {
+  console.error('Error: splitbrain needs Node.js 18 or later for the tests, but they run on ' + process.version + '.');
+  process.exit(1);
+}
+{\n${await bundlePreload(main)}}\n`;
+}
+
 /** Like the tests, it gets the variables of the user's shell. */
 async function redirectMigration(migration: Role): Promise<Role> {
-  const script = await bundlePreload(PRELOAD.main);
+  const script = await bundleRedirect(PRELOAD.main);
   const toOption = (config: string): string => `--require ${JSON.stringify(join(config, PRELOAD.file))}`;
   return {
     ...migration,

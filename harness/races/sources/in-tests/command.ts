@@ -9,7 +9,7 @@ import { settledWithin } from '../../../base/settle.ts';
 import type { InstanceSettings } from '../../../cluster/access.ts';
 import { listenOnLoopback } from '../../../cluster/ports.ts';
 import { PRELOAD_FILE } from '../../../external/origins/frames.ts';
-import { bundlePreload } from '../../../external/origins/tracer.ts';
+import { bundleRedirect } from '../../../external/project/tests-system.ts';
 import { socketsOf } from '../../../external/processes/socket-table.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
 import { ROUTES_VARIABLE, type Routes, redirectUrls } from '../../../external/project/routes.ts';
@@ -81,7 +81,7 @@ export class TestCommand {
       tracer,
     };
     const script = join(this.#directory, PRELOAD_FILE);
-    writeFileSync(script, `const SETTINGS = ${JSON.stringify(settings)};\n${await bundlePreload(MAIN)}`);
+    writeFileSync(script, `const SETTINGS = ${JSON.stringify(settings)};\n${await bundleRedirect(MAIN)}`);
     const option = `--require ${JSON.stringify(script)}`;
     const { NODE_OPTIONS: given = '', PATH: path } = { ...process.env, ...env };
     const wrappers = join(this.#directory, 'bin');
