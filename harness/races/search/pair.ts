@@ -22,7 +22,7 @@ const ATTEMPTS: readonly Precautions[] = [
   { restarts: true, isPatient: true },
 ];
 /** For each request that is held. */
-const QUICK_SCHEDULES = 3;
+const QUICK_SCHEDULES = 4;
 const OBSTACLES = {
   queued: 'share one connection or a mutex, so one cannot be held while the other runs. Use two instances',
   missed:
@@ -140,7 +140,7 @@ async function runSchedules(
   plans: TrialPlan[],
   orders: readonly Trial[],
   precautions: Precautions,
-  { session, tally, pair }: PairContext,
+  { session, tally, pair, isQuick }: PairContext,
 ): Promise<Held[]> {
   const held: Held[] = [];
   for (const plan of plans) {
@@ -160,7 +160,10 @@ async function runSchedules(
       ...schedule,
       breakpoint,
     }));
-    plans.push(...earlier.filter((further) => !plans.map(identify).includes(identify(further))));
+    const untried = earlier.filter((further) => !plans.map(identify).includes(identify(further)));
+    const room = isQuick ? Math.max(0, 3 * QUICK_SCHEDULES - plans.length) : Infinity;
+    if (untried.length > room) tally.shortened.add(namePair(pair));
+    plans.push(...untried.slice(0, room));
   }
   return held;
 }

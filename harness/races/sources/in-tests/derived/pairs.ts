@@ -5,9 +5,11 @@
 import type { ChangeLog } from '../../../../external/databases/change-log.ts';
 import { nameTable } from '../../../observation/state.ts';
 import type { SentRequest } from '../../record/exchange.ts';
+import { ID_FIELD } from '../../record/requests.ts';
 import { nameAnother } from '../../record/states.ts';
 import { type Memory, findUser, identifyRequest, keep } from './memory.ts';
 import { type Sample, dependsOn, sharesRow } from './sample.ts';
+import type { Slot } from './slots.ts';
 import { type Variants, listPeers, rename } from './variants.ts';
 
 /**
@@ -22,6 +24,7 @@ const PROMISE = {
   cycle: 1,
   variant: 0.75,
   orphan: 0.5,
+  guess: 0.25,
 };
 /** Of the earlier requests that have changed a row of the present request. */
 const EARLIER_MAX = 2;
@@ -134,11 +137,17 @@ function listVariants(writer: Sample, memory: Memory): DerivedPair[] {
     );
   for (const slot of keep(writer.ids, IDS_MAX, ({ label }) => label))
     pairs.push(
-      toPair(`${model} with another ${slot.label}`, PROMISE.variant, (variants) => variants.changeId(slot)),
+      toPair(`${model} with another ${slot.label}`, rateId(slot), (variants) => variants.changeId(slot)),
     );
   if (Object.keys(findUser(request)).length > 0)
     pairs.push(toPair(`${model} by another user`, PROMISE.variant, (variants) => variants.changeUser()));
   return pairs;
+}
+
+/** A small number may be an amount that only happens to equal an id. */
+function rateId({ label, value }: Slot): number {
+  const mayBeAmount = /^\d{1,2}$/.test(value) && !ID_FIELD.test(label) && !label.endsWith(':id');
+  return mayBeAmount ? PROMISE.guess : PROMISE.variant;
 }
 
 function listWithOtherRoutes(writer: Sample, { routes }: Memory): DerivedPair[] {

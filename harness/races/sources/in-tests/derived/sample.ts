@@ -34,6 +34,8 @@ export interface Sample {
   readonly file: string;
   /** The number of its statements. */
   readonly size: number;
+  /** From its first statement to its last. */
+  readonly tookMs: number;
   readonly hasUnendedBegin: boolean;
   /** By service: the database of its connection. */
   readonly databases: ReadonlyMap<string, string | undefined>;
@@ -79,6 +81,7 @@ export function takeSample(recorded: RecordedRequest, file: string, sent: readon
     recorded,
     file,
     size: sent.length,
+    tookMs: sent.length === 0 ? 0 : sent[sent.length - 1].atMs - sent[0].atMs,
     hasUnendedBegin: hasUnendedBegin(sent),
     databases: new Map(ofRows.map(({ service, database }) => [service, database])),
     lookups,

@@ -1,7 +1,7 @@
 /**
- * Races the derived pairs of each test, after the pairs that the test has sent itself. There are far more than a search
- * has time for, so they get a share of the time that the tests take. They can add findings, but a pair that was left
- * out does not keep the search from passing; the report lists it.
+ * Races the derived pairs of each test, after the pairs that the test has sent itself. There are far more than a
+ * search has time for, so they get a share of the tests' own time, and only their likeliest schedules. They can add
+ * findings, but a pair that was left out does not keep the search from passing; the report lists it.
  */
 import { plural } from '../../../../base/words.ts';
 import type { AppSession } from '../../../execution/app-session.ts';
@@ -26,6 +26,7 @@ const TRIES = 3;
 const FREE_STATEMENTS = 60;
 /** A larger budget raises the shares of the time in proportion. */
 const USUAL_BUDGET_MS = 600_000;
+const REQUESTS_PER_PAIR = 30;
 const LISTED_MAX = 4;
 
 export class DerivedSearch {
@@ -124,13 +125,15 @@ export class DerivedSearch {
     });
   }
 
-  #hasTime({ promise }: DerivedPair, { pace }: EndedTest): boolean {
-    const { deadlineMs, options } = this.#search;
+  #hasTime({ promise, writer, model }: DerivedPair, { pace }: EndedTest): boolean {
+    const { deadlineMs, options, profile } = this.#search;
     const { budgetMs } = options.settings;
     // The second half of the budget belongs to the pairs without which the search cannot pass.
     if (deadlineMs - performance.now() < budgetMs / 2 || pace.isTestOverdue) return false;
-    if ((this.#statements.get(promise) ?? 0) < FREE_STATEMENTS) return true;
-    return this.#spentMs < pace.testsMs * promise * Math.max(1, budgetMs / USUAL_BUDGET_MS);
+    const lagMs = profile.findLag([writer.recorded.name, model]);
+    if (lagMs === 0 && (this.#statements.get(promise) ?? 0) + writer.size <= FREE_STATEMENTS) return true;
+    const costMs = REQUESTS_PER_PAIR * (writer.tookMs + lagMs);
+    return this.#spentMs + costMs < pace.testsMs * promise * Math.max(1, budgetMs / USUAL_BUDGET_MS);
   }
 
   async #attempt(
@@ -165,7 +168,11 @@ export class DerivedSearch {
     if (task !== undefined) {
       const tally = new Tally();
       tally.plan(task.pairs, []);
-      await searchState(search, session, { ...task, tally, isQuick: ended.pace.isSlow });
+      await searchState(search, session, {
+        ...task,
+        tally,
+        isQuick: search.options.settings.only === undefined,
+      });
       if (search.tally.addFinished(tally)) this.#tries.set(key, Infinity);
       search.findings.postpone();
       search.announce();
