@@ -9,34 +9,38 @@ import { requirePrograms } from '../../support/programs.ts';
 import { skip } from '../../support/skip.ts';
 import { listVerdicts } from '../../tools/races/stored.ts';
 
+const COMMANDS = ['vitest/vitest.mjs', 'jest/bin/jest.js', 'ava/entrypoints/cli.mjs', 'turbo/bin/turbo'];
+
 /** Returns a function that runs a row in a copy of the cases, and asserts its exit code. */
 function useCases(folder) {
-  let copy;
+  let copy, cases, commands;
   before(function () {
     if (expectedRows(folder).length === 0)
       skip(this, `${folder} is missing; see SPLITBRAIN_CORPUS in CONTRIBUTING.md`);
     requireLibraries(this);
     requirePrograms(this, 'pg_createcluster', 'redis-server');
     copy = temporaryDirectory();
-    cpSync(join(corpusDirectory(), folder), copy.path, { recursive: true });
-    symlinkSync(PACKAGES, join(copy.path, 'node_modules'));
+    cases = join(copy.path, 'cases');
+    cpSync(join(corpusDirectory(), folder), cases, { recursive: true });
+    symlinkSync(PACKAGES, join(cases, 'node_modules'));
     // The libraries are installed without links to their commands.
-    mkdirSync(join(copy.path, 'bin'));
-    symlinkSync(join(PACKAGES, 'vitest/vitest.mjs'), join(copy.path, 'bin/vitest'));
+    commands = join(copy.path, 'node_modules/.bin');
+    mkdirSync(commands, { recursive: true });
+    for (const file of COMMANDS) symlinkSync(join(PACKAGES, file), join(commands, file.split('/')[0]));
   });
   after(() => copy?.remove());
   return async ({ folder: name, arguments: line, 'right exit codes': codes }, variables = {}) => {
     const env = {
       ...variables,
-      PATH: [process.env.PATH, join(copy.path, 'bin')].join(delimiter),
+      PATH: [process.env.PATH, commands].join(delimiter),
     };
-    const { code, stdout, stderr } = await splitbrain(argumentsIn(line), { cwd: join(copy.path, name), env });
+    const { code, stdout, stderr } = await splitbrain(argumentsIn(line), { cwd: join(cases, name), env });
     assert.ok(codes.split('/').includes(String(code)), `exit code ${code}\n${stderr}${stdout}`);
-    return join(copy.path, name);
+    return join(cases, name);
   };
 }
 
-for (const set of ['races', 'jobs', 'recording', 'judge'])
+for (const set of ['races', 'jobs', 'recording', 'judge', 'in-tests'])
   describe(`the cases of ${set} @full`, () => {
     const check = useCases(`../cases/${set}`);
     const rows = expectedRows(`../cases/${set}`);

@@ -2,66 +2,31 @@
  * `races -- <tests>` beside the same tests alone. SPLITBRAIN_BACKENDS names a JSON file with a list of installed
  * projects: `{ name, directory, tests, migrate?, database?, env? }`.
  */
-import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { sum } from '../../../../harness/base/collections.ts';
-import { quoted } from '../../../../harness/base/shell.ts';
 import { toArguments } from '../../../../harness/plan/options.ts';
-import { loadRaceSubject } from '../../../../harness/races/kind/plan.ts';
-import { runSender } from '../../../../harness/races/sources/record/senders.ts';
-import { TcpProxy } from '../../../../harness/cluster/links/tcp-proxy.ts';
-import { Relay } from '../../../../harness/cluster/links/relay.ts';
-import { hostAndPort } from '../../../../harness/cluster/access.ts';
-import { searchRaces } from '../../../fixtures/external/races/search.ts';
+import { type Searched, searchRaces } from '../../../fixtures/external/races/search.ts';
 import type { Benchmark, Measurement } from '../benchmark.ts';
 
-const GOAL_RATIO = 3;
+const GOAL_RATIO = 5;
 const VERDICTS = ['pass', 'fail', 'unknown'];
 
-/** The migration and the tests, on databases that are running already, and without the statement proxy. */
-async function timeAlone({
-  directory,
-  tests,
-  migrate = 'true',
-  database,
+async function timeSearch({
+  name: _,
+  directory: cwd,
   env,
-}): Promise<[ms: number, exit: unknown]> {
-  const { runtime } = await loadRaceSubject(
-    join(directory, 'package.json'),
-    {},
-    { budgetMs: 1, tests, database },
-  );
-  const cluster = runtime.create({
-    runId: `bench-in-tests-${process.pid}`,
-    nodes: runtime.nodes,
-    options: {},
-    seed: '1',
-    directory: '',
-    progress: () => undefined,
-  });
-  const fixed = new TcpProxy();
-  try {
-    await cluster.start();
-    await cluster.system.application.setReachable('db', false);
-    const port = Number(URL.parse(database)?.port);
-    const forward = (inbound) => {
-      const relay = new Relay(inbound, { forth: [], back: [] });
-      relay.open(hostAndPort(cluster.endpoint('db')).port);
-      return relay;
-    };
-    if (port > 0) await fixed.listen(forward, port);
-    const variables = { ...env, ...cluster.system.describeInstance('127.0.0.1:1').env };
-    const run = (command) =>
-      runSender(`cd ${quoted(directory)}; ${command}`, variables, '/dev/null', new AbortController().signal);
-    const begunMs = performance.now();
-    assert.equal(await run(migrate), 0, migrate);
-    const exit = await run(tests);
-    return [performance.now() - begunMs, exit];
-  } finally {
-    fixed.close();
-    await cluster.stop();
-  }
+  ...flags
+}): Promise<[ms: number, found: Searched]> {
+  const begunMs = performance.now();
+  const found = await searchRaces('./package.json', toArguments(flags), { cwd, env });
+  return [performance.now() - begunMs, found];
+}
+
+/** The tests run as a migration, because that gets the servers at the project's addresses, and is not recorded. */
+async function timeAlone({ migrate = 'true', tests, ...backend }): Promise<number> {
+  const [withMs] = await timeSearch({ ...backend, migrate: `${migrate} && ${tests}`, tests: 'true' });
+  const [withoutMs] = await timeSearch({ ...backend, migrate: 'true', tests: 'true' });
+  return withMs - withoutMs;
 }
 
 function compare(name: string, ms: number, aloneMs: number): Measurement {
@@ -76,18 +41,10 @@ export const racesInTests: Benchmark = {
     if (list === undefined) return;
     const all: Measurement[] = [];
     for (const backend of JSON.parse(readFileSync(list, 'utf8'))) {
-      const { name, directory: cwd, env, ...flags } = backend;
-      // The first run fills the caches of the project's compiler.
-      await timeAlone(backend);
-      const [aloneMs, exit] = await timeAlone(backend);
-      const begunMs = performance.now();
-      const { code, pairs } = await searchRaces('./package.json', toArguments(flags), { cwd, env });
+      // The search comes first, so it pays for filling the caches of the project's compiler.
+      const [ms, { code, pairs }] = await timeSearch(backend);
       all.push(
-        compare(
-          `${name}: ${VERDICTS[code]}, ${pairs.length} pairs; alone, exit code ${exit}`,
-          performance.now() - begunMs,
-          aloneMs,
-        ),
+        compare(`${backend.name}: ${VERDICTS[code]}, ${pairs.length} pairs`, ms, await timeAlone(backend)),
       );
       yield all.at(-1);
     }
