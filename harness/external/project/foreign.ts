@@ -76,7 +76,9 @@ export function suggestRemedy(foreign: Foreign, given: readonly string[] = [], c
     return `Its driver and its port are unknown to splitbrain. Add ${line} to .env.test, and it is redirected`;
   const target = `a target that has ${kind}() in \`uses\``;
   return `splitbrain has started no ${TITLES[kind]}. ${
-    kind === 'redis' ? `Add REDIS_URL=redis://localhost to .env.test, or name ${target}` : `Name ${target}`
+    kind === 'redis'
+      ? `Add REDIS_URL=redis://localhost to .env.test, or name ${target}`
+      : `Add --database ${kind}://localhost, or name ${target}`
   }`;
 }
 

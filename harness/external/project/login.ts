@@ -31,7 +31,7 @@ export function parseLogin(url: string | undefined, defaultName: string, kind: S
   if (url?.startsWith(kind) === false)
     throw new UsageError(
       `--database: the tests get ${kind}(), so expected an address such as ${EXAMPLES[kind]}. ` +
-        'For another database, name a target that has it in `uses`',
+        "For another database, change the target's `uses`",
     );
   const [, user = String(findFixedValue(kind, 'user')), port, name = defaultName] = match;
   const replaces = (['user', 'name'] as const).filter((_, at) => match[1 + 2 * at] !== undefined);

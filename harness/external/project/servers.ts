@@ -6,6 +6,7 @@
 import { basename, dirname } from 'node:path';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { formatList } from '../../base/words.ts';
+import type { RaceSettings } from '../../history/external/races.ts';
 import { findEngine } from '../../platform/docker/engine.ts';
 import { inspectMachine } from '../../platform/docker/machine.ts';
 import { publishesElsewhere } from '../../platform/docker/reach.ts';
@@ -16,14 +17,15 @@ import type { DatabaseOptions, InstalledServer } from '../databases/options.ts';
 import { listPostgresServers } from '../databases/postgres/service.ts';
 import { listRedisServers } from '../databases/redis/service.ts';
 import type { Service, System } from '../system.ts';
-import type { Database } from './databases.ts';
+import type { Database, SqlDatabase } from './databases.ts';
 import type { DeclaredServer } from './declared.ts';
 import { MANIFEST } from './folders.ts';
 import { runInitScripts } from './init-scripts.ts';
-import { SERVERS, readDatabases } from './project.ts';
+import { type ProjectDatabases, SERVERS, readDatabases } from './project.ts';
 
 const INSTALLED = { postgres: listPostgresServers, mysql: listMysqlServers, redis: listRedisServers };
 const DEBIAN_PACKAGES = { postgres: 'PostgreSQL', mysql: 'MariaDB', redis: 'Redis' };
+const SQL_WORDS = { postgres: /\b(?:postgres(?:ql)?|psql|pg)\b/i, mysql: /\b(?:mysql|mariadb)\b/i };
 const DOCKER_MS = 5000;
 /** An init script may be a large dump. */
 const SCRIPTS_MS = 600_000;
@@ -33,6 +35,8 @@ export interface Supply {
   readonly listInstalled: (kind: Database) => readonly InstalledServer[];
   readonly hasImage: (image: string) => Promise<boolean>;
 }
+
+type Commands = Pick<RaceSettings, 'database' | 'migrate' | 'tests'>;
 
 interface Choice {
   readonly options: DatabaseOptions;
@@ -49,9 +53,16 @@ const MACHINE: Supply = {
 };
 
 /** A target has chosen its servers itself, so its system stays as it is. */
-export async function chooseServers(system: System, targetFile: string, supply = MACHINE): Promise<System> {
+export async function chooseServers(
+  system: System,
+  targetFile: string,
+  commands: Commands,
+  supply = MACHINE,
+): Promise<System> {
   if (basename(targetFile) !== MANIFEST) return system;
-  const { sql, kinds, mayUseRedis, declared } = readDatabases(dirname(targetFile));
+  const directory = dirname(targetFile);
+  const wanted = findWantedSql(commands, readDatabases(directory).declared);
+  const { sql, kinds, mayUseRedis, declared } = readDatabases(directory, wanted);
   const describe = async (kind: Database): Promise<System> => {
     const server = declared[kind];
     if (server === undefined) return SERVERS[kind]();
@@ -63,6 +74,17 @@ export async function chooseServers(system: System, targetFile: string, supply =
   return app<string>({
     uses: { db: await describe(sql), ...(hasRedis && { redis: await describe('redis') }) },
   });
+}
+
+/** A project may support both kinds of server. It then has commands such as `test:mysql`. */
+function findWantedSql(
+  { database, migrate, tests }: Commands,
+  declared: ProjectDatabases['declared'],
+): SqlDatabase | undefined {
+  const kinds = ['postgres', 'mysql'] as const;
+  if (database !== undefined) return kinds.find((kind) => database.startsWith(kind));
+  const named = kinds.filter((kind) => kind in declared && SQL_WORDS[kind].test(`${migrate} ${tests}`));
+  return named.length === 1 ? named[0] : undefined;
 }
 
 async function chooseServer(declared: DeclaredServer, supply: Supply): Promise<Choice> {

@@ -6,6 +6,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoted } from '../../base/shell.ts';
 import { findOnPath } from '../../platform/executable.ts';
+import { suggestRemedy } from './foreign.ts';
 import { KINDS, type Routes } from './routes.ts';
 
 /** `redirect` changes the arguments. Of two options with one name, the clients take the later. */
@@ -56,8 +57,13 @@ export function writeWrappers(
   for (const name of CONTAINER_TOOLS) write(name, restoreAddresses(env, routes));
   for (const kind of KINDS) {
     const port = routes.servers[kind];
-    if (port === undefined) continue;
     const { programs, redirect } = CLIENTS[kind];
+    if (port === undefined) {
+      // The script may be about to drop a database of the user's own server.
+      const error = `Error: ${suggestRemedy({ cause: 'no server', kind, address: '' })}.`;
+      for (const name of programs) write(name, `echo ${quoted(error)} >&2; exit 1`);
+      continue;
+    }
     // A target may have a second server of this kind.
     const others = routes.ownPorts
       .filter((other) => !Object.values(routes.servers).includes(other))

@@ -50,7 +50,7 @@ export async function resolveRaceRuntime(
   const { adaptToTests } = await import('../../external/project/tests-system.ts');
   const { chooseServers } = await import('../../external/project/servers.ts');
   const targetFile = fileURLToPath(targetModule);
-  const adapted = await adaptToTests(await chooseServers(system, targetFile), targetFile, races);
+  const adapted = await adaptToTests(await chooseServers(system, targetFile, races), targetFile, races);
   return runtimeOfSystem(adapted, targetModule, 'process', flags.variant ?? '');
 }
 

@@ -59,7 +59,8 @@ describe('the connections of tests', () => {
     });
 
   it('should stop the tests and the migration at a kind of server that is not started', async () => {
-    const remedy = /MySQL at 127.0.0.1:\d+[^]*Name a target that has mysql\(\)/;
+    const remedy =
+      /MySQL at 127.0.0.1:\d+[^]*Add --database mysql:\/\/localhost, or name a target that has mysql\(\)/;
     assert.match((await search(['--', 'node retries.js mysql2'])).doubts[0].sentence, remedy);
     const words = ['races', '--migrate', 'node retries.js mysql2', '--', 'true'];
     assert.match((await splitbrain(words, options())).stderr, remedy);

@@ -42,6 +42,19 @@ describe('the servers of a project without a target', () => {
     );
   });
 
+  for (const [commands, expected] of [
+    [{ tests: 'npm test' }, 'postgres'],
+    [{ tests: 'npm run test:mysql' }, 'mysql'],
+    [{ tests: 'npm test', migrate: 'sh prepare-mysql.sh' }, 'mysql'],
+    [{ tests: 'npm run test:pg', database: 'mysql://localhost' }, 'mysql'],
+  ])
+    it(`should choose ${expected} of two declared servers for ${Object.values(commands).join(' and ')}`, async () => {
+      write({ 'compose.yml': compose('postgres:16', '  other:\n    image: mysql:8.4') });
+      const supply = { listInstalled: () => [], hasImage: () => Promise.resolve(true) };
+      const { roles } = await chooseServers(undefined, join(project.path, 'package.json'), commands, supply);
+      assert.equal(roles.db.protocol, expected);
+    });
+
   describe('an image', () => {
     for (const [image, expected] of Object.entries({
       'postgres:16.2-alpine': 'PostgreSQL 16 true',
@@ -165,7 +178,7 @@ describe('the servers of a project without a target', () => {
           })),
         hasImage: async (image) => images?.includes(image) ?? assert.fail('Docker does not respond'),
       };
-      return (await chooseServers(undefined, join(project.path, 'package.json'), supply)).roles;
+      return (await chooseServers(undefined, join(project.path, 'package.json'), {}, supply)).roles;
     }
 
     for (const [image, installed, images, expected, note] of [

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeWrappers } from '../../../../../harness/external/project/wrappers.ts';
@@ -18,5 +18,29 @@ describe("Docker's commands in the tests", () => {
     const run = (command) => String(execFileSync('/bin/sh', ['-c', command], { env: { ...env, PATH } }));
     assert.equal(run("docker 'a b'"), 'none,none,shop,a b\n');
     assert.equal(run('SHOP_PORT=5433 docker up'), '5433,none,shop,up\n');
+  });
+});
+
+describe("a database's client in a script of the tests", () => {
+  const scratch = temporaryDirectory();
+  after(() => scratch.remove());
+
+  function run(name, servers) {
+    writeFileSync(join(scratch.path, 'mysql'), '#!/bin/sh\necho "$@"', { mode: 0o755 });
+    const PATH = join(scratch.path, name);
+    writeWrappers(PATH, scratch.path, '', { servers, ownPorts: [4001] }, {});
+    return spawnSync('/bin/sh', ['-c', 'mysql -P 3306'], { env: { PATH }, encoding: 'utf8' });
+  }
+
+  it("should go to splitbrain's server", () =>
+    assert.equal(
+      run('started', { mysql: 4001 }).stdout,
+      '-P 3306 --protocol=tcp --host=127.0.0.1 --port=4001\n',
+    ));
+
+  it('should not run if splitbrain has no such server', () => {
+    const { status, stdout, stderr } = run('missing', { postgres: 4001 });
+    assert.deepEqual([status, stdout], [1, '']);
+    assert.match(stderr, /started no MySQL\. Add --database mysql:/);
   });
 });
