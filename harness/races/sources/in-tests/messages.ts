@@ -9,8 +9,8 @@ import { explainSkippedTasks } from './monorepo.ts';
 import type { RunResult } from './run.ts';
 
 const NO_RUNNER =
-  'No hook into Jest, Vitest, Mocha, AVA, lab or node:test took effect. So the requests were raced in a second run, and ' +
-  'findings name no test.';
+  'No hook into Jest, Vitest, Mocha, AVA, lab or node:test took effect. So the requests were raced in a second ' +
+  'run, and findings name no test.';
 const NOT_LOADED =
   "No Node process of the tests has loaded splitbrain's script. Let their command keep NODE_OPTIONS, or use " +
   '--record for tests in another language or in a container';

@@ -33,7 +33,8 @@ const KEY_COLUMN = /(?:id|slug|code|sku|username|login|handle|email)$/;
 /** Such as `sendOTP`, `getURLById`, `sha256`, `3ds` and `v1beta2`. */
 const IDENTIFIER = new RegExp(
   String.raw`^(?![a-f\d]{4,}$)(?:v?\d(?=[a-z]))?(?:[A-Z]?[a-z]{2,20}|[A-Z]{2,5}|$)` +
-    String.raw`(?:\d?[A-Z]{0,5}(?:[A-Z][a-z]{2,15}|A[st]|By|I[dns]|M[ey]|O[fnr]|To|Up)){0,5}(?:\d?[A-Z]{2,5}s?|[A-Z]?\d{1,3})?$`,
+    String.raw`(?:\d?[A-Z]{0,5}(?:[A-Z][a-z]{2,15}|A[st]|By|I[dns]|M[ey]|O[fnr]|To|Up)){0,5}` +
+    String.raw`(?:\d?[A-Z]{2,5}s?|[A-Z]?\d{1,3})?$`,
 );
 
 const EMPTY_RUN = { requests: [], outcomes: [], results: [], ids: [], sent: [] };

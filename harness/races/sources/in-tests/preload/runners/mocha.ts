@@ -1,6 +1,6 @@
 /**
- * Patches Mocha's class that runs the tests, because root hooks came only with version 8, and a script that uses Mocha's
- * API has no command line. A root's `afterEach` would come after the user's, so each suite gets a first hook.
+ * Patches Mocha's class that runs the tests, because root hooks came only with version 8, and a script that uses
+ * Mocha's API has no command line. A root's `afterEach` would come after the user's, so each suite gets a first hook.
  */
 import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
 import { patchPackage } from '../packages.ts';
