@@ -226,7 +226,8 @@ function classifyExtraRow(row: Row, race: Race): Cause {
       .filter(isInserted)
       .map(({ text }) => text),
   );
-  const isOverLimit = cause.kind === 'duplicate row' && isListed && added.size > 1;
+  const areDifferent = added.size > 1 && new Set(race.trial.requests).size > 1;
+  const isOverLimit = cause.kind === 'duplicate row' && isListed && areDifferent;
   return isOverLimit ? { kind: 'limit exceeded', row, formerly: [cause] } : cause;
 }
 
