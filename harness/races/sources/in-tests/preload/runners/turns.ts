@@ -26,10 +26,13 @@ const pause = (): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4
 
 export const findMain = (): string => attempt(() => realpathSync(process.argv[1])) ?? '';
 
+/** One worker of Vitest may run several files. */
+function findVitestFile(): string | undefined {
+  return (Object(Reflect.get(globalThis, '__vitest_worker__')) as { filepath?: string }).filepath;
+}
+
 /** The order of parallel processes differs from run to run, so the name must come from the process itself. */
 function findTestFile(): string {
-  const { filepath } = Object(Reflect.get(globalThis, '__vitest_worker__')) as { filepath?: string };
-  if (filepath !== undefined) return filepath;
   const main = findMain();
   if (!main.includes('/node_modules/')) return main;
   const script = process.argv.slice(2).findLast((word) => /\.[cm]?[jt]sx?$/.test(word));
@@ -67,7 +70,7 @@ export class Turns {
     if (listEvents(this.#directory, 'runner').some(isAlive)) return undefined;
     this.#showActivity();
     this.#file ??= this.#queue();
-    return this.#file;
+    return findVitestFile() ?? this.#file;
   }
 
   #queue(): string {
