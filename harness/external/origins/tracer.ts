@@ -79,7 +79,8 @@ async function buildScript(main: string): Promise<string> {
     bundle: true,
     write: false,
     platform: 'node',
-    target: 'node12',
+    // For an earlier version, `import()` would become `require()`.
+    target: 'node12.20',
     // stack.ts recognizes the frames of the harness by its own address.
     define: { 'import.meta.url': JSON.stringify(moduleBeside(import.meta.url, '../../base/stack')) },
   });
