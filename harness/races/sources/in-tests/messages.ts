@@ -18,7 +18,12 @@ const NO_REQUEST =
   "No request reached a server of node:http, Hono's app.request, or the inject of Fastify or hapi in the tests. " +
   'Name a command that runs API tests, and keeps NODE_OPTIONS. For tests of a separate server, use --record';
 
-export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSettings): string[] {
+/** @param hasPairs whether any pair was raced. At a limit, even a request that the test had refused can be. */
+export function explainRun(
+  result: RunResult,
+  { migrate, tests = '' }: RaceSettings,
+  hasPairs: boolean,
+): string[] {
   const { exit, outputFile, recorder, foreign, wasLoaded, hasRaced, missingTable } = result;
   if (foreign !== undefined)
     return [
@@ -37,7 +42,7 @@ export function explainRun(result: RunResult, { migrate, tests = '' }: RaceSetti
     ];
   }
   const skipped = explainSkippedTasks(output, result.loadedTasks);
-  if (skipped.length > 0) return skipped;
+  if (skipped.length > 0 || hasPairs) return skipped;
   return wasLoaded ? recorder.explainEmpty(NO_REQUEST) : [NOT_LOADED];
 }
 

@@ -85,7 +85,7 @@ class TestsSearch {
   }
 
   async #raceTests(session: AppSession): Promise<void> {
-    const { tally, options } = this.#search;
+    const { tally, findings, options } = this.#search;
     const task: Task = { plan: (...args) => this.#plan(...args) };
     let result = await this.#runTests('running the tests', task, session);
     const explain = (): string[] => explainServers(result, options.settings, this.#serverNotes);
@@ -100,19 +100,27 @@ class TestsSearch {
       result = await this.#runTests('running the tests again, because copies may have made them fail', {
         plan: (...args) => [this.#planSent(...args)],
       });
-    const unknownReasons = [...explainRun(result, options.settings), ...explain()];
+    const unknownReasons = [...explainRun(result, options.settings, !tally.isEmpty), ...explain()];
     for (const reason of unknownReasons) tally.markUnknown([], reason);
     if (result.foreign !== undefined) return;
     if (unknownReasons.length === 0) this.#coverage.assertOnlyIsKnown();
     for (const note of listNotes(result)) tally.note(note);
-    const segments = this.#coverage.reopen();
+    const segments = this.#coverage.reopen(
+      this.#isThorough || findings.listUnconfirmed('failure').length === 0,
+    );
     if (segments.length === 0) return;
     for (const { end } of segments) this.#pauses.add(end);
-    await this.#runTests('running some tests again, to race their requests before they end', {
+    await this.#runTests('running some tests again, for the pairs that are still open', {
       plan: (ended, running) => (this.#pauses.has(ended.segment.end) ? this.#plan(ended, running) : []),
       files: pickFiles(segments),
       pauses: this.#pauses,
     });
+  }
+
+  /** Whether to go on after a failure. A suite may excuse that failure, and a replay may look for another failure. */
+  get #isThorough(): boolean {
+    const { part, only } = this.#search.options.settings;
+    return (part ?? only) !== undefined;
   }
 
   *#plan(ended: EndedTest, session: AppSession): Generator<Race[]> {
@@ -150,6 +158,7 @@ class TestsSearch {
     findings.postpone();
     for (const files of new Set([pickFiles(findings.listSources().map(([{ test }]) => test)), undefined])) {
       if (isDone()) return;
+      if (!this.#isThorough && findings.confirmed.some(({ severity }) => severity === 'failure')) break;
       const tests = files ? formatList(files.map(fromHere)) : 'the tests';
       await this.#runTests(`running ${tests} again, to repeat a finding`, {
         files,

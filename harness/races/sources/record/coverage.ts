@@ -19,7 +19,10 @@ import { PAIRS_MAX, type RecordedState, findOccurrence } from './states.ts';
 
 const TRIES = 3;
 const POSTPONED = [
-  { requests: [], sentence: 'Some pairs were postponed, and the search did not come back to them' },
+  {
+    requests: [],
+    sentence: 'Some slow pairs were postponed, and a failure or the end of the search came before them',
+  },
 ];
 
 type SegmentName = Pick<Segment, 'file' | 'end'>;
@@ -58,13 +61,14 @@ export class Coverage {
   }
 
   /** Gives the open pairs one more try, and returns the segments that have them. */
-  reopen(): SegmentName[] {
+  reopen(withPostponed = true): SegmentName[] {
     const { leakingRoutes } = this.#search.findings;
     const entries = [...this.#entries.values()].filter(
       ({ pair }) => !pair.some((name) => leakingRoutes.has(nameRoute(name))),
     );
     for (const entry of entries) if (entry.open !== undefined) entry.misses = TRIES - 1;
-    return [...entries.flatMap(({ open }) => open?.segment ?? []), ...this.#unfaulted.values()];
+    const wanted = entries.filter(({ open }) => withPostponed || open?.unknownReasons !== POSTPONED);
+    return [...wanted.flatMap(({ open }) => open?.segment ?? []), ...this.#unfaulted.values()];
   }
 
   /** What is left to try in the segment. Pass each selection to `race`. */

@@ -53,6 +53,18 @@ describe('derived pairs', () => {
     assert.match(notes.join(), /only queued .*POST \/payments/);
   });
 
+  it('should postpone schedules after slow races, and pass only when it has come back to them', async () => {
+    // The races of the first test sleep for longer than the share of this budget.
+    const flags = ['--budget=5m', '--', 'node near.js slow'];
+    const run = (env) => searchRaces('./package.json', flags, { cwd: project.path, env });
+    const found = await run({});
+    assert.ok(listPairs(found, 'failed').includes('POST /steps,POST /steps'), found.output);
+    assert.match(found.doubts[0].sentence, /slow pairs were postponed/);
+    const fixed = await run({ LOCK: '1' });
+    assert.equal(fixed.code, 0, fixed.output);
+    assert.match(fixed.output, /running some tests again/);
+  });
+
   it('should name the state at the limit, replay its finding, and see the fix', async () => {
     const run = (words, env = {}) => splitbrain(words, { cwd: project.path, env });
     const { stdout } = await run(['races', '--', 'node near.js fullRoom']);

@@ -73,6 +73,16 @@ route('POST', '/labels', async (query, { name }) => {
   await query('INSERT INTO label (name) VALUES ($1)', name);
 });
 
+route('POST', '/slow', async (query) => {
+  await query('SELECT pg_sleep(3)');
+  await query("INSERT INTO event (kind) VALUES ('slow')");
+});
+
+route('POST', '/steps', async (query) => {
+  const [{ count }] = await query('SELECT count(*) FROM event');
+  for (let step = 0; step < 8; step++) await query('INSERT INTO event (kind) VALUES ($1)', `after ${count}`);
+});
+
 for (const kind of ['ping', 'pong'])
   route(
     'POST',

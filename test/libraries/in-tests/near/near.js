@@ -52,6 +52,10 @@ const GROUPS = {
       await send('POST', '/join', undefined, 409);
     }),
   label: () => test('adds a label', () => send('POST', '/labels', { name: 'urgent' })),
+  slow() {
+    test('is slow', () => send('POST', '/slow'));
+    test('has many steps', () => send('POST', '/steps'));
+  },
   events() {
     test('pings', () => send('POST', '/ping'));
     test('pongs', () => send('POST', '/pong'));
