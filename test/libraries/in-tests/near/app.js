@@ -80,7 +80,9 @@ route('POST', '/slow', async (query) => {
 
 route('POST', '/steps', async (query) => {
   const [{ count }] = await query('SELECT count(*) FROM event');
-  for (let step = 0; step < 8; step++) await query('INSERT INTO event (kind) VALUES ($1)', `after ${count}`);
+  // Equal statements would share their schedules.
+  for (let step = 0; step < 8; step++)
+    await query(`INSERT INTO event (kind) SELECT $1${" || ''".repeat(step)}`, `after ${count}`);
 });
 
 for (const kind of ['ping', 'pong'])

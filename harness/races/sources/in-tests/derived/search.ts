@@ -21,9 +21,9 @@ import { type DerivedPair, listDerivedPairs, ratePair } from './pairs.ts';
 const TRIES = 3;
 /**
  * The first attempts of each promise do not depend on the clock, so that a small suite always has the same result. An
- * attempt counts with the statements of its writer.
+ * attempt counts with the statements of its writer, and is never free if a request is slow.
  */
-const FREE_STATEMENTS = 60;
+const FREE = { statements: 60, requestMs: 1000 };
 /** A larger budget raises the shares of the time in proportion. */
 const USUAL_BUDGET_MS = 600_000;
 const REQUESTS_PER_PAIR = 30;
@@ -130,9 +130,11 @@ export class DerivedSearch {
     const { budgetMs } = options.settings;
     // The second half of the budget belongs to the pairs without which the search cannot pass.
     if (deadlineMs - performance.now() < budgetMs / 2 || pace.isTestOverdue) return false;
-    const lagMs = profile.findLag([writer.recorded.name, model]);
-    if (lagMs === 0 && (this.#statements.get(promise) ?? 0) + writer.size <= FREE_STATEMENTS) return true;
-    const costMs = REQUESTS_PER_PAIR * (writer.tookMs + lagMs);
+    const second = this.memory.routes.get(model)?.at(0) ?? writer;
+    const requestMs = Math.max(writer.tookMs, second.tookMs) + profile.findLag([writer.recorded.name, model]);
+    const isFree = (this.#statements.get(promise) ?? 0) + writer.size <= FREE.statements;
+    if (isFree && requestMs < FREE.requestMs) return true;
+    const costMs = REQUESTS_PER_PAIR * requestMs;
     return this.#spentMs + costMs < pace.testsMs * promise * Math.max(1, budgetMs / USUAL_BUDGET_MS);
   }
 
