@@ -2,6 +2,8 @@
  * Turns a derived pair into a starting state with two requests, by trying its candidates. A candidate counts only if it
  * succeeds alone and changes data, so a wrong guess costs a request, and never causes a finding.
  */
+import assert from 'node:assert/strict';
+import type { RaceRequest } from '../../../../external/app/requests.ts';
 import type { Position } from '../../../../external/databases/change-log.ts';
 import type { AppSession, Trial } from '../../../execution/app-session.ts';
 import { ALONE, type Observation, hasSucceeded, listStatements } from '../../../observation/observation.ts';
@@ -89,11 +91,10 @@ export class Attempt {
   async #enter(second?: SentRequest): Promise<StartingState> {
     const { writer, host, name } = this.#pair;
     const { name: recorded, request: first } = writer.recorded;
-    const toSender = (request: SentRequest): StartingState['requests'][string] =>
-      toRaceRequest({
-        request,
-        resend: () => host.recorded.resend?.(request) ?? Promise.reject(new TypeError()),
-      });
+    const { resend } = host.recorded;
+    assert(resend !== undefined, 'a request of the tests can be sent again');
+    const toSender = (request: SentRequest): RaceRequest =>
+      toRaceRequest({ request, resend: () => resend(request) });
     const requests = { [recorded]: toSender(first), [name]: toSender(second ?? first) };
     const state = {
       start: this.#start,

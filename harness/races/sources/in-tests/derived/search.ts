@@ -5,7 +5,6 @@
  */
 import { plural } from '../../../../base/words.ts';
 import type { AppSession } from '../../../execution/app-session.ts';
-import { hasTable } from '../../../observation/state.ts';
 import { isSelected } from '../../../planning/selection.ts';
 import { namePair } from '../../../planning/starting-state.ts';
 import type { SearchContext } from '../../../search/context.ts';
@@ -15,7 +14,8 @@ import { Tally } from '../../../search/tally.ts';
 import type { EndedTest, Race } from '../run.ts';
 import { Attempt, toNames } from './attempt.ts';
 import { Memory } from './memory.ts';
-import { type DerivedPair, listDerivedPairs, ratePair } from './pairs.ts';
+import { type DerivedPair, listDerivedPairs } from './pairs.ts';
+import { noteUnpaired } from './unpaired.ts';
 
 /** In how many tests a pair is tried, until its requests succeed together. */
 const TRIES = 3;
@@ -27,7 +27,6 @@ const FREE = { statements: 60, requestMs: 1000 };
 /** A larger budget raises the shares of the time in proportion. */
 const USUAL_BUDGET_MS = 600_000;
 const REQUESTS_PER_PAIR = 30;
-const LISTED_MAX = 4;
 
 export class DerivedSearch {
   readonly memory = new Memory();
@@ -36,7 +35,7 @@ export class DerivedSearch {
   readonly #tries = new Map<string, number>();
   /** By promise. */
   readonly #statements = new Map<number, number>();
-  readonly #postponed = new Set<string>();
+  readonly #skipped = new Set<string>();
   readonly #onPlanned: (names: readonly string[]) => void;
   #spentMs = 0;
 
@@ -54,9 +53,10 @@ export class DerivedSearch {
       // The tests' own requests of one route may differ in nothing that matters.
       const isRaced = pair.name === pair.model && planned.has(namePair(toNames(pair)));
       const isOpen = !isRaced && (this.#tries.get(key) ?? 0) < TRIES;
-      if (!isOpen) continue;
-      if (options.settings.only === undefined && !this.#hasTime(pair, ended)) this.#postponed.add(key);
-      else yield [{ state: pair.writer.recorded, work: () => this.#race(pair, ended, session) }];
+      // A replay does not know in which test its pair has failed, so it tries each test.
+      if (options.settings.only !== undefined || (isOpen && this.#hasTime(pair, ended)))
+        yield [{ state: pair.writer.recorded, work: () => this.#race(pair, ended, session) }];
+      else if (isOpen) this.#skipped.add(key);
     }
   }
 
@@ -79,35 +79,10 @@ export class DerivedSearch {
 
   /** Says how far the search has got. */
   report(): void {
-    const { tally, options, profile } = this.#search;
+    const { tally, options } = this.#search;
     if (options.settings.only !== undefined) return;
-    const planned = new Set(tally.planned.map(namePair));
-    const routes = [...this.memory.routes].filter(([name]) => !profile.ignored.hasTable(name));
-    const unpaired = routes.flatMap(([name, samples], at) =>
-      routes.slice(at + 1).flatMap(([otherName, others]) => {
-        const requests = [name, otherName].sort() as [string, string];
-        if (planned.has(namePair(requests)) || !isSelected(requests, options.settings)) return [];
-        const tables = others.flatMap(({ recorded }) => recorded.tables);
-        const shared = samples
-          .flatMap(({ recorded }) => recorded.tables)
-          .find((table) => hasTable(tables, table));
-        return shared === undefined
-          ? []
-          : { requests, table: shared.table, promise: ratePair(samples[0], others[0]) };
-      }),
-    );
-    const listed = unpaired
-      .sort((a, b) => b.promise - a.promise)
-      .map(({ requests, table }) => `${requests.join(' and ')} (\`${table}\`)`);
-    if (listed.length > 0) {
-      const rest = listed.length - LISTED_MAX;
-      const more = rest > 0 ? `; and ${plural(rest, 'more pair')}` : '';
-      tally.note(
-        `Never paired, although they write the same table: ${listed.slice(0, LISTED_MAX).join('; ')}${more}.`,
-      );
-    }
-    tally.unpaired = unpaired.map(({ requests, table }) => ({ requests, table }));
-    const left = [...this.#postponed].filter((key) => !this.#tries.has(key)).length;
+    noteUnpaired(this.memory, this.#search);
+    const left = [...this.#skipped].filter((key) => !this.#tries.has(key)).length;
     if (left > 0)
       tally.note(
         `To save time, ${plural(left, 'derived pair')} got no try. A larger --budget gives them more time.`,
