@@ -9,6 +9,8 @@ import { type Searched, searchRaces } from '../../../fixtures/external/races/sea
 import type { Benchmark, Measurement } from '../benchmark.ts';
 
 const GOAL_RATIO = 5;
+/** A migration must use its database. */
+const CONNECT = `node -e 'net.connect(process.env.PGPORT ?? process.env.MYSQL_TCP_PORT).resume().end()'`;
 const VERDICTS = ['pass', 'fail', 'unknown'];
 
 async function timeSearch({
@@ -25,7 +27,7 @@ async function timeSearch({
 /** The tests run as a migration, because that gets the servers at the project's addresses, and is not recorded. */
 async function timeAlone({ migrate = 'true', tests, ...backend }): Promise<number> {
   const [withMs] = await timeSearch({ ...backend, migrate: `${migrate} && ${tests}`, tests: 'true' });
-  const [withoutMs] = await timeSearch({ ...backend, migrate: 'true', tests: 'true' });
+  const [withoutMs] = await timeSearch({ ...backend, migrate: CONNECT, tests: 'true' });
   return withMs - withoutMs;
 }
 
