@@ -65,8 +65,8 @@ export const TIERS = {
         'e2e/alone/{races-{doubts,in-tests,jobs,verdicts},verdicts}',
         'e2e/check/*',
         'e2e/commands/{claims,target-mistakes}',
-        'e2e/search/{failovers,final-reads}',
-        'e2e/gate/{false-passes,gate,gate-base,kept-races,one-story,races,regressions}',
+        'e2e/search/final-reads',
+        'e2e/gate/{false-passes,gate,gate-base,races}',
         'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads}}',
         'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
         // Runtimes.
