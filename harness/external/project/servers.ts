@@ -6,7 +6,6 @@
 import { basename, dirname } from 'node:path';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { formatList } from '../../base/words.ts';
-import type { RaceSettings } from '../../history/external/races.ts';
 import { findEngine } from '../../platform/docker/engine.ts';
 import { inspectMachine } from '../../platform/docker/machine.ts';
 import { publishesElsewhere } from '../../platform/docker/reach.ts';
@@ -36,7 +35,7 @@ export interface Supply {
   readonly hasImage: (image: string) => Promise<boolean>;
 }
 
-type Commands = Pick<RaceSettings, 'database' | 'migrate' | 'tests'>;
+type Commands = Readonly<Partial<Record<'database' | 'migrate' | 'tests', string>>>;
 
 interface Choice {
   readonly options: DatabaseOptions;

@@ -4,6 +4,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import http2 from 'node:http2';
+import { quoted } from '../../../harness/base/shell.ts';
 import { listenOnLoopback, reservePort } from '../../../harness/cluster/ports.ts';
 import { listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
 import { splitbrain } from '../../support/e2e/cli.ts';
@@ -150,5 +151,15 @@ describe('races inside difficult tests', () => {
       /a server at port \d+ with a driver outside JavaScript, .* stopped\. Set OUTSIDE_PORT/,
     );
     assert.deepEqual(pairs, []);
+  });
+
+  it('should stop a test that only waits beside the connection of a native driver', async () => {
+    const waits = `node -e 'require("node:test")("waits", () => new Promise(() => setInterval(() => {}, 1000)))'`;
+    const { doubted } = await search(
+      `bash -c ${quoted(`${waits} 7<>/dev/tcp/127.0.0.1/$OUTSIDE_PORT`)}`,
+      2,
+      ports,
+    );
+    assert.match(doubted, /with a driver outside JavaScript, .* stopped/);
   });
 });

@@ -6,6 +6,7 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { moduleBeside } from '../../../base/module-url.ts';
 import { settledWithin } from '../../../base/settle.ts';
+import { sleep } from '../../../base/time.ts';
 import type { InstanceSettings } from '../../../cluster/access.ts';
 import { listenOnLoopback } from '../../../cluster/ports.ts';
 import { PRELOAD_FILE } from '../../../external/origins/frames.ts';
@@ -32,8 +33,16 @@ const MAIN = fileURLToPath(moduleBeside(import.meta.url, './preload/preload-main
 /** A process that waits for its child with `execSync` does not respond. */
 const RESPONSE_MS = 10_000;
 const FOREIGN_POLL_MS = 100;
+/** Without /proc, each look starts a program. */
+const NATIVE_POLL_MS = 500;
 
 export type TestProcess = Caller<ProcessCalls>;
+
+interface NativeConnection {
+  readonly from: TestProcess;
+  /** Of the server. */
+  readonly port: number;
+}
 
 interface CommandOptions extends InstanceSettings, Pick<Settings, 'files' | 'timeoutMsMin' | 'tracer'> {
   readonly command: string;
@@ -48,8 +57,10 @@ export class TestCommand {
   readonly #secret = randomUUID();
   readonly #server = createServer();
   readonly #sockets = new Set<Socket>();
-  /** The processes that have served a request, with their ids. */
-  readonly #serving = new Map<TestProcess, number>();
+  /** Of the processes that have tests or a server. */
+  readonly #pids = new Map<TestProcess, number>();
+  /** Those that have served a request. */
+  readonly #serving = new Set<TestProcess>();
   #ownPorts: readonly number[] = [];
   #native: Foreign | undefined;
 
@@ -98,7 +109,11 @@ export class TestCommand {
       outputFile,
       AbortSignal.any([signal, stop.signal]),
     );
-    return running.finally(() => clearInterval(watch));
+    void this.#watchNative(stop.signal);
+    return running.finally(() => {
+      clearInterval(watch);
+      stop.abort();
+    });
   }
 
   close(): void {
@@ -117,24 +132,42 @@ export class TestCommand {
   }
 
   tellAll(name: 'beginRace' | 'endSegment'): Promise<void> {
-    const responses = [...this.#serving.keys()].map((call) => call(name));
+    const responses = [...this.#serving].map((call) => call(name));
     return settledWithin(Promise.allSettled(responses), RESPONSE_MS);
   }
 
-  /** A native driver, such as Prisma's engine, connects past the guard. Only the system knows such connections. */
   async findForeign(): Promise<Foreign | undefined> {
-    const sockets = await socketsOf([...this.#serving.values()], true);
+    for (const connection of await this.#listNative()) await this.#noteNative(connection);
+    return this.#foreign;
+  }
+
+  /** A connection of Node may show a moment before its process has told of it, so only a lasting connection counts. */
+  async #watchNative(signal: AbortSignal): Promise<void> {
+    for (let earlier: NativeConnection[] = []; !signal.aborted; await sleep(NATIVE_POLL_MS, signal)) {
+      const present = await this.#listNative().catch(() => []);
+      const lasting = present.find(({ port }) => earlier.some((connection) => connection.port === port));
+      if (lasting !== undefined) await this.#noteNative(lasting);
+      earlier = present;
+    }
+  }
+
+  /** A native driver, such as pg-native, connects past the guard. Only the system knows such connections. */
+  async #listNative(): Promise<NativeConnection[]> {
+    const sockets = await socketsOf([...this.#pids.values()], true);
     const listening = new Set(listEvents(this.#directory, 'listens').map(Number));
     const dialled = listEvents(this.#directory, 'dials').map(Number);
     const known = new Set([...this.#ownPorts, ...listening, ...dialled]);
     const outgoing = sockets.filter(({ port }) => !listening.has(port));
-    for (const [call, serverPid] of this.#serving)
-      for (const { peerPort } of outgoing.filter(({ pid }) => pid === serverPid)) {
-        if (peerPort === undefined || known.has(peerPort)) continue;
-        const variables = await call('findVariables', peerPort).catch(() => []);
-        this.#native ??= { cause: 'native', port: peerPort, variables };
-      }
-    return this.#foreign;
+    return [...this.#pids].flatMap(([from, pid]) =>
+      outgoing
+        .filter((socket) => socket.pid === pid)
+        .flatMap(({ peerPort: port }) => (port === undefined || known.has(port) ? [] : { from, port })),
+    );
+  }
+
+  async #noteNative({ from, port }: NativeConnection): Promise<void> {
+    const variables = await from('findVariables', port).catch(() => []);
+    this.#native ??= { cause: 'native', port, variables };
   }
 
   get #foreign(): Foreign | undefined {
@@ -145,10 +178,11 @@ export class TestCommand {
     const calls: Partial<HarnessCalls> = {
       greet: (secret, pid) => {
         if (secret !== this.#secret) return void socket.destroy();
+        this.#pids.set(from, pid);
         const allowed = createCalls(from);
         Object.assign(calls, allowed);
         calls.request = (...args) => {
-          this.#serving.set(from, pid);
+          this.#serving.add(from);
           return allowed.request(...args);
         };
       },
@@ -158,6 +192,7 @@ export class TestCommand {
     socket.on('close', () => {
       this.#sockets.delete(socket);
       this.#serving.delete(from);
+      this.#pids.delete(from);
     });
   }
 }
