@@ -66,9 +66,9 @@ export const TIERS = {
         'e2e/check/*',
         'e2e/commands/{claims,target-mistakes}',
         'e2e/search/final-reads',
-        'e2e/gate/{false-passes,gate,gate-base,races}',
+        'e2e/gate/{false-passes,gate,races}',
         'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads}}',
-        'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
+        'integration/sim/{application/{devices,verdicts},assertions,claims,deaths,evidence,progress}',
         // Runtimes.
         'e2e/commands/running',
         'integration/docker/pods/{compose,pods}',
