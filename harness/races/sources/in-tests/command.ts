@@ -143,11 +143,13 @@ export class TestCommand {
 
   /** A connection of Node may show a moment before its process has told of it, so only a lasting connection counts. */
   async #watchNative(signal: AbortSignal): Promise<void> {
-    for (let earlier: NativeConnection[] = []; !signal.aborted; await sleep(NATIVE_POLL_MS, signal)) {
+    let earlier: NativeConnection[] = [];
+    while (!signal.aborted) {
       const present = await this.#listNative().catch(() => []);
       const lasting = present.find(({ port }) => earlier.some((connection) => connection.port === port));
       if (lasting !== undefined) await this.#noteNative(lasting);
       earlier = present;
+      await sleep(NATIVE_POLL_MS, signal);
     }
   }
 
