@@ -15,7 +15,7 @@ const HEADINGS = [
   /^⎯+ (?:Failed (?:Tests|Suites)|Startup Error|Unhandled (?:Rejection|Error\b)|Uncaught Exception)/, // Vitest
   /^\d+ failing$/, // Mocha
   /^✖ failing tests:$/, // node:test
-  /^(?<title>not ok \d+ )(?!.*# TODO)/, // TAP
+  /^(?<title>not ok \d+ )(?!.*# TODO)/, // TAP, in which this directive marks an expected failure
   /^(?<title>Uncaught exception in )|^─$/, // AVA
   /^Failures:$/, // Jasmine
 ];
