@@ -83,19 +83,11 @@ export type { DataInvariant } from './external/invariants/invariant.ts';
 export type { Database } from './external/invariants/reads.ts';
 export type { RaceRequest, Requests, RequestsContext } from './external/app/requests.ts';
 export type { Random } from './base/random.ts';
-export type {
-  Background,
-  Claim,
-  Happenings,
-  Invariant,
-  Need,
-  OutsideTarget,
-  DefinedTarget as Target,
-  Variant,
-  Workload,
-  WorkloadOptions,
-} from './run/target.ts';
+export type { Claim, Happenings, Need } from './run/claim.ts';
+export type { OutsideTarget } from './run/define-target.ts';
+export type { Invariant, DefinedTarget as Target, Variant } from './run/target.ts';
+export type { Background, Workload, WorkloadOptions } from './run/workload.ts';
 export type { Shape } from './client/signature.ts';
 export type { Named, Tag } from './history/tag.ts';
 export { type TypedWorkload, defineWorkload, is } from './run/define-workload.ts';
-export { defineTarget } from './run/target.ts';
+export { defineTarget } from './run/define-target.ts';

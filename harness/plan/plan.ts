@@ -24,7 +24,8 @@ import {
 import { canProveProgress } from '../run/phases/progress.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
-import type { Devices, Target, Workload } from '../run/target.ts';
+import type { Target } from '../run/target.ts';
+import type { Devices, Workload } from '../run/workload.ts';
 import { changesFromText } from '../simulator/settings-text.ts';
 import { canSimulate, resolveRuntime } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';

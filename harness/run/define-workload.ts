@@ -8,7 +8,7 @@
 import type { Signatures } from '../client/signature.ts';
 import type { Checker } from '../history/checker.ts';
 import type { Tag, TagsOf } from '../history/tag.ts';
-import type { Workload } from './target.ts';
+import type { Workload } from './workload.ts';
 
 export { type Signatures, is } from '../client/signature.ts';
 

@@ -24,14 +24,9 @@ import type { System } from '../external/system.ts';
 import { SEARCH_NAMES, isSearchName } from '../history/external/run-traits.ts';
 import { optionRangesShape } from './search-options.ts';
 import { checkTargetFields } from './target-fields.ts';
-import {
-  type DefinedTarget,
-  type ProgramTarget,
-  type Target,
-  type Variant,
-  type Workload,
-  completeExternal,
-} from './target.ts';
+import { completeExternal } from './define-target.ts';
+import type { DefinedTarget, ProgramTarget, Target, Variant } from './target.ts';
+import type { Workload } from './workload.ts';
 
 /** Whether a reference to a target or model is the path of a module rather than a registered name. */
 export function isPath(name: string): boolean {

@@ -5,7 +5,9 @@ import type { Signature } from '../client/signature.ts';
 import type { Membership } from '../cluster/membership.ts';
 import type { Checker } from '../history/checker.ts';
 import { getSignatures } from './define-workload.ts';
-import type { Claim, DefinedTarget, Need, Target, Variant, Workload } from './target.ts';
+import type { Claim, Need } from './claim.ts';
+import type { DefinedTarget, Target, Variant } from './target.ts';
+import type { Workload } from './workload.ts';
 
 // prettier-ignore
 const TARGET = listFields<DefinedTarget>()(

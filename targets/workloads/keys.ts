@@ -19,7 +19,7 @@ import {
   untilOk,
 } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
-import type { WorkloadOptions } from '../../harness/run/target.ts';
+import type { WorkloadOptions } from '../../harness/run/workload.ts';
 import { varyByPhase } from './variation.ts';
 
 const OPERATIONS_PER_KEY = 150;

@@ -26,7 +26,7 @@ import {
   sequence,
   stagger,
 } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import type { Workload } from '../../harness/run/workload.ts';
 import { attempts, byContenders, RELEASED_WITHIN_MS, thought, holdLock } from './contention.ts';
 
 /**

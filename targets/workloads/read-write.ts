@@ -8,7 +8,7 @@ import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';
 import { fromFunction, type Generator } from '../../harness/generator/index.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';
-import type { Workload } from '../../harness/run/target.ts';
+import type { Workload } from '../../harness/run/workload.ts';
 import { large } from '../lib/large-values.ts';
 import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';

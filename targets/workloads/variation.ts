@@ -11,7 +11,7 @@ import {
 } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { defineWorkload, getSignatures } from '../../harness/run/define-workload.ts';
-import type { Workload, WorkloadOptions } from '../../harness/run/target.ts';
+import type { Workload, WorkloadOptions } from '../../harness/run/workload.ts';
 import { requireOptions } from './messages/common.ts';
 
 /** How a workload uses its keys. With an external system, a setting that you omit varies within each run. */

@@ -26,7 +26,7 @@ import { findKind } from '../../run/kind.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import { createGenerator } from '../../run/operations.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Workload } from '../../run/target.ts';
+import type { Workload } from '../../run/workload.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { type WrittenRun, writeRun } from '../../run/write-run.ts';
 import { markKnown } from './evaluate.ts';

@@ -1,7 +1,8 @@
 /** The checkers of a run. Results and claims name their checker, so each name occurs once. */
 import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
-import { type Target, type Workload, listNodesWithoutClients } from '../target.ts';
+import { type Target, listNodesWithoutClients } from '../target.ts';
+import type { Workload } from '../workload.ts';
 
 /**
  * A target's checker replaces its workload's checker of the same name. A standard checker neither replaces one nor is

@@ -8,7 +8,9 @@ import { problemKind } from '../../history/problem-kind.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
 import type { CheckResult, ClaimResult, RunResults, TestPlan } from '../../store/results.ts';
-import type { Claim, Happenings, Need, Target, Workload } from '../target.ts';
+import type { Claim, Happenings, Need } from '../claim.ts';
+import type { Target } from '../target.ts';
+import type { Workload } from '../workload.ts';
 
 export const NONE_SUCCEEDED = 'no client operation succeeded';
 

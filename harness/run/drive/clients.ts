@@ -15,7 +15,8 @@ import { getSignatures } from '../define-workload.ts';
 import type { Kind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
-import type { Target, Workload } from '../target.ts';
+import type { Target } from '../target.ts';
+import type { Workload } from '../workload.ts';
 
 export interface Clients {
   readonly workers: readonly ClientWorker[];

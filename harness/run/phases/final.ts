@@ -9,7 +9,7 @@ import type { Operation } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { Kind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
-import type { Workload } from '../target.ts';
+import type { Workload } from '../workload.ts';
 import { ReplicaReads } from './replica-reads.ts';
 
 /** Default time limit for all final operations together. */

@@ -18,7 +18,8 @@ import { createRandom, type Random } from '../../base/random.ts';
 import type { NemesisFamily, PlannedFault } from '../faults/nemesis.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
-import type { Target, Workload } from '../target.ts';
+import type { Target } from '../target.ts';
+import type { Workload } from '../workload.ts';
 import { isClaimed } from '../checks/claims.ts';
 import { createGenerator } from '../operations.ts';
 

@@ -14,7 +14,7 @@ import {
   sleep,
   untilOk,
 } from '../../../harness/generator/index.ts';
-import type { Workload, WorkloadOptions } from '../../../harness/run/target.ts';
+import type { Workload, WorkloadOptions } from '../../../harness/run/workload.ts';
 
 /** The words that an option allows, its range, `ms` for a duration, or `any` if the caller checks it. */
 type Allowed =

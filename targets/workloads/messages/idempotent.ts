@@ -19,7 +19,7 @@ import {
 } from '../../../harness/generator/index.ts';
 import { pairCalls } from '../../../harness/history/operation.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
-import type { Need } from '../../../harness/run/target.ts';
+import type { Need } from '../../../harness/run/claim.ts';
 import { updateAndRead } from '../keys.ts';
 import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 

@@ -1,7 +1,7 @@
 /** Makes the page of workloads: operations from the exported values, and options from the types of their `with`. */
 import { createRequire } from 'node:module';
 import type ts from 'typescript';
-import type { Workload } from '../../../harness/run/target.ts';
+import type { Workload } from '../../../harness/run/workload.ts';
 import { listExports } from './exports.ts';
 import { formatTable, listFields } from './fields.ts';
 import { wrap } from './wrap.ts';
