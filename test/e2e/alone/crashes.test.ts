@@ -1,4 +1,7 @@
-/** The next start cleans up after a harness that was killed under faults. `npm run crashes` tries many more moments. */
+/**
+ * The next start cleans up after a harness that was killed under faults. `npm run tool -- crashes` tries many more
+ * moments.
+ */
 import assert from 'node:assert/strict';
 import { killAfter } from '../../tools/crashes/moment.ts';
 import { requireDocker } from '../../integration/docker/engine.ts';

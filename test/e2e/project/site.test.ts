@@ -1,4 +1,4 @@
-/** `npm run site`, on a copy of the manual with one more page, and the result in a browser. */
+/** `npm run tool -- site`, on a copy of the manual with one more page, and the result in a browser. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { appendFileSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -41,7 +41,7 @@ describe('the site', () => {
     execFileSync('sh', ['-c', copy, scratch.path], options);
     writeFileSync(join(scratch.path, 'docs/quokka.md'), PAGE.join('\n\n'));
     appendFileSync(join(scratch.path, 'docs/README.md'), '\n## Animals\n\n- [One more](quokka.md)\n');
-    const { status, stderr } = spawnSync('npm', ['run', 'site', '--', ...flags], options);
+    const { status, stderr } = spawnSync('npm', ['run', 'tool', '--', 'site', ...flags], options);
     assert.equal(status, 0, stderr);
   });
 

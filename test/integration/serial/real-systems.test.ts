@@ -1,6 +1,6 @@
 /**
- * Real etcd and Redis, in containers and as processes: short versions of the cases of `npm run external`. They run side
- * by side, because most of their time is spent waiting.
+ * Real etcd and Redis, in containers and as processes: short versions of the cases of `npm run tool -- external`. They
+ * run side by side, because most of their time is spent waiting.
  */
 import assert from 'node:assert/strict';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';

@@ -1,5 +1,5 @@
 /**
- * `npm run coverage [-- target…] [--budget 60s | --seeds N] [--jobs N] [--lines] [--out directory]`: searches each
+ * `npm run tool -- coverage [target…] [--budget 60s | --seeds N] [--jobs N] [--lines] [--out directory]`: searches each
  * target with `explore --coverage`, as a user would, and prints the share of its lines that the search has reached.
  * `--lines` also prints the unreached lines. refusals.ts has the rule for the lines that are set aside.
  */

@@ -1,7 +1,7 @@
 /**
  * Kills harnesses at random moments under all kinds of faults, and checks that the next start cleans the machine.
  *
- *   npm run crashes -- [--moments 50] [--runtime process]… [--seed n]
+ *   npm run tool -- crashes [--moments 50] [--runtime process]… [--seed n]
  *
  * Prints a line for each moment. The exit code is 1 if anything was left behind.
  */

@@ -15,7 +15,7 @@ import { type Job, listDifferences, locateTarget } from './transcript.ts';
 const BATCH_MAX = 450;
 const RAFT = 'raft-server';
 
-const command = new Command('npm run determinism --')
+const command = new Command('npm run tool -- determinism')
   .argument('[targets...]', `folders of test/libraries, target files, or ${RAFT}`, [
     'express',
     'fastify',

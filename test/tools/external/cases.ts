@@ -1,6 +1,6 @@
 /**
- * The cases of `npm run external`, and how one is run and judged. A case without a finding must keep its promises under
- * partitions, kills and pauses. A finding must be found, and for its known reason.
+ * The cases of `npm run tool -- external`, and how one is run and judged. A case without a finding must keep its
+ * promises under partitions, kills and pauses. A finding must be found, and for its known reason.
  */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -1,6 +1,6 @@
 /**
- * `npm run external`: runs real systems through the cases of cases.ts, and fails on any surprise. The mocha files in
- * this folder follow, which are too long for CI. `--help` describes it.
+ * `npm run tool -- external`: runs real systems through the cases of cases.ts, and fails on any surprise. The mocha
+ * files in this folder follow, which are too long for CI. `--help` describes it.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
@@ -111,7 +111,7 @@ function canRun(name: string): boolean {
 const isFile = (name: string): boolean => name.endsWith('.test.ts');
 const known = [...Object.keys(CASES), ...readdirSync(import.meta.dirname).filter(isFile)];
 const listing = `\nCases:\n  ${known.join('\n  ')}`;
-const command = new Command('npm run external --')
+const command = new Command('npm run tool -- external')
   .description('tests real systems: promises must hold, and known findings must be found')
   .argument('[words...]', 'only the cases with one of these words in their name: etcd, process, finding')
   .option('--runs <number>', 'runs of each case', count, 1)

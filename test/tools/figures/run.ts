@@ -1,4 +1,4 @@
-/** `npm run figures`: writes the manual's tables from the result files. */
+/** `npm run tool -- figures`: writes the manual's tables from the result files. */
 import { writeFileSync } from 'node:fs';
 import { PAGES, renderPage } from './pages.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Compares every algorithm with the oracle on a million random histories of all models. Uses all cores.
  *
- *   npm run fuzz -- [--histories 1000000] [--algorithm frontier]… [--subject register]… [--seed n] [--first 0]
+ *   npm run tool -- fuzz [--histories 1000000] [--algorithm frontier]… [--subject register]… [--seed n] [--first 0]
  *
  * Prints a table. For each disagreement, it also prints the smallest history that shows it and the command that repeats
  * it; the exit code is then 1.

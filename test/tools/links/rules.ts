@@ -1,5 +1,6 @@
 /** What must be true of the project's Markdown pages. Each rule returns its complaints, each with page and line. */
 import { posix } from 'node:path';
+import { TOOLS } from '../tools.ts';
 import { isForUsers, namedPaths } from './named-paths.ts';
 import type { Project } from './project.ts';
 
@@ -62,6 +63,16 @@ export function deadScripts(project: Project): string[] {
       [...text.matchAll(/(?<!: '.*)\bnpm\s+run\s+(?:-\S+\s+)*(\w[\w:-]*)/g)]
         .filter(([, script]) => !project.scripts.includes(script))
         .map(([, script]) => `${page}:${line}: package.json has no script ${script}`),
+    ),
+  );
+}
+
+export function deadTools(project: Project): string[] {
+  return [...project.pages].flatMap(([page, { code }]) =>
+    code.flatMap(({ text, line }) =>
+      [...text.matchAll(/\bnpm\s+run\s+tool\s+--\s+(\w[\w-]*)/g)]
+        .filter(([, tool]) => !TOOLS.has(tool))
+        .map(([, tool]) => `${page}:${line}: there is no tool ${tool}`),
     ),
   );
 }

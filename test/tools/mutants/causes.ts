@@ -1,4 +1,4 @@
-/** `npm run mutants -- --causes`: finds each variant as a user would, and tests the causes in its report. */
+/** `npm run tool -- mutants --causes`: finds each variant as a user would, and tests the causes in its report. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

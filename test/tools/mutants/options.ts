@@ -1,5 +1,5 @@
 /**
- * The command line of `npm run mutants`.
+ * The command line of `npm run tool -- mutants`.
  */
 import { Command, Option } from 'commander';
 import { FULL } from './effort.ts';
@@ -31,15 +31,15 @@ With --catalogue --causes, it counts how often that event runs a statement of th
 folder "mutants" of --out, and the next measurement starts from them. Delete that folder after a target has changed.
 
 Examples:
-  npm run mutants                                              everything: takes hours
-  npm run mutants -- --runtime sim                             only the simulator: some minutes for each target
-  npm run mutants -- --target raft --only stale-vote,correct   these rows, on both runtimes
-  npm run mutants -- --missing                                 only variants without a row
-  npm run mutants -- --runtime sim --quick                     a quick look: one search for each variant, writes nothing
-  npm run mutants -- --catalogue --set second                  the mutants that the search has not seen
-  npm run mutants -- --catalogue raft --prove                  those in raft, with a longer search for each miss
-  npm run mutants -- --yardstick --checkout ../old             the baseline: the search of another checkout
-  npm run mutants -- --yardstick quorum --correct 40 --quick   40 runs of one correct server
+  npm run tool -- mutants                                           everything: takes hours
+  npm run tool -- mutants --runtime sim                             only the simulator: some minutes for each target
+  npm run tool -- mutants --target raft --only stale-vote,correct   these rows, on both runtimes
+  npm run tool -- mutants --missing                                 only variants without a row
+  npm run tool -- mutants --runtime sim --quick                     one search for each variant; writes nothing
+  npm run tool -- mutants --catalogue --set second                  the mutants that the search has not seen
+  npm run tool -- mutants --catalogue raft --prove                  those in raft, with a longer search for each miss
+  npm run tool -- mutants --yardstick --checkout ../old             the baseline: the search of another checkout
+  npm run tool -- mutants --yardstick quorum --correct 40 --quick   40 runs of one correct server
 
 Exit codes:
   0    everything is as it should be
@@ -82,7 +82,7 @@ function yardstickMode(flags: string, description: string): Option {
 
 /** `argv` has no program name. Throws CommanderError for unknown arguments, and for `--help`; or UsageError. */
 export function parseOptions(argv: readonly string[]): MutantsOptions {
-  const command = new Command('npm run mutants --')
+  const command = new Command('npm run tool -- mutants')
     .description('measure how often each broken variant of the targets is found')
     .option('--target <names>', 'registered targets (default: all)', names)
     .option('--only <names>', 'variants, or "correct" for the target itself (default: all)', names)

@@ -1,7 +1,7 @@
 /**
- * `npm run mutants`: measures how often each broken variant of each target is found, and whether the correct targets
- * pass. `--help` describes it, and results.json has the results. With `--catalogue`, it measures mutants instead,
- * and with `--yardstick` the bugs of ordinary servers.
+ * `npm run tool -- mutants`: measures how often each broken variant of each target is found, and whether the correct
+ * targets pass. `--help` describes it, and results.json has the results. With `--catalogue`, it measures mutants
+ * instead, and with `--yardstick` the bugs of ordinary servers.
  */
 import { CommanderError } from 'commander';
 import { findRuntime, faults, targets as registry } from '../../../harness/stock/registry.ts';

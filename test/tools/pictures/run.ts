@@ -1,5 +1,5 @@
 /**
- * `npm run pictures [-- page…]`: makes the pictures in docs/pictures again. Each is a part of the report of a
+ * `npm run tool -- pictures [page…]`: makes the pictures in docs/pictures again. Each is a part of the report of a
  * run. The command of that run comes from the page that explains the picture, so a reader who types it gets the same
  * report. The README's run has the options of `npm start`, so it shows the same bug. `races` stands for its picture of
  * a race, which needs PostgreSQL and Redis; the other runs are simulated.

@@ -1,7 +1,7 @@
 /**
- * Shows whether the tiers of CI still catch what all tests catch: `npm run planted-bugs -- [name…]`. It plants each bug
- * in a clone of HEAD, and runs tier after tier until a test fails. That file must then pass without the bug, because a
- * test that fails anyway would seem to catch every bug.
+ * Shows whether the tiers of CI still catch what all tests catch: `npm run tool -- planted-bugs [name…]`. It plants
+ * each bug in a clone of HEAD, and runs tier after tier until a test fails. That file must then pass without the bug,
+ * because a test that fails anyway would seem to catch every bug.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -100,7 +100,7 @@ const CONTENTS = new Map([
 
 const HEAD = `# API
 
-<!-- Written by "npm run reference" from test/tools/reference/api-overview.ts. Do not edit. -->
+<!-- Written by "npm run tool -- reference" from test/tools/reference/api-overview.ts. Do not edit. -->
 
 Most projects need only these 30 names. The pages of the [entry points](#entry-points) list every export.`;
 

@@ -5,7 +5,7 @@ import { formatTable, listFields } from './fields.ts';
 import { listNamedTypes } from './named-types.ts';
 import { wrap } from './wrap.ts';
 
-const GENERATED = '<!-- Written by "npm run reference" from the types. Do not edit. -->';
+const GENERATED = '<!-- Written by "npm run tool -- reference" from the types. Do not edit. -->';
 
 const OTHERS = `The [API](../api.md) uses these types, which cannot be imported by name. To refer to one, index the type
 that uses it: \`NodeContext['disk']\`.`;

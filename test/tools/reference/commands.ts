@@ -7,7 +7,7 @@ import { COLUMNS, wrap } from './wrap.ts';
 
 const HEAD = `# Commands
 
-<!-- Written by "npm run reference" from the help of each command. Do not edit. -->
+<!-- Written by "npm run tool -- reference" from the help of each command. Do not edit. -->
 
 \`splitbrain <command> --help\` prints the same text with examples. An option that several commands share is described
 at the first of them. A command that names no exit codes of its own follows the

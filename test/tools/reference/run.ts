@@ -1,4 +1,6 @@
-/** `npm run reference`: writes the pages in docs/reference/ again, after a change to a help text or an export. */
+/**
+ * `npm run tool -- reference`: writes the pages in docs/reference/ again, after a change to a help text or an export.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PAGES, ROOT } from './pages.ts';

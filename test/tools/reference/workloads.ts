@@ -8,7 +8,7 @@ import { wrap } from './wrap.ts';
 
 const HEAD = `# Workloads
 
-<!-- Written by "npm run reference" from the workloads. Do not edit. -->
+<!-- Written by "npm run tool -- reference" from the workloads. Do not edit. -->
 
 A workload defines the operations that clients send, and the checkers for their history. Your target's client must
 implement each operation. Set options with \`with\`, as in \`listAppend.with({ consistency: 'serializable' })\`.`;

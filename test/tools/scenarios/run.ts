@@ -1,7 +1,7 @@
 /**
- * `npm run scenarios`: prints a digest of what 200 seeds give, for each kind of system, runtime and command, and then
- * the simulator's checksums. A change that must keep all seeds prints the same lines as its base. The lines depend on
- * the machine's programs and rights, so compare two checkouts on one machine.
+ * `npm run tool -- scenarios`: prints a digest of what 200 seeds give, for each kind of system, runtime and command,
+ * and then the simulator's checksums. A change that must keep all seeds prints the same lines as its base. The lines
+ * depend on the machine's programs and rights, so compare two checkouts on one machine.
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
 
-const command = new Command('npm run scenarios --')
+const command = new Command('npm run tool -- scenarios')
   .argument('[checkout]', 'the root of the checkout to record', '.')
   .option('--no-checksums', 'only plan the runs, which takes seconds and not minutes')
   .parse();

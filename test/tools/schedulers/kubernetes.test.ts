@@ -2,7 +2,8 @@
  * `suite --kubernetes` on a real cluster, from a project that has installed the packed splitbrain. The tests use only
  * the cluster that is named for them:
  *
- *     SPLITBRAIN_KUBERNETES=kind-kind/default SPLITBRAIN_KUBERNETES_LOAD='kind load image-archive' npm run schedulers
+ *     SPLITBRAIN_KUBERNETES=kind-kind/default SPLITBRAIN_KUBERNETES_LOAD='kind load image-archive' \
+ *       npm run tool -- schedulers
  *
  * The second variable is a command that gets the path of an image archive, and puts the image on the cluster's nodes.
  */

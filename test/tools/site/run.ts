@@ -1,4 +1,4 @@
-/** `npm run site` builds the manual as a static site with a search. */
+/** `npm run tool -- site` builds the manual as a static site with a search. */
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
@@ -13,7 +13,6 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { build } from 'vitepress';
 import { Project } from '../links/project.ts';
 import { deadAnchors, deadLinks } from '../links/rules.ts';
 import { collectFiles, readSidebar } from './pages.ts';
@@ -41,6 +40,10 @@ if (dead.length > 0) {
   process.stderr.write(`${dead.join('\n')}\nFix these links, and build the site again.\n`);
   process.exit(1);
 }
+
+// Only the site needs VitePress, so it is not among the project's packages.
+execFileSync('npm', ['ci', '--prefer-offline', '--prefix', import.meta.dirname], { stdio: 'inherit' });
+const { build } = await import('vitepress');
 
 const locate = (name: string): string => JSON.stringify(join(import.meta.dirname, name));
 const files = collectFiles(project)

@@ -1,6 +1,6 @@
 /**
- * `npm run track-record`: runs `splitbrain explore --keep-going` on libraries and servers with published bugs, and on
- * their good versions. docs/track-record.md has the results.
+ * `npm run tool -- track-record`: runs `splitbrain explore --keep-going` on libraries and servers with published bugs,
+ * and on their good versions. docs/track-record.md has the results.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT, UsageError } from '../../../harness/base/errors.ts';
@@ -69,7 +69,7 @@ function parseCount(text: string): number {
   return Number(text);
 }
 
-const command = new Command('npm run track-record --')
+const command = new Command('npm run tool -- track-record')
   .description(
     'search libraries and servers for published bugs; exits with 1 if a good version does not pass',
   )

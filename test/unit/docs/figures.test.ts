@@ -11,7 +11,7 @@ describe('the figures of the manual', () => {
     it(`should be those of the result files in ${basename(page.pathname)}`, async () => {
       const text = readFileSync(page, 'utf8');
       assert.match(text, /<!-- figures: /);
-      assert.equal(text, await renderPage(page), 'run "npm run figures"');
+      assert.equal(text, await renderPage(page), 'run "npm run tool -- figures"');
     });
 
   it('should replace a stale table, and refuse an unknown one', async () => {

@@ -21,6 +21,7 @@ const RULES = {
   'link only to headings that exist': rules.deadAnchors,
   'name only paths that exist': rules.deadPaths,
   'name only scripts that exist': rules.deadScripts,
+  'name only tools that exist': rules.deadTools,
   'be reachable from the README': rules.unreachablePages,
   'have no picture that is unused or large': rules.wastefulPictures,
   'refer users only to files of the package': rules.unpackedFiles,

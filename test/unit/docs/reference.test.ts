@@ -28,7 +28,7 @@ function listDeclaredTypes(): Set<string> {
 describe('the reference', () => {
   for (const [path, make] of Object.entries(PAGES)) {
     it(`should have ${path} up to date`, () => {
-      assert.equal(read(path), make(), `${path} is out of date: run "npm run reference"`);
+      assert.equal(read(path), make(), `${path} is out of date: run "npm run tool -- reference"`);
     });
   }
 
@@ -85,7 +85,7 @@ describe('the reference', () => {
       const page = readEntry(entry);
       const names = Object.keys(await import(source));
       const missing = names.filter((name) => !new RegExp(`\`${name}[\`(]`).test(page));
-      assert.deepEqual(missing, [], `${entry}: run "npm run reference"`);
+      assert.deepEqual(missing, [], `${entry}: run "npm run tool -- reference"`);
     }
   });
 });

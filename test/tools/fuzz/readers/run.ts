@@ -1,7 +1,7 @@
 /**
  * The long fuzz test of readers. The trials run in a thread, so that this one notices if they hang.
  *
- *   npm run fuzz -- readers [--files 200000] [--seed n] [--first 0]
+ *   npm run tool -- fuzz readers [--files 200000] [--seed n] [--first 0]
  *
  * Prints how the trials ended. For each kind of fault, it keeps one input and prints the command that repeats it; the
  * exit code is then 1.
@@ -31,7 +31,8 @@ interface Ending {
 
 function faultReport({ seed, path }: Plan, number: number, what: string): string {
   copyFileSync(path, `${path}-${number}`);
-  return `${what}\ninput: ${path}-${number}\nnpm run fuzz -- readers --seed ${seed} --first ${number} --files 1\n\n`;
+  const command = `npm run tool -- fuzz readers --seed ${seed} --first ${number} --files 1`;
+  return `${what}\ninput: ${path}-${number}\n${command}\n\n`;
 }
 
 async function work(plan: Plan, port: MessagePort): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * `npm run mutants -- --catalogue --causes`: counts how often the event that a diagnosis names runs the patched code.
- * Searching and shrinking are bounded by runs, so the counts do not depend on the speed of the machine.
+ * `npm run tool -- mutants --catalogue --causes`: counts how often the event that a diagnosis names runs the patched
+ * code. Searching and shrinking are bounded by runs, so the counts do not depend on the speed of the machine.
  */
 import { execFile } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * `npm run mutants -- --catalogue`: searches for each chosen mistake once, as a user would. A miss is followed by
+ * `npm run tool -- mutants --catalogue`: searches for each chosen mistake once, as a user would. A miss is followed by
  * searches that try to show that the mistake is a real bug.
  */
 import { availableParallelism } from 'node:os';

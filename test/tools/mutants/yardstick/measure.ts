@@ -1,4 +1,4 @@
-/** `npm run mutants -- --yardstick`: searches for the bugs, runs their witnesses, or tests the correct servers. */
+/** `npm run tool -- mutants --yardstick`: searches for the bugs, runs their witnesses, or tests the correct servers. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { EXIT, UsageError } from '../../../../harness/base/errors.ts';

@@ -1,7 +1,7 @@
 /**
  * Compares every algorithm with the oracle, with reductions and without, on small concurrent histories of every
  * model, with crashes, failures, duplicate values and wrong answers. They must agree, and both verdicts must occur
- * often. `npm run fuzz` does the same a million times for each algorithm.
+ * often. `npm run tool -- fuzz` does the same a million times for each algorithm.
  */
 import assert from 'node:assert/strict';
 import { algorithms } from '../../../../checkers/linearizable/search.ts';

@@ -69,7 +69,7 @@ describe('the target of an external system', () => {
   });
 });
 
-/** Users keep seeds in commands and suites. `npm run scenarios` compares many more, with another checkout. */
+/** Users keep seeds in commands and suites. `npm run tool -- scenarios` compares many more, with another checkout. */
 describe('the scenarios of 200 seeds', () => {
   const RECORDED = [
     ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', '9ddf7ad60812']],

@@ -1,4 +1,4 @@
-/** The rule by which `npm run coverage` sets lines aside. */
+/** The rule by which `npm run tool -- coverage` sets lines aside. */
 import assert from 'node:assert/strict';
 import { refusalLines } from '../../../tools/coverage/refusals.ts';
 

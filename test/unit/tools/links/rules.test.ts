@@ -118,6 +118,18 @@ describe('the rule for scripts', () => {
   });
 });
 
+describe('the rule for tools', () => {
+  it('should refuse a tool that does not exist', () => {
+    assert.deepEqual(check(rules.deadTools, { 'a.md': '    npm run tool -- gone x' }), [
+      'a.md:1: there is no tool gone',
+    ]);
+  });
+
+  it('should accept a tool that exists', () => {
+    assert.deepEqual(check(rules.deadTools, { 'a.md': '`npm run tool -- fuzz readers`' }), []);
+  });
+});
+
 describe('the rule for reaching pages', () => {
   const pages = { 'docs/README.md': '[a](a.md#b)', 'docs/a.md': '[back](README.md)' };
 

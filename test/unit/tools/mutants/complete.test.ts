@@ -20,7 +20,7 @@ describe('test/tools/mutants/results.json', () => {
 
   it('should have a row for every variant of every target, measured in the simulator', () => {
     const missing = missingRows(readResults(), chooseRows(targets, { runtimes: ['sim'] })).map(nameOf);
-    assert.equal(namesOf(missing), '', 'run "npm run mutants -- --runtime sim --missing"');
+    assert.equal(namesOf(missing), '', 'run "npm run tool -- mutants --runtime sim --missing"');
   });
 
   it('should have no row of a variant that no longer exists', () => {
@@ -46,11 +46,11 @@ describe('test/tools/mutants/yardstick/results.json', () => {
 
   it('should have a search and a baseline for each bug', async () => {
     const bugs = (await readBugs()).map(({ name }) => name).toSorted();
-    assert.deepEqual(listMeasured('search'), bugs, 'run "npm run mutants -- --yardstick --missing"');
+    assert.deepEqual(listMeasured('search'), bugs, 'run "npm run tool -- mutants --yardstick --missing"');
     assert.deepEqual(listMeasured('baseline'), bugs, 'run that command with --checkout');
   });
 
   it('should have the runs of each correct server', () => {
-    assert.deepEqual(listMeasured('correct'), SERVERS, 'run "npm run mutants -- --yardstick --correct"');
+    assert.deepEqual(listMeasured('correct'), SERVERS, 'run "npm run tool -- mutants --yardstick --correct"');
   });
 });

@@ -1,4 +1,4 @@
-/** A short run of `npm run fuzz -- readers`, and proof that its trials find faults. */
+/** A short run of `npm run tool -- fuzz readers`, and proof that its trials find faults. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
