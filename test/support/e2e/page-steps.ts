@@ -2,14 +2,14 @@
  * Reads the steps that a page of the manual tells its reader to take, and takes them. Tests and pictures follow the
  * page itself, so the page cannot drift from the product. The language of a fenced block says what it is:
  *
- * - `ts`: a file to save. Its first line is a comment that begins with the file's name.
+ * - `ts`, `python`, `yaml` and other languages: a file to save. Its first line is a comment like `// shop.ts: …`.
  * - `diff`: an edit. Its first line is `--- <file>`.
  * - `sh`: commands. Each must exit with 0, unless it ends in `# exits with <code>`.
- * - `text`: consecutive lines that the command before it prints.
+ * - `text`: consecutive lines that the command before it prints. `…` stands for a part of a line that varies.
  */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { type CliResult, ROOT } from './cli.ts';
 
 export type Step =
@@ -35,8 +35,6 @@ export function sectionsOf(page: string): Step[][] {
 
 function stepsIn(language: string, text: string): Step[] {
   switch (language) {
-    case 'ts':
-      return [{ kind: 'file', name: nameIn(text, /^\/\/ (\S+):/), text }];
     case 'diff': {
       const lines = text.split(/(?<=\n)/).slice(1);
       const without = (sign: string): string =>
@@ -55,7 +53,7 @@ function stepsIn(language: string, text: string): Step[] {
     case 'text':
       return [{ kind: 'output', text }];
     default:
-      assert.fail(`a block in "${language}" is no step:\n${text}`);
+      return [{ kind: 'file', name: nameIn(text, /^(?:\/\/|#|--) (\S+):/), text }];
   }
 }
 
@@ -71,6 +69,7 @@ export async function follow(steps: readonly Step[], folder: string, shell: Shel
   let printed = '';
   for (const step of steps) {
     if (step.kind === 'file') {
+      mkdirSync(dirname(join(folder, step.name)), { recursive: true });
       writeFileSync(join(folder, step.name), step.text);
     } else if (step.kind === 'edit') {
       const parts = readFileSync(join(folder, step.name), 'utf8').split(step.before);
@@ -82,11 +81,15 @@ export async function follow(steps: readonly Step[], folder: string, shell: Shel
       printed = stdout;
     } else {
       assert.ok(
-        printed.includes(step.text),
+        toPattern(step.text).test(printed),
         `the page shows\n${step.text}but the command printed\n${printed}`,
       );
     }
   }
+}
+
+function toPattern(output: string): RegExp {
+  return new RegExp(output.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll('…', '.*'));
 }
 
 /** Pages show what a reader sees, and hooks.ts turns on the verbose output. */

@@ -13,6 +13,10 @@ const REPLACED = {
   unknown: 'undecided|not judged|no verdict',
   'CPU time': 'processor time',
   Docker: '(?:the|an|Docker) engine',
+  // The glossary gives "turn" and "lead" one meaning each.
+  'enable, disable or convert':
+    'turn(?:s|ed|ing)? (?:\\S+ ){0,3}?(?:on|off|into)(?<!(?:in|take|takes) turns? .*)',
+  'redirect, point to or cause': '(?:leads?|led) (?:\\S+ ){0,2}?(?:to|there)',
 };
 
 /** Code is exempt, because identifiers keep their spelling. Write JavaScript's `Promise` as code, too. */

@@ -1,0 +1,89 @@
+/**
+ * Follows each page of docs/tasks in a real shell, in a new project that has installed the packed archive. A page
+ * therefore cannot rely on anything that only a checkout has. Set SPLITBRAIN_ARCHIVE to skip the packing.
+ */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { cpSync, mkdirSync, readdirSync } from 'node:fs';
+import { basename, delimiter, dirname, join } from 'node:path';
+import { requireDocker } from '../../../integration/docker/engine.ts';
+import { ROOT, colourless, temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { follow, sectionsOf } from '../../../support/e2e/page-steps.ts';
+import { requirePrograms } from '../../../support/programs.ts';
+
+/** The programs that each page needs besides Node.js. */
+const NEEDS = {
+  'typescript-server': ['docker'],
+
+  'python-races': [],
+
+  'go-server': [],
+
+  'compose-on-github-actions': ['docker'],
+
+  testcontainers: ['docker'],
+
+  'own-checker': [],
+
+  'fast-check': [],
+
+  mocha: [],
+
+  'read-a-cycle': [],
+
+  'read-a-shrunk-failure': [],
+};
+
+/** npm adds the folders of this checkout's packages to PATH, and a user's shell has none of them. */
+const PATH = process.env.PATH.split(delimiter).filter((path) => !path.includes('node_modules'));
+
+function runInShell(cwd, line) {
+  // Other tests run with variables that a reader does not have, such as SPLITBRAIN_NO_SHRINK.
+  const inherited = Object.entries(colourless()).filter(([name]) => !name.startsWith('SPLITBRAIN_'));
+  const env = {
+    ...Object.fromEntries(inherited),
+    PATH: [dirname(process.execPath), ...PATH].join(delimiter),
+    npm_config_prefer_offline: 'true',
+  };
+  return new Promise((resolve) => {
+    execFile('bash', ['-c', line], { cwd, env }, (error, stdout, stderr) => {
+      resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr });
+    });
+  });
+}
+
+async function succeed(cwd, line) {
+  const { code, stdout, stderr } = await runInShell(cwd, line);
+  assert.equal(code, 0, `${line}\n${stdout}${stderr}`);
+  return stdout;
+}
+
+describe('the task pages', () => {
+  const scratch = temporaryDirectory();
+  const installed = join(scratch.path, 'installed');
+  after(scratch.remove);
+
+  before(async () => {
+    mkdirSync(installed);
+    if (process.env.SPLITBRAIN_ARCHIVE === undefined)
+      await succeed(ROOT, `npm pack --pack-destination '${scratch.path}'`);
+    const archive = process.env.SPLITBRAIN_ARCHIVE ?? `'${scratch.path}'/*.tgz`;
+    // Without a compiler, npm leaves out the optional add-ons of ssh2, which take most of the installation's time.
+    await succeed(installed, `npm init --yes && CC=false CXX=false npm install --save-dev ${archive}`);
+  });
+
+  it('should all be followed here', () => {
+    const pages = readdirSync(join(ROOT, 'docs/tasks')).map((file) => basename(file, '.md'));
+    assert.deepEqual(pages.toSorted(), Object.keys(NEEDS).toSorted());
+  });
+
+  for (const [page, programs] of Object.entries(NEEDS)) {
+    it(`should work as written: ${page}`, async function () {
+      if (programs.includes('docker')) await requireDocker.call(this);
+      requirePrograms(this, ...programs.filter((program) => program !== 'docker'));
+      const project = join(scratch.path, page);
+      cpSync(installed, project, { recursive: true, verbatimSymlinks: true });
+      await follow(sectionsOf(`docs/tasks/${page}.md`).flat(), project, (line) => runInShell(project, line));
+    });
+  }
+});
