@@ -1,7 +1,8 @@
 /** `splitbrain faults`: shows which runtime can do which fault, and whether the fault is native or emulated. */
 import { Command } from 'commander';
 import { RUN_OPTIONS } from '../plan/options.ts';
-import { faultRows, formatFaultsMarkdown, formatFaultsText, writeSection } from '../tasks/faults/table.ts';
+import { formatAllSystemsMarkdown, formatFaultsMarkdown, writeSection } from '../tasks/faults/markdown.ts';
+import { faultRows, formatFaultsText } from '../tasks/faults/table.ts';
 import { findChoices } from '../tasks/faults/choices.ts';
 import { print, printNote } from './common/print.ts';
 
@@ -17,7 +18,7 @@ Examples:
   emulated    splitbrain imitates the fault
   impossible  a test with this fault is rejected before anything starts
 
-Without a target, the table is that of node programs. External systems and applications have further faults.`;
+Without a target, the table shows node programs, and --markdown adds tables for servers and applications.`;
 
 interface FaultsOptions {
   readonly param?: string;
@@ -29,8 +30,10 @@ interface FaultsOptions {
 async function show(target: string | undefined, { param, json, markdown }: FaultsOptions): Promise<void> {
   const { faults, runtimes, obstacles = [] } = await findChoices(target, param);
   const rows = faultRows(faults, runtimes);
-  if (typeof markdown === 'string') writeSection(markdown, formatFaultsMarkdown(rows, runtimes));
-  else if (markdown === true) print(formatFaultsMarkdown(rows, runtimes));
+  const formatMarkdown = (): string =>
+    target === undefined ? formatAllSystemsMarkdown(faults) : formatFaultsMarkdown(rows, runtimes);
+  if (typeof markdown === 'string') writeSection(markdown, formatMarkdown());
+  else if (markdown === true) print(formatMarkdown());
   else if (json === true) print(JSON.stringify(rows, null, 2));
   else print([formatFaultsText(rows, runtimes), ...obstacles].join('\n\n'));
   if (markdown !== undefined || json === true) for (const line of obstacles) printNote(line);

@@ -7,102 +7,21 @@
  * know nothing of splitbrain can start with the core alone. `withEveryPart` (full-cluster.ts) refuses calls to what is
  * missing.
  *
- * Each runtime also declares its abilities, so that a test that needs a missing one is refused before anything starts.
- * A method resolves when its action is complete. Probes (probe.ts) tell whether the action had its effect.
+ * Each runtime also has abilities (abilities.ts), so that a test that needs a missing ability is refused before
+ * anything starts. A method resolves when its action is complete. Probes (probe.ts) tell whether the action had its
+ * effect.
  */
 import assert from 'node:assert';
 import type { Json, JsonObject } from '../base/json.ts';
 import type { StartTrouble } from '../history/external/startup.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 import type { Ambush, ClockSkew, CrashPoint, DiskTrouble } from '../node/fault-state.ts';
+import type { Abilities, Ability, Lacks } from './abilities.ts';
 import type { SystemAccess } from './access.ts';
 import type { CallRule, Interception } from './file-calls.ts';
 import type { ClusterTime } from '../base/time.ts';
 
 export type { ClockSkew, CrashPoint, DiskTrouble };
-
-/** Faults that a runtime may support. */
-export type Ability =
-  | 'kill'
-  /** Crashes that leave torn writes on the disk. */
-  | 'power'
-  /** Crashes at a named point in the program, or at a moment such as just after a response. */
-  | 'crash-point'
-  /** Crashes from running out of memory. */
-  | 'memory'
-  /** A request to shut down, as in a deployment. */
-  | 'terminate'
-  | 'pause'
-  | 'cut'
-  | 'reset'
-  /** Connections that one end forgets and the other keeps. */
-  | 'half-open'
-  /** Fields of `LinkShape`. */
-  | 'delay'
-  | 'rate'
-  | 'loss'
-  | 'duplicate'
-  | 'reorder'
-  | 'corrupt'
-  | 'slow-close'
-  | 'names'
-  /** Proxies between the clients of an external system and its nodes. */
-  | 'client-proxy'
-  /** Proxies between the instances of an application and its databases. */
-  | 'statements'
-  /** Instances whose code can be held at `step()`. */
-  | 'steps'
-  /** Wrong wall clocks. Monotonic clocks stay correct. */
-  | 'clock'
-  /** Fields of `DiskTrouble`. */
-  | 'disk-full'
-  | 'disk-failing'
-  | 'disk-slow'
-  /** Rules for the system calls of an unmodified program (file-calls.ts). */
-  | 'sync-delay'
-  | 'sync-error'
-  | 'call-trap'
-  /** Damage to files. */
-  | 'bit-flip'
-  | 'truncate'
-  | 'swap'
-  /** Disks restored from an earlier copy. */
-  | 'rollback'
-  | 'slow-node'
-  /** Less CPU time than a node needs. */
-  | 'cpu'
-  /** No new files or connections. */
-  | 'descriptors'
-  /** A restart with another version of the program. */
-  | 'upgrade'
-  /** Actions that the target of an external system defines. */
-  | 'maintenance'
-  /** Nodes that start later, and disks that can be wiped. */
-  | 'spares';
-
-/** The faults of the links between nodes. */
-// prettier-ignore
-export const LINK_ABILITIES: readonly Ability[] = [
-  'cut', 'reset', 'half-open', 'delay', 'rate', 'loss', 'duplicate', 'reorder', 'corrupt', 'slow-close', 'names',
-];
-
-/** How a runtime provides an ability. */
-export interface Way {
-  /** `native`: by the same mechanism as in production, or by the simulator. `emulated`: by splitbrain's code. */
-  readonly means: 'native' | 'emulated';
-  /** In a few words: "SIGSTOP and SIGCONT". */
-  readonly how: string;
-}
-
-export function native(how: string): Way {
-  return { means: 'native', how };
-}
-
-export function emulated(how: string): Way {
-  return { means: 'emulated', how };
-}
-
-export type Abilities = ReadonlyMap<Ability, Way>;
 
 /** A directed link: messages that `from` sends to `to`. */
 export interface Link {
@@ -268,7 +187,7 @@ export interface Cluster extends Partial<Parts> {
   /** Notes for the run's reports, one sentence each. */
   readonly notes?: readonly string[];
   /** The runtime's abilities that have turned out not to reach this system, each with the reason and the remedy. */
-  readonly lacks?: Readonly<Partial<Record<Ability, string>>> | undefined;
+  readonly lacks?: Lacks | undefined;
   /** Present if sockets and timers are simulated only for work that is passed to this function. */
   readonly enter?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
   /** Present if `start` has loaded a copy of the target, which this run must use. */
@@ -429,7 +348,7 @@ export interface Runtime {
   /** What clusters of this runtime can do on this machine. */
   readonly abilities: Abilities;
   /** For some abilities that are missing: how to get them, or why that is impossible. */
-  readonly lacks?: Readonly<Partial<Record<Ability, string>>>;
+  readonly lacks?: Lacks;
   /** The nodes, if the system itself fixes their names. */
   readonly nodes?: readonly NodeId[];
   /** For an application: the roles whose protocol the proxies know. Its instances must use each. */

@@ -6,7 +6,8 @@
 import { type Json, isJsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
-import { LINK_ABILITIES, type Abilities, type Ability, type Cluster, type Way } from './cluster.ts';
+import { type Abilities, type Ability, type Way, listAbilities } from './abilities.ts';
+import type { Cluster } from './cluster.ts';
 import type { FaultLedger } from './ledger.ts';
 
 export type { FaultLedger };
@@ -142,13 +143,15 @@ export function supportedKinds(family: FaultFamily, abilities: Abilities): strin
     .filter((kind) => requiredAbilities(family, kind).every((ability) => abilities.has(ability)));
 }
 
+const OF_LINKS = listAbilities('link');
+
 /** Whether this kind makes no sense for a lone node. */
 export function needsPeers(
   family: Pick<FaultFamily, 'needs' | 'explicit' | 'withPeers'>,
   kind: string,
 ): boolean {
   if (family.withPeers?.includes(splitKind(kind).kind) === true) return true;
-  return requiredAbilities(family, kind).some((ability) => LINK_ABILITIES.includes(ability));
+  return requiredAbilities(family, kind).some((ability) => OF_LINKS.includes(ability));
 }
 
 function isList(needs: FaultFamily['needs']): needs is readonly Ability[] {

@@ -1,6 +1,6 @@
 /**
  * Injects the faults that a real node causes in itself (harness/node/faults.ts), for all runtimes of real nodes.
- * `NODE_ABILITIES` declares them once, and `NodeFaultInjector` has a method for each, grouped like the cluster's parts.
+ * `NodeFaultInjector` has a method for each fault, grouped like the cluster's parts.
  *
  * A running node gets its fault state by a request. A node that is down reads it from a file when it starts. A paused
  * node gets it when its runtime resumes it and calls `tell`.
@@ -12,15 +12,7 @@ import type { JsonObject } from '../base/json.ts';
 import { sleep } from '../base/time.ts';
 import { DIED_AT_MOMENT, type Ambush, type FaultState } from '../node/fault-state.ts';
 import type { NodeId } from '../node/program.ts';
-import {
-  emulated,
-  native,
-  type Abilities,
-  type ClockSkew,
-  type Cluster,
-  type CrashPoint,
-  type DiskTrouble,
-} from './cluster.ts';
+import type { ClockSkew, Cluster, CrashPoint, DiskTrouble } from './cluster.ts';
 
 /** Timeout for a running node to accept its fault state. A slow node takes a while. */
 const TOLD_MS_MAX = 10_000;
@@ -33,16 +25,6 @@ const MEMORY_MS_MAX = 30_000;
 const POLL_MS = 5;
 /** Time between two looks at a node that may die in an ambush. */
 const WATCH_MS = 10;
-
-/** Abilities of every runtime whose nodes run the node program of splitbrain. */
-export const NODE_ABILITIES: Abilities = new Map([
-  ['power', emulated('the node writes only part of its unsynced data, then kills itself with SIGKILL')],
-  ['crash-point', native('the node kills itself with SIGKILL at the crash point')],
-  ['disk-full', emulated("the program's disk writes fail with ENOSPC")],
-  ['disk-failing', emulated("the program's disk operations fail with EIO")],
-  ['disk-slow', emulated("the program's disk operations are delayed")],
-  ['slow-node', emulated("the node's event loop is blocked for a while in each iteration")],
-]);
 
 export interface InjectableCluster extends Pick<Cluster, 'call' | 'state' | 'kill'> {
   /** Writes the text to `NodeConfig.troubleFile`. A slow node also reads the file after each event. */

@@ -11,7 +11,6 @@ import {
   type TroubleTally,
   hostAndPort,
 } from '../cluster/access.ts';
-import { type Runtime, emulated } from '../cluster/cluster.ts';
 import { Gate } from '../cluster/links/gate.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import { Bell } from '../base/time.ts';
@@ -26,12 +25,6 @@ const HTTP_REQUEST = /^[A-Z]+ \S+ HTTP\/1\.[01]\r\n/;
 
 const DIAL_REACH =
   'make the driver connect only to `reach` addresses; `nodes` lists one for each `advertised` address';
-
-/** Adds the ability that every runtime of an `OutsideCluster` has. */
-export function withClientProxies(runtime: Runtime): Runtime {
-  const way = emulated('a proxy in front of each address that clients connect to');
-  return { ...runtime, abilities: new Map([...runtime.abilities, ['client-proxy', way]]) };
-}
 
 interface Front {
   readonly own: AllAddresses;

@@ -4,7 +4,8 @@
  */
 import { describeValue } from '../base/mistake.ts';
 import type { Access } from '../cluster/access.ts';
-import { type Runtime, native } from '../cluster/cluster.ts';
+import { withoutAbilities } from '../cluster/abilities.ts';
+import type { Runtime } from '../cluster/cluster.ts';
 import type { MemberGroup, Operator } from '../cluster/operator.ts';
 import type { NodeId } from '../node/program.ts';
 import type { ClusterParts } from './cluster/parts.ts';
@@ -28,17 +29,17 @@ export function listMaintenance(system: System): string[] {
   return [...new Set(listSettings(system).flatMap(({ maintenance = {} }) => Object.keys(maintenance)))];
 }
 
-/** Adds the abilities that follow from the target's own functions and settings. */
+/** Removes the abilities for which the target has no functions or settings. */
 export function withOperator(runtime: Runtime, system: System): Runtime {
-  const abilities = new Map(runtime.abilities);
-  if (listMaintenance(system).length > 0) abilities.set('maintenance', native("the target's own functions"));
   const program = runtime.name === 'docker' ? 'image' : 'command';
   const upgrades = listSettings(system).flatMap(({ upgrade }) => upgrade ?? []);
   // An upgrade that names only an image would restart a process with its old program.
-  if (upgrades.length > 0 && upgrades.every((upgrade) => program in upgrade || !('image' in upgrade)))
-    abilities.set('upgrade', native('a restart with the settings in `upgrade`'));
+  const canUpgrade =
+    upgrades.length > 0 && upgrades.every((upgrade) => program in upgrade || !('image' in upgrade));
   const upgrade = `that needs service(…) with \`upgrade: { ${program} }\``;
-  return { ...runtime, abilities, lacks: { ...runtime.lacks, upgrade } };
+  const operated = withoutAbilities(runtime, ['upgrade'], canUpgrade ? undefined : upgrade);
+  if (listMaintenance(system).length > 0) return operated;
+  return withoutAbilities(operated, ['maintenance'], 'that needs `maintenance` in the system');
 }
 
 export class SystemOperator implements Operator {

@@ -9,10 +9,10 @@ import { UsageError, messageOf } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
 import { oneAtATime, settleAll } from '../base/settle.ts';
 import { sleep } from '../base/time.ts';
-import { emulated, type DiskTrouble, type Parts, type Runtime } from '../cluster/cluster.ts';
+import type { DiskTrouble, Parts } from '../cluster/cluster.ts';
 import type { Interception } from '../cluster/file-calls.ts';
 import type { DiskFaults } from '../platform/disk-faults.ts';
-import { LOOP_MIB_MIN, LoopDisk, loopDiskObstacle, whyUnmade } from '../platform/process/loop-disk.ts';
+import { LOOP_MIB_MIN, LoopDisk, whyUnmade } from '../platform/process/loop-disk.ts';
 import type { RunMarks } from '../platform/process/marks.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Site } from './deployment.ts';
@@ -21,17 +21,8 @@ import type { Site } from './deployment.ts';
 const DISK_MIB = 4096;
 /** Long enough for some writes to arrive, and too short for most systems to elect another leader. */
 const HOLD_MS = 250;
-const WAY = emulated(
-  'the data is stored on a loop device, and writes that have not reached the device are discarded',
-);
 
 type Disks = DiskFaults & Pick<Parts['disks'], 'break'>;
-
-/** Gives a runtime the ability `power`, or else the reason why it lacks it. */
-export function withPower(runtime: Runtime, obstacle = loopDiskObstacle()): Runtime {
-  if (obstacle !== undefined) return { ...runtime, lacks: { ...runtime.lacks, power: obstacle } };
-  return { ...runtime, abilities: new Map([...runtime.abilities, ['power', WAY]]) };
-}
 
 interface Supply {
   readonly disk: LoopDisk;

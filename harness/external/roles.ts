@@ -8,7 +8,8 @@
 import { defined } from '../base/json.ts';
 import { hostAndPort } from '../cluster/access.ts';
 import type { Application } from '../cluster/application.ts';
-import { type Ability, type Runtime, type Way, emulated } from '../cluster/cluster.ts';
+import { withoutAbilities } from '../cluster/abilities.ts';
+import type { Runtime } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Placement, Protocol, Role, Roles, Service } from './system.ts';
 
@@ -129,23 +130,19 @@ export function canRunAsProcesses(all: readonly Startable[]): boolean {
   return all.every((role) => (role.command ?? role.start) !== undefined || mayBeContainer(role, all));
 }
 
-const LACKS = {
-  statements: 'that needs app(…) with `uses`, or a role or compose service with a protocol',
-  steps: 'only the start function of app(…) can call step()',
-};
+const NO_STATEMENTS = 'that needs app(…) with `uses`, or a role or compose service with a protocol';
+const NO_STEPS = 'only the start function of app(…) can call step()';
 
-/** Adds what follows from named roles: the nodes' names, and the abilities and default faults of an application. */
+/** Applies what follows from named roles: the nodes' names, and the abilities and default faults of an application. */
 export function withRoles(plain: Runtime, roles: readonly PlacedRole[]): Runtime {
-  const runtime = { ...plain, lacks: { ...plain.lacks, ...LACKS } };
-  if (roles.every(({ name }) => name === '')) return runtime;
-  const named = { ...runtime, nodes: listNodes(roles, (role) => !isBystander(role)) };
-  const application = splitApplication(roles);
-  if (application === undefined) return named;
-  const hasSteps = roles.some(({ spec }) => spec.start !== undefined);
-  const abilities = new Map<Ability, Way>(runtime.abilities);
-  const hasServices = application.services.length > 0;
-  if (hasServices) abilities.set('statements', emulated('a proxy between the instances and each database'));
-  if (hasSteps) abilities.set('steps', emulated('the instance waits in step() for the harness'));
+  const isNamed = roles.some(({ name }) => name !== '');
+  const application = isNamed ? splitApplication(roles) : undefined;
+  const hasServices = application !== undefined && application.services.length > 0;
+  const hasSteps = application !== undefined && roles.some(({ spec }) => spec.start !== undefined);
+  let runtime = isNamed ? { ...plain, nodes: listNodes(roles, (role) => !isBystander(role)) } : plain;
+  if (!hasServices) runtime = withoutAbilities(runtime, ['statements'], NO_STATEMENTS);
+  if (!hasSteps) runtime = withoutAbilities(runtime, ['steps'], NO_STEPS);
+  if (application === undefined) return runtime;
   const listNodeFaults = (isRestarted: (role: PlacedRole) => boolean): string => {
     const aims = roles
       .filter((role) => isRestarted(role) && !isBystander(role.spec))
@@ -166,5 +163,5 @@ export function withRoles(plain: Runtime, roles: readonly PlacedRole[]): Runtime
     // A restart that excuses all edits of the time offline would leave nothing to check.
     return `offline${survives.device ? '' : ':silent+reset+refused'},statements,${ofNodes},partition:one`;
   };
-  return { ...named, abilities, services, nemesis, listDeviceFaults };
+  return { ...runtime, services, nemesis, listDeviceFaults };
 }

@@ -5,15 +5,14 @@
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { type Ability, getAbilities, withoutAbilities } from '../cluster/abilities.ts';
 import {
-  type Ability,
   type Link,
   type NodeState,
   type Parts,
   type Runtime,
   allLinks,
   linkName,
-  native,
 } from '../cluster/cluster.ts';
 import { settleAll, within } from '../base/settle.ts';
 import { HarnessError } from '../base/errors.ts';
@@ -34,15 +33,12 @@ type Family = keyof NonNullable<Running['faults']>;
 const ABILITIES: Readonly<Record<Family, Ability>> = { partition: 'cut', kill: 'kill', pause: 'pause' };
 
 export function runningRuntime(system: Running): Runtime {
-  const all = Object.keys(ABILITIES) as Family[];
-  const given = all.filter((family) => system.faults?.[family] !== undefined);
-  return {
+  const families = Object.keys(ABILITIES) as Family[];
+  const given = families.filter((family) => system.faults?.[family] !== undefined);
+  let runtime: Runtime = {
     name: 'running',
     summary: 'a cluster that is already running',
-    abilities: new Map(given.map((family) => [ABILITIES[family], native(`the target's faults.${family}`)])),
-    lacks: Object.fromEntries(
-      all.map((family) => [ABILITIES[family], `define faults.${family} in running()`]),
-    ),
+    abilities: getAbilities('running'),
     nodes: Object.keys(system.nodes),
     nemesis: given.join(',') || 'none',
     probe: () => Promise.resolve({ available: true, detail: 'no local requirements' }),
@@ -50,6 +46,9 @@ export function runningRuntime(system: Running): Runtime {
       new OutsideCluster(plan, { protocol: system, roles: [] }, (site) => new RunningNodes(system, site)),
     reap: () => Promise.resolve([]),
   };
+  for (const family of families.filter((each) => !given.includes(each)))
+    runtime = withoutAbilities(runtime, [ABILITIES[family]], `define faults.${family} in running()`);
+  return runtime;
 }
 
 export class RunningNodes implements Deployment {

@@ -7,7 +7,6 @@ import { UsageError } from '../base/errors.ts';
 import { type Machine, inspectMachine } from '../platform/docker/machine.ts';
 import { type TargetSource, findBase, loadsTarget, withInstancePrograms } from './app/instance-program.ts';
 import { type ServiceMaker, withMigration } from './app/migration.ts';
-import { withClientProxies } from './client-proxies.ts';
 import { withOperator } from './operator.ts';
 import { canRunAsProcesses, placeRoles } from './roles.ts';
 import { startsNode } from './simulated/command.ts';
@@ -130,9 +129,7 @@ export function runtimeOfSystem(
       });
       return asFallback(docker, error.message);
     });
-    // Maelstrom's programs have no addresses: the harness is their network.
-    if (system.kind === 'maelstrom') return runtime;
-    return runtime.then((plain) => withOperator(withClientProxies(plain), system));
+    return runtime.then((plain) => withOperator(plain, system));
   }
   const need = system.kind === 'service' || system.kind === 'roles' ? NEEDS[chosen] : undefined;
   const what = system.kind === 'roles' ? 'a role of this system' : `this ${system.kind}(…)`;

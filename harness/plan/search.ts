@@ -2,9 +2,8 @@
  * Plans a search, for `explore`, a suite and `clusterProperty`, simulated or on real clusters. What the options leave
  * open is the search space, from which a strategy picks each run (explore/strategy.ts).
  */
-import type { Ability } from '../cluster/cluster.ts';
+import { type Ability, listAbilities } from '../cluster/abilities.ts';
 import { needsPeers, supportedKinds, requiredAbilities } from '../cluster/fault.ts';
-import { DAMAGING } from '../explore/evaluate/kept-cluster.ts';
 import { createApplicationTurns } from '../explore/application-turns.ts';
 import { type RoundRequest, createRounds, drawServerLoad } from '../explore/rounds.ts';
 import { type SearchSpace, type Strategy, listParts, listRequirements } from '../explore/strategy.ts';
@@ -160,7 +159,7 @@ function chooseFamilies(plan: Plan, knowsLeader: boolean): Families {
     claims.filter((claim) => isClaimed(claim, [family], values.claims)).length;
   const spares = (ability: Ability, family: string): boolean => {
     if (mayLoseData) return false;
-    if (hasNoClaims) return DAMAGING.includes(ability);
+    if (hasNoClaims) return listAbilities('damaging').includes(ability);
     // A scenario must not cut the power of a system that does not claim to survive that.
     return ability === 'power' && countClaims('power') < countClaims(family);
   };

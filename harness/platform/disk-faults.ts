@@ -1,17 +1,10 @@
 /** Disk faults that need no help from a node's program: the harness changes the files itself. */
 import type { NodeId } from '../node/program.ts';
-import { native, type Ability, type NodeState, type Parts, type Way } from '../cluster/cluster.ts';
+import type { NodeState, Parts } from '../cluster/cluster.ts';
 import { type Remote, invoke } from './agents/agent.ts';
 import type { LocalNode } from './process/local-node.ts';
 import type { NodeDirectory } from './process/node-disk.ts';
 import { requireDown } from './process/node-process.ts';
-
-export const DISK_ABILITIES: readonly (readonly [Ability, Way])[] = [
-  ['bit-flip', native('bytes of the files are changed')],
-  ['truncate', native('the files are truncated')],
-  ['swap', native('blocks of the files are exchanged')],
-  ['rollback', native('the files are copied, and copied back')],
-];
 
 export type DiskFaults = Required<Omit<Parts['disks'], 'break'>>;
 

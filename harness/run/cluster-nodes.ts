@@ -1,6 +1,7 @@
 /** The nodes of a run's cluster and the programs that they run, for runs with a directory and runs in memory alike. */
 import { defined } from '../base/json.ts';
-import type { Ability, ClusterPlan, Runtime } from '../cluster/cluster.ts';
+import type { Ability } from '../cluster/abilities.ts';
+import type { ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { TestPlan } from '../store/results.ts';
 import { withDrawn } from './search-options.ts';

@@ -10,7 +10,8 @@
  */
 import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
-import type { Ability, Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
+import type { Ability } from '../cluster/abilities.ts';
+import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../cluster/not-started.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { STARTUP, type StartFailure, describeStartTrouble } from '../history/external/startup.ts';

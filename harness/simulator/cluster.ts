@@ -16,11 +16,6 @@ import type { LogEntry } from '../history/checker.ts';
 import type { NodeId, NodeStatus } from '../node/program.ts';
 import { formatDuration, NANOS_PER_MS, type ClusterTime } from '../base/time.ts';
 import {
-  emulated,
-  LINK_ABILITIES,
-  native,
-  type Abilities,
-  type Ability,
   type Cluster,
   type ClusterPlan,
   type Inspection,
@@ -37,37 +32,8 @@ import type { MomentRandom } from './moment-random.ts';
 import type { SimObserver } from './observer.ts';
 import { EVENT, World } from './world.ts';
 
-const BY_ITSELF = native('the simulator itself');
-
 /** From this share of lost messages on, a protocol of many steps may take seconds. */
 export const BAD_LOSS = 0.02;
-
-const ABILITIES: readonly Ability[] = [
-  'kill',
-  'power',
-  'crash-point',
-  'memory',
-  'pause',
-  ...LINK_ABILITIES,
-  'clock',
-  'disk-full',
-  'disk-failing',
-  'disk-slow',
-  'bit-flip',
-  'truncate',
-  'swap',
-  'rollback',
-  'slow-node',
-  'descriptors',
-  'upgrade',
-  'spares',
-];
-
-export const SIM_ABILITIES: Abilities = new Map([
-  ...ABILITIES.map((ability) => [ability, BY_ITSELF] as const),
-  // Computing takes no virtual time.
-  ['cpu', emulated('each event takes extra simulated time, as on a slow CPU')],
-]);
 
 /** A cluster of node programs or an application, in the simulator. */
 export interface SimulatedCluster extends Cluster {

@@ -1,11 +1,12 @@
 /** The sim runtime: simulated clusters under virtual time, which find in a minute what takes a day in containers. */
+import { getAbilities } from '../cluster/abilities.ts';
 import type { Runtime } from '../cluster/cluster.ts';
-import { SIM_ABILITIES, SimCluster } from './cluster.ts';
+import { SimCluster } from './cluster.ts';
 
 export const simRuntime: Runtime = {
   name: 'sim',
   summary: 'simulated in one thread under virtual time; the same seed gives the same run',
-  abilities: SIM_ABILITIES,
+  abilities: getAbilities('sim'),
   simulates: true,
   probe: () => Promise.resolve({ available: true, detail: 'no requirements' }),
   create: (plan) => new SimCluster(plan),

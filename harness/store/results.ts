@@ -2,7 +2,7 @@
  * The data that a run leaves behind: `test.json` has the plan, enough to run it again, and `results.json` the outcome.
  * Reports are made from these two files and the history alone.
  */
-import type { Way } from '../cluster/cluster.ts';
+import type { Way } from '../cluster/abilities.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { RunKindSettings } from '../history/external/run-traits.ts';
 import type { SimEntry } from '../simulator/observer.ts';

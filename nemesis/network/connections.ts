@@ -6,7 +6,8 @@
  * Confirmed by what the nodes count of their own connections (harness/node/network/connections.ts).
  */
 import { z } from 'zod';
-import { linkName, type Ability, type Cluster, type Link } from '../../harness/cluster/cluster.ts';
+import type { Ability } from '../../harness/cluster/abilities.ts';
+import { linkName, type Cluster, type Link } from '../../harness/cluster/cluster.ts';
 import { effectOf, type Condition } from '../../harness/cluster/condition.ts';
 import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import { hangUp, probeConnections, probeLinks, ANSWER_MS } from '../../harness/cluster/probe.ts';

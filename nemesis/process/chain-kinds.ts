@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { UsageError } from '../../harness/base/errors.ts';
 import type { Random } from '../../harness/base/random.ts';
-import type { Ability } from '../../harness/cluster/cluster.ts';
+import type { Ability } from '../../harness/cluster/abilities.ts';
 import { requiredAbilities, type Fault, type FaultFamily } from '../../harness/cluster/fault.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, SAME, drawAim, strikeable } from '../common/aim.ts';

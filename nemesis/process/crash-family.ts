@@ -3,7 +3,8 @@
  * Confirmed when the runtime says that the node is down and its client port does not answer. Each cause of death is a
  * family of its own, so that such faults can overlap.
  */
-import type { Ability, NodeState } from '../../harness/cluster/cluster.ts';
+import type { Ability } from '../../harness/cluster/abilities.ts';
+import type { NodeState } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, FaultEffect, FaultFamily } from '../../harness/cluster/fault.ts';
 import type { FullCluster } from '../../harness/cluster/full-cluster.ts';
 import type { NodeId } from '../../harness/node/program.ts';

@@ -12,7 +12,8 @@
  * at once. In `overhearing`, the old leader hears what the others do under its successor, but not that there is one.
  */
 import { z } from 'zod';
-import type { Ability, Link } from '../../harness/cluster/cluster.ts';
+import type { Ability } from '../../harness/cluster/abilities.ts';
+import type { Link } from '../../harness/cluster/cluster.ts';
 import { type Confirmation, type Fault, type FaultLedger, NO_LEADER } from '../../harness/cluster/fault.ts';
 import type { Leader } from '../../harness/cluster/ledger.ts';
 import type { NodeId } from '../../harness/node/program.ts';

@@ -1,6 +1,6 @@
 /** The contract of a scenario, which is one kind of the `scenario` family. */
 import type { z } from 'zod';
-import type { Ability } from '../../harness/cluster/cluster.ts';
+import type { Ability } from '../../harness/cluster/abilities.ts';
 import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';

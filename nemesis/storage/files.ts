@@ -6,7 +6,8 @@
  * The node is down meanwhile, so only the runtime can confirm what was done to its disk.
  */
 import { z } from 'zod';
-import type { Ability, SavedDisk } from '../../harness/cluster/cluster.ts';
+import type { Ability } from '../../harness/cluster/abilities.ts';
+import type { SavedDisk } from '../../harness/cluster/cluster.ts';
 import type { Fault, FaultLedger } from '../../harness/cluster/fault.ts';
 import type { FullCluster } from '../../harness/cluster/full-cluster.ts';
 import { probeHealth, ANSWER_MS } from '../../harness/cluster/probe.ts';

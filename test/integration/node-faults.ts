@@ -3,7 +3,8 @@
  * runtime with real nodes must pass these tests. Each test leaves the nodes healthy.
  */
 import assert from 'node:assert/strict';
-import type { Abilities, Cluster, ClusterPlan, DiskTrouble } from '../../harness/cluster/cluster.ts';
+import type { Abilities } from '../../harness/cluster/abilities.ts';
+import type { Cluster, ClusterPlan, DiskTrouble } from '../../harness/cluster/cluster.ts';
 import {
   probeByte,
   probeClock,

@@ -3,11 +3,9 @@
  * answer probes truthfully, but run no program. Its time is virtual, so that a busy machine does not disturb tests.
  * Tests with threads, files or timers pass `realTime()`.
  */
+import { type Abilities, type Ability, native } from '../../harness/cluster/abilities.ts';
 import {
   linkName,
-  native,
-  type Abilities,
-  type Ability,
   type Cluster,
   type Link,
   type LinkShape,

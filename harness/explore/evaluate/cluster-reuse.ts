@@ -15,7 +15,8 @@ import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { type Json, canonical } from '../../base/json.ts';
 import { oneAtATime } from '../../base/settle.ts';
 import { fromHere } from '../../base/shell.ts';
-import type { Ability, Runtime } from '../../cluster/cluster.ts';
+import { listAbilities } from '../../cluster/abilities.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import { phases, timeLimit } from '../../generator/index.ts';
 import { type History, isClient } from '../../history/operation.ts';
 import { isClaimed } from '../../run/checks/claims.ts';
@@ -30,7 +31,7 @@ import type { Workload } from '../../run/workload.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { type WrittenRun, writeRun } from '../../run/write-run.ts';
 import { markKnown } from './evaluate.ts';
-import { DAMAGING, KeptCluster, leftClean, mayKeep, usedOnlyKeys } from './kept-cluster.ts';
+import { KeptCluster, leftClean, mayKeep, usedOnlyKeys } from './kept-cluster.ts';
 import { outcomeOfRun } from './real-evaluator.ts';
 
 /** Data and logs add up on a cluster, and some bugs show only on a young one. */
@@ -40,7 +41,7 @@ const START_MS_MIN = 5000;
 /** The old keys that a trial reads, the time of its load, and its time limit, which only ends a trial that hangs. */
 const TRIAL = { keys: 4, loadMs: 1500, limitMs: 20_000 };
 /** Faults with these abilities leave another cluster than the one that was started. */
-const LASTING: readonly Ability[] = [...DAMAGING, 'upgrade', 'spares'];
+const LASTING = listAbilities('damaging', 'reshaping');
 
 interface ReuseRequest {
   readonly testbed: Testbed;

@@ -11,7 +11,8 @@ import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../base/errors.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
-import type { Ability, Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
+import { type Ability, listAbilities } from '../../cluster/abilities.ts';
+import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { isClient } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import { operationsOf } from '../../external/client.ts';
@@ -22,19 +23,7 @@ import { type Target, findSystem } from '../../run/target.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { type Snapshot, takeSnapshot } from './snapshot.ts';
 
-/** Faults with these abilities may leave damage that healing does not undo. */
-export const DAMAGING: readonly Ability[] = [
-  'power',
-  'memory',
-  'clock',
-  'disk-full',
-  'disk-failing',
-  'sync-error',
-  'bit-flip',
-  'truncate',
-  'swap',
-  'rollback',
-];
+const DAMAGING = listAbilities('damaging');
 
 const USED = 'The run reused the cluster of earlier runs, with new keys.';
 

@@ -4,7 +4,8 @@
  * Each run then asks only for the rights that its faults need.
  */
 import { UsageError, messageOf } from '../../base/errors.ts';
-import { type Ability, type ClusterPlan, type Runtime, type Way, native } from '../../cluster/cluster.ts';
+import { type Ability, getAbilities, withoutAbilities } from '../../cluster/abilities.ts';
+import type { ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { Kubectl } from '../../platform/kubectl.ts';
 import { reapMarked } from '../../platform/process/marks.ts';
 import { OutsideCluster } from '../cluster/cluster.ts';
@@ -18,7 +19,6 @@ const RIGHTS = ['list pods', 'watch pods', 'get pods', 'get pods/log', 'create p
 
 interface Family {
   readonly ability: Ability;
-  readonly way: Way;
   readonly rights: readonly string[];
   /** Why these pods cannot suffer the family. */
   obstacle(pods: readonly Pod[], system: Kubernetes): string | undefined;
@@ -27,7 +27,6 @@ interface Family {
 const FAMILIES: Readonly<Record<string, Family>> = {
   partition: {
     ability: 'cut',
-    way: native('iptables, from an ephemeral container'),
     rights: ['update pods/ephemeralcontainers', 'create pods/exec'],
     obstacle(pods, { partitionImage }) {
       const name = pods.find(({ spec }) => spec.hostNetwork === true)?.metadata.name;
@@ -40,7 +39,6 @@ const FAMILIES: Readonly<Record<string, Family>> = {
   },
   kill: {
     ability: 'kill',
-    way: native('the pod is deleted, with a grace period of 1 s'),
     rights: ['delete pods'],
     obstacle(pods) {
       const name = pods.find((pod) => !comesBack(pod))?.metadata.name;
@@ -68,16 +66,15 @@ export async function kubernetesRuntime(system: Kubernetes): Promise<Runtime> {
     lack: family.obstacle(pods.all.filter(isLive), system),
   }));
   const able = families.filter(({ lack }) => lack === undefined);
+  let possible: Pick<Runtime, 'abilities' | 'lacks'> = {
+    abilities: getAbilities('kubernetes'),
+    lacks: { pause: 'a container cannot pause the main process (PID 1) of another container' },
+  };
+  for (const { ability, lack } of families) possible = withoutAbilities(possible, [ability], lack);
   return {
     name: 'running',
     summary: 'pods that are already running',
-    abilities: new Map(able.map(({ ability, way }) => [ability, way])),
-    lacks: {
-      pause: 'a container cannot pause the main process (PID 1) of another container',
-      ...Object.fromEntries(
-        families.flatMap(({ ability, lack }) => (lack === undefined ? [] : [[ability, lack]])),
-      ),
-    },
+    ...possible,
     nodes: [...lines.keys()],
     nemesis: able.map(({ name }) => name).join(',') || 'none',
     probe: () => Promise.resolve({ available: true, detail: `kubectl can connect to ${system.context}` }),

@@ -4,7 +4,8 @@
  */
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { emulated, native, type Ability, type Runtime, type Way } from '../../cluster/cluster.ts';
+import { explainLack, getAbilities, listAbilities } from '../../cluster/abilities.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import { resolveCommand } from '../../platform/process/command.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
@@ -14,18 +15,6 @@ import { SERVICES } from './services.ts';
 
 /** The time for a node to answer `init`, the same as in Maelstrom. */
 const READY_MS = 10_000;
-
-const ABILITIES = new Map<Ability, Way>([
-  ['kill', native('SIGKILL; init and topology are sent again')],
-  ['pause', native('SIGSTOP and SIGCONT')],
-  ['cut', emulated('the harness drops all messages of the link')],
-  ['delay', emulated('the harness delays messages')],
-  ['loss', emulated('the harness drops some messages')],
-  ['duplicate', emulated('the harness delivers some messages twice')],
-  ['reorder', emulated('the harness delays some messages so that they arrive out of order')],
-]);
-
-const OF_CONNECTIONS: readonly Ability[] = ['reset', 'half-open', 'slow-close', 'names', 'corrupt', 'rate'];
 
 /** Throws a UsageError if the program is missing. Relative paths start at `base`. */
 export function maelstromRuntime(system: Maelstrom & { readonly command: string }, base: string): Runtime {
@@ -40,13 +29,11 @@ export function maelstromRuntime(system: Maelstrom & { readonly command: string 
   return {
     ...processRuntime,
     summary: "local processes that speak Maelstrom's protocol; the harness routes their messages",
-    abilities: ABILITIES,
-    lacks: Object.fromEntries(
-      OF_CONNECTIONS.map((ability) => [ability, "Maelstrom's nodes have no connections"]),
-    ),
+    abilities: getAbilities('maelstrom'),
+    lacks: explainLack(listAbilities('link'), "Maelstrom's nodes have no connections"),
     firstNumber: 0,
     ...(nodes && { nodes }),
-    // Maelstrom kills no nodes, so most programs keep their state in memory.
+    // Most programs for Maelstrom keep their state in memory, so a kill is not among the default faults.
     nemesis: 'partition,pause',
     create: (plan) => new MaelstromCluster(plan, { program, latency, print, readyTimeoutMs }),
   };

@@ -6,14 +6,8 @@ import { join } from 'node:path';
 import { forEachEnd, requireNode } from '../../cluster/node-group.ts';
 import type { Remote } from '../../platform/agents/agent.ts';
 import { bundleScript } from '../../platform/bundle.ts';
-import {
-  linkName,
-  type Ability,
-  type ClusterPlan,
-  type Link,
-  type NodeState,
-  type Parts,
-} from '../../cluster/cluster.ts';
+import type { Ability } from '../../cluster/abilities.ts';
+import { linkName, type ClusterPlan, type Link, type NodeState, type Parts } from '../../cluster/cluster.ts';
 import { EngineRun, type EngineOptions, type Infrastructure } from '../../platform/engine-run.ts';
 import { nodeAddress } from '../../platform/docker/network.ts';
 import { createVolumeAt } from '../../platform/docker/volumes.ts';

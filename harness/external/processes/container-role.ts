@@ -3,8 +3,8 @@
  * file says which services can, and what that changes about the runtime.
  */
 import { UsageError } from '../../base/errors.ts';
-import { type Ability, type Runtime, type Way, native } from '../../cluster/cluster.ts';
-import { DISK_ABILITIES } from '../../platform/disk-faults.ts';
+import { type Ability, type Way, listAbilities, native, withoutAbilities } from '../../cluster/abilities.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import { findEngine } from '../../platform/docker/engine.ts';
 import type { Machine } from '../../platform/docker/machine.ts';
 import { publishesElsewhere } from '../../platform/docker/reach.ts';
@@ -97,18 +97,11 @@ export function withContainers(runtime: Runtime, reasons: ReadonlyMap<string, st
   if (reasons.size === 0) return runtime;
   const names = [...reasons.keys()];
   const abilities = new Map<Ability, Way>(runtime.abilities);
-  const lacks = { ...runtime.lacks };
   for (const [ability, how] of IN_CONTAINERS)
     abilities.set(ability, native(`${abilities.get(ability)?.how}; for a container, ${how}`));
-  for (const [ability] of DISK_ABILITIES) {
-    abilities.delete(ability);
-    lacks[ability] = describeOutOfReach(names);
-  }
   return {
-    ...runtime,
+    ...withoutAbilities({ ...runtime, abilities }, listAbilities('files'), describeOutOfReach(names)),
     summary: `local processes, and containers for ${names.join(', ')}; a proxy in front of every port`,
-    abilities,
-    lacks,
     async probe() {
       const [local, docker] = await Promise.all([runtime.probe(), dockerRuntime.probe()]);
       if (!local.available) return local;

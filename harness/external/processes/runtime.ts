@@ -4,45 +4,25 @@
  *
  * A service of an application whose program this machine lacks runs in a container instead (container-role.ts).
  */
-import {
-  emulated,
-  native,
-  type Ability,
-  type Availability,
-  type Runtime,
-  type Way,
-} from '../../cluster/cluster.ts';
+import { explainLack, getAbilities, withoutAbilities } from '../../cluster/abilities.ts';
+import type { Availability, Runtime } from '../../cluster/cluster.ts';
 import type { Machine } from '../../platform/docker/machine.ts';
 import { findOnPath } from '../../platform/executable.ts';
 import { HAS_PROC } from '../../platform/process-table.ts';
 import { resolveCommand } from '../../platform/process/command.ts';
 import { findLocalUser } from '../../platform/process/user.ts';
-import { DISK_ABILITIES } from '../../platform/disk-faults.ts';
+import { loopDiskObstacle } from '../../platform/process/loop-disk.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CLOCK_CONDITIONS } from '../probes.ts';
 import { OutsideCluster } from '../cluster/cluster.ts';
 import { requireVolumesInPlace } from '../launch.ts';
-import { withPower } from '../power.ts';
 import { mayBeContainer, mergeProtocols, placeRoles, withRoles } from '../roles.ts';
 import { findStraceObstacle, withStrace } from '../strace/abilities.ts';
 import type { Role, Roles, Service } from '../system.ts';
 import { describeOutOfReach, requireContainable, withContainers } from './container-role.ts';
 import { type LocalRole, ProcessDeployment } from './deployment.ts';
 import type { Program } from './node.ts';
-
-const ABILITIES = new Map<Ability, Way>([
-  ['kill', native('SIGKILL to every process of the node')],
-  ['terminate', native('SIGTERM to the first process of the node')],
-  ['pause', native('SIGSTOP and SIGCONT to every process of the node')],
-  ['cut', emulated('the proxies stop forwarding data on the link')],
-  ['reset', native('RST from the proxies')],
-  ['delay', emulated('the proxies delay data')],
-  ['rate', emulated('a token bucket in the proxies')],
-  ...DISK_ABILITIES,
-]);
-
-const OF_CONTAINERS: readonly Ability[] = ['loss', 'duplicate', 'reorder', 'cpu', 'memory', 'disk-full'];
 
 /**
  * Throws a UsageError if the service cannot run as local processes.
@@ -79,12 +59,16 @@ export function serviceAsProcesses(given: Service | Roles, base: string, machine
   const outOfReach = reasons.size === 0 ? undefined : describeOutOfReach([...reasons.keys()]);
   const findUpgrade = (role: Role): Program =>
     findProgram({ ...role, ...role.upgrade }, base, 'system.upgrade', useDocker);
+  const abilities = getAbilities('externalProcess');
+  const ofContainers = [...getAbilities('externalDocker').keys()].filter(
+    (ability) => !abilities.has(ability),
+  );
   const plain: Runtime = {
     ...processRuntime,
     summary: 'local processes for each node, a proxy in front of every port; needs neither root nor Docker',
-    abilities: ABILITIES,
+    abilities,
     lacks: {
-      ...Object.fromEntries(OF_CONTAINERS.map((ability) => [ability, useDocker])),
+      ...explainLack(ofContainers, useDocker),
       clock: hasClock ? useDocker : `clock faults need containers, ${CLOCK_CONDITIONS}`,
       corrupt: 'TCP hides corrupt packets from a program',
     },
@@ -102,7 +86,8 @@ export function serviceAsProcesses(given: Service | Roles, base: string, machine
       return new OutsideCluster(plan, spec, (site) => new ProcessDeployment(local, plan, site));
     },
   };
-  const runtime = withStrace(withPower(plain, outOfReach), outOfReach ?? findStraceObstacle());
+  const powered = withoutAbilities(plain, ['power'], outOfReach ?? loopDiskObstacle());
+  const runtime = withStrace(powered, outOfReach ?? findStraceObstacle());
   return withRoles(withContainers(runtime, reasons), roles);
 }
 

@@ -2,16 +2,11 @@
 import { z } from 'zod';
 import type { JsonObject } from '../../base/json.ts';
 import { asPromise } from '../../base/settle.ts';
-import type { Ability, Parts } from '../../cluster/cluster.ts';
+import type { Parts } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
 import { invoke } from '../../platform/agents/agent.ts';
 import { createDiskFaults } from '../../platform/disk-faults.ts';
 import type { SimulatedNode } from './node.ts';
-
-// prettier-ignore
-export const DISK_ABILITIES: readonly Ability[] = [
-  'power', 'crash-point', 'disk-full', 'disk-failing', 'disk-slow', 'bit-flip', 'truncate', 'swap', 'rollback',
-];
 
 const BYTE = z.object({ file: z.string(), offset: z.int() });
 

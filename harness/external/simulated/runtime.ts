@@ -1,16 +1,11 @@
 /** The runtime `sim` of an external system: ordinary Node programs, and an application's real PostgreSQL and Redis. */
 import { UsageError } from '../../base/errors.ts';
 import { importUserModule } from '../../base/loading/loader.ts';
-import {
-  type Ability,
-  type ClusterPlan,
-  type Runtime,
-  LINK_ABILITIES,
-  native,
-} from '../../cluster/cluster.ts';
+import { explainLack, getAbilities, listAbilities, withoutAbilities } from '../../cluster/abilities.ts';
+import type { ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
 import { Simulation, testSimulator } from '../../simulator/application/simulation.ts';
-import { BAD_LOSS, SIM_ABILITIES, type SimulatedCluster } from '../../simulator/cluster.ts';
+import { BAD_LOSS, type SimulatedCluster } from '../../simulator/cluster.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import type { World } from '../../simulator/world.ts';
 import { type TargetSource, findBase, loadsTarget } from '../app/instance-program.ts';
@@ -28,11 +23,9 @@ import {
 import type { Role, Roles, Service } from '../system.ts';
 import { startsNode } from './command.ts';
 import { SimulatedDeployment } from './deployment.ts';
-import { DISK_ABILITIES } from './disk-faults.ts';
 import { findTurnsObstacle } from './servers/library.ts';
 import { type SimulatedRole, TargetCopy } from './target-copy.ts';
 
-const ABILITIES: readonly Ability[] = ['kill', 'terminate', 'pause', 'clock', ...LINK_ABILITIES];
 /** These need strace. The faults of a node program's disk take their place. */
 const INSTEAD_OF_CALLS = {
   'sync-delay': 'the simulator has disk:slow instead',
@@ -55,15 +48,13 @@ export async function simulateSystem(system: Service | Roles, target: TargetSour
   const servers = roles.map((role) => findServer(role, base));
   const { default: loaded } = await importUserModule(target.targetModule);
   const hasClient = !forwardsOperations(loaded as LoadedTarget, target.variant);
-  const abilities = [...ABILITIES, ...(hasServers ? [] : DISK_ABILITIES)];
-  const lacking = `it is not simulated for ${hasServers ? 'applications' : 'ordinary programs'}`;
+  const what = hasServers ? 'applications' : 'ordinary programs';
+  const notSimulated = `it is not simulated for ${what}; ${USE_PROCESSES} or docker`;
   const runtime: Runtime = {
     ...simRuntime,
-    abilities: new Map(abilities.map((ability) => [ability, native('the simulator itself')])),
+    abilities: getAbilities('externalSim'),
     lacks: {
-      ...Object.fromEntries(
-        [...SIM_ABILITIES.keys()].map((one) => [one, `${lacking}; ${USE_PROCESSES} or docker`]),
-      ),
+      ...explainLack(simRuntime.abilities.keys(), notSimulated),
       ...(!hasServers && INSTEAD_OF_CALLS),
     },
     create(plan) {
@@ -72,7 +63,11 @@ export async function simulateSystem(system: Service | Roles, target: TargetSour
     },
     reap: () => processRuntime.reap(),
   };
-  return withRoles(runtime, roles);
+  // The databases are real servers, whose files lie outside the simulated disk.
+  return withRoles(
+    withoutAbilities(runtime, listAbilities('disk'), hasServers ? notSimulated : undefined),
+    roles,
+  );
 }
 
 class SimulatedSystem extends OutsideCluster implements SimulatedCluster {

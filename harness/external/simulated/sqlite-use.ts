@@ -5,16 +5,16 @@
 import { basename } from 'node:path';
 import { getOrInsert } from '../../base/collections.ts';
 import { UsageError } from '../../base/errors.ts';
+import { explainLack, listAbilities } from '../../cluster/abilities.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { NodeId } from '../../node/program.ts';
 import { describeCaller } from '../../simulator/builtins/replace.ts';
 import type { DatabaseUse } from '../../simulator/builtins/sqlite/working-copies.ts';
 import type { Host } from '../../simulator/guard/host.ts';
 import type { Placement } from '../system.ts';
-import { DISK_ABILITIES } from './disk-faults.ts';
 
 /** A crash point counts only if the node dies at it, and most of them are not at SQLite's files. */
-const OUT_OF_REACH = DISK_ABILITIES.filter((ability) => ability !== 'crash-point');
+const OUT_OF_REACH = listAbilities('disk').filter((ability) => ability !== 'crash-point');
 
 export class SqliteUse {
   /** These are for all nodes, because a fault that begins at one node can go on to others. */
@@ -27,7 +27,7 @@ export class SqliteUse {
     const isInData = path.startsWith(`${own.data}/`);
     if (isInData || !isReadOnly) {
       const why = `simulated disk faults do not reach the SQLite database ${basename(path)}; use --runtime process`;
-      this.lacks ??= Object.fromEntries(OUT_OF_REACH.map((ability) => [ability, why]));
+      this.lacks ??= explainLack(OUT_OF_REACH, why);
     }
     if (isInData || path.startsWith(`${own.config}/`)) return;
     const users = getOrInsert(this.#shared, path, () => ({ nodes: new Set<NodeId>(), isWritten: false }));

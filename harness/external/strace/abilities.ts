@@ -1,18 +1,14 @@
-/** Whether strace can attach to the nodes on this machine, and which faults a runtime gains by that. */
+/** Whether strace can attach to the nodes on this machine, and which faults a runtime loses if it cannot. */
 import { spawnSync } from 'node:child_process';
 import { tryReadFile } from '../../base/attempt.ts';
-import { type Abilities, type Runtime, emulated } from '../../cluster/cluster.ts';
+import { listAbilities, withoutAbilities } from '../../cluster/abilities.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import { findOnPath } from '../../platform/executable.ts';
 import { hasCapability } from '../../platform/process-table.ts';
 
-const ABILITIES: Abilities = new Map([
-  ['sync-delay', emulated('strace delays the system calls')],
-  ['sync-error', emulated('strace returns EIO in place of the system call')],
-  ['call-trap', emulated('strace stops the node inside the system call')],
-]);
 const TRIAL_MS = 10_000;
 
-/** Gives a runtime the abilities of strace, or else the reason why it lacks them. */
+/** Points from the disk faults of node programs to those of strace, and removes them if there is an obstacle. */
 export function withStrace(runtime: Runtime, obstacle?: string): Runtime {
   const pointTo = (fault: string): string =>
     obstacle === undefined ? `for an external system, use ${fault}` : `for ${fault}, ${obstacle}`;
@@ -22,12 +18,9 @@ export function withStrace(runtime: Runtime, obstacle?: string): Runtime {
     'disk-failing': pointTo('disk:sync-error'),
     'crash-point': pointTo('crash-point:at-sync'),
   };
-  if (obstacle === undefined)
-    return { ...runtime, lacks, abilities: new Map([...runtime.abilities, ...ABILITIES]) };
-  for (const ability of ABILITIES.keys()) lacks[ability] = obstacle;
   // The refusal of a plain `disk` is that of its first kind.
-  lacks['disk-full'] &&= `${lacks['disk-full']}; ${lacks['disk-slow']}`;
-  return { ...runtime, lacks };
+  if (obstacle !== undefined) lacks['disk-full'] &&= `${lacks['disk-full']}; ${lacks['disk-slow']}`;
+  return withoutAbilities({ ...runtime, lacks }, listAbilities('strace'), obstacle);
 }
 
 /** The result of the trial, by the path of strace. */

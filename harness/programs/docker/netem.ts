@@ -6,7 +6,8 @@
  * Classes and filters are created once. Later changes only set the parameters of a netem, so its queued packets stay.
  */
 import { defined } from '../../base/json.ts';
-import { emulated, native, type LinkShape, type Way } from '../../cluster/cluster.ts';
+import { type Abilities, native } from '../../cluster/abilities.ts';
+import type { LinkShape } from '../../cluster/cluster.ts';
 import { PEER_PORT } from '../../platform/docker/layout.ts';
 
 /** The network interface of a container with one network. */
@@ -88,9 +89,8 @@ export function noteNetem(works: boolean): void {
   found = works;
 }
 
-/** How this machine delays messages and limits their rate. */
-export function queueingWay(): Way {
-  return found
-    ? native('tc netem in the container of the sender')
-    : emulated('a proxy next to the sender, if the kernel has no netem');
+/** Where the kernel has netem, it takes the place of the proxy that delays messages and limits their rate. */
+export function withNetem(abilities: Abilities): Abilities {
+  const netem = native('tc netem in the container of the sender');
+  return found ? new Map([...abilities, ['delay', netem], ['rate', netem]]) : abilities;
 }

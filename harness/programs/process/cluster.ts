@@ -9,50 +9,15 @@ import { HAS_PROC } from '../../platform/process-table.ts';
 import type { NodeId } from '../../node/program.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { bundleNode } from '../../platform/bundle.ts';
-import {
-  emulated,
-  native,
-  type Ability,
-  type Abilities,
-  type Cluster,
-  type ClusterPlan,
-  type Parts,
-  type Way,
-  requireProgram,
-} from '../../cluster/cluster.ts';
+import { type Cluster, type ClusterPlan, type Parts, requireProgram } from '../../cluster/cluster.ts';
 import { RealCluster } from '../../cluster/real-cluster.ts';
 import { settleAll } from '../../base/settle.ts';
-import { NODE_ABILITIES } from '../../cluster/node-faults.ts';
-import { DISK_ABILITIES, createLocalDiskFaults } from '../../platform/disk-faults.ts';
+import { createLocalDiskFaults } from '../../platform/disk-faults.ts';
 import { ProcessLinks } from './links.ts';
 import { RunMarks } from '../../platform/process/marks.ts';
 import { ProcessNode } from './node.ts';
 
-export const PROCESS_ABILITIES: Abilities = new Map<Ability, Way>([
-  ...NODE_ABILITIES,
-  ['kill', native('SIGKILL')],
-  ['memory', emulated('the node allocates memory up to a limit, then kills itself with SIGKILL')],
-  ['pause', native('SIGSTOP and SIGCONT')],
-  ['clock', emulated('the node changes the wall-clock time that its program sees')],
-  ...DISK_ABILITIES,
-  ['cpu', emulated('SIGSTOP and SIGCONT in rapid alternation')],
-  ...(HAS_PROC && findOnPath('prlimit') !== undefined
-    ? [['descriptors', native('prlimit --nofile')] as const]
-    : []),
-  ['upgrade', native('the node restarts with a different version of the program')],
-  ['spares', native('spare nodes are started later as new processes')],
-  ['cut', emulated("the link's proxy stops forwarding data")],
-  ['reset', native("the link's proxy sends a TCP reset")],
-  ['half-open', emulated("the link's proxy closes the receiver's side and discards the sender's data")],
-  ['delay', emulated("the link's proxy delays messages")],
-  ['rate', emulated("the link's proxy limits bandwidth with a token bucket")],
-  ['loss', emulated("the link's proxy drops messages")],
-  ['duplicate', emulated("the link's proxy sends messages twice")],
-  ['reorder', emulated("the link's proxy reorders messages")],
-  ['corrupt', emulated("the link's proxy flips bits in messages")],
-  ['slow-close', emulated("the link's proxy delays the closing of connections")],
-  ['names', emulated("the receiver's name is removed from the sender's hosts file")],
-]);
+export const HAS_PRLIMIT = HAS_PROC && findOnPath('prlimit') !== undefined;
 
 /** Name of the bundled program in the run's directory. */
 const SCRIPT = 'node.mjs';
@@ -95,7 +60,7 @@ export class ProcessCluster extends RealCluster<ProcessNode> implements Cluster 
       peerPort: (node) => this.member(node).port('peer'),
       hostsFile: (node) => this.member(node).hostsFile,
     });
-    if (PROCESS_ABILITIES.has('descriptors'))
+    if (HAS_PRLIMIT)
       this.descriptors = { limit: async (node, limited) => this.member(node).limitDescriptors(limited) };
   }
 

@@ -1,13 +1,18 @@
 /** The runtime `process`: a cluster of processes on this machine, for machines without Docker. */
+import { getAbilities, withoutAbilities } from '../../cluster/abilities.ts';
 import type { Availability, Runtime } from '../../cluster/cluster.ts';
-import { PROCESS_ABILITIES, ProcessCluster } from './cluster.ts';
+import { HAS_PRLIMIT, ProcessCluster } from './cluster.ts';
 import { reapMarked } from '../../platform/process/marks.ts';
 
 /** Runs every node as a process of its own, with a proxy on every link between two of them. */
 export const processRuntime: Runtime = {
   name: 'process',
   summary: 'one local process per node, a proxy on every link; needs neither root nor Docker',
-  abilities: PROCESS_ABILITIES,
+  ...withoutAbilities(
+    { abilities: getAbilities('process') },
+    ['descriptors'],
+    HAS_PRLIMIT ? undefined : 'that needs Linux and the program prlimit',
+  ),
   probe: () => Promise.resolve(availability()),
   create: (plan) => new ProcessCluster(plan),
   reap: () => Promise.resolve(reapMarked()),

@@ -3,7 +3,8 @@
  * `partition,kill:majority,packets:loss@leader+corrupt`. A family that does not exist, that the runtime does not
  * support or that the target does not allow is refused before anything starts.
  */
-import type { Ability, Runtime } from '../../cluster/cluster.ts';
+import type { Ability } from '../../cluster/abilities.ts';
+import type { Runtime } from '../../cluster/cluster.ts';
 import {
   needsPeers,
   supportedKinds,

@@ -8,7 +8,8 @@
  */
 import assert from 'node:assert/strict';
 import { defined, type Json } from '../../base/json.ts';
-import type { Abilities, Ability, Cluster } from '../../cluster/cluster.ts';
+import { type Abilities, listAbilities } from '../../cluster/abilities.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
 import {
   needsPeers,
   plannedAim,
@@ -31,8 +32,7 @@ import type { Pace } from './pace.ts';
 import type { GivenFault, ScheduledFault } from './schedule.ts';
 import { describeTrigger } from './triggers.ts';
 
-/** Faults with these abilities end the processes of their nodes. */
-const FATAL: readonly Ability[] = ['kill', 'terminate', 'power', 'memory'];
+const FATAL = listAbilities('fatal');
 
 /** The outcome of a nemesis operation, as the history records it. */
 export interface NemesisOutcome {

@@ -3,26 +3,20 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { simRuntime } from '../../../harness/simulator/runtime.ts';
-import { emulated } from '../../../harness/cluster/cluster.ts';
+import { getAbilities } from '../../../harness/cluster/abilities.ts';
 import type { FaultFamily } from '../../../harness/cluster/fault.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import { createRandom } from '../../../harness/base/random.ts';
-import { withClientProxies } from '../../../harness/external/client-proxies.ts';
-import { withStrace } from '../../../harness/external/strace/abilities.ts';
 import { buildSchedule } from '../../../harness/run/faults/schedule.ts';
 import { readSchedule } from '../../../harness/run/faults/schedule-file.ts';
 import { faults, kill } from '../../../nemesis/index.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { familyOf, NODES } from './simulated-nodes.ts';
 
-const OF_EXTERNAL_SYSTEMS = ['terminate', 'statements', 'steps', 'maintenance'].map((ability) => [
-  ability,
-  emulated('a test'),
-]);
-const ABLE = withClientProxies({
+const ABLE = {
   ...simRuntime,
-  abilities: new Map([...simRuntime.abilities, ...OF_EXTERNAL_SYSTEMS]),
-});
+  abilities: new Map([...simRuntime.abilities, ...getAbilities('externalProcess')]),
+};
 
 describe('parameters of faults', () => {
   const scratch = temporaryDirectory();
@@ -31,7 +25,7 @@ describe('parameters of faults', () => {
   function read(given: Json, families: readonly FaultFamily[] = faults): ReturnType<typeof readSchedule> {
     const file = join(scratch.path, 'faults.json');
     writeFileSync(file, JSON.stringify(given));
-    return readSchedule(file, { families, runtime: withStrace(ABLE), nodes: NODES, timeLimitMs: 10_000 });
+    return readSchedule(file, { families, runtime: ABLE, nodes: NODES, timeLimitMs: 10_000 });
   }
 
   it('should be accepted, and stay as they are, when a schedule gives them as they were drawn', () => {

@@ -3,7 +3,7 @@
  * scenarios one after another, the boldest first. Most passes leave out ever smaller parts of a list (delta debugging:
  * Zeller and Hildebrandt, IEEE TSE 2002).
  */
-import type { Abilities } from '../../../cluster/cluster.ts';
+import type { Abilities } from '../../../cluster/abilities.ts';
 import type { FaultFamily } from '../../../cluster/fault.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../../run/search-options.ts';

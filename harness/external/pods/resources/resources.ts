@@ -5,14 +5,8 @@
  */
 import type Docker from 'dockerode';
 import { getOrInsert } from '../../../base/collections.ts';
-import {
-  type Ability,
-  type NodeState,
-  type Parts,
-  type Runtime,
-  type Way,
-  native,
-} from '../../../cluster/cluster.ts';
+import type { Ability } from '../../../cluster/abilities.ts';
+import type { NodeState, Parts } from '../../../cluster/cluster.ts';
 import type { Container } from '../../../platform/docker/container.ts';
 import { Disks } from '../../../platform/agents/disks.ts';
 import type { DockerEngine } from '../../../platform/docker/engine.ts';
@@ -21,49 +15,12 @@ import { settleAll } from '../../../base/settle.ts';
 import { UsageError } from '../../../base/errors.ts';
 import type { JsonObject } from '../../../base/json.ts';
 import type { DiskTrouble } from '../../../node/fault-state.ts';
-import { CLOCK_CONDITIONS } from '../../probes.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { Limits } from './limits.ts';
 import { Tools } from './tools.ts';
 
 /** Twice the size of a new etcd's files. */
 const DISK_MIB = 256;
-
-const OF_DATA = new Map<Ability, string>([
-  ['disk-full', 'a filler file uses up a fixed-size, in-memory volume'],
-  ['bit-flip', 'bytes of the files on the volume are changed'],
-  ['truncate', 'the files on the volume are truncated'],
-  ['swap', 'blocks of the files on the volume are swapped'],
-  ['rollback', 'the volume is restored from an earlier copy'],
-]);
-
-/**
- * @param system.hasData whether every node has a data directory
- * @param system.hasClock whether the protocol can ask the program for its time
- */
-export function resourceAbilities(system: {
-  readonly hasData: boolean;
-  readonly hasClock: boolean;
-}): Required<Pick<Runtime, 'abilities' | 'lacks'>> {
-  const abilities = new Map<Ability, Way>([
-    ['cpu', native('docker update sets a CPU quota')],
-    [
-      'memory',
-      native("the container's memory limit is lowered until the kernel's out-of-memory killer acts"),
-    ],
-  ]);
-  const onlyFull = 'the only disk fault that containers support is a full disk: use disk:full';
-  const lacks: Partial<Record<Ability, string>> = system.hasData
-    ? { 'disk-failing': onlyFull, 'disk-slow': onlyFull }
-    : {};
-  for (const [ability, how] of OF_DATA) {
-    if (system.hasData) abilities.set(ability, native(how));
-    else lacks[ability] = 'every node needs a volume for its data';
-  }
-  if (system.hasClock) abilities.set('clock', native('libfaketime, if it works with the program'));
-  else lacks.clock = `clock faults need ${CLOCK_CONDITIONS}`;
-  return { abilities, lacks };
-}
 
 export interface ResourcesOptions {
   readonly engine: DockerEngine;

@@ -1,9 +1,8 @@
 /** Faults on the disk, processor, memory and clock of a pod, each as the user's program sees it. */
 import assert from 'node:assert/strict';
-import type { Ability } from '../../../../harness/cluster/cluster.ts';
+import type { Ability } from '../../../../harness/cluster/abilities.ts';
 import { type FullCluster, withEveryPart } from '../../../../harness/cluster/full-cluster.ts';
 import { probeByte, probeDisk, probeProcessor } from '../../../../harness/cluster/probe.ts';
-import { resourceAbilities } from '../../../../harness/external/pods/resources/resources.ts';
 import { serviceInPods } from '../../../../harness/external/pods/service.ts';
 import type { Service } from '../../../../harness/external/system.ts';
 import { eventually } from '../../../../nemesis/common/confirm.ts';
@@ -78,13 +77,6 @@ describe('resources of a pod', () => {
     await work();
     await restart();
   }
-
-  it('should offer disk and clock faults only to a system with data and a clock', () => {
-    const [all, few] = [true, false].map((has) => resourceAbilities({ hasData: has, hasClock: has }));
-    assert.ok(all.abilities.has('clock') && all.abilities.has('rollback'));
-    assert.deepEqual([...few.abilities.keys()], ['cpu', 'memory']);
-    assert.match(few.lacks.clock ?? '', /`clock` function/);
-  });
 
   describe('with a program that gives up root', () => {
     before(() => start(store, ['disk-full', 'clock', 'memory']));

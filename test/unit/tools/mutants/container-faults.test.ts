@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { requiredAbilities } from '../../../../harness/cluster/fault.ts';
-import type { Ability, Runtime } from '../../../../harness/cluster/cluster.ts';
+import type { Ability } from '../../../../harness/cluster/abilities.ts';
+import type { Runtime } from '../../../../harness/cluster/cluster.ts';
 import { faults } from '../../../../nemesis/index.ts';
 import { abilitiesNamed } from '../../../support/fake-cluster.ts';
 import { faultsOfTry } from '../../../tools/mutants/container-faults.ts';

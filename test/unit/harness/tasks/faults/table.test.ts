@@ -1,14 +1,14 @@
 /** The table of faults says what families need and runtimes can do, and the manual has it as it is now. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { emulated, native } from '../../../../../harness/cluster/cluster.ts';
+import { emulated, native } from '../../../../../harness/cluster/abilities.ts';
 import {
   SECTION_MARKS,
-  faultRows,
+  formatAllSystemsMarkdown,
   formatFaultsMarkdown,
-  formatFaultsText,
   replaceSection,
-} from '../../../../../harness/tasks/faults/table.ts';
+} from '../../../../../harness/tasks/faults/markdown.ts';
+import { faultRows, formatFaultsText } from '../../../../../harness/tasks/faults/table.ts';
 import { faults, runtimes } from '../../../../../harness/stock/registry.ts';
 import { kill, packets, restartStorm } from '../../../../../nemesis/index.ts';
 
@@ -67,6 +67,18 @@ describe('table of faults', () => {
         assert.ok(rows.some((row) => row.family === name && row.kind === kind));
   });
 
+  it('should show each kind of system only the faults that it can have', () => {
+    const [, programs, servers, applications] = formatAllSystemsMarkdown(faults).split(/^## /m);
+    assert.deepEqual(
+      [programs, servers, applications].map((table) =>
+        ['kill', 'terminate', 'statements'].filter((name) => table.includes(`| ${name} | ${name} |`)),
+      ),
+      [['kill'], ['kill', 'terminate'], ['kill', 'terminate', 'statements']],
+    );
+    assert.match(servers, /^\| disk: full \| disk-full \| native \| impossible \| native \|/m);
+    assert.match(applications, /^\| disk: full \| disk-full \| native \| impossible \| impossible \|$/m);
+  });
+
   it('should be put between two marks, and nowhere else', () => {
     const [begin = '', end = ''] = SECTION_MARKS;
     assert.equal(replaceSection(`a\n${begin}\nold\n${end}\nb\n`, 'new'), `a\n${begin}\n\nnew\n\n${end}\nb\n`);
@@ -75,6 +87,6 @@ describe('table of faults', () => {
 
   it('should be up to date in the manual (splitbrain faults --markdown docs/reference/faults.md)', () => {
     const text = readFileSync(new URL('../../../../../docs/reference/faults.md', import.meta.url), 'utf8');
-    assert.equal(replaceSection(text, formatFaultsMarkdown(faultRows(faults, runtimes), runtimes)), text);
+    assert.equal(replaceSection(text, formatAllSystemsMarkdown(faults)), text);
   });
 });

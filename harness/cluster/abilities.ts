@@ -1,0 +1,309 @@
+/**
+ * The table of abilities: the basic disturbances from which nemesis/ builds its faults. A row says how each platform
+ * provides the ability, and has the traits by which other code selects abilities. The manual's table follows from it.
+ *
+ * A column is the most that its platform can do. A runtime starts from its column, and removes what the machine or the
+ * target does not allow (`withoutAbilities`). So a new ability needs a row here, its method in `Parts` (cluster.ts)
+ * for the platforms that have it, and a fault that uses it.
+ */
+
+/** Where nodes run. The first three platforms run node programs, and the other platforms run external systems. */
+export type Platform =
+  | 'docker'
+  | 'process'
+  | 'sim'
+  | 'externalDocker'
+  | 'externalProcess'
+  | 'externalSim'
+  | 'maelstrom'
+  | 'kubernetes'
+  | 'running';
+
+type Trait =
+  /** It disturbs the links between nodes. */
+  | 'link'
+  /** It works on the node's data directory. */
+  | 'disk'
+  /** The harness edits the files in that directory. */
+  | 'files'
+  | 'strace'
+  /** Only applications have it. */
+  | 'application'
+  /** It ends the node's process. */
+  | 'fatal'
+  /** It may leave damage that healing does not undo. */
+  | 'damaging'
+  /** It changes which nodes the cluster has, or which program they run. */
+  | 'reshaping';
+
+/** How a runtime provides an ability. */
+export interface Way {
+  /** `native`: by the same mechanism as in production, or by the simulator. `emulated`: by splitbrain's code. */
+  readonly means: 'native' | 'emulated';
+  /** In a few words: "SIGSTOP and SIGCONT". */
+  readonly how: string;
+}
+
+export const native = (how: string): Way => ({ means: 'native', how });
+export const emulated = (how: string): Way => ({ means: 'emulated', how });
+
+type Ways = Readonly<Partial<Record<Platform, Way>>>;
+type Row = Ways & { readonly traits?: readonly Trait[] };
+
+const SIMULATED = native('the simulator itself');
+const IN_SIMULATOR: Ways = { sim: SIMULATED, externalSim: SIMULATED };
+const BY_PACKET_AGENT = emulated("IP packets pass through an agent next to the sender's container");
+const BY_PROXY_WITHOUT_NETEM = emulated('a proxy next to the sender, if the kernel has no netem');
+
+const inRealPrograms = (way: Way): Ways => ({ docker: way, process: way });
+const inRealSystems = (way: Way): Ways => ({ externalDocker: way, externalProcess: way });
+const inStartedSystems = (way: Way): Ways => ({ ...inRealSystems(way), externalSim: way });
+const inAllSystems = (way: Way): Ways => ({ ...inStartedSystems(way), kubernetes: way, running: way });
+
+const editFiles = (how: string): Row => ({
+  traits: ['disk', 'files', 'damaging'],
+  ...inRealPrograms(native(how)),
+  ...inRealSystems(native(how)),
+  ...IN_SIMULATOR,
+});
+
+/** What a proxy between two node programs does to their messages. */
+const byLinkProxy = (action: string): Row => ({
+  traits: ['link'],
+  docker: emulated(`a proxy next to the sender ${action}`),
+  process: emulated(`the link's proxy ${action}`),
+  ...IN_SIMULATOR,
+});
+
+const TABLE = {
+  kill: {
+    traits: ['fatal'],
+    docker: native('docker kill -s KILL, docker start'),
+    process: native('SIGKILL'),
+    externalDocker: native('docker kill -s KILL, docker start'),
+    externalProcess: native('SIGKILL to every process of the node'),
+    maelstrom: native('SIGKILL; init and topology are sent again'),
+    kubernetes: native('the pod is deleted, with a grace period of 1 s'),
+    running: native("the target's faults.kill"),
+    ...IN_SIMULATOR,
+  },
+  /** Crashes that leave torn writes on the disk. */
+  power: {
+    traits: ['disk', 'fatal', 'damaging'],
+    ...inRealPrograms(
+      emulated('the node writes only part of its unsynced data, then kills itself with SIGKILL'),
+    ),
+    ...inRealSystems(
+      emulated(
+        'the data is stored on a loop device, and writes that have not reached the device are discarded',
+      ),
+    ),
+    ...IN_SIMULATOR,
+  },
+  /** Crashes at a named point in the program, or at a moment such as just after a response. */
+  'crash-point': {
+    traits: ['disk'],
+    ...inRealPrograms(native('the node kills itself with SIGKILL at the crash point')),
+    ...IN_SIMULATOR,
+  },
+  memory: {
+    traits: ['fatal', 'damaging'],
+    docker: native("the kernel's out-of-memory killer, at the limit of the container"),
+    process: emulated('the node allocates memory up to a limit, then kills itself with SIGKILL'),
+    sim: SIMULATED,
+    externalDocker: native(
+      "the container's memory limit is lowered until the kernel's out-of-memory killer acts",
+    ),
+  },
+  /** A request to shut down, as in a deployment. */
+  terminate: {
+    traits: ['fatal'],
+    externalDocker: native("the container's stop signal"),
+    externalProcess: native('SIGTERM to the first process of the node'),
+    externalSim: SIMULATED,
+  },
+  pause: {
+    docker: native('docker pause (the cgroup freezer)'),
+    process: native('SIGSTOP and SIGCONT'),
+    externalDocker: native('docker pause (the cgroup freezer)'),
+    externalProcess: native('SIGSTOP and SIGCONT to every process of the node'),
+    maelstrom: native('SIGSTOP and SIGCONT'),
+    running: native("the target's faults.pause"),
+    ...IN_SIMULATOR,
+  },
+  cut: {
+    ...byLinkProxy('stops forwarding data'),
+    docker: native('iptables in the container, at both ends'),
+    externalDocker: native('iptables in the pod of the receiver'),
+    externalProcess: emulated('the proxies stop forwarding data on the link'),
+    maelstrom: emulated('the harness drops all messages of the link'),
+    kubernetes: native('iptables, from an ephemeral container'),
+    running: native("the target's faults.partition"),
+  },
+  reset: {
+    traits: ['link'],
+    docker: native('ss --kill in the container of the sender, or a TCP reset by its iptables'),
+    process: native("the link's proxy sends a TCP reset"),
+    externalDocker: native('ss --kill in the pod, or a TCP reset by its iptables'),
+    externalProcess: native('RST from the proxies'),
+    ...IN_SIMULATOR,
+  },
+  /** Connections that one end forgets and the other end keeps. */
+  'half-open': {
+    ...byLinkProxy("closes the receiver's side and discards the sender's data"),
+    docker: native('as a reset, in the container of the receiver, whose RST iptables drops'),
+  },
+  // The next eight rows are the fields of `LinkShape`.
+  delay: {
+    ...byLinkProxy('delays messages'),
+    docker: BY_PROXY_WITHOUT_NETEM,
+    externalDocker: BY_PACKET_AGENT,
+    externalProcess: emulated('the proxies delay data'),
+    maelstrom: emulated('the harness delays messages'),
+  },
+  rate: {
+    ...byLinkProxy('limits bandwidth with a token bucket'),
+    docker: BY_PROXY_WITHOUT_NETEM,
+    externalDocker: BY_PACKET_AGENT,
+    externalProcess: emulated('a token bucket in the proxies'),
+  },
+  loss: {
+    ...byLinkProxy('drops messages'),
+    externalDocker: BY_PACKET_AGENT,
+    maelstrom: emulated('the harness drops some messages'),
+  },
+  duplicate: {
+    ...byLinkProxy('sends messages twice'),
+    externalDocker: BY_PACKET_AGENT,
+    maelstrom: emulated('the harness delivers some messages twice'),
+  },
+  reorder: {
+    ...byLinkProxy('reorders messages'),
+    externalDocker: BY_PACKET_AGENT,
+    maelstrom: emulated('the harness delays some messages so that they arrive out of order'),
+  },
+  corrupt: byLinkProxy('flips bits in messages'),
+  'slow-close': byLinkProxy('delays the closing of connections'),
+  names: {
+    traits: ['link'],
+    docker: native("the receiver's name is removed from /etc/hosts in the sender's container"),
+    process: emulated("the receiver's name is removed from the sender's hosts file"),
+    ...IN_SIMULATOR,
+  },
+  'client-proxy': inAllSystems(emulated('a proxy in front of each address that clients connect to')),
+  statements: {
+    traits: ['application'],
+    ...inStartedSystems(emulated('a proxy between the instances and each database')),
+  },
+  steps: {
+    traits: ['application'],
+    ...inStartedSystems(emulated('the instance waits in step() for the harness')),
+  },
+  /** Wrong wall clocks. Monotonic clocks stay correct. */
+  clock: {
+    traits: ['damaging'],
+    docker: native(
+      'libfaketime; the node itself adds drift and strobe, as libfaketime would also distort timers',
+    ),
+    process: emulated('the node changes the wall-clock time that its program sees'),
+    externalDocker: native('libfaketime, if it works with the program'),
+    ...IN_SIMULATOR,
+  },
+  // A real disk that is full, fails or is slow needs a prepared host, so node programs emulate the next three rows.
+  'disk-full': {
+    traits: ['disk', 'damaging'],
+    ...inRealPrograms(emulated("the program's disk writes fail with ENOSPC")),
+    externalDocker: native('a filler file uses up a fixed-size, in-memory volume'),
+    ...IN_SIMULATOR,
+  },
+  'disk-failing': {
+    traits: ['disk', 'damaging'],
+    ...inRealPrograms(emulated("the program's disk operations fail with EIO")),
+    ...IN_SIMULATOR,
+  },
+  'disk-slow': {
+    traits: ['disk'],
+    ...inRealPrograms(emulated("the program's disk operations are delayed")),
+    ...IN_SIMULATOR,
+  },
+  'sync-delay': { traits: ['strace'], ...inRealSystems(emulated('strace delays the system calls')) },
+  'sync-error': {
+    traits: ['strace', 'damaging'],
+    ...inRealSystems(emulated('strace returns EIO in place of the system call')),
+  },
+  'call-trap': {
+    traits: ['strace'],
+    ...inRealSystems(emulated('strace stops the node inside the system call')),
+  },
+  'bit-flip': editFiles('bytes of the files are changed'),
+  truncate: editFiles('the files are truncated'),
+  swap: editFiles('blocks of the files are exchanged'),
+  rollback: editFiles('the files are copied, and copied back'),
+  'slow-node': {
+    ...inRealPrograms(emulated("the node's event loop is blocked for a while in each iteration")),
+    sim: SIMULATED,
+  },
+  /** Less CPU time than a node needs. */
+  cpu: {
+    docker: native('docker update: a CPU quota for the container'),
+    process: emulated('SIGSTOP and SIGCONT in rapid alternation'),
+    sim: emulated('each event takes extra simulated time, as on a slow CPU'),
+    externalDocker: native('docker update sets a CPU quota'),
+  },
+  /** No new files or connections. */
+  descriptors: {
+    docker: native('prlimit --nofile in the container'),
+    process: native('prlimit --nofile'),
+    sim: SIMULATED,
+  },
+  upgrade: {
+    traits: ['reshaping'],
+    docker: native('the container restarts with a different version of the node program'),
+    process: native('the node restarts with a different version of the program'),
+    sim: SIMULATED,
+    ...inStartedSystems(native('a restart with the settings in `upgrade`')),
+  },
+  maintenance: inAllSystems(native("the target's own functions")),
+  /** Nodes that start later, and disks that can be wiped. */
+  spares: {
+    traits: ['reshaping'],
+    docker: native('containers for new nodes are started during the run'),
+    process: native('spare nodes are started later as new processes'),
+    sim: SIMULATED,
+  },
+} satisfies Record<string, Row>;
+
+export type Ability = keyof typeof TABLE;
+export type Abilities = ReadonlyMap<Ability, Way>;
+/** For abilities that are missing: how to get them, or why that is impossible. */
+export type Lacks = Readonly<Partial<Record<Ability, string>>>;
+
+const ROWS = Object.entries(TABLE) as readonly [Ability, Row][];
+
+/** The column of a platform. */
+export function getAbilities(platform: Platform): Abilities {
+  return new Map(ROWS.flatMap(([ability, { [platform]: way }]) => (way ? [[ability, way] as const] : [])));
+}
+
+/** The abilities that have any of these traits. */
+export function listAbilities(...wanted: Trait[]): Ability[] {
+  return ROWS.filter(([, { traits = [] }]) => wanted.some((trait) => traits.includes(trait))).map(
+    ([name]) => name,
+  );
+}
+
+/** Gives each of these abilities the same reason for being missing. */
+export function explainLack(abilities: Iterable<Ability>, why: string): Lacks {
+  return Object.fromEntries([...abilities].map((ability) => [ability, why]));
+}
+
+/** Removes abilities from a runtime, and keeps the obstacle for its refusals. Without an obstacle, nothing changes. */
+export function withoutAbilities<Able extends { readonly abilities: Abilities; readonly lacks?: Lacks }>(
+  runtime: Able,
+  removed: readonly Ability[],
+  obstacle: string | undefined,
+): Able {
+  if (obstacle === undefined) return runtime;
+  const abilities = new Map([...runtime.abilities].filter(([ability]) => !removed.includes(ability)));
+  return { ...runtime, abilities, lacks: { ...runtime.lacks, ...explainLack(removed, obstacle) } };
+}

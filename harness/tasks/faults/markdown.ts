@@ -1,0 +1,155 @@
+/** The table of faults as Markdown, for one target or for the manual, and its place in a file. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { messageOf, UsageError } from '../../base/errors.ts';
+import { formatList } from '../../base/words.ts';
+import { type Ability, type Platform, getAbilities, listAbilities } from '../../cluster/abilities.ts';
+import type { FaultFamily } from '../../cluster/fault.ts';
+import {
+  type FaultRow,
+  type RuntimeAbilities,
+  faultRows,
+  formatMeans,
+  groupBy,
+  joinKinds,
+  wrapAtCommas,
+} from './table.ts';
+
+/**
+ * The table as Markdown. Many faults share a mechanism, and many families share their kinds. So a row names only the
+ * abilities that a fault needs, and lists below the table give the kinds and the mechanisms once.
+ */
+export function formatFaultsMarkdown(
+  rows: readonly FaultRow[],
+  runtimes: readonly RuntimeAbilities[],
+): string {
+  return [formatTable(rows, runtimes), ...listKinds(rows), ...listMechanisms(runtimes, rows)].join('\n\n');
+}
+
+/** The tables of the manual. Unlike those of a target, they do not depend on the machine. */
+export function formatAllSystemsMarkdown(families: readonly FaultFamily[]): string {
+  const createColumn = (
+    name: string,
+    platform: Platform,
+    excluded: readonly Ability[] = [],
+  ): RuntimeAbilities => ({
+    name,
+    abilities: new Map([...getAbilities(platform)].filter(([ability]) => !excluded.includes(ability))),
+  });
+  const programs = (['docker', 'process', 'sim'] as const).map((name) => createColumn(name, name));
+  const listExternal = (excluded: readonly Ability[]): RuntimeAbilities[] =>
+    Object.entries(EXTERNAL).map(([name, platform]) => createColumn(name, platform, excluded));
+  const applications = [
+    createColumn('docker', 'externalDocker'),
+    createColumn('process', 'externalProcess'),
+    // A simulated application's databases are real servers, whose files lie outside the simulated disk.
+    createColumn('sim', 'externalSim', listAbilities('disk')),
+  ];
+  const formatPossible = (runtimes: readonly RuntimeAbilities[]): string =>
+    formatTable(faultRows(families, runtimes), runtimes, ({ ways }) => Object.values(ways).some(Boolean));
+  const rows = faultRows(families, []);
+  return [
+    ['## Node programs', formatPossible(programs)],
+    ['## Servers', formatPossible(listExternal(listAbilities('application')))],
+    ['## Applications', formatPossible(applications)],
+    ['## Kinds', ...listKinds(rows)],
+    ['## Mechanisms for node programs', ...listMechanisms(programs, rows)],
+    ['## Mechanisms for servers and applications', ...listMechanisms(listExternal([]), rows)],
+  ]
+    .flat()
+    .join('\n\n');
+}
+
+/** The columns of external systems, by their headings. */
+const EXTERNAL: Readonly<Record<string, Platform>> = {
+  docker: 'externalDocker',
+  process: 'externalProcess',
+  sim: 'externalSim',
+  Maelstrom: 'maelstrom',
+  Kubernetes: 'kubernetes',
+  running: 'running',
+};
+
+const groupByNeeds = (rows: readonly FaultRow[]): FaultRow[][] =>
+  groupBy(rows, ({ family, needs }) => [family, needs]);
+
+const isWholeFamily = (group: readonly FaultRow[], rows: readonly FaultRow[]): boolean =>
+  rows.every((row) => row.family !== group[0].family || group.includes(row));
+
+function formatTable(
+  rows: readonly FaultRow[],
+  runtimes: readonly RuntimeAbilities[],
+  isShown: (row: FaultRow) => boolean = () => true,
+): string {
+  const formatLine = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
+  const lines = groupByNeeds(rows)
+    .filter(([first]) => isShown(first))
+    .map((group) => {
+      const [{ family, needs, ways }] = group;
+      return formatLine([
+        isWholeFamily(group, rows) ? family : `${family}: ${joinKinds(group)}`,
+        needs.join(', ') || 'only the harness',
+        ...runtimes.map(({ name }) => formatMeans(ways[name])),
+      ]);
+    });
+  const head = formatLine(['fault', 'needs', ...runtimes.map(({ name }) => name)]);
+  return [head, `|${'---|'.repeat(runtimes.length + 2)}`, ...lines].join('\n');
+}
+
+function listKinds(rows: readonly FaultRow[]): string[] {
+  const wholeFamilies = groupByNeeds(rows).filter((group) => isWholeFamily(group, rows));
+  const kinds = wholeFamilies.map((group) => [group[0].family, joinKinds(group)] as const);
+  return titledList('Kinds of the fault types that have a single row:', kinds);
+}
+
+/** Lists the mechanisms of faults, grouped by the runtimes that share them and by native or emulated. */
+function listMechanisms(runtimes: readonly RuntimeAbilities[], rows: readonly FaultRow[]): string[] {
+  const needed = new Set(rows.flatMap(({ needs }) => needs));
+  const provided = runtimes.flatMap(({ name, abilities }) =>
+    [...abilities].flatMap(([ability, way]) => (needed.has(ability) ? [{ name, ability, ...way }] : [])),
+  );
+  const mechanisms = groupBy(provided, ({ ability, means, how }) => [ability, means, how]).map((group) => {
+    const [{ ability, means, how }] = group;
+    const names = formatList(group.map(({ name }) => `**${name}**`));
+    return { title: `Mechanisms of ${names}, ${means}:`, entry: [ability, how] as const };
+  });
+  return groupBy(mechanisms, ({ title }) => title).flatMap((group) => {
+    const entries = group.map(({ entry }) => entry);
+    return titledList(group[0].title, entries);
+  });
+}
+
+const MARKDOWN_COLUMNS = 120;
+
+/** A title and a list, or nothing if the list is empty. Names that have the same text share an item. */
+function titledList(title: string, entries: readonly (readonly [name: string, text: string])[]): string[] {
+  const items = groupBy(entries, ([, text]) => text).map((group) => {
+    const item = `${group.map(([name]) => `\`${name}\``).join(', ')}: ${group[0][1]}`;
+    return `- ${wrapAtCommas(item, MARKDOWN_COLUMNS - '- '.length).join('\n  ')}`;
+  });
+  return items.length === 0 ? [] : [title, items.join('\n')];
+}
+
+const BEGIN = '<!-- faults: what `splitbrain faults --markdown <this file>` writes -->';
+const END = '<!-- faults: end -->';
+
+/** Replaces the part between the two marks. Undefined if the text has no marks. */
+export function replaceSection(text: string, section: string): string | undefined {
+  const begin = text.indexOf(BEGIN);
+  const end = text.indexOf(END);
+  if (begin === -1 || end < begin) return undefined;
+  return `${text.slice(0, begin + BEGIN.length)}\n\n${section}\n\n${text.slice(end)}`;
+}
+
+export const SECTION_MARKS: readonly string[] = [BEGIN, END];
+
+export function writeSection(file: string, section: string): void {
+  let text: string | undefined;
+  try {
+    text = replaceSection(readFileSync(file, 'utf8'), section);
+  } catch (error) {
+    throw new UsageError(`--markdown: cannot read ${file}: ${messageOf(error)}`, { cause: error });
+  }
+  if (text === undefined)
+    throw new UsageError(`--markdown: ${file} has no lines ${SECTION_MARKS.join(' and ')} to write between`);
+  writeFileSync(file, text);
+}
