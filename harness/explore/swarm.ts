@@ -10,7 +10,7 @@
  * Other runs are chains of attacks on the leader (attack-chain.ts). Random faults rarely cause failovers in a row.
  *
  * The search is not steered. Scenarios near a run that showed new behaviour, rare `sometimes` or rare code fail no more
- * often than fresh ones (`npm run bench -- steering`), and a seed alone would not repeat them.
+ * often than fresh ones, and a seed alone would not repeat them.
  */
 import { parseSettings, type Distribution, type LateRule, type SimSettings } from '../simulator/options.ts';
 import { requiredAbilities, type FaultFamily } from '../cluster/fault.ts';

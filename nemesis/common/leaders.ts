@@ -2,7 +2,7 @@
  * Helpers for faults that attack leaders: they find the leader, wait for the next one, and make one cut after another.
  *
  * To the rest of the harness, such a fault is an ordinary one that begins and ends. Only the fault itself watches who
- * leads, on the cluster's clock. `npm run bench -- aim` measures the benefit.
+ * leads, on the cluster's clock.
  */
 import type { Link } from '../../harness/cluster/cluster.ts';
 import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';

@@ -45,7 +45,9 @@ export function formatAllSystemsMarkdown(families: readonly FaultFamily[]): stri
     createColumn('sim', 'externalSim', listAbilities('disk')),
   ];
   const formatPossible = (runtimes: readonly RuntimeAbilities[]): string =>
-    formatTable(faultRows(families, runtimes), runtimes, ({ ways }) => Object.values(ways).some(Boolean));
+    formatTable(faultRows(families, runtimes).map(withoutForeignMembers), runtimes, ({ ways }) =>
+      Object.values(ways).some(Boolean),
+    );
   const rows = faultRows(families, []);
   return [
     ['## Node programs', formatPossible(programs)],
@@ -68,6 +70,12 @@ const EXTERNAL: Readonly<Record<string, Platform>> = {
   Kubernetes: 'kubernetes',
   running: 'running',
 };
+
+/** Only a system that splitbrain starts from a `service(…)` can say how its members change. */
+function withoutForeignMembers(row: FaultRow): FaultRow {
+  if (row.family !== 'membership') return row;
+  return { ...row, ways: { ...row.ways, Maelstrom: null, Kubernetes: null, running: null } };
+}
 
 const groupByNeeds = (rows: readonly FaultRow[]): FaultRow[][] =>
   groupBy(rows, ({ family, needs }) => [family, needs]);

@@ -172,7 +172,7 @@ export class HashRing {
 
   /** Index of the first point at or after this one. */
   #firstFrom(point: number): number {
-    // The search is written out, because every look-up runs it, and the benchmark was slower with `lowerBound`.
+    // The search is written out, because every look-up runs it, and `lowerBound` is slower.
     let [low, high] = [0, this.#points.length];
     while (low < high) {
       const middle = (low + high) >>> 1;

@@ -1,4 +1,4 @@
-/** Repros of an earlier release as regressions, one for each target. `npm run bench -- regressions` keeps new ones. */
+/** Repros of an earlier release as regressions, one for each target. */
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
 /** The types for benchmarks, and a function that measures: the median of a few runs after one to warm up. */
-import type { Markup } from '../../../reports/html/markup.ts';
 
 /** One number of a benchmark. */
 export interface Measurement {
@@ -16,8 +15,6 @@ export interface Measurement {
   readonly outcome?: string;
   /** The result in numbers, for machines. */
   readonly values?: Readonly<Record<string, number>>;
-  /** Counts by value, if they say more than an average. */
-  readonly distribution?: readonly { readonly at: number; readonly count: number }[];
   /** Set if the result is wrong or took too much memory. */
   readonly wrong?: string;
   /** Peak memory of the process in MiB. */
@@ -29,8 +26,6 @@ export interface Benchmark {
   readonly name: string;
   /** Long benchmarks yield their measurements one by one. */
   run(): Measurement[] | Promise<Measurement[]> | AsyncIterable<Measurement>;
-  /** Draws the measurements for `--html`. */
-  draw?(measurements: readonly Measurement[]): Markup;
 }
 
 const RUNS = 5;

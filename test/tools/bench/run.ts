@@ -1,83 +1,40 @@
 /**
- * Runs the benchmarks: `node test/tools/bench/run.ts [NAME…] [--json FILE] [--html FILE]` prints a table. It can also
- * write JSON for machines, and a page with pictures. `--record` keeps the results for the manual. To add a benchmark,
- * write a file like recorder.ts and add a line below.
+ * `npm run bench -- [name…]` runs the benchmarks and prints a table. `--json <file>` also writes the results to a file,
+ * and `--record` keeps them for the manual. Each benchmark here has a page that uses it; delete it with its last use.
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { framedPage } from '../../../reports/html/frame.ts';
-import { aim } from './aim.ts';
-import { batch } from './batch.ts';
-import type { Benchmark, Measurement } from './benchmark.ts';
 import { BENCH_RESULTS } from '../figures/speed.ts';
-import { exploration } from './exploration.ts';
-import { fastPaxos } from './fast-paxos.ts';
-import { faults } from './faults.ts';
-import { generator } from './generator.ts';
-import { growth } from './growth.ts';
-import { hashRing } from './hash-ring.ts';
+import type { Benchmark, Measurement } from './benchmark.ts';
 import { isolation } from './checkers/isolation.ts';
 import { weakIsolation } from './checkers/isolation-weak.ts';
-import { linearizable } from './checkers/linearizable.ts';
-import { reading } from './checkers/reading.ts';
-import { quickShrinking } from './search/quick-shrinking.ts';
-import { start } from './checkers/start.ts';
-import { links } from './links.ts';
-import { logWrites } from './log-writes.ts';
-import { moves } from './moves.ts';
-import { overhead } from './overhead/overhead.ts';
-import { startCpu } from './overhead/start-cpu.ts';
-import { pods } from './pods.ts';
-import { recorder } from './recorder.ts';
+import { files } from './checkers/linearizable-files.ts';
+import { porcupine, timeouts } from './checkers/linearizable-porcupine.ts';
+import { faults } from './faults.ts';
+import { growth } from './growth.ts';
 import { reportPage } from './report-page.ts';
 import { racesInTests } from './search/races-in-tests.ts';
 import { races } from './search/races.ts';
-import { regressions } from './search/regressions.ts';
-import { servers } from './search/servers.ts';
-import { shop } from './search/shop.ts';
 import { shrinking } from './search/shrinking.ts';
-import { steering } from './search/steering.ts';
 import { simulator } from './simulator.ts';
 import { applications } from './simulator/applications.ts';
 import { idleCluster } from './simulator/idle-cluster.ts';
-import { serverSpeed } from './simulator/server-speed.ts';
-import { suite } from './suite.ts';
 
 const benchmarks = [
-  recorder,
-  generator,
-  ...overhead,
-  ...linearizable,
+  files,
+  porcupine,
+  timeouts,
   isolation,
   weakIsolation,
-  reading,
-  start,
-  startCpu,
-  quickShrinking,
-  links,
   simulator,
-  ...applications,
+  applications,
   idleCluster,
-  serverSpeed,
-  exploration,
   shrinking,
-  regressions,
-  steering,
-  ...shop,
-  ...servers,
   ...races,
   racesInTests,
   faults,
-  pods,
-  fastPaxos,
-  logWrites,
-  moves,
-  aim,
   reportPage,
-  hashRing,
   ...growth,
-  ...batch,
-  ...suite,
 ];
 
 function row({ name, operations, ms, ...about }: Measurement): string {
@@ -108,10 +65,10 @@ function remarks({
 }
 
 const { values, positionals } = parseArgs({
-  options: { json: { type: 'string' }, html: { type: 'string' }, record: { type: 'boolean' } },
+  options: { json: { type: 'string' }, record: { type: 'boolean' } },
   allowPositionals: true,
 });
-/** `linearizable` also selects `linearizable-corpus` and the like. */
+/** `linearizable` also selects `linearizable-files` and the like. */
 const isChosen = ({ name }: Benchmark): boolean =>
   positionals.length === 0 || positionals.some((part) => name === part || name.startsWith(`${part}-`));
 const results: Record<string, Measurement[]> = {};
@@ -124,10 +81,5 @@ for (const benchmark of benchmarks.filter(isChosen)) {
   }
   results[benchmark.name] = measurements;
   if (values.record) await BENCH_RESULTS.keep({ name: benchmark.name, measurements });
-}
-if (values.html !== undefined) {
-  const pictures = benchmarks.filter(isChosen).flatMap((each) => each.draw?.(results[each.name]) ?? []);
-  const main = pictures.length === 0 ? 'None of these benchmarks has a picture.' : pictures;
-  writeFileSync(values.html, framedPage({ title: 'splitbrain benchmarks', about: 'benchmarks', main }));
 }
 if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(results, null, 2)}\n`);

@@ -1,4 +1,4 @@
-/** The two bugs of antietcd 1.3.1. `npm run bench -- antietcd` measures how soon a search finds them. */
+/** The two bugs of antietcd 1.3.1. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';

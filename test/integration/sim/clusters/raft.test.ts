@@ -1,4 +1,4 @@
-/** Our own Raft as an ordinary server, with sockets and files. `npm run bench -- raft-server` searches longer. */
+/** Our own Raft as an ordinary server, with sockets and files. */
 import assert from 'node:assert/strict';
 import { RAFT_TARGET, buildRaftServers } from '../../../fixtures/external/raft/build.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';

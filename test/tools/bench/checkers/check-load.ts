@@ -1,6 +1,6 @@
 /** Checks a history like users do, and reports the time, the verdict and the algorithm that found it. */
 import { checkLinearizable } from '../../../../checkers/index.ts';
-import type { Algorithm, LinearizableResult } from '../../../../checkers/index.ts';
+import type { LinearizableResult } from '../../../../checkers/index.ts';
 import type { History } from '../../../../harness/history/operation.ts';
 import type { Json } from '../../../../harness/base/json.ts';
 import { medianOf, type Measurement } from '../benchmark.ts';
@@ -12,11 +12,6 @@ export interface Load {
   readonly init?: Json;
   readonly history: History;
   readonly valid: boolean;
-  /** Default `auto`. */
-  readonly algorithm?: Algorithm;
-  readonly goalMs?: number;
-  /** Default false: the verdict alone. */
-  readonly explain?: boolean;
 }
 
 /** Limit for every check. */
@@ -36,12 +31,11 @@ export async function measureCheck(load: Load): Promise<Measurement> {
     operations: result.operations,
     ms: times.length === 0 ? first.ms : medianOf(times),
     firstMs: first.ms,
-    ...(load.goalMs === undefined ? {} : { goalMs: load.goalMs }),
     ...judged(result, load.valid),
   };
 }
 
-export function judged(result: LinearizableResult, valid: boolean): Pick<Measurement, 'outcome' | 'wrong'> {
+function judged(result: LinearizableResult, valid: boolean): Pick<Measurement, 'outcome' | 'wrong'> {
   const words = { true: 'valid', false: 'bad', unknown: 'unknown' };
   const found = words[String(result.valid) as keyof typeof words];
   const by = [...new Set(result.keys.map((key) => key.by))].filter((name) => name !== '').join(' + ');
@@ -50,8 +44,8 @@ export function judged(result: LinearizableResult, valid: boolean): Pick<Measure
 }
 
 async function timed(load: Load): Promise<{ readonly ms: number; readonly result: LinearizableResult }> {
-  const { model, init, history, algorithm = 'auto', explain = false } = load;
+  const { model, init, history } = load;
   const begun = performance.now();
-  const result = await checkLinearizable(history, { model, init, algorithm, explain, timeoutMs: LIMIT_MS });
+  const result = await checkLinearizable(history, { model, init, explain: false, timeoutMs: LIMIT_MS });
   return { ms: performance.now() - begun, result };
 }

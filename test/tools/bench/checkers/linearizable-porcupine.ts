@@ -20,8 +20,7 @@ import type { Benchmark, Measurement } from '../benchmark.ts';
 import { writeHistory } from './check-file.ts';
 import { measureCheck, type Load } from './check-load.ts';
 import { type CommandRun, packagedCommand, runCommand, runInTurns } from './commands.ts';
-import { longLoads } from './linearizable-generated.ts';
-import { PLACES } from './loads.ts';
+import { PLACES, longLoads } from './loads.ts';
 import { makeTimeoutLoad, sumKinds } from './sums.ts';
 
 const LIMIT_S = 10;

@@ -101,3 +101,34 @@ export function makeLoad({ name, model, init, subject }: Kind, { place, ...shape
     valid: wrongAt === undefined,
   };
 }
+
+const BUSY = [5, 10, 20, 50].map((clients) => ({ operations: 10_000, clients }));
+const LARGE = [{ operations: 100_000, clients: 50 }];
+const LONG_SIZES = [10_000, 100_000];
+const CRASHED = [5, 10, 20, 40, 80, 160];
+const CRASH_CLIENTS = 5;
+
+function* loadsOf(kinds: readonly Kind[], shapes: typeof BUSY): Iterable<Load> {
+  for (const kind of kinds) {
+    for (const shape of shapes) for (const place of PLACES) yield makeLoad(kind, { ...shape, place });
+  }
+}
+
+function* crashLoads(): Iterable<Load> {
+  for (const { crashes: which, ...kind } of crashKinds) {
+    for (const operations of LONG_SIZES) {
+      for (const crashed of CRASHED) {
+        for (const place of PLACES.filter(({ name }) => name !== 'bad in the middle')) {
+          yield makeLoad(kind, { operations, clients: CRASH_CLIENTS, crashed, crashes: which, place });
+        }
+      }
+    }
+  }
+}
+
+/** Histories of every kind, with 10,000 operations or more. */
+export function* longLoads(): Iterable<Load> {
+  yield* loadsOf([registerKind, ...casKinds], BUSY);
+  yield* crashLoads();
+  yield* loadsOf([...collectionKinds, kvKind(1000)], LARGE);
+}

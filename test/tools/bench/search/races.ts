@@ -1,31 +1,20 @@
-/** `splitbrain races`: whole searches beside those of a release, and what large tables and large writes cost. */
+/** `splitbrain races`: a whole search beside that of a release, and what large tables cost. */
 import assert from 'node:assert/strict';
 import { chmodSync, symlinkSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { placeRoles } from '../../../../harness/external/roles.ts';
 import { loadRaceSubject } from '../../../../harness/races/kind/plan.ts';
 import { AppProfile } from '../../../../harness/races/profile/profile.ts';
 import { HoldPlanner } from '../../../../harness/races/planning/holds.ts';
 import { prepareRequests } from '../../../../harness/races/execution/send.ts';
 import { AppSession } from '../../../../harness/races/execution/app-session.ts';
-import {
-  BETTER_AUTH,
-  GITEA,
-  TEN_RACES,
-  listPairs,
-  searchRaces,
-} from '../../../fixtures/external/races/search.ts';
+import { BETTER_AUTH, TEN_RACES, listPairs, searchRaces } from '../../../fixtures/external/races/search.ts';
 import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
-import { isInstalled } from '../../../support/programs.ts';
 import { type Benchmark, type Measurement, medianOf } from '../benchmark.ts';
 import { unpackRelease } from '../simulator/version.ts';
 
 const RELEASE = '5d2d113';
-const BEFORE_JOBS = '208a9b26';
-const ROUNDS = 3;
-/** `ofBeforeJobs` allows for what differs between two runs of one version. */
-const GOAL = { findMs: 20_000, ofBeforeJobs: 1.05, ofRelease: 1.3, ratio: 2 };
-const IMPORTED_ROWS = [25_000, 100_000];
+const GOAL = { findMs: 20_000, ofRelease: 1.3, ratio: 2 };
 const ROWS = { small: 10, large: 1_000_000 };
 const TRIALS = 100;
 const TIMEOUT_MS = 60_000;
@@ -34,20 +23,18 @@ const TIMEOUT_MS = 60_000;
 async function timeSearch(target: string, flags: readonly string[] = [], root = ROOT) {
   const begunMs = performance.now();
   let printed = '';
-  let suspectedMs: number | undefined;
   let foundMs: number | undefined;
   const watch = (text: string): void => {
     printed += text;
-    if (printed.includes('suspected: ')) suspectedMs ??= performance.now() - begunMs;
     if (printed.includes('found: ')) foundMs ??= performance.now() - begunMs;
   };
   const started = (child) => child.stderr?.on('data', watch);
   const report = await searchRaces(join(root, relative(ROOT, target)), flags, { root, started });
-  return { report, suspectedMs, foundMs, ms: performance.now() - begunMs };
+  return { report, foundMs, ms: performance.now() - begunMs };
 }
 
 function unpackWithLibraries(commit: string, directory: string): string {
-  // Gitea runs as another user.
+  // PostgreSQL runs as another user.
   chmodSync(directory, 0o755);
   const root = unpackRelease(commit, directory);
   symlinkSync(join(ROOT, 'test/libraries/node_modules'), join(root, 'test/libraries/node_modules'));
@@ -88,78 +75,6 @@ async function compareWithRelease(target: string, pair: string, findGoalMs?: num
   } finally {
     scratch.remove();
   }
-}
-
-/** Only the pairs, because further kinds of faults add trials of their own. The two versions take turns. */
-async function comparePairs(target: string): Promise<Measurement[]> {
-  const scratch = temporaryDirectory();
-  try {
-    const roots = [unpackWithLibraries(BEFORE_JOBS, scratch.path), ROOT];
-    const { pairs } = (await timeSearch(target, [], roots[0])).report;
-    const only = pairs.map(({ requests }) => `--only=${requests.join()}`);
-    await timeSearch(target, [only[0]]);
-    const searches = roots.map(() => []);
-    for (let round = 0; round < ROUNDS; round++)
-      for (const [at, root] of roots.entries()) searches[at].push(await timeSearch(target, only, root));
-    const [beforeMs, ms] = searches.map((own) => medianOf(own.map((one) => one.ms)));
-    const [before, after] = searches.map(([{ report }]) => JSON.stringify(report.pairs));
-    return [
-      {
-        name: `${pairs.length} pairs without jobs`,
-        operations: pairs.length,
-        ms,
-        goalMs: GOAL.ofBeforeJobs * beforeMs,
-        outcome: `${(ms / beforeMs).toFixed(2)} of ${BEFORE_JOBS}`,
-        wrong: before === after ? undefined : 'the pairs have other results, or other numbers of schedules',
-      },
-    ];
-  } finally {
-    scratch.remove();
-  }
-}
-
-/** A failure must be printed in the first half of the time, and confirmed in the first half of the pairs. */
-async function findEarly(application: string, pair: string): Promise<Measurement[]> {
-  const target = join(dirname(GITEA), '..', application, 'races.ts');
-  await timeSearch(target, [`--only=${pair}`]);
-  const { report, suspectedMs, foundMs, ms } = await timeSearch(target);
-  const { pairs, doubts, output } = report;
-  const beforeFound = output.slice(0, output.indexOf('found: '));
-  const tried = Number([...beforeFound.matchAll(/(\d+) of \d+ pairs/g)].at(-1)?.[1]);
-  return [
-    {
-      name: 'until a failure is printed',
-      operations: 1,
-      ms: suspectedMs ?? ms,
-      goalMs: ms / 2,
-      outcome: `of ${Math.round(ms / 1000)} s; ${listPairs(report, 'failed').length} of ${pairs.length} pairs failed`,
-      wrong: doubts.at(0)?.sentence,
-    },
-    {
-      name: 'until it is confirmed',
-      operations: 1,
-      ms: foundMs ?? ms,
-      outcome: `after ${tried} of ${pairs.length} pairs`,
-      wrong: tried < pairs.length / 2 ? undefined : 'it came in the second half',
-    },
-  ];
-}
-
-async function compareImports(): Promise<Measurement[]> {
-  const measurements: Measurement[] = [];
-  for (const rows of IMPORTED_ROWS) {
-    const { report, ms } = await timeSearch(join(dirname(TEN_RACES), 'import.ts'), [`--param=rows=${rows}`]);
-    const small = measurements.at(0);
-    measurements.push({
-      name: `a search whose request adds ${rows} rows`,
-      operations: rows,
-      ms,
-      goalMs: small && (small.ms * rows) / small.operations,
-      outcome: small && `${(ms / small.ms).toFixed(1)} times as long`,
-      wrong: report.code === 0 ? undefined : report.output,
-    });
-  }
-  return measurements;
 }
 
 /** Starts the application. The returned function times one trial of its lost update, with the read and the undo. */
@@ -225,14 +140,5 @@ async function compareTables(): Promise<Measurement[]> {
 
 export const races: readonly Benchmark[] = [
   { name: 'races-better-auth', run: () => compareWithRelease(BETTER_AUTH, 'rename,rename', GOAL.findMs) },
-  { name: 'races-pairs', run: () => comparePairs(BETTER_AUTH) },
-  // conda-forge has Gitea and MLflow.
-  { name: 'races-gitea', run: () => (isInstalled('gitea') ? compareWithRelease(GITEA, 'star,follow') : []) },
-  { name: 'races-mlflow', run: () => (isInstalled('mlflow') ? findEarly('mlflow', 'tag,tag') : []) },
-  {
-    name: 'races-redmine',
-    run: () => ('REDMINE_ROOT' in process.env ? findEarly('redmine', 'logTime,project') : []),
-  },
-  { name: 'races-large-write', run: compareImports },
   { name: 'races-large-table', run: compareTables },
 ];

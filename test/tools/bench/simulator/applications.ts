@@ -1,28 +1,19 @@
 /**
  * What simulated applications cost, on the bank with express and pg in test/libraries. CPU time is that of the harness,
- * the instances and the database together. SPLITBRAIN_SEEDS=100 shortens the test of memory, and
- * SPLITBRAIN_TARGETS=bullmq,nest gives it other folders of test/libraries.
+ * the instances and the database together.
  */
-import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { tryReadFile } from '../../../../harness/base/attempt.ts';
 import { listProcesses } from '../../../../harness/platform/process-table.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { writeRun } from '../../../../harness/run/write-run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { LIBRARIES, LIBRARIES_MISSING } from '../../../support/libraries.ts';
-import { locateTarget, planShortTest, transcribe } from '../../determinism/transcript.ts';
+import { planShortTest } from '../../determinism/transcript.ts';
 import { type Benchmark, type Measurement, measure } from '../benchmark.ts';
 
 const REQUESTS = 5000;
 const RATIO_MAX = 2;
-const RUNS = 1000;
-/** The share of the runs in which caches fill and code is optimized. */
-const WARM_UP = 0.2;
-const GROWTH_MAX = { heapMiB: 10, rssMiB: 64, descriptors: 0, processes: 0 };
 /** The unit of times in /proc. */
 const TICK_MS = 10;
 
@@ -103,55 +94,12 @@ async function* measureSpeed(): AsyncGenerator<Measurement> {
   yield measure('wall time, run of six requests', 1, () => simulate(createScenario('1'), testbed));
 }
 
-async function readResources(): Promise<typeof GROWTH_MAX> {
-  setFlagsFromString('--expose-gc');
-  // Finalizers run between collections, and release more.
-  for (let round = 0; round < 3; round++) await setImmediate(runInNewContext('gc')());
-  const { heapUsed, rss } = process.memoryUsage();
-  return {
-    heapMiB: Math.round(heapUsed / 2 ** 20),
-    rssMiB: Math.round(rss / 2 ** 20),
-    descriptors: readdirSync('/proc/self/fd').length,
-    processes: listFamily().length,
-  };
-}
-
-async function measureMemory(name: string, runs: number): Promise<Measurement> {
-  const begunMs = performance.now();
-  const warm = Math.ceil(runs * WARM_UP);
-  let before: typeof GROWTH_MAX;
-  let passed = 0;
-  for (let seed = 1; seed <= runs; seed++) {
-    if ((await transcribe({ target: locateTarget(name), seed })).valid === true) passed++;
-    if (seed === warm) before = await readResources();
-  }
-  const after = await readResources();
-  const changes = Object.keys(after).map((what) => `${what} ${before[what]} to ${after[what]}`);
-  const grown = Object.keys(after).filter((what) => after[what] - before[what] > GROWTH_MAX[what]);
-  const wrong = [...grown.map((what) => `${what} grew`), ...(passed < runs / 2 ? ['few runs passed'] : [])];
-  return {
-    name: `${runs} runs under faults: ${name}`,
-    operations: runs,
-    ms: performance.now() - begunMs,
-    outcome: `${passed} passed; from run ${warm} on: ${changes.join(', ')}`,
-    values: after,
-    wrong: wrong.join(', ') || undefined,
-  };
-}
-
-async function* measureMemories(): AsyncGenerator<Measurement> {
-  const { SPLITBRAIN_TARGETS = 'express', SPLITBRAIN_SEEDS = RUNS } = process.env;
-  const runs = Number(SPLITBRAIN_SEEDS);
-  if (!Number.isInteger(runs) || runs < 2) throw new Error('SPLITBRAIN_SEEDS: expected at least 2 runs');
-  for (const name of SPLITBRAIN_TARGETS.split(',')) yield measureMemory(name, runs);
-}
-
 export function skip(): Measurement[] {
   process.stdout.write(`  skipped: ${LIBRARIES_MISSING}\n`);
   return [];
 }
 
-export const applications: readonly Benchmark[] = [
-  { name: 'applications-speed', run: LIBRARIES_MISSING ? skip : measureSpeed },
-  { name: 'applications-memory', run: LIBRARIES_MISSING ? skip : measureMemories },
-];
+export const applications: Benchmark = {
+  name: 'applications-speed',
+  run: LIBRARIES_MISSING ? skip : measureSpeed,
+};
