@@ -56,7 +56,7 @@ function pairCell(
   const key = toKey(pair);
   const schedules = results.reduce((sum, result) => sum + result.schedules, 0);
   const title = (state: string): string =>
-    `${describePair(pair)}: ${state}${pair.length === 1 ? '' : `, ${plural(schedules, 'schedule')}`}`;
+    `${describePair(pair)}: ${state}${pair.length === 1 ? '' : `, ${plural(schedules, 'interleaving')}`}`;
   const link = (state: PairResult['state'], id: string, number?: number): Markup =>
     markup`<a class="${state}" href="#${id}" title="${title(state)}">${SIGNS[state]}${number}</a>`;
   const links = findings

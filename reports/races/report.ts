@@ -17,8 +17,8 @@ import { RACES_STYLE } from './style.ts';
 
 const HEADLINE_MAX = 400;
 const RULE = `Two requests that run at once must leave the data as they would one after the other, in either order,
-  and succeed only as they do in that order. A schedule holds one request before a statement while the other runs.
-  Each finding has occurred again after a fresh start.`;
+  and succeed only as they do in that order. An interleaving holds one request before a statement while the other
+  runs. Each finding has occurred again after a fresh start.`;
 const BREAKS = `Each request also runs alone, with its connection broken at each write and commit. A lost reply or a
   kill must neither repeat its work nor lose its job.`;
 const NOISE =

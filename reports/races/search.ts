@@ -149,7 +149,7 @@ function describeTrials(report: RaceReport): string {
   const among = states.length === 0 ? '' : ` (${states.join(', ')})`;
   return [
     `${plural(pairs.length, 'pair')} of ${plural(requests.length, 'request')}${among}`,
-    plural(countSchedules(report), 'schedule'),
+    plural(countSchedules(report), 'interleaving'),
     plural(breaks, 'broken connection'),
     ...listFurtherFaults(report),
   ].join(', ');

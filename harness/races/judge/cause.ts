@@ -33,7 +33,7 @@ const REMEDIES = {
   'orphaned row': (table) =>
     `Give ${table} a foreign key to its parent, or lock the parent (SELECT … FOR SHARE) while writing the row.`,
   'used twice': (table) =>
-    `Claim the row of ${table} first, with a conditional UPDATE or DELETE, and go on only if that changed a row.`,
+    `Use up the row of ${table} first, with a conditional UPDATE or DELETE, and go on only if that changed a row.`,
   'stale check': (table) =>
     `Repeat the check in a conditional update of ${table} (UPDATE … WHERE), or lock the row (SELECT … FOR UPDATE).`,
   'lost update': (table) =>
@@ -49,7 +49,7 @@ const REMEDIES = {
   'write skew': (table) =>
     `Use SERIALIZABLE, or lock all rows of ${table} that the decision depends on (SELECT … FOR UPDATE).`,
   'repeated call': (table) =>
-    `Send an idempotency key with ${table}, or claim the work with a lock or a conditional update before the call.`,
+    `Send an idempotency key with ${table}, or reserve the work with a lock or a conditional update before the call.`,
   'inconsistent data': (table) =>
     `Read and write ${table} in one transaction, and lock the rows that it depends on, or use SERIALIZABLE.`,
 } satisfies Record<string, (table: string) => string>;

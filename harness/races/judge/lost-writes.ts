@@ -18,7 +18,7 @@ const WRITE_REMEDIES: Record<Row['kind'], (table: string) => string> = {
 };
 const JOB_REMEDIES = {
   'lost job': 'Store the job in the transaction of its request (an outbox), and retry it until it is done.',
-  'stuck job': 'Give the claim a lease, and let another worker take the job when the lease has ended.',
+  'stuck job': 'Take each job with a lease, and let another worker take the job when the lease has ended.',
 };
 
 export interface FaultEvidence extends Evidence {

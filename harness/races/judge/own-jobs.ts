@@ -19,7 +19,7 @@ const KINDS = {
     how: 'with two workers at once',
     serially: 'with one after the other',
     remedy:
-      'Claim a job with one atomic statement (FOR UPDATE SKIP LOCKED, or LMOVE), and lock what several jobs change.',
+      'Take a job with one atomic statement (FOR UPDATE SKIP LOCKED, or LMOVE), and lock what several jobs change.',
   },
 };
 /** Releases have found these races in pairs. */

@@ -106,7 +106,7 @@ function describeCoverage(entry: RaceEntry): string {
   const independent = pairs.filter(({ state }) => state === 'independent').length;
   return (
     `Tried ${plural(pairs.length, 'pair')} of requests (${formatCount(independent)} independent) in ` +
-    `${plural(countSchedules(entry), 'schedule')}, and broke ${plural(breaks, 'connection')}. ` +
+    `${plural(countSchedules(entry), 'interleaving')}, and broke ${plural(breaks, 'connection')}. ` +
     (further.length === 0 ? '' : `Further faults: ${further.join(', ')}. `) +
     (noise.length === 0 ? 'No column was treated as noise.' : `Treated as noise: ${noise.join(', ')}.`) +
     (ignored.length === 0 ? '' : ` Ignored: ${ignored.join(', ')}.`) +

@@ -42,7 +42,7 @@ export class Tally {
     const schedules = entries.reduce((sum, entry) => sum + entry.schedules, this.counts.jobSchedules);
     const faults = this.counts.breaks + this.counts.lostReplies + this.counts.kills;
     const breaks = faults === 0 ? '' : `, ${plural(faults, 'fault')}`;
-    return `${finished} of ${plural(entries.length, 'pair')}, ${plural(schedules, 'schedule')}${breaks}`;
+    return `${finished} of ${plural(entries.length, 'pair')}, ${plural(schedules, 'interleaving')}${breaks}`;
   }
 
   get isUnknown(): boolean {

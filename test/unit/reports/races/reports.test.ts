@@ -26,7 +26,7 @@ describe('the reports of a search for races', () => {
       'Warning     races: server error [payment]',
       '              pay failed',
       '              Remedy: Add a unique constraint.',
-      'Tried       3 pairs of 2 requests (1 independent), 7 schedules, 5 broken connections',
+      'Tried       3 pairs of 2 requests (1 independent), 7 interleavings, 5 broken connections',
       'Noise       1 column not compared: payment.created_at',
       'Report      store/run/report.html',
       'Replay      npx splitbrain replay store/run',
@@ -36,7 +36,7 @@ describe('the reports of a search for races', () => {
 
   it('should say what a pass has tried, and nothing of faults, clients or seeds', () => {
     for (const text of renderAll(racesRecord(true, {}))) {
-      assert.match(text, /3 pairs of 2 requests \(1 independent\), 7 schedules, 5 broken connections/);
+      assert.match(text, /3 pairs of 2 requests \(1 independent\), 7 interleavings, 5 broken connections/);
       assert.match(text, /payment\.created\\?_at/);
       assert.doesNotMatch(text, /fault|nemesis|client|seed|latency|timeline/i);
     }

@@ -46,7 +46,7 @@ describe('the checker of races', () => {
     assert.equal(valid, true);
     assert.equal(
       summary,
-      'Tried 2 pairs of requests (1 independent) in 3 schedules, and broke 2 connections. ' +
+      'Tried 2 pairs of requests (1 independent) in 3 interleavings, and broke 2 connections. ' +
         'Treated as noise: payment.id.',
     );
     assert.deepEqual(notes, ['files is not compared.']);
