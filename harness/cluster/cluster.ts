@@ -225,8 +225,11 @@ export interface Cluster extends Partial<Parts> {
   pause(node: NodeId): Promise<void>;
   /** Resumes a paused node, as SIGCONT does. */
   resume(node: NodeId): Promise<void>;
-  /** Writes the nodes' logs to `nodes/<id>/node.log`, and with `disks` their files to `nodes/<id>/data/`. */
-  collect(options: { readonly disks: boolean }): Promise<void>;
+  /**
+   * Writes the nodes' logs to `nodes/<id>/node.log`, and with `disks` their files to `nodes/<id>/data/`. `except` names
+   * databases of an application whose files are not wanted.
+   */
+  collect(options: { readonly disks: boolean; readonly except?: readonly NodeId[] }): Promise<void>;
   /** Removes everything that belongs to this cluster. */
   stop(): Promise<void>;
 }

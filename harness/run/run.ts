@@ -57,6 +57,7 @@ import type { Workload } from './workload.ts';
 import { checkHere } from './testbed.ts';
 import type { TraceWriter } from './trace-writer.ts';
 import { formatSchedule } from './faults/schedule-file.ts';
+import { collectWithDisks } from './stored-disks.ts';
 import { buildResults } from './checks/verdicts.ts';
 import { releaseMemory } from '../base/threads/memory.ts';
 import { defined } from '../base/json.ts';
@@ -266,7 +267,7 @@ async function withCluster(
     if (isDown) return;
     isDown = true;
     log.phase('collecting logs, stopping the cluster', 'routine');
-    const collect = (): Promise<void> => cluster.collect({ disks: true });
+    const collect = (): Promise<void> => collectWithDisks(cluster, clusterPlan);
     log.hasLostLogs = !(await log.attempt('Logs could not be collected', collect));
     await log.attempt('The cluster could not be stopped', () => cluster.stop());
     await log.attempt('The trace could not be written to its end', () => trace?.close());

@@ -20,6 +20,7 @@ import { OutputLog } from '../../external/output-log.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type Target, findSystem } from '../../run/target.ts';
+import { collectWithDisks } from '../../run/stored-disks.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { type Snapshot, takeSnapshot } from './snapshot.ts';
 
@@ -221,7 +222,7 @@ function copyLogs({ plan, logged, runs }: Kept, directory: string): void {
 }
 
 async function saveDisks({ cluster, plan }: Kept, directory: string): Promise<void> {
-  await cluster.collect({ disks: true });
+  await collectWithDisks(cluster, plan);
   for (const node of listStoredNodes(plan)) {
     const from = join(plan.directory, 'nodes', node, 'data');
     const to = join(directory, 'nodes', node, 'data');

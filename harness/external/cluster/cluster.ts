@@ -223,7 +223,7 @@ export class OutsideCluster implements Cluster {
     return this.#deployment.resume(node);
   }
 
-  async collect(options: { readonly disks: boolean }): Promise<void> {
+  async collect(options: Parameters<Cluster['collect']>[0]): Promise<void> {
     if (this.#start.hasLaunched) await this.#application?.saveStatements(true);
     await this.#deployment.collect(options);
     this.#output.requireWhole();

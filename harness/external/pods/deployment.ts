@@ -250,12 +250,11 @@ export class Pods implements Deployment {
     return within(timeoutMs, this.#resources.probe(node, name, body));
   }
 
-  async collect({ disks }: { readonly disks: boolean }): Promise<void> {
+  async collect({ disks, except = [] }: Parameters<Deployment['collect']>[0]): Promise<void> {
     if (!disks) return;
     const { directory } = this.#plan;
-    await settleAll(
-      [...this.#pods].map(([id, pod]) => pod.collectData(join(directory, 'nodes', id, 'data'))),
-    );
+    const wanted = [...this.#pods].filter(([id]) => !except.includes(id));
+    await settleAll(wanted.map(([id, pod]) => pod.collectData(join(directory, 'nodes', id, 'data'))));
   }
 
   async stop(): Promise<void> {

@@ -160,9 +160,10 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     await this.power.inTurn(node, () => Promise.resolve().then(() => this.#install(node, stage)));
   }
 
-  async collect({ disks }: { readonly disks: boolean }): Promise<void> {
+  async collect({ disks, except = [] }: Parameters<Deployment['collect']>[0]): Promise<void> {
     if (!disks) return;
-    for (const node of this.#all) await node.storeData(join(this.#plan.directory, 'nodes', node.id, 'data'));
+    for (const node of this.#all.filter(({ id }) => !except.includes(id)))
+      await node.storeData(join(this.#plan.directory, 'nodes', node.id, 'data'));
   }
 
   async stop(): Promise<void> {
