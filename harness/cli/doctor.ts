@@ -3,7 +3,7 @@
  * where it can, and `--install` provides what a suite's targets use.
  */
 import { Command, Option } from 'commander';
-import { EXIT } from '../base/errors.ts';
+import { EXIT, UsageError } from '../base/errors.ts';
 import type { Finding } from '../programs/docker/diagnose.ts';
 import { diagnose, fix, NODE_FINDING } from '../tasks/doctor.ts';
 import { print } from './common/print.ts';
@@ -41,20 +41,23 @@ export function render(findings: readonly Finding[]): string {
 interface DoctorOptions {
   readonly fix?: boolean;
   readonly install?: true | string;
+  readonly docker?: boolean;
   readonly json?: boolean;
 }
 
 const say = (line: string): void => void process.stderr.write(`· ${line}\n`);
 
-async function install(config: true | string): Promise<Finding[]> {
+async function install({ install: config, docker = false }: DoctorOptions): Promise<Finding[]> {
   // Loading the planner would slow down every other use of the command.
   const { installForSuite } = await import('../tasks/install.ts');
-  return installForSuite(config === true ? undefined : config, say);
+  return installForSuite({ config: config === true ? undefined : config, docker }, say);
 }
 
 async function runDoctor(options: DoctorOptions): Promise<void> {
+  if (options.docker === true && options.install === undefined)
+    throw new UsageError('--docker needs --install; to set up Docker whatever the suite uses, pass --fix');
   if (options.fix === true) for (const problem of await fix(say)) say(`could not fix: ${problem}`);
-  const findings = await (options.install === undefined ? diagnose() : install(options.install));
+  const findings = await (options.install === undefined ? diagnose() : install(options));
   process.exitCode = chooseExitCode(findings);
   if (options.json === true) print(JSON.stringify(findings, null, 2));
   else print(findings.length === 0 ? 'The suite needs no local database.' : render(findings));
@@ -69,6 +72,7 @@ export function doctorCommand(): Command {
         "install the databases that a suite's targets use (default: splitbrain.config.ts)",
       ).conflicts('fix'),
     )
+    .option('--docker', 'with --install: also do what --fix does, if a test of the suite uses containers')
     .option('--json', 'print the results of the checks as JSON')
     .addHelpText('after', HELP)
     .action(runDoctor);

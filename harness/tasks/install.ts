@@ -1,7 +1,8 @@
 /**
  * `splitbrain doctor --install`: installs the databases that a suite's targets use, and the compiler that their
- * simulation needs. Pipelines call it in every job, so they stay right when a target gets another database. It loads
- * the targets but does not plan them, because planning fails on a machine that lacks their programs.
+ * simulation needs. With `--docker`, it also prepares containers if a test uses them. Pipelines call it in every CI job,
+ * so they stay right when the suite changes. It loads the targets but does not plan them, because planning fails on a
+ * machine that lacks their programs.
  */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -13,10 +14,12 @@ import { placeRoles } from '../external/roles.ts';
 import { findPlatformObstacle, findTurnsObstacle } from '../external/simulated/servers/library.ts';
 import { MissingPackage, type Package, installPackages } from '../platform/apt.ts';
 import type { Finding } from '../programs/docker/diagnose.ts';
+import { loadSubject } from '../plan/plan.ts';
 import { findSystem } from '../run/target.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { entriesOf } from '../suite/entries.ts';
 import { resolveTarget } from '../suite/plan-entry.ts';
+import { fix } from './doctor.ts';
 import { type SuiteSource, regressionsDirectory } from './suite/plan.ts';
 import { findRegressions } from './suite/regressions.ts';
 import { loadSource } from './suite/suite.ts';
@@ -66,11 +69,12 @@ const COMPILER: Need = {
  * Rejects if packages cannot be installed.
  */
 export async function installForSuite(
-  config: string | undefined,
+  { config, docker }: { config: string | undefined; docker: boolean },
   progress: (line: string) => void,
 ): Promise<Finding[]> {
   const needs: Need[] = [];
-  for (const use of await listUses(await loadSource(config))) needs.push(...(await listNeeds(use)));
+  const uses = await listUses(await loadSource(config));
+  for (const use of uses) needs.push(...(await listNeeds(use)));
   const packages = needs.flatMap((need) => need.findObstacle()?.packages ?? []);
   const refusals = await installPackages(removeDuplicates(packages), progress);
   const findings = needs.map(({ name, findObstacle, remedy }): Finding => {
@@ -81,7 +85,28 @@ export async function installForSuite(
     );
     return { name, status: 'limited', detail: refusal?.reason ?? obstacle.message, ...defined({ remedy }) };
   });
+  if (docker && (await usesContainers(uses))) findings.push(await provideContainers(progress));
   return removeDuplicates(findings);
+}
+
+async function usesContainers(uses: readonly Use[]): Promise<boolean> {
+  for (const use of uses.filter(({ runtime }) => runtime !== 'sim')) {
+    // A database that could not be installed runs in a container, also beside local processes.
+    const lacksDatabase = (await listNeeds(use)).some((need) => need.findObstacle() !== undefined);
+    if (use.runtime === 'docker' || lacksDatabase) return true;
+    // If the target has no runtime here, the suite says so.
+    const subject = await loadSubject(use.target, use).catch(() => undefined);
+    if (subject?.runtime.name === 'docker') return true;
+  }
+  return false;
+}
+
+/** Otherwise, the first run would build the base image out of the suite's budget. */
+async function provideContainers(progress: (line: string) => void): Promise<Finding> {
+  const name = 'Containers';
+  const problems = await fix(progress);
+  if (problems.length > 0) return { name, status: 'limited', detail: problems.join('; ') };
+  return { name, status: 'ok', detail: 'Docker is running, and has the base image' };
 }
 
 function removeDuplicates<T>(values: readonly T[]): T[] {

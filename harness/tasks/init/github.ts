@@ -3,7 +3,7 @@
  * them. Expressions reach the shell only through the environment, so no name of a branch can become a command.
  */
 import { posix } from 'node:path';
-import type { PackageManager } from './package-manager.ts';
+import { type PackageManager, formatInstallation } from './package-manager.ts';
 import { type Pipeline, type Preparation, type ProjectLocation, locateProject } from './project.ts';
 
 export function github(project: string, manager: PackageManager, preparation: Preparation): Pipeline {
@@ -31,12 +31,24 @@ function workflow(
 ): string {
   const path = (inProject: string): string => JSON.stringify(posix.join(directory, inProject));
   const journals = 'splitbrain-${{ github.run_id }}-${{ matrix.shard }}-';
+  const downloads = '${{ runner.temp }}/downloads';
+  const hashed = [posix.join(manager.root, manager.files[0]), 'package.json'].map(
+    (file) => `'${posix.join(directory, file)}'`,
+  );
   const installation = `      - uses: actions/setup-node@v5
         with:
           node-version: 24
-          package-manager-cache: false # the cache fails if the package manager is not installed yet
-      - run: ${[...manager.setup, manager.install].join(' && ')}
-        working-directory: ${path(manager.root)}`;
+          package-manager-cache: false # this cache fails without a lock file, so the next step replaces it
+      - uses: actions/cache@v5
+        with:
+          path: ${downloads}
+          key: ${name}-${manager.name}-\${{ runner.os }}-\${{ hashFiles(${hashed.join(', ')}) }}
+      - name: Install the packages
+        run: |
+          ${[...manager.setup, formatInstallation(manager)].join('\n          ')}
+        working-directory: ${path(manager.root)}
+        env:
+          ${manager.cacheVariable}: ${downloads}`;
   return `# The merge gate. The shards run the suite in parallel, and the job "${name}" combines their results.
 name: ${name}
 # No path filter: a required workflow that is skipped blocks the merge for ever.
@@ -47,6 +59,10 @@ on:
     branches: [main, master]
   schedule:
     - cron: '23 2 * * *'
+# A push to a pull request cancels its previous run. Every other run is alone in its group, and is never cancelled.
+concurrency:
+  group: ${name}-\${{ github.event_name == 'pull_request' && github.ref || github.run_id }}
+  cancel-in-progress: true
 permissions:
   contents: read
 defaults:
@@ -71,7 +87,7 @@ jobs:
         with:
           fetch-depth: 2
 ${installation}
-      - name: Provide what the targets use, such as their databases
+      - name: Provide the databases that the suite uses, and the base image if it uses containers
         run: ${preparation.join(' && ')}
       - name: Fetch the base commit, to find out which failures are new
         if: github.event_name == 'merge_group'
@@ -97,7 +113,8 @@ ${installation}
           path: ${path('store')}
           retention-days: 7
 
-  # Require this job. Without always(), a failed shard would skip it, and GitHub counts a skipped job as a success.
+  # Require this job. Without always(), GitHub would skip it after a failed shard or a cancelled run, and a skipped job
+  # counts as a success.
   gate:
     name: ${name}
     needs: shard
@@ -111,7 +128,8 @@ ${installation}
         with:
           pattern: shard-*
           path: ${path('store/shards')}
-      - name: Combine the results; a missing shard fails the gate
+      - name: Combine the results; a missing or cancelled shard fails the gate
+        if: always()
         run: ${manager.exec} splitbrain merge store/shards --commit "$GITHUB_SHA" --out store/merged
       - name: Show the summary
         if: always()

@@ -3,7 +3,7 @@
  * needs only an `include`. The reasons for its parts are comments in the text, where the people who edit it see them.
  */
 import { posix } from 'node:path';
-import type { PackageManager } from './package-manager.ts';
+import { type PackageManager, formatInstallation } from './package-manager.ts';
 import { type Pipeline, type Preparation, type ProjectLocation, locateProject } from './project.ts';
 
 export function gitlab(project: string, manager: PackageManager, preparation: Preparation): Pipeline {
@@ -34,19 +34,33 @@ function jobs(
   preparation: Preparation,
 ): string {
   const path = (inProject: string): string => JSON.stringify(posix.join(directory, inProject));
+  const downloads = posix.join(directory, 'store/downloads');
+  const installation = `(cd -- ${path(manager.root)} && ${formatInstallation(manager)}) || exit 255`;
   return `# The merge gate. The shards run the suite in parallel, and the job "${name}" combines their results.
 .${name}:
   stage: test
   image: node:24
   retry: 0
+  interruptible: false
   rules:
+    - if: $CI_MERGE_REQUEST_EVENT_TYPE == "merge_train"
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+      interruptible: true # a push to the merge request cancels its previous pipeline
     - if: $CI_PIPELINE_SOURCE == "schedule"
       variables:
         SPLITBRAIN_PROFILE: night
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+  variables:
+    ${manager.cacheVariable}: ${JSON.stringify(`$CI_PROJECT_DIR/${downloads}`)}
+  cache: &downloads
+    key:
+      prefix: ${name}-${manager.name}
+      files: [${path(posix.join(manager.root, manager.files[0]))}, ${path('package.json')}]
+    when: always
+    paths:
+      - ${JSON.stringify(downloads)}
   before_script:
-    - ${[...manager.setup, `(cd -- ${path(manager.root)} && ${manager.install}) || exit 255`].join('\n    - ')}
+    - ${[...manager.setup, installation].join('\n    - ')}
     - cd -- ${path('.')}
 
 ${name}-shard:
@@ -55,7 +69,7 @@ ${name}-shard:
   timeout: 60m # more than the longest budget
   allow_failure: true # only the combined result of all shards decides
   script:
-    # Provides what the targets use, such as their databases.
+    # Provides the databases that the suite uses, and Docker if it uses containers. Docker needs a privileged runner.
     - ${preparation.join('\n    - ')}
     # The base commit shows which failures are new. Only merge requests have one.
     - base="\${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-\${CI_MERGE_REQUEST_DIFF_BASE_SHA:-}}"
@@ -63,13 +77,14 @@ ${name}-shard:
     - >-
       ${manager.exec} splitbrain suite --shard "$CI_NODE_INDEX/$CI_NODE_TOTAL" --base "$base"
       --out "store/shards/$CI_NODE_INDEX" \${SPLITBRAIN_PROFILE:+--profile "$SPLITBRAIN_PROFILE"}
-  # A retry replaces the artifacts of a job. The cache hands it the journals of the earlier attempts, so that it cannot
-  # erase a violation. That takes runners that share their cache.
   cache:
-    key: ${name}-$CI_PIPELINE_ID-$CI_NODE_INDEX
-    when: always
-    paths:
-      - ${path('store/shards/$CI_NODE_INDEX/gate')}
+    - *downloads
+    # A retry replaces the artifacts of a job. This cache hands the retry the journals of the earlier attempts, so that
+    # it cannot erase a violation. The runners must share their cache for that.
+    - key: ${name}-$CI_PIPELINE_ID-$CI_NODE_INDEX
+      when: always
+      paths:
+        - ${path('store/shards/$CI_NODE_INDEX/gate')}
   artifacts:
     when: always
     expire_in: 1 week

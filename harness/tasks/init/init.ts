@@ -90,22 +90,23 @@ function commitSteps(manager: PackageManager, pipeline: Pipeline | undefined): S
   ];
 }
 
-/** A target that starts the project's own server needs its build. The databases are found anew in each job. */
-function prepareJob(project: string, template: TemplateName, manager: PackageManager): Preparation {
+/**
+ * A target that starts the project's own server needs its build. Each CI job finds out anew which databases the suite
+ * needs, and whether it needs containers. Pods have no Docker.
+ */
+function prepareJob(project: string, { ci, template }: InitOptions, manager: PackageManager): Preparation {
   const startsServer =
     findModule(project, APPLICATION_TARGET) !== undefined || (template === 'app' && hasServer(project));
   const needsBuild = startsServer && readManifest(project)?.scripts?.['build'] !== undefined;
   return [
     ...(needsBuild ? [`${manager.name} run build`] : []),
-    `${manager.exec} splitbrain doctor --install`,
+    `${manager.exec} splitbrain doctor --install${ci === 'kubernetes' ? '' : ' --docker'}`,
   ];
 }
 
 /** Calls `onFile` after each file, so that the user knows what was written if a later one fails. */
-export function initProject(
-  { ci, template }: InitOptions,
-  onFile: (path: string, outcome: Outcome) => void,
-): Step[] {
+export function initProject(options: InitOptions, onFile: (path: string, outcome: Outcome) => void): Step[] {
+  const { ci, template } = options;
   const project = process.cwd();
   const update = (path: string, action: () => Outcome): void => {
     try {
@@ -117,7 +118,7 @@ export function initProject(
   // All checks that can fail come before the first file is written.
   const manager = findPackageManager(project);
   const pipeline =
-    ci === undefined ? undefined : PIPELINES[ci](project, manager, prepareJob(project, template, manager));
+    ci === undefined ? undefined : PIPELINES[ci](project, manager, prepareJob(project, options, manager));
   const installation = installationSteps(project, manager);
   const example = createExample(project, template, manager);
   const files = [...example.files, ...(pipeline?.files ?? [])];

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
-import type { PackageManager } from './package-manager.ts';
+import { type PackageManager, formatInstallation } from './package-manager.ts';
 import type { Pipeline, Preparation } from './project.ts';
 
 const DOCKERFILE = 'splitbrain.Dockerfile';
@@ -14,7 +14,7 @@ const POD_USER = 65_532;
 const USAGE = `sh ${SCRIPT} <context>/<namespace> <image without a tag>`;
 
 const dockerfile = (
-  { setup, install }: PackageManager,
+  manager: PackageManager,
   preparation: Preparation,
 ): string => `# The image in which each shard of the gate runs. ${SCRIPT} builds it.
 # You can use any base image that has a full installation of Node.js, and apt-get if it lacks a database.
@@ -23,7 +23,7 @@ FROM $BASE_IMAGE
 WORKDIR /project
 COPY . .
 # Pods are not root, so the image provides what the targets use, such as their databases. Any user may read it.
-RUN ${[...setup, install, ...preparation, 'chmod -R a+rX .'].join(' \\\n && ')}
+RUN ${[...manager.setup, formatInstallation(manager), ...preparation, 'chmod -R a+rX .'].join(' \\\n && ')}
 # PostgreSQL refuses a user without a name. If your pods run as another user, put its number here.
 RUN echo 'splitbrain:x:${POD_USER}:${POD_USER}::/tmp:/bin/false' >> /etc/passwd
 # The image has no git history, so this variable names the commit.

@@ -18,6 +18,10 @@ export interface PackageManager {
   readonly setup: readonly string[];
   /** Installs what the lock file lists, with the development dependencies even if NODE_ENV is `production`. */
   readonly install: string;
+  /** Replaces `install` in a repository that has no lock file. */
+  readonly installUnlocked: string;
+  /** The environment variable that names the directory in which downloads are kept. */
+  readonly cacheVariable: string;
   /** Runs the installed program whose name follows. It never downloads a package of that name. */
   readonly exec: string;
   readonly add: (archive: string) => string;
@@ -83,6 +87,8 @@ export function findPackageManager(project: string): PackageManager {
       files: ['pnpm-lock.yaml', ...[PNPM_WORKSPACE].filter(has)],
       setup: [pinned ? COREPACK : `npm install --global pnpm@${major}`],
       install: 'pnpm install --frozen-lockfile --prod=false',
+      installUnlocked: 'pnpm install --no-lockfile --prod=false',
+      cacheVariable: 'PNPM_HOME',
       exec: 'pnpm exec',
       add: (archive) => `${addByName} ${quoted(archive)}`,
       addByName,
@@ -95,6 +101,8 @@ export function findPackageManager(project: string): PackageManager {
       files: [has('npm-shrinkwrap.json') ? 'npm-shrinkwrap.json' : 'package-lock.json'],
       setup: [],
       install: 'npm ci --include=dev',
+      installUnlocked: 'npm install --include=dev --no-package-lock',
+      cacheVariable: 'npm_config_cache',
       exec: 'npx --no-install',
       add: (archive) => `npm install --save-dev ${quoted(archive)}`,
       addByName: 'npm install --save-dev',
@@ -109,11 +117,18 @@ export function findPackageManager(project: string): PackageManager {
     files: isClassic ? ['yarn.lock'] : ['yarn.lock', '.yarnrc.yml'],
     setup: [COREPACK],
     install: isClassic ? 'yarn install --frozen-lockfile --production=false' : 'yarn install --immutable',
+    installUnlocked: `yarn install ${isClassic ? '--no-lockfile --production=false' : '--no-immutable'}`,
+    cacheVariable: isClassic ? 'YARN_CACHE_FOLDER' : 'YARN_GLOBAL_FOLDER',
     exec: 'yarn run',
     add: (archive) => `yarn add ${flags} ${quoted(`splitbrain@file:${archive}`)}`,
     addByName: `yarn add ${flags}`,
     isPlugAndPlay: !isClassic && !/^\s*nodeLinker:\s*["']?(node-modules|pnpm)/m.test(read('.yarnrc.yml')),
   };
+}
+
+/** The shell command that installs in the root. It looks for the lock file itself, since `init` may come before that. */
+export function formatInstallation({ files: [lock], install, installUnlocked }: PackageManager): string {
+  return `if [ -f ${lock} ]; then ${install}; else ${installUnlocked}; fi`;
 }
 
 /** The nearest directory of the repository that lists the project as a member of its workspace. */

@@ -29,7 +29,7 @@ export interface Pipeline {
   readonly steps: readonly Step[];
 }
 
-/** The commands that a job runs in the project, between the installation and the suite. */
+/** The commands that a CI job runs in the project, between the installation and the suite. */
 export type Preparation = readonly string[];
 
 /** Where a pipeline finds the project. */

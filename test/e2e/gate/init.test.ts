@@ -203,8 +203,9 @@ describe('splitbrain init', () => {
         ['kubernetes', 'splitbrain.Dockerfile', 'USER 1000'],
       ]) {
         init(top, ci);
-        const steps = read(top, file).match(new RegExp(`npm run build|doctor --install|${next}`, 'g'));
-        assert.deepEqual(steps, [...(isTested ? ['npm run build'] : []), 'doctor --install', next]);
+        const steps = read(top, file).match(new RegExp(`npm run build|doctor --install.*|${next}`, 'g'));
+        const doctor = ci === 'kubernetes' ? 'doctor --install \\' : 'doctor --install --docker';
+        assert.deepEqual(steps, [...(isTested ? ['npm run build'] : []), doctor, next]);
       }
     }
   });
@@ -242,6 +243,16 @@ describe('splitbrain init', () => {
       });
     }
 
+    it('should cancel only the runs of a pull request, and never skip the verdict', () => {
+      const { concurrency, jobs } = workflows.generated();
+      assert.deepEqual(concurrency, {
+        group: "splitbrain-${{ github.event_name == 'pull_request' && github.ref || github.run_id }}",
+        'cancel-in-progress': true,
+      });
+      const merge = jobs.gate.steps.find(({ run }) => run?.includes('splitbrain merge'));
+      assert.deepEqual([jobs.gate.if, merge.if], ['always()', 'always()']);
+    });
+
     it('should always decide, on all attempts of all shards', () => {
       const { shard, gate } = workflows.generated().jobs;
       const using = (job, action: string) => job.steps.find(({ uses }) => uses?.includes(action));
@@ -260,8 +271,45 @@ describe('splitbrain init', () => {
     assert.deepEqual([gate.when, gate.artifacts.when, gate.allow_failure], ['always', 'always', undefined]);
     assert.deepEqual([shard.artifacts.when, shard.artifacts.reports], ['always', undefined]);
     assert.deepEqual(shard.artifacts.paths, ['store/shards/$CI_NODE_INDEX']);
-    assert.equal(shard.cache.when, 'always');
-    assert.match(shard.cache.key, /\$CI_PIPELINE_ID.*\$CI_NODE_INDEX/);
+    const [, journals] = shard.cache;
+    assert.equal(journals.when, 'always');
+    assert.match(journals.key, /\$CI_PIPELINE_ID.*\$CI_NODE_INDEX/);
+  });
+
+  it('should let GitLab cancel the pipelines of merge requests, but no merge train and no other pipeline', () => {
+    const { interruptible, rules } = generated('gitlab', '.gitlab/splitbrain.yml')['.splitbrain'];
+    assert.deepEqual(
+      rules.map((rule) => [/"(\w+)"/.exec(rule.if)?.[1], rule.interruptible ?? interruptible]),
+      [
+        ['merge_train', false],
+        ['merge_request_event', true],
+        ['schedule', false],
+        [undefined, false],
+      ],
+    );
+  });
+
+  it('should cache the directory into which the package manager downloads, by the files of the workspace', () => {
+    const top = repository({ 'pnpm-workspace.yaml': 'packages: [api]', 'api/package.json': '{}' });
+    for (const ci of ['github', 'gitlab']) init(join(top, 'api'), ci);
+    for (const { steps } of Object.values(parse(read(top, '.github/workflows/splitbrain-api.yml')).jobs)) {
+      const at = steps.findIndex(({ uses }) => uses?.startsWith('actions/cache@'));
+      assert.deepEqual(steps[at + 1].env, { PNPM_HOME: steps[at].with.path });
+      assert.match(steps[at].with.key, /hashFiles\('pnpm-lock\.yaml', 'api\/package\.json'\)/);
+    }
+    const jobs = parse(read(top, '.gitlab/splitbrain-api.yml'));
+    const { variables, cache } = jobs['.splitbrain-api'];
+    assert.deepEqual(variables, { PNPM_HOME: `$CI_PROJECT_DIR/${cache.paths[0]}` });
+    assert.deepEqual(cache.key.files, ['pnpm-lock.yaml', 'api/package.json']);
+    assert.deepEqual(jobs['splitbrain-api-shard'].cache[0], cache);
+  });
+
+  it('should install by the lock file if the repository has one, and also without it', () => {
+    const { steps } = generated('github', '.github/workflows/splitbrain.yml').jobs.shard;
+    const script = `npm() { echo "$1"; }\n${steps.find(({ env }) => env?.npm_config_cache).run}`;
+    const install = (files) =>
+      execFileSync('sh', ['-c', script], { cwd: repository(files), encoding: 'utf8' });
+    assert.deepEqual([install({ 'package-lock.json': '{}' }), install({})], ['ci\n', 'install\n']);
   });
 
   describe('for Kubernetes', () => {

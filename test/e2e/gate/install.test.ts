@@ -56,9 +56,12 @@ describe('splitbrain doctor --install', () => {
     writeFileSync(join(cwd, 'splitbrain.config.ts'), `export default ${JSON.stringify(config)};`);
     mkdirSync(join(cwd, 'regressions'));
     if (regression) writeFileSync(join(cwd, 'regressions/lost.json'), JSON.stringify(regression));
-    return async function install() {
+    return async function install(...flags: string[]) {
       rmSync(join(cwd, 'apt.log'), { force: true });
-      const result = await splitbrain(['doctor', '--install'], { cwd, env: { PATH: bin } });
+      const result = await splitbrain(['doctor', '--install', ...flags], {
+        cwd,
+        env: { PATH: bin, DOCKER_HOST: `unix://${join(cwd, 'no-docker.sock')}` },
+      });
       const log = tryReadFile(join(cwd, 'apt.log'));
       assert.doesNotMatch(log, /install -y(?! --no-remove)/);
       return { ...result, packages: /install -y.* --no-install-recommends (.*)/.exec(log)?.[1] };
@@ -90,6 +93,19 @@ describe('splitbrain doctor --install', () => {
     const { code, packages, stdout } = await createMachine(tests)();
     assert.deepEqual([code, packages, stdout], [0, undefined, 'The suite needs no local database.\n']);
   });
+
+  for (const [test, usesContainers] of [
+    [{ target: 'raft' }, true],
+    [{ target: './jobs.ts', runtime: 'docker', profiles: ['night'] }, true],
+    [{ target: './image.ts', runtime: 'process' }, true],
+    [{ target: './jobs.ts' }, false],
+    [{ target: 'raft', runtime: ['sim', 'process'] }, false],
+  ] as const)
+    it(`should ${usesContainers ? '' : 'not '}look for Docker for ${JSON.stringify(test)} with --docker`, async () => {
+      const { code, stdout, stderr } = await createMachine([test])('--docker');
+      assert.equal(code, 0, stderr);
+      assert.equal(/^limited +Containers .*DOCKER_HOST/m.test(stdout), usesContainers, stdout);
+    });
 
   it('should install a version that apt offers, beside what it must leave out', async () => {
     const { code, packages, stdout } = await createMachine([{ target: ['./fitting.ts', './mariadb.ts'] }])();
