@@ -25,16 +25,17 @@ Examples:
   splitbrain cap raft --nemesis partition:leader      the same partition in each run: the leader alone
   splitbrain cap ./my-target.ts --seed 7 --runs 10    your node program, repeatable, with less noise in the numbers
 
-Each run has five seconds without faults, five seconds with one, and five seconds after it. A fault affects the largest
-minority of the nodes if its type can select nodes. A partition also cuts off the clients of these nodes.
+Each run has three phases of five seconds: before a fault, during the fault, and after it. If the fault type can select
+nodes, the fault affects the largest minority, such as two nodes out of five. A partition also cuts off the clients of
+these nodes. The table has these columns:
 
-  served     share of requests that succeeded during the fault; 100% is as many as in the fault-free phase
-  minority   the same for clients whose side of a partition has at most half of the nodes
-  majority   the same for clients on the other side
+  served     requests that succeeded during the fault, as a percentage of those that succeeded before it
+  minority   the same percentage, for clients whose side of a partition has at most half of the nodes
+  majority   the same percentage, for clients on the other side of the partition
   back       how long the slowest client was kept waiting after the fault (median of the runs)
 
 Exit codes: 0 every tested claim held, 1 a claim was violated, 2 a claim is unknown or was not tested,
-            254 bad usage or configuration, 255 the harness failed in more than half of the runs.`;
+            254 bad usage or configuration, 255 splitbrain itself failed in most runs.`;
 
 export function capCommand(): Command {
   return addRunOptions(new Command('cap'))

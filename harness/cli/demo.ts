@@ -51,7 +51,7 @@ Examples:
   splitbrain demo --runtime process    both tests as processes
 
 Exit codes: 0 the correct Raft passed and the broken one was caught, 1 otherwise, 2 interrupted,
-            255 the harness failed.`;
+            255 splitbrain itself failed.`;
 
 export function demoCommand(): Command {
   return new Command('demo')

@@ -18,7 +18,7 @@ Examples:
   splitbrain doctor --json    print the results as JSON
 
 Exit codes: 0 nothing is missing, 2 containers cannot run but --runtime process works, 255 no test can run.
-            With --install: 0, 254 for a bad configuration, or 255 if a package could not be installed.`;
+            With --install: 0 done, 254 bad configuration, 255 a database or compiler could not be installed.`;
 
 export function chooseExitCode(findings: readonly Finding[]): number {
   const missing = findings.filter(({ status }) => status === 'missing');

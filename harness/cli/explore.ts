@@ -20,43 +20,58 @@ import { verboseOption } from './common/verbose.ts';
 const EXAMPLES = `
 Examples:
   splitbrain explore raft                             search for a minute on all cores
-  splitbrain explore raft --runs 2000                 the seeds 1 to 2000, however long they take
-  splitbrain explore raft --seeds 100..199            these hundred seeds
-  splitbrain explore raft --budget 8h --keep-going    overnight; lists every distinct failure, each with its repro
-  splitbrain explore raft --runs 2000 --shard 3/20    the seeds 201 to 300
-  splitbrain explore raft --variant stale-vote        a broken Raft, to see how it is caught and shrunk
   splitbrain explore ./my-target.ts --nemesis kill    your own target, with kills only
-  splitbrain explore ./my-target.ts --coverage        also names the code that no run has reached
+  splitbrain explore raft --budget 8h --keep-going    overnight; lists every distinct failure, each with its repro
   splitbrain explore ./shop.ts --runtime sim          a Node application, in the simulator
   splitbrain explore ./etcd.ts --budget 10m           a server, on real clusters
+  splitbrain explore raft --runs 2000                 the seeds 1 to 2000, however long they take
+  splitbrain explore raft --seeds 100..199            these hundred seeds
+  splitbrain explore raft --runs 2000 --shard 3/20    the seeds 201 to 300
+  splitbrain explore raft --variant stale-vote        a broken Raft, to see how it is caught and shrunk
+  splitbrain explore ./my-target.ts --coverage        also names the code that no run has reached
 
-Each run picks at random everything that you do not set: the faults, their density and length, the workload, the
-number of nodes (the target's, or 3) and of clients, the rate, the network and the disks. A fault type is rare if
-the target makes only some of its claims under it. If the target makes none, the fault type is used only if --nemesis
-names it, or with --claims all.
+Each run picks at random every setting that you leave open: the faults with their frequency and length, the workload,
+the number of clients, their rate, and the behaviour of the network and the disks. The number of nodes is either the
+target's default or 3.
 
-A failure gets a run directory as "test" writes it. Its repro.json is the smallest run found that fails in the same way:
-"replay" repeats it. Next to it is a mocha test that fails until the bug is fixed. Shrinking takes a minute at most
-for each failure, and for all of them as long as --budget (60s without it, and 10s at least).
+The target's claims decide how often a fault type is picked. If only some claims cover a fault type, the search picks
+that type rarely. If no claim covers a fault type, the search skips that type, unless you name it in --nemesis or pass
+--claims all.
 
-With --keep-going the search ends with a list of findings. Failures are distinct if their checks differ, their places
-in the code, or the kinds of fault that they need. Reruns find those faults, in a third of --budget at most, and later
-runs mostly avoid them. An instance that crashes is restarted, and its run goes on. --known-failure takes the name of a
-finding. If that name has faults ("… under statements:reply"), it excuses only runs that had them.
+Each failure gets a run directory, as in "splitbrain test". The search shrinks the failure, and saves the smallest
+failing run as repro.json, which "splitbrain replay" repeats. It also writes a mocha test that fails until the bug is
+fixed. Shrinking takes at most a minute for each failure. The total time for shrinking equals --budget, but is at least
+10s. Without --budget, the total is 60s.
 
-A run is cut short a few seconds after --budget, or if it alone takes a third of it (30s at least). It never passes.
+With --keep-going, the search ends with a list of findings. Two failures are separate findings if they fail different
+checks, occur at different places in the code, or need different kinds of fault. To learn which faults a failure needs,
+the search reruns the failure, using at most a third of --budget. Later runs mostly avoid those faults. If an instance
+of an application crashes, splitbrain restarts the instance and continues the run.
 
-A run whose verdict is unknown is listed with its seed, and the search continues. To get its report, run its seed
-alone (--seeds 583..583). If the whole search is unknown, it prints the command that continues it.
+To search past a finding that you already know, pass its name to --known-failure. A name can end with faults, as in
+"linearizable: stale read under kill". Such a name excuses only the runs that had those faults.
 
-A server is searched on real clusters, one run at a time. So is an application without --runtime sim, and a node program
-with --runtime docker or process. Workloads and fault types take turns. Every run keeps its directory, and shrinking
-gets the rest of --budget (30s at least). A pass there needs a valid run with a confirmed fault for each workload.
+The search stops a run that is still going a few seconds after --budget has ended. It also stops a run that takes more
+than a third of --budget and more than 30s. A run that was stopped early never passes.
 
-Exit codes: 0 no failure, 1 a failure, 2 unknown: more than half of the runs were unknown, or all
-            runs of a workload or a fault type, or a fault that --nemesis names never occurred, or acknowledged
-            writes were not read back, or a required sometimes(…) was never true, or the search was interrupted,
-            254 bad usage or configuration, 255 the harness failed in more than half of the runs.`;
+If the verdict of a run is unknown, the search lists the run's seed and continues. To get the report of that run, run
+its seed alone, as in --seeds 583..583. If the verdict of the whole search is unknown, the summary has a command that
+continues the search.
+
+By default, servers and applications are searched on real clusters, one run at a time. Node programs are searched on
+real clusters only with --runtime docker or --runtime process. On real clusters, the search tries the workloads and
+fault types in turn, and stores every run. Shrinking gets the rest of --budget, but at least 30s. To pass, such a search
+needs, for each workload, a passing run with a confirmed fault.
+
+The verdict of a search is unknown in any of these cases:
+  - More than half of the runs were unknown.
+  - All runs of one workload, or of one fault type, were unknown.
+  - A fault that --nemesis names never occurred.
+  - Acknowledged writes were not read back.
+  - A required sometimes(…) assertion was never true.
+  - The search was interrupted.
+
+Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed in most runs.`;
 
 export function exploreCommand(): Command {
   return addRunOptions(new Command('explore'))
@@ -66,17 +81,17 @@ export function exploreCommand(): Command {
     )
     .option('--runs <number>', 'number of runs, with seeds from 1 (default: as many as fit into --budget)')
     .option(
-      '--seeds <range>',
-      'first and last seed to run, such as 100..199; a single number is the same as --runs',
-    )
-    .option(
       '--budget <duration>',
       'time limit for the search (default: 60s, 5m on real clusters, no limit with --runs or --seeds)',
     )
     .option('--keep-going', 'continue searching after a failure, and list all distinct findings')
     .option(
+      '--seeds <range>',
+      'first and last seed to run, such as 100..199; a single number is the same as --runs',
+    )
+    .option(
       '--known-failure <name>',
-      'search past this failure, named as in the summary, such as "linearizable: stale read"; can be repeated',
+      'tolerate the failure that has this name in the summary, such as "linearizable: stale read"; repeatable',
       collect,
     )
     .option(
@@ -90,7 +105,7 @@ export function exploreCommand(): Command {
     .option('--jobs <number>', 'number of parallel worker processes (default: one per CPU core)')
     .option(
       '--shard <i/n>',
-      'run only this share of the seeds, on one of n machines; splitbrain merge combines the results',
+      'split the seeds into n shards, and run only shard i; splitbrain merge combines the shards',
     )
     .option('--no-shrink', 'do not reduce failing runs to minimal ones')
     .option(

@@ -14,11 +14,12 @@ Examples:
   splitbrain faults --markdown                      the table as Markdown
   splitbrain faults --markdown docs/reference/faults.md    update the table between the file's marker comments
 
-  native      the real fault, or a fault of the simulated world
+The table marks each fault, for each runtime, with one of these words:
+  native      the fault really happens, or the simulator models it
   emulated    splitbrain imitates the fault
   impossible  a test with this fault is rejected before anything starts
 
-Without a target, the table shows node programs, and --markdown adds tables for servers and applications.`;
+Without a target, the table shows the faults of node programs. --markdown adds tables for servers and applications.`;
 
 interface FaultsOptions {
   readonly param?: string;

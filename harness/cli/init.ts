@@ -13,7 +13,7 @@ Examples:
                                    and otherwise with a small shop on PostgreSQL
   splitbrain init --ci github      also create a GitHub Actions workflow that tests each pull request
 
-Existing files are never overwritten. The results directory store/ and node_modules/ are added to .gitignore.`;
+The command never overwrites a file. It adds node_modules/ and the results directory store/ to .gitignore.`;
 
 function init(options: InitOptions): void {
   const steps = initProject(options, (path, { verb, remark }) =>
@@ -33,7 +33,7 @@ export function initCommand(): Command {
     .addOption(
       new Option(
         '--template <name>',
-        "the target: a replicated counter, or an application with its database (this project's, or an example)",
+        'which target to create: cluster is a replicated counter, and app is an application with its database',
       )
         .choices(TEMPLATES)
         .default(TEMPLATES[0]),

@@ -6,7 +6,7 @@ import { exitNow, guardCommand, setFinalExitCode } from '../base/threads/exit-gu
 import { printableLines } from '../base/words.ts';
 import { version } from '../base/version.ts';
 import { COMMANDS } from './commands.ts';
-import { groupOptions, listCommandsFirst } from './common/help.ts';
+import { groupOptions, listCommandsFirst, shortenHelp } from './common/help.ts';
 
 const EXAMPLES = `
 Examples:
@@ -39,15 +39,15 @@ function selectCommands(first: string): typeof COMMANDS {
 /** The command line, with only the commands that this first argument needs. */
 export async function program(first = ''): Promise<Command> {
   const root = new Command('splitbrain')
-    .description('Tests distributed systems for correctness: real clusters, real faults, checked histories.')
+    .description('Finds the bugs that appear when requests race, nodes crash or networks split.')
     .version(version())
     .addHelpText('after', EXAMPLES);
   const isListing = first === '--help' || first === '-h';
-  for (const { name, group, usage, description, load } of selectCommands(first)) {
-    const command = isListing ? new Command(`${name} ${usage}`.trim()) : await load();
+  for (const { name, group, description, load } of selectCommands(first)) {
+    const command = isListing ? new Command(name) : await load();
     root.addCommand(command.description(description).helpGroup(group), { hidden: name === 'pod' });
   }
-  root.commandsGroup('Get started:').helpCommand(true);
+  root.commandsGroup('Get started:').helpCommand('help [command]', 'show the help of a command');
   listCommandsFirst(root);
   configure(root, root.name());
   return root;
@@ -60,11 +60,21 @@ function configure(command: Command, path: string): void {
   for (const child of command.commands) configure(child, `${path} ${child.name()}`);
 }
 
+/** `--help-all` is `--help` without the shortening. What follows `--` belongs to another program. */
+async function runCommandLine(argv: readonly string[]): Promise<void> {
+  const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
+  const helpAllAt = argv.slice(0, end).indexOf('--help-all');
+  const words = helpAllAt === -1 ? argv : argv.with(helpAllAt, '--help');
+  const root = await program(words[2]);
+  if (helpAllAt === -1) shortenHelp(root);
+  await root.parseAsync(words);
+}
+
 /** Runs the command line and sets the exit code. A user's mistake never shows a stack trace. */
 export async function main(argv: readonly string[]): Promise<void> {
   handleProcessErrors();
   try {
-    await guardCommand(async () => (await program(argv[2])).parseAsync(argv));
+    await guardCommand(() => runCommandLine(argv));
     setFinalExitCode(Number(process.exitCode ?? EXIT.valid));
   } catch (error) {
     setFinalExitCode(reportError(error));

@@ -13,7 +13,8 @@ Examples:
   splitbrain report store/raft/20260301T120000Z-1 --format junit
   splitbrain report store                        write index.html and summary.md, with all runs in the directory
 
-A run that was killed is checked first. Its verdict is FAIL if it shows a violation, and otherwise UNKNOWN.`;
+If splitbrain was killed during a run, the run has no verdict yet, so this command checks the run's history first. The
+verdict is FAIL if the history shows a violation, and otherwise UNKNOWN.`;
 
 export function reportCommand(): Command {
   return new Command('report')
@@ -21,7 +22,8 @@ export function reportCommand(): Command {
     .option('--format <names>', 'report formats to write, comma-separated (default: all)')
     .option(
       '--baseline <store>',
-      'results directory to compare with; failures that it lacks are marked new (default: runs of earlier commits)',
+      'results directory to compare with; a failure is marked as new if that directory does not have it ' +
+        '(default: runs of earlier commits)',
     )
     .option('--open', 'open the HTML report in the browser')
     .addHelpText('after', EXAMPLES)

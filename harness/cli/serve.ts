@@ -16,7 +16,7 @@ Examples:
   splitbrain serve artefact --port 0             serve ./artefact on any free port
   splitbrain serve --baseline store-of-main      mark the failures that ./store-of-main lacks as new
 
-The server has no login. To reach it from another machine, prefer a tunnel (ssh -L) to --host.`;
+The server has no login. To reach it from another machine, use a tunnel (ssh -L) instead of exposing it with --host.`;
 
 const PORT_MAX = 65_535;
 
@@ -33,7 +33,8 @@ export function serveCommand(): Command {
     .option('-b, --host <address>', 'the address to listen on', '127.0.0.1')
     .option(
       '--baseline <store>',
-      'results directory to compare with; failures that it lacks are marked new (default: runs of earlier commits)',
+      'results directory to compare with; a failure is marked as new if that directory does not have it ' +
+        '(default: runs of earlier commits)',
     )
     .addHelpText('after', EXAMPLES)
     .action(serve);

@@ -14,18 +14,22 @@ Examples:
   splitbrain shrink store/latest --budget 5m            shrink for up to five minutes
   splitbrain shrink repro.json --out tests/regressions  shrink further, and write the result elsewhere
 
-Operations, faults, nodes, clients, times and delays are removed or made smaller while the same checker still fails. The
-result is a repro.json, which "splitbrain replay" repeats, and a test for mocha that fails until the bug is fixed. Both
-are written into the run's directory, or next to the given repro.json. The run's report then has the new repro.
-In the simulator, it also names the faults that the failure needs, and the event after which nearly all reruns fail.
+Shrinking removes operations, faults, nodes and clients, and shortens times and delays, as long as the same checker
+still fails. Ctrl-C stops it, and keeps the smallest failing run so far.
 
-An application is shrunk where it failed, and another external system on real clusters. So is a node program with
---runtime, or if it failed on real nodes and does not fail in the simulator. A failure there does not show every time,
-so each candidate is tried several times, and the result says how often it fails. It has no test for mocha. Ctrl-C keeps
-the smallest run so far.
+The result is the file repro.json, which "splitbrain replay" repeats. If you pass a run directory, the file is written
+there, and the run's report is updated. If you pass a repro.json, the result is written to the directory of that file.
 
-Exit codes: 0 the run does not fail, so there is nothing to shrink, 1 it fails, 2 unknown,
-            254 bad usage or configuration, 255 the harness failed.`;
+In the simulator, the command also writes a mocha test that fails until the bug is fixed. It names the faults that the
+failure needs, and the event after which nearly all reruns fail.
+
+A server or an application is shrunk on the runtime on which it failed. A node program is shrunk in the simulator,
+unless you choose another runtime with --runtime. If a node program failed on a real cluster and does not fail in the
+simulator, it is shrunk on real clusters. On real clusters, a failure does not show in every run. The command therefore
+tries each smaller run several times, and reports how often the result fails.
+
+Exit codes: 0 the run does not fail, so there is nothing to shrink, 1 the run fails, 2 unknown,
+            254 bad usage or configuration, 255 splitbrain itself failed.`;
 
 export function shrinkCommand(): Command {
   return new Command('shrink')

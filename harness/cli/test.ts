@@ -34,20 +34,20 @@ export interface TestOptions extends RunOptions, RunsOptions {
 const EXAMPLES = `
 Examples:
   splitbrain test raft                                          defaults: containers, partitions, kills and pauses, 30 s
+  splitbrain test ./my-target.ts --runtime process --seed 7     your own target, as processes, with a fixed seed
   splitbrain test raft --nemesis partition:ring+leader,kill     two fault types; partitions of two kinds
   splitbrain test raft --nemesis partition:n1-n2/n3-n4-n5       exactly this partition
   splitbrain test raft --nemesis packets:loss@leader+corrupt    lossy links at the leader; corrupt messages anywhere
   splitbrain test raft --schedule faults.json                   exactly these faults; every run leaves such a file
   splitbrain test raft --variant no-dedup --runs 5              a broken Raft, five seeds, to see it caught
-  splitbrain test ./my-target.ts --runtime process --seed 7     your own target, as processes, repeatable
   splitbrain test raft --runtime sim --verify-determinism       simulated, after a check that its runs are repeatable
   splitbrain test raft --runtime sim --shrink 20s               more time to shrink a failure and find its cause
   splitbrain test raft --nemesis none --rate 100 --json         no faults, 100 operations a second, results as JSON
 
-In the simulator, a node whose code never returns ends the command with exit code 1. A node that needs something
-that is not simulated, such as a thread, ends it with 254.
+In the simulator, an endless loop in a node ends the command with exit code 1. If a node uses a feature that the
+simulator lacks, such as threads, the command exits with 254.
 
-Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
+Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
 
 export function testCommand(): Command {
   return addRunOptions(new Command('test'))
@@ -55,7 +55,7 @@ export function testCommand(): Command {
       '<target>',
       'the system to test: a built-in target (see splitbrain list) or the path of a target file',
     )
-    .option('--runs <number>', 'number of runs, with consecutive seeds; also --test-count (default: 1)')
+    .option('--runs <number>', 'number of runs, with consecutive seeds. Alias: --test-count (default: 1)')
     .addOption(runsAlias('--test-count'))
     .addOption(
       new Option(

@@ -16,10 +16,10 @@ Examples:
   splitbrain up dfs                        then: splitbrain dfs --help
   splitbrain up dataflow --memory 256MB    then: splitbrain job run word-count book.txt --at <address of n1>
 
-Standard output has a line for each node: its name and its address. Ctrl-C removes the cluster with its data.`;
+The command prints the name and the address of each node. Ctrl-C removes the cluster with its data.`;
 
 export function upCommand(): Command {
-  return addClusterOptions(new Command('up'), 'as in test')
+  return addClusterOptions(new Command('up'), 'as in splitbrain test')
     .argument('<target>', 'name of a built-in target (see splitbrain list), or the path of your target file')
     .option('--nodes <number>', 'number of nodes (default: set by the target)')
     .option('--spares <number>', 'number of extra nodes that start outside the cluster and can join later')

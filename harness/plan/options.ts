@@ -15,8 +15,8 @@ export type Mode = RunCommand | 'real' | 'property';
 export interface RunOption {
   readonly type: types.OptionType;
   readonly help: string;
-  /** The option's group in the help. Default: the common options. */
-  readonly group?: 'Fault' | 'Client' | 'Checking' | 'Simulator';
+  /** The option's group in the help. Default: the common options, which are all that the short help describes. */
+  readonly group?: 'Target' | 'Fault' | 'Client' | 'Checking' | 'Simulator';
   /** Replaces `help` in these commands. */
   readonly helpIn?: Readonly<Partial<Record<RunCommand, string>>>;
   /** The commands that have the flag. Default: `test` and `explore`. A suite accepts every option. */
@@ -41,29 +41,32 @@ const TIME_LIMITS = { test: '30s', simulated: '20s', real: '25s' } as const;
 /** In the order of the help and of the repeat command. */
 export const RUN_OPTIONS = {
   variant: {
+    group: 'Target',
     type: types.text('<name>'),
     commands: ['test', 'explore', 'races'],
     help: 'run this variant of the target, such as one with a deliberate bug',
   },
   param: {
+    group: 'Target',
     type: types.PARAM,
     commands: ['test', 'explore', 'races'],
-    help: 'set a parameter that the target declares; repeat the option, or write a=1,b=2',
+    help: 'set a parameter that the target declares, or several parameters as in a=1,b=2; repeatable',
   },
   runtime: {
     type: types.text('<name>'),
     commands: ['test', 'explore', 'cap', 'races'],
     help:
-      'where the nodes run: docker, process or sim, the simulator ' +
-      '(default: docker if the target supports it; an application prefers process)',
+      'where the nodes run: docker, process or sim (default: process for an application if possible, ' +
+      'otherwise docker if the target supports it)',
     helpIn: {
       explore:
         'where the nodes run: sim, docker or process (default: sim for a node program, otherwise as in test)',
-      cap: 'where the nodes run: sim, or for a single target also process or docker (default: sim)',
-      races: 'where the application runs: process or docker (default: process, if it can)',
+      cap: 'where the nodes run: sim, process or docker; the last two measure only one target at a time (default: sim)',
+      races: 'where the application runs: process or docker (default: process if possible)',
     },
   },
   workload: {
+    group: 'Client',
     type: types.text('<name>'),
     help: "workload to run: the operations that clients send (default: the target's first workload)",
     helpIn: {
@@ -74,11 +77,10 @@ export const RUN_OPTIONS = {
     type: types.text('<faults>'),
     commands: ['test', 'explore', 'cap'],
     help:
-      'fault types to inject, each with optional kinds, such as partition:halves+ring,kill; or none ' +
-      `(default: set by the target, or else those of ${DEFAULT_NEMESIS} that it supports)`,
+      'fault types to inject, such as kill,pause or partition:halves+ring, or none ' +
+      `(default: set by the target, or else ${DEFAULT_NEMESIS} where supported)`,
     helpIn: {
-      explore:
-        'fault types to pick from at random, each with optional kinds, such as partition:halves+ring,kill',
+      explore: 'fault types to pick from at random, such as kill,pause or partition:halves+ring',
       cap: 'fault types to measure, such as partition,kill (default: all)',
     },
   },
@@ -101,6 +103,7 @@ export const RUN_OPTIONS = {
     fixesFaults: true,
   },
   nodes: {
+    group: 'Target',
     type: types.count(1, LIMITS.nodes),
     help: 'number of nodes (default: set by the target)',
     helpIn: { explore: 'number of nodes' },
@@ -127,10 +130,11 @@ export const RUN_OPTIONS = {
   },
   timeLimit: {
     type: types.DURATION,
-    help: 'how long clients send operations in each run; workloads with devices have a longer default',
+    help: 'how long clients send operations in each run',
     default: TIME_LIMITS.test,
     defaultIn: { explore: TIME_LIMITS.simulated, real: TIME_LIMITS.real, property: '5s' },
     defaultHelpIn: {
+      test: `${TIME_LIMITS.test}, or longer for a workload with devices`,
       explore:
         `${TIME_LIMITS.simulated} for a simulated node program or server; ` +
         `up to ${TIME_LIMITS.test} for an application; otherwise up to ${TIME_LIMITS.real}`,
@@ -161,8 +165,9 @@ export const RUN_OPTIONS = {
     type: types.DURATION_OR_ZERO,
     commands: ['test'],
     help:
-      'liveness check: after the faults, only a majority of nodes stays connected and must complete ' +
-      'operations within this time; 0 disables the check (default: 10s in the simulator, otherwise 0)',
+      'time limit of the liveness check. After the faults, splitbrain leaves only a majority of the nodes connected, ' +
+      'and this majority must complete operations within the limit. 0 disables the check ' +
+      '(default: 10s in the simulator, otherwise 0)',
     defaultIn: { property: '0' },
   },
   recoveryLimit: {
@@ -170,8 +175,9 @@ export const RUN_OPTIONS = {
     type: types.DURATION_OR_ZERO,
     commands: ['test'],
     help:
-      'how long the system may take to respond again after all faults are healed, which happens when ' +
-      'clients stall and at the end of a run; 0 disables the check (default: 1m, or a longer readyTimeoutMs)',
+      'how long the system may take to respond again once all faults are healed. splitbrain heals all faults ' +
+      'when the clients stall, and at the end of a run. 0 disables the check ' +
+      "(default: 1m, or the system's readyTimeoutMs if that is longer)",
     defaultIn: { cap: '0', property: '0', races: '0' },
   },
   checkLimit: {
@@ -185,12 +191,12 @@ export const RUN_OPTIONS = {
     group: 'Checking',
     type: types.FLAG,
     commands: ['test'],
-    help: 'stop a run at its first violation, and start no more runs after one that does not pass',
+    help: 'stop a run at its first violation, and skip the remaining runs once a run has not passed',
   },
   claims: {
     group: 'Checking',
     type: types.choice('all'),
-    help: 'all: check every claim (guarantee) of the target, even under faults that the claim excludes',
+    help: 'check every claim of the target, even under faults that the claim excludes',
   },
   sim: {
     group: 'Simulator',
@@ -201,7 +207,7 @@ export const RUN_OPTIONS = {
     group: 'Simulator',
     type: types.FLAG,
     commands: ['test'],
-    help: 'simulator only: first run the test twice; if the runs differ, print the first difference and exit with 254',
+    help: 'first simulate the test twice. If the two runs differ, print the first difference and exit with 254',
     isPassive: true,
   },
   /** The seed of the first run; the others follow it. A suite derives its default from the commit. */

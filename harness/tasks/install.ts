@@ -1,7 +1,7 @@
 /**
  * `splitbrain doctor --install`: installs the databases that a suite's targets use, and the compiler that their
- * simulation needs. With `--docker`, it also prepares containers if a test uses them. Pipelines call it in every CI job,
- * so they stay right when the suite changes. It loads the targets but does not plan them, because planning fails on a
+ * simulation needs. With `--docker`, it also prepares containers if a test uses them. Every CI job calls it, so
+ * pipelines stay right when the suite changes. It loads the targets but does not plan them, because planning fails on a
  * machine that lacks their programs.
  */
 import { join } from 'node:path';
@@ -91,12 +91,12 @@ export async function installForSuite(
 
 async function usesContainers(uses: readonly Use[]): Promise<boolean> {
   for (const use of uses.filter(({ runtime }) => runtime !== 'sim')) {
-    // A database that could not be installed runs in a container, also beside local processes.
+    // A database that could not be installed runs in a container, also for races inside tests.
     const lacksDatabase = (await listNeeds(use)).some((need) => need.findObstacle() !== undefined);
     if (use.runtime === 'docker' || lacksDatabase) return true;
     // If the target has no runtime here, the suite says so.
     const subject = await loadSubject(use.target, use).catch(() => undefined);
-    if (subject?.runtime.name === 'docker') return true;
+    if (subject?.runtime.name === 'docker' || subject?.runtime.needsDocker === true) return true;
   }
   return false;
 }

@@ -39,6 +39,8 @@ const examples = (): string => `
 Examples:
   splitbrain check etcd.log                                   detect the model from the file format
   splitbrain check history.edn --model cas-register --init 0  check a compare-and-set register that starts at 0
+  splitbrain check txns.edn                                   transactions: the strongest isolation level that holds
+  splitbrain check bank.json --checker bank --total 100       check that the balances always add up to 100
   splitbrain check history.json --model register --key tuple  independent registers, whose values are [key, value]
   splitbrain check log.json --model kv --order time           sort the entries by timestamp before checking
   splitbrain check calls.csv --model kv --field process=who   read the client id from the CSV column "who"
@@ -53,38 +55,37 @@ Examples:
   splitbrain check hard.log --algorithm wgl --memory 4GB      confirm a result with a different algorithm
   splitbrain check kv.jsonl --consistency staleness --max-staleness 50ms
                                                               fail if a read is more than 50 ms out of date
-  splitbrain check txns.edn                                   transactions: the strongest isolation level that holds
   splitbrain check txns.edn --consistency snapshot-isolation  check one isolation level
   splitbrain check txns.edn --checker durability              whether the final reads show all committed writes
   splitbrain check history.edn --checker set-full             check a history of Jepsen's set workload
-  splitbrain check bank.json --checker bank --total 100       check that the balances always add up to 100
   splitbrain check hits.edn --checker counter --rename incr=add,get=read
                                                               map the file's operation names to the checker's
 
 Consistency models for --consistency:
 ${describeProperties(consistencies)}
-The last three work for registers (read and write, get and put) if no value is written twice. staleness also prints how
-stale the reads were.
+The last three models work only for registers, whose operations are read and write, or get and put. They require that
+no value is written twice. The model staleness also prints how stale the reads were.
 
-Isolation levels for --consistency, for transactions that read and append or read and write, the weakest first:
+Isolation levels for --consistency, from the weakest to the strongest:
 ${fold(`  ${isolationLevels.join(', ')}`, 118)}
-Transactions are detected automatically. Without --consistency, they are checked for strict-serializable, and
-the output names the strongest level that holds.
+These levels apply to transactions that append to lists or write registers. splitbrain detects such a history by itself.
+Without --consistency, it checks strict-serializable, and also names the strongest level that holds.
 
 Checkers for workloads, for --checker:
 ${describeProperties(checkers)}
 
-Fields for --field; their usual names are recognised without it:
+Fields for --field, which you need only if your file has an unusual name for a field:
 ${fold(`  ${FIELDS.join(', ')}`, 118)}
 
-A pass says what was checked and skipped. The verdict is unknown if no operation could have shown a violation, or if
-the check had to skip operations that could change the result.
+The output of a pass says what was checked and what was skipped. The verdict is unknown if no operation could have shown
+a violation. It is also unknown if the check had to skip operations that could change the result.
 
-Files are recognised by content, gzip or not. In directories and patterns, files without a history are skipped.
-The directory of a run of Jepsen or Maelstrom is one history. Maelstrom's is checked by the rule of its workload.
+splitbrain recognises the format of a file by its content, also if the file is compressed with gzip. If you pass a
+directory or a pattern, files that contain no history are skipped. A run directory from Jepsen or Maelstrom counts as
+one history. For a run from Maelstrom, splitbrain picks the checker that belongs to the run's workload.
 
 Exit codes: 0 every history passed, 1 a history failed, 2 a verdict is unknown, 254 bad usage or an unreadable file
-            (the other files are checked nevertheless), 255 splitbrain itself failed.`;
+            (the readable files are still checked), 255 splitbrain itself failed.`;
 
 function describeProperties(names: readonly (Consistency | CheckerName)[]): string {
   return formatTable(...names.map((name) => [name, PROPERTIES[name].meaning])).join('\n');
@@ -100,8 +101,8 @@ export function checkCommand(): Command {
     )
     .option(
       '--consistency <name>',
-      'consistency model or isolation level to check, or several levels (default: linearizable, or for ' +
-        'transactions strict-serializable)',
+      'consistency model, or one or more isolation levels (default: linearizable; for transactions, ' +
+        'strict-serializable)',
     )
     .addOption(
       new Option(
@@ -112,11 +113,6 @@ export function checkCommand(): Command {
     .option(
       '--init <value>',
       "initial value of the object, as JSON or in the file's notation (default: set by the format or model)",
-    )
-    .option(
-      '--timeout <duration>',
-      'time limit for checking each file; a check that times out has the verdict unknown',
-      '60s',
     )
     .option('--verbose', 'print the full explanation of a violation')
     .option('--json', 'print one line of JSON for each file')
@@ -139,13 +135,13 @@ export function checkCommand(): Command {
     )
     .option(
       '--ignore <functions>',
-      'skip these operations, which must not change state, such as ping,compact; repeatable',
+      'skip these operations, such as ping,compact. They must not change the state; repeatable',
       collect,
     )
     .addOption(
       new Option(
         '--nil-reads <meaning>',
-        'what a read of nil means: the object was absent, or its value is unknown and the read is skipped',
+        'what a read of nil means: either the object was absent, or the value is unknown (the read is then skipped)',
       ).choices(NIL_MEANINGS),
     )
     .option('--only-key <value>', 'check only the operations of this key')
@@ -157,6 +153,7 @@ export function checkCommand(): Command {
     )
     .option('--format <name>', `format of the files: ${names} (default: recognised by content)`)
     .optionsGroup('Search options:')
+    .option('--timeout <duration>', 'time limit for each file, after which its verdict is unknown', '60s')
     .addOption(
       new Option('--algorithm <name>', 'algorithm for the linearizability check (default: auto)').choices(
         algorithms,
@@ -167,11 +164,11 @@ export function checkCommand(): Command {
     .optionsGroup('Checker options:')
     .option(
       '--max-staleness <duration>',
-      'largest staleness that --consistency staleness (default: 0) or --checker set-full (default: no limit) allows',
+      'how stale a read may be (default: 0 for --consistency staleness, no limit for --checker set-full)',
     )
     .option(
       '--total <amount>',
-      'sum of all balances, for --checker bank (default: what most of the first reads show)',
+      'sum of all balances, for --checker bank (default: the sum that most of the first reads show)',
     )
     .option('--negative-balances', 'allow negative balances, for --checker bank')
     .option('--at-least-once', 'allow an element to be dequeued more than once, for --checker total-queue')
@@ -183,12 +180,15 @@ export function checkCommand(): Command {
       '--anomalies <names>',
       'check that transactions have none of these anomalies, such as G1,lost-update',
     )
-    .option('--wfr-keys', 'assume that a transaction which reads and writes a register replaces what it read')
+    .option(
+      '--wfr-keys',
+      'assume that when a transaction reads a register and then writes it, the write follows the value that was read',
+    )
     .option('--sequential-keys', 'assume that no client reads an older value of a key after a newer one')
     .option('--linearizable-keys', 'assume that each register by itself is linearizable')
     .option(
       '--transaction-order <order>',
-      'assume that transactions took effect in this order, such as 1,3,2, numbered in the order of invocation',
+      'assume that the transactions took effect in this order, such as 1,3,2, where 1 is the first to be invoked',
     )
     .addHelpText('after', examples)
     .action(check);

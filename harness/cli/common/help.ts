@@ -1,13 +1,20 @@
-/** Groups the options in `--help`. An option is a common one unless its command or the rules here say otherwise. */
-import { type Command, Help } from 'commander';
+/**
+ * The layout of the help. Options have groups, and an option is a common one unless its command or the rules here say
+ * otherwise. A command defines only its full help, which `--help-all` prints. If that is longer than a screen, `--help`
+ * prints an extract, so the two cannot disagree.
+ */
+import { type Command, Help, type HelpContext } from 'commander';
 
 const COMMON = 'Common options:';
 const OUTPUT = 'Output options:';
 /** A command with at most this many options lists them without groups. */
 const UNGROUPED_MAX = 6;
+const SCREEN_LINES = 40;
+const SHORT_EXAMPLES_MAX = 4;
 
-/** Flags that have the same meaning in every command, by group. */
+/** Flags that have the same group in every command. */
 const SHARED: Readonly<Record<string, readonly string[]>> = {
+  'Search options:': ['--seeds', '--known-failure'],
   'Shrinking options:': ['--shrink', '--no-shrink', '--shrink-budget'],
   'Coverage options:': ['--coverage', '--require-sometimes'],
   'Parallelism options:': ['--jobs', '--shard', '--durations'],
@@ -31,11 +38,59 @@ export function groupOptions(command: Command): void {
 
 /** Commander lists options before commands. A newcomer looks for a command, not for `--version`. */
 export function listCommandsFirst(command: Command): void {
+  for (const option of command.createHelp().visibleOptions(command)) option.helpGroup('General options:');
   command.configureHelp({
+    subcommandTerm: (child) => child.name(),
     formatHelp(shown, helper) {
       const sections = Help.prototype.formatHelp.call(helper, shown, helper).trimEnd().split('\n\n');
-      const [usage, description, options, ...groups] = sections;
-      return `${[usage, description, ...groups, options].join('\n\n')}\n`;
+      const options = sections.filter((section) => section.startsWith('General options:'));
+      return `${[...sections.filter((section) => !options.includes(section)), ...options].join('\n\n')}\n`;
     },
   });
+}
+
+/** Makes `--help` fit a screen, for this command and all below it. */
+export function shortenHelp(command: Command, path = command.name()): void {
+  // This type leaves out the overload that commander has deprecated.
+  const printer: { outputHelp(context?: HelpContext): void } = command;
+  const outputFullHelp = printer.outputHelp.bind(command);
+  printer.outputHelp = (context) => {
+    const output = { ...command.configureOutput() };
+    let full = '';
+    command.configureOutput({ writeOut: (text) => void (full += text) });
+    outputFullHelp();
+    command.configureOutput(output);
+    const stream = context?.error === true ? 'writeErr' : 'writeOut';
+    output[stream]?.(fitsScreen(full) ? full : formatExtract(command, path, full));
+  };
+  for (const child of command.commands) shortenHelp(child, `${path} ${child.name()}`);
+}
+
+const fitsScreen = (text: string): boolean => text.trimEnd().split('\n').length <= SCREEN_LINES;
+
+/** The common options, the names of the other options, and then as much of the examples and exit codes as fits. */
+function formatExtract(command: Command, path: string, full: string): string {
+  const help = command.createHelp();
+  const advanced = help
+    .visibleOptions(command)
+    .filter(({ helpGroupHeading = COMMON }) => helpGroupHeading !== COMMON);
+  for (const option of advanced) option.hideHelp();
+  const flags = advanced.flatMap(({ long }) => (long === '--help' ? [] : long)).join(', ');
+  const pointer = `For the full help, run "${path} --help-all".${flags && ` Other options: ${flags}`}`;
+  const footer = help.boxWrap(pointer, command.configureOutput().getOutHelpWidth?.() ?? 80);
+  const head = command.helpInformation().trimEnd();
+  const layOut = (...middle: string[]): string => `${[head, ...middle, footer].join('\n\n')}\n`;
+
+  const findParagraph = (start: string): string[] =>
+    full
+      .trimEnd()
+      .split(/\n{2,}/)
+      .filter((paragraph) => paragraph.startsWith(start));
+  const [title, ...examples] = findParagraph('Examples:').flatMap((text) => text.split(/\n(?= {2}\S)/));
+  for (let count = Math.min(examples.length, SHORT_EXAMPLES_MAX); count > 0; count--) {
+    const shown = [title, ...examples.slice(0, count)].join('\n');
+    const fitting = [layOut(shown, ...findParagraph('Exit codes:')), layOut(shown)].find(fitsScreen);
+    if (fitting !== undefined) return fitting;
+  }
+  return layOut();
 }

@@ -82,14 +82,14 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
       ),
     )
     .requiredOption('--bin <file>', 'executable to run as each node', path)
-    .option('--node-count <number>', 'number of nodes, named from n0 (default: five, named from n1)')
+    .option('--node-count <number>', 'number of nodes, named n0, n1, … (default: five nodes, named n1 to n5)')
     .option('--concurrency <number>', 'number of clients, or 2n for twice the number of nodes', '1n')
     .option('--time-limit <seconds>', 'how long clients send operations in each run', '60')
     .option('--rate <number>', 'total operations per second across all clients', '5')
     .option('--nemesis <faults>', 'faults to inject, comma-separated, such as partition,pause,packets')
     .option(
       '--runs <number>',
-      'number of runs, up to the first that does not pass; also --test-count (default: 1)',
+      'number of runs; stops after a run that does not pass. Alias: --test-count (default: 1)',
     )
     .addOption(runsAlias('--test-count'))
     .option(

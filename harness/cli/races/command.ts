@@ -38,42 +38,50 @@ Examples:
   splitbrain races ./shop.ts --only pay,cancel              only this pair
   splitbrain races ./shop.ts --strict --shard 1/4           a quarter of the pairs; warnings fail too
 
-Two requests that run at once must leave the data as one of their serial orders does. The search holds one request
-before each of its writes while the other runs, and does the same with their jobs. Except inside tests, it also breaks
-connections, loses replies and kills processes.
+Two concurrent requests must leave the same data as if they had run one after the other, in either order. To test that,
+splitbrain holds one request just before a write, runs the second request, and then lets the first request continue. It
+repeats this for each write, and also for the background jobs that the requests start. Unless the requests run inside
+your tests, splitbrain also breaks connections, loses replies and kills processes.
 
-Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 the harness failed.`;
+Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
 
 export function racesCommand(): Command {
   return addRunOptions(new Command('races'))
     .usage('[options] [target] [-- <tests>]')
     .argument(
       '[target]',
-      `the path of a target file whose system is an app(…) (default with tests: ${PROJECT})`,
+      `target file whose system is an app(…) (default: ${PROJECT}, if you name a test command)`,
     )
     .allowExcessArguments()
-    .option('--tests <command>', 'race the requests inside these tests; the same as a command after --')
-    .option('--migrate <command>', 'with tests: a shell command that prepares the empty database')
     .option(
-      '--database <url>',
-      'with tests whose native driver has the address in their code: start the database at this port',
+      '--tests <command>',
+      'race the requests inside the tests that this command runs; you can also put the command after --',
     )
+    .option('--migrate <command>', 'shell command that creates the tables before your tests run')
     .option(
       '--record [command]',
-      'race the requests that this shell command sends to $SPLITBRAIN_URL; without a command, those that you send',
+      'race the requests that this shell command sends to $SPLITBRAIN_URL. ' +
+        'Without a command, you send the requests by hand',
     )
     .option('--budget <duration>', 'time limit for the whole command', DEFAULT_RACES_BUDGET)
-    .option(
-      '--only <requests>',
-      "try only this pair, such as pay,cancel or 'POST /orders/:id/pay,DELETE /orders/:id'; " +
-        "with one name, only that request's faults and jobs; can be repeated",
-      collect,
-    )
-    .option('--strict', 'fail on warnings too')
-    .option('--shard <index/total>', 'try only this part of the pairs, such as 2/4')
     .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')
     .option('--json', 'print the result as one line of JSON')
     .addOption(verboseOption())
+    .optionsGroup('Search options:')
+    .option(
+      '--only <requests>',
+      "try only this pair, such as pay,cancel or 'POST /orders/:id/pay,DELETE /orders/:id'. " +
+        'If you name a single request, test only that request, under faults and beside its jobs; repeatable',
+      collect,
+    )
+    .option('--strict', 'fail on warnings too')
+    .option('--shard <index/total>', 'split the pairs into shards, and try only this shard, such as 2/4')
+    .optionsGroup('Database options:')
+    .option(
+      '--database <url>',
+      'start the database on the port in this URL. Use it if your tests connect to a hard-coded address through a ' +
+        'native driver',
+    )
     .addHelpText('after', EXAMPLES)
     .action(async (_first: unknown, options: RacesOptions, command: Command) => {
       const { target, tests } = parseArguments(command, options);

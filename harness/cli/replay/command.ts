@@ -18,15 +18,20 @@ Examples:
   splitbrain replay repro.json --runs 100           count how often it fails: in the simulator always, or never
   splitbrain replay repro.json --runtime docker     the same operations and faults in containers, five times
 
-Runs of the simulator ("test --runtime sim", "explore" or a repro.json) repeat byte for byte. Of a run in containers or
-processes, only the operations and the faults are repeated, in the simulator unless --runtime says otherwise: its
-messages and delays were not recorded. Real runtimes ignore the simulator's settings (loss, delays, slow disks), and a
-fault at the leader looks up the leader again. A repro.json that was shrunk on real clusters is repeated there.
+A simulated run repeats byte for byte.
 
-After "races", one pair of requests of each finding is tried again. Tests that sent the requests run again for that.
+A run in containers or processes cannot repeat exactly, because its messages and delays were not recorded. The command
+repeats only the operations and the faults of such a run. For a node program, it repeats them in the simulator, unless
+you choose another runtime with --runtime. A repro.json that was shrunk on real clusters is repeated on real clusters.
 
-Exit codes: 0 all runs passed, so the violation was not reproduced, 1 a run failed, 2 no run failed but one is
-            unknown, 254 bad usage or configuration, 255 the harness failed.`;
+Containers and processes ignore the simulator's settings, such as message loss, delays and slow disks. On these
+runtimes, a fault that was aimed at the leader hits whichever node leads at that moment.
+
+For a run of "splitbrain races", the command tries one pair of requests for each finding. If the requests came from your
+tests, the command runs those tests again.
+
+Exit codes: 0 all runs passed, so the violation was not reproduced, 1 a run failed, 2 no run failed but a run is
+            unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
 
 /** Default for `--runs` on real runtimes, where each repetition is different. */
 const TIMES_REAL = 5;
@@ -40,13 +45,13 @@ export function replayCommand(): Command {
     )
     .option(
       '--runs <number>',
-      'number of runs; also --times ' +
-        `(default: 1 in the simulator and after races, ${TIMES_REAL} elsewhere, more if the repro fails rarely)`,
+      'number of runs. Alias: --times ' +
+        `(default: 1 in the simulator and for races; otherwise ${TIMES_REAL}, or more if the repro fails rarely)`,
     )
     .addOption(runsAlias('--times'))
     .option(
       '--finding <name>',
-      'after races: repeat only this finding, such as "lost update [account.balance]"',
+      'for a run of races, repeat only this finding, such as "lost update [account.balance]"',
     )
     .option(
       '--trace',
@@ -54,7 +59,7 @@ export function replayCommand(): Command {
     )
     .option(
       '--verify-determinism',
-      'first simulate the run twice; if the two differ, print the first difference and exit with 254',
+      'first simulate the run twice. If the two runs differ, print the first difference and exit with 254',
     )
     .addOption(
       debugOption('--debug', "wait for a debugger, and stop in the node's code; writes no run directory"),
@@ -62,13 +67,14 @@ export function replayCommand(): Command {
     .addOption(
       debugOption(
         '--break-at <point>',
-        "debug, and stop at a time (1.25s, n3@1.25s) or at an operation's index (17, n3@17)",
+        'like --debug, but stop at this time (1.25s) or at the operation with this index (17). ' +
+          'To stop in one node, write n3@17',
       ),
     )
     .addOption(
       debugOption(
         '--debug-port <port>',
-        'debug on this port of 127.0.0.1; 0 picks a free port (default: 9229)',
+        'like --debug, but listen on this port of 127.0.0.1; 0 picks a free port (default: 9229)',
       ),
     )
     .option('--out <directory>', 'results directory, in which each run gets its own folder', 'store')

@@ -18,9 +18,11 @@ import { verboseOption } from '../common/verbose.ts';
 import { formatPlan } from './list.ts';
 
 const EXIT_CODES = `
-Exit codes: 0 pass; 1 a violation, a variant that was not caught, or a known failure that has expired; 2 a test
-            with an unknown verdict, or a shard that is missing, incomplete or from a different commit or configuration;
-            254 bad usage or configuration; 255 splitbrain itself failed. 1 takes precedence.`;
+The suite fails if a test finds a violation, if a broken variant is not caught, or if a known failure has expired.
+The suite is unknown if a test is unknown, or if a shard is missing or incomplete. It is also unknown if a shard tested
+a different commit or configuration. A failure takes precedence over every other result.
+
+Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
 
 const SUITE_EXAMPLES = `
 Examples:
@@ -33,7 +35,7 @@ Examples:
   splitbrain suite --kubernetes staging/tests --image gate:4f2a --shards 20
                                                  run 20 shards as pods, and merge their results
 
-The results directory receives index.html, summary.md, junit.xml, gate.json and durations.json.
+The command writes index.html, summary.md, junit.xml, gate.json and durations.json to the results directory.
 ${EXIT_CODES}`;
 
 const MERGE_EXAMPLES = `
@@ -41,7 +43,7 @@ Examples:
   splitbrain merge shards                        merge all shard results found under ./shards
   splitbrain merge a b c --commit "$GITHUB_SHA"
 
-Pass the results of every attempt of every shard: retrying a shard cannot erase a violation.
+If you have retried a shard, pass the results of all its attempts. A violation in any attempt fails the suite.
 ${EXIT_CODES}`;
 
 const KEEP_EXAMPLES = `
@@ -59,7 +61,6 @@ export function suiteCommand(): Command {
       'use this profile (a named set of settings and tests) from the configuration file',
     )
     .option('--grep <pattern>', 'run only the tests whose names match this regular expression')
-    .option('--runtime <name>', 'run only the tests that use this runtime')
     .option('--last-failed', 'rerun only the tests and seeds that did not pass in the previous suite run')
     .option('--list', 'list the tests that would run, without running them')
     .option(
@@ -67,14 +68,10 @@ export function suiteCommand(): Command {
       'stop starting new runs after this much wall-clock time (default: budget in the configuration)',
     )
     .option(
-      '--seed <seed>',
-      "random seed from which each run's seed is derived (default: derived from the commit's git tree)",
-    )
-    .option(
       '--base <ref>',
       'rerun each failure on this base branch or commit, to find out whether the failure is new',
     )
-    .option('--shard <i/n>', 'split the runs across n machines and run only part i, such as 3/20')
+    .option('--shard <i/n>', 'split the runs into n shards, and run only shard i, such as 3/20')
     .option(
       '--durations <file>',
       'file of test durations used to balance the shards (default: splitbrain.durations.json, if it exists)',
@@ -83,6 +80,12 @@ export function suiteCommand(): Command {
     .option('--out <directory>', 'directory to write results to', 'store')
     .option('--json', 'print one JSON object instead of a summary')
     .addOption(verboseOption())
+    .optionsGroup('Selection options:')
+    .option('--runtime <name>', 'run only the tests that use this runtime')
+    .option(
+      '--seed <seed>',
+      "random seed from which each run's seed is derived (default: derived from the commit's git tree)",
+    )
     .optionsGroup('Kubernetes options:')
     .option(
       '--kubernetes <context/namespace>',
@@ -97,7 +100,7 @@ export function suiteCommand(): Command {
       '--pod-template <file>',
       'YAML file merged into the pod template, to set resources, tolerations or secrets',
     )
-    .option('--start-timeout <duration>', 'give up when no pod has run for this long (default: 5m)')
+    .option('--start-timeout <duration>', 'give up if no pod has been running for this long (default: 5m)')
     .option(
       '--deadline <duration>',
       'time after which Kubernetes stops the Job (default: three times the budget plus 15m)',
@@ -164,7 +167,10 @@ export function keepCommand(): Command {
   return new Command('keep')
     .argument('<run>', "the failed run's directory, or its repro.json")
     .option('--name <name>', 'name of the regression file (default: derived from the target and the failure)')
-    .option('--finding <name>', 'after races: keep only this finding (default: each in a file of its own)')
+    .option(
+      '--finding <name>',
+      'for a run of races, keep only this finding (default: all findings, each in its own file)',
+    )
     .option('--config <file>', 'suite configuration file (default: splitbrain.config.ts)')
     .option(
       '--budget <duration>',

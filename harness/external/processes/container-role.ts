@@ -102,6 +102,7 @@ export function withContainers(runtime: Runtime, reasons: ReadonlyMap<string, st
   return {
     ...withoutAbilities({ ...runtime, abilities }, listAbilities('files'), describeOutOfReach(names)),
     summary: `local processes, and containers for ${names.join(', ')}; a proxy in front of every port`,
+    needsDocker: true,
     async probe() {
       const [local, docker] = await Promise.all([runtime.probe(), dockerRuntime.probe()]);
       if (!local.available) return local;

@@ -126,7 +126,7 @@ export function findPackageManager(project: string): PackageManager {
   };
 }
 
-/** The shell command that installs in the root. It looks for the lock file itself, since `init` may come before that. */
+/** The shell command that installs in the root. It looks for the lock file, which `init` may not see yet. */
 export function formatInstallation({ files: [lock], install, installUnlocked }: PackageManager): string {
   return `if [ -f ${lock} ]; then ${install}; else ${installUnlocked}; fi`;
 }

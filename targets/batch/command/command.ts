@@ -20,11 +20,11 @@ Examples:
   splitbrain job run lengths book.txt --module ./jobs.ts        the job that jobs.ts exports as "lengths"
 
 Exit codes: 0 the job succeeded, 1 it failed, 2 interrupted or cancelled, 254 bad usage or input,
-255 the cluster failed.`;
+            255 the cluster failed.`;
 
 const WATCH_EXAMPLES = `
-The master is n1: the first address that splitbrain up or splitbrain test prints. The command ends with Ctrl-C, or when
-the master has been gone for 30 s.`;
+The master is the node n1. Its address is the first that "splitbrain up" or "splitbrain test" prints. The command runs
+until you press Ctrl-C, or until the master has been unreachable for 30 s.`;
 
 export function jobCommand(): Command {
   return new Command('job').addCommand(runCommand()).addCommand(watchCommand()).addCommand(cancelCommand());
@@ -46,11 +46,11 @@ function runCommand(): Command {
     )
     .option('--module <file>', 'module that exports your own job definitions')
     .option('--output <file>', 'file for the result (default: standard output)')
-    .option('--set <name=value>', 'a parameter of the job, as JSON or text; can be repeated', collect)
-    .option('--partitions <number>', "number of tasks after a shuffle (default: the engine's own)")
+    .option('--set <name=value>', 'a parameter of the job, as JSON or text; repeatable', collect)
+    .option('--partitions <number>', 'number of tasks after a shuffle (default: set by the engine)')
     .option(
       '--deadline <duration>',
-      "CPU time limit for the job's functions in one task (default: the engine's own)",
+      "CPU time limit for the job's functions in one task (default: set by the engine)",
     )
     .option('--workers <number>', 'number of workers', '4');
   const at = new Option('--at <address>', 'use the running cluster whose master has this address');
@@ -64,12 +64,12 @@ function runCommand(): Command {
 
 function cancelCommand(): Command {
   return new Command('cancel')
-    .description('cancel a job of a running cluster; it then has no output')
+    .description('cancel a job on a running cluster. A cancelled job produces no output')
     .argument('<id>', 'the id that job run and job watch print')
     .requiredOption('--at <address>', "address of the cluster's master node (n1)")
     .addHelpText(
       'after',
-      '\nExit codes: 0 the job is cancelled, 1 it had ended before, 254 there is no such job.',
+      '\nExit codes: 0 the job is cancelled, 1 the job had already ended, 254 there is no such job.',
     )
     .action(cancel);
 }

@@ -254,7 +254,7 @@ describe('splitbrain check --checker', () => {
   });
 
   it('should list the checkers in its help', async () => {
-    const { stdout } = await splitbrain(['check', '--help']);
+    const { stdout } = await splitbrain(['check', '--help-all']);
     assert.match(stdout, /Checkers for workloads, for --checker:\n {2}set {13}every final read shows/);
   });
 });

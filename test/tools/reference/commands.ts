@@ -9,9 +9,9 @@ const HEAD = `# Commands
 
 <!-- Written by "npm run tool -- reference" from the help of each command. Do not edit. -->
 
-\`splitbrain <command> --help\` prints the same text with examples. An option that several commands share is described
-at the first of them. A command that names no exit codes of its own follows the
-[general ones](../guides/run-tests.md#exit-codes).`;
+\`splitbrain <command> --help\` shows the common options of a command, and \`--help-all\` prints the text of this page
+with examples. If several commands share an option, this page describes the option at the first of these commands. A
+command that lists no exit codes uses the [general exit codes](../guides/run-tests.md#exit-codes).`;
 
 /** For each option that the page has described, by its flags and its text: the command that has the description. */
 type Described = Map<string, string>;

@@ -1,5 +1,6 @@
-/** The groups of commands and options in `--help`. */
+/** The groups of commands and options in the help, and its short form. */
 import assert from 'node:assert/strict';
+import { shortenHelp } from '../../../../../harness/cli/common/help.ts';
 import { program } from '../../../../../harness/cli/main.ts';
 import { RUN_OPTIONS } from '../../../../../harness/plan/options.ts';
 import { loadSubject } from '../../../../../harness/plan/plan.ts';
@@ -17,11 +18,8 @@ describe('--help', () => {
       'Run tests:',
       'Investigate a failure:',
     ]);
-    assert.match(
-      root.helpInformation(),
-      /^Usage: .*\n\nTests distributed [^]*?\.\n\nGet started:\n {2}demo /,
-    );
-    assert.match(root.helpInformation(), /\n\nOptions:\n.*--version.*\n.*--help.*\n$/);
+    assert.match(root.helpInformation(), /^Usage: .*\n\nFinds the bugs .*\.\n\nGet started:\n {2}demo /);
+    assert.match(root.helpInformation(), /\n\nGeneral options:\n.*--version.*\n.*--help.*\n$/);
     assert.ok(!listHeadings(root).includes('Commands:'));
   });
 
@@ -53,6 +51,52 @@ describe('--help', () => {
 
   it('should not group a few options', () => {
     assert.deepEqual(listHeadings(find('keep')), ['Options:']);
+  });
+});
+
+describe('shortenHelp', () => {
+  /** Children come first, because a short help hides options, which a child may list as global ones. */
+  const listCommands = (command) => [...command.commands.flatMap(listCommands), command];
+
+  /** What each command prints on a terminal with 80 columns. */
+  function printAll(top) {
+    return listCommands(top).map((command) => {
+      let printed = '';
+      command.configureOutput({ writeOut: (text) => void (printed += text), getOutHelpWidth: () => 80 });
+      command.outputHelp();
+      return { command, printed };
+    });
+  }
+
+  let shortHelps;
+  let fullHelps;
+  before(async () => {
+    fullHelps = printAll(await program());
+    const shortened = await program();
+    shortenHelp(shortened);
+    shortHelps = printAll(shortened);
+  });
+  const countLines = ({ printed }) => printed.trimEnd().split('\n').length;
+
+  it('should fit the help of every command on a screen', () => {
+    for (const help of shortHelps) assert.ok(countLines(help) <= 40, help.printed);
+  });
+
+  it('should keep a help that fits, and otherwise name every flag and point to --help-all', () => {
+    assert.ok(fullHelps.some((help) => countLines(help) > 40));
+    for (const [index, full] of fullHelps.entries()) {
+      const { printed } = shortHelps[index];
+      if (countLines(full) <= 40) assert.equal(printed, full.printed);
+      else assert.match(printed, /\nFor the full help, run "splitbrain.* --help-all"/);
+      for (const { long } of full.command.options.filter(({ hidden }) => !hidden))
+        assert.match(printed, new RegExp(`${long}[\\s,]`));
+    }
+  });
+
+  it('should leave room for an example of each command that has examples', () => {
+    for (const [index, { command, printed }] of fullHelps.entries())
+      if (command.parent !== null && printed.includes('\nExamples:\n'))
+        assert.match(shortHelps[index].printed, /\nExamples:\n {2}splitbrain /);
   });
 });
 
