@@ -1,4 +1,4 @@
-/** Makes the clients of a run, and the generator of their operations. drive.ts sets them to work. */
+/** Makes the clients of a run, and the generator of their operations. live-run.ts sets them to work. */
 import { createRandom } from '../../base/random.ts';
 import type { Time } from '../../base/time.ts';
 import { type ClientFactory, plainClient } from '../../client/client.ts';

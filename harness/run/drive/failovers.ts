@@ -1,6 +1,6 @@
 /**
  * Connects the parts of a run that test failovers: the watch on the leader, the faults that wait for its successor, and
- * the clients on both sides of a fault. drive.ts tells it what the clients and the nemesis do.
+ * the clients on both sides of a fault. live-run.ts tells it what the clients and the nemesis do.
  */
 import type { Time } from '../../base/time.ts';
 import type { ClientWorker } from '../../client/worker.ts';

@@ -6,7 +6,8 @@
  * proves nothing, and some operations, such as a compare-and-set, may rightly fail for ever. The clients' usual
  * operations pause during the phase, since a failure that takes hundreds of operations to show is hard to read.
  *
- * This file draws the phase from the seed. drive.ts performs it, and history/progress.ts defines how it is recorded.
+ * This file picks the phase from the seed. drive/phases.ts performs it, and history/progress.ts defines how it is
+ * recorded.
  */
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Fault, FaultFamily } from '../../cluster/fault.ts';
