@@ -146,7 +146,7 @@ function ownTable({ cells }: CapTarget, phases: CapReport['phases']): string[] {
   const line = (family: string, promises: string, ...numbers: readonly string[]): string =>
     family.padEnd(LABEL) + promises.padEnd(PROMISES) + numbers.map((text) => text.padStart(10)).join('');
   return [
-    line('', 'promises', 'served', 'minority', 'majority', 'back').trimEnd(),
+    line('', 'claims', 'served', 'minority', 'majority', 'back').trimEnd(),
     ...cells.map((cell) => {
       const promises = cut(printable(promiseWords(cell)), PROMISES - 1);
       if (cell.notApplicable !== undefined)

@@ -173,8 +173,8 @@ export class ClusterReuse {
         `without faults, and then passed with other keys. ${summary}`;
     else
       this.notes.push(
-        `Each run of the workload ${workload} had a fresh cluster, because a trial with new keys on a used cluster ` +
-          `did not pass${see}. The client may not use its whole \`key\`, or the system has a bug: ${summary}`,
+        `Each run of the workload ${workload} had a fresh cluster, because a short run with new keys on a used ` +
+          `cluster did not pass${see}. The client may not use its whole \`key\`, or the system has a bug: ${summary}`,
       );
     await this.#release();
   }

@@ -46,7 +46,7 @@ function listTotal(label: string, bugs: readonly Bug[]): Cell[] {
   return [label, formatShare(results, isMostlyFound), `${minutes} minutes`];
 }
 
-async function readUnseenMutants(): Promise<Finding[]> {
+export async function readUnseenMutants(): Promise<Finding[]> {
   const unseen = (await readCatalogue()).filter(({ set }) => set === 'second');
   return readFindings().filter(({ name }) => unseen.some((mutant) => mutant.name === name));
 }

@@ -2,7 +2,7 @@
 import type { Finding } from '../mutants/catalogue/findings.ts';
 import { readBugs } from '../mutants/yardstick/bugs.ts';
 import { readYardstick } from '../mutants/yardstick/results.ts';
-import { isFound } from './finds.ts';
+import { isFound, readUnseenMutants } from './finds.ts';
 import { type Tables, formatShare, formatTable } from './markdown.ts';
 
 /** A share of only the measured bugs would look like a share of all bugs. */
@@ -39,4 +39,19 @@ async function tabulateYardstick(): Promise<string> {
   return `${finds}\n\n${correct}`;
 }
 
-export const YARDSTICK_TABLES: Tables = { yardstick: tabulateYardstick };
+async function tabulateUnseen(): Promise<string> {
+  const unseen = (await readBugs()).filter(({ set }) => set === 'third');
+  return formatTable(
+    ['planted bugs', 'found', 'in a search of'],
+    [
+      ['in three small Node servers', formatFinds(unseen, readYardstick('search')), '1 minute'],
+      [
+        'in the built-in primitives, which have assertions',
+        formatShare(await readUnseenMutants(), isFound),
+        '1 minute',
+      ],
+    ],
+  );
+}
+
+export const YARDSTICK_TABLES: Tables = { yardstick: tabulateYardstick, unseen: tabulateUnseen };

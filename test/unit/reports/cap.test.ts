@@ -68,7 +68,7 @@ describe('the table of consistency and availability', () => {
     const [head, none, partition, kill] = linesOf(reportOf(RAFT)).map((line) =>
       line.split(/ {2,}/).join('|'),
     );
-    assert.equal(head, '|promises|served|minority|majority|back');
+    assert.equal(head, '|claims|served|minority|majority|back');
     assert.equal(none, 'no fault|✓ 1 held|100%|·|·|0.0s');
     assert.equal(partition, 'partition|✓ 1 held|67%|0%|100%|0.4s');
     assert.equal(kill, 'kill|? unknown: linearizable|100%|·|·|>5s');
