@@ -3,7 +3,8 @@
  * ports. At its end, the run removes everything that carries its label.
  */
 import { HarnessError, messageOf } from '../base/errors.ts';
-import type { ClusterPlan } from '../cluster/cluster.ts';
+import type { Cluster, ClusterPlan } from '../cluster/cluster.ts';
+import { findCgroupLacks } from './docker/cgroups.ts';
 import { findEngine, type DockerEngine } from './docker/engine.ts';
 import { ensureImage } from './image/image.ts';
 import { labelsFor } from './docker/labels.ts';
@@ -28,6 +29,8 @@ export class EngineRun {
   /** The run's id, reduced to the characters that the engine allows in names. */
   readonly id: string;
   readonly engine: DockerEngine;
+  /** The faults that this engine cannot inject. Known once the network is open. */
+  lacks: Cluster['lacks'];
   readonly #published: PublishedPorts | undefined;
   readonly #subnet: Subnet | undefined;
   readonly #progress: ClusterPlan['progress'];
@@ -55,6 +58,7 @@ export class EngineRun {
 
   /** The part of `prepare` that every container needs. */
   async openNetwork(signal: AbortSignal): Promise<RunNetwork> {
+    this.lacks = await findCgroupLacks(this.engine);
     if (signal.aborted) throw new HarnessError(`Run ${this.id} was stopped while it was starting.`);
     this.#present = true;
     return createNetwork(this.engine, this.id, labelsFor(this.id), this.#subnet);

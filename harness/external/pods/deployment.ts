@@ -147,6 +147,10 @@ export class Pods implements Deployment {
     return [...this.#notes, ...this.power.notes];
   }
 
+  get lacks(): Deployment['lacks'] {
+    return this.#run.lacks;
+  }
+
   get isExclusive(): boolean {
     return this.#exclusive.length > 0;
   }

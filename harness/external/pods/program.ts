@@ -117,10 +117,10 @@ export class Program {
     return this.#serially(() => this.container.resume());
   }
 
-  /** Runs the work while the program is paused, so that its files form a consistent snapshot. */
+  /** Runs the work while the program is paused, if it can be, so that its files form a consistent snapshot. */
   whileStill(work: () => Promise<void>): Promise<void> {
     return this.#serially(async () => {
-      if ((await this.container.state()) !== 'running') return work();
+      if ((await this.container.state()) !== 'running' || !(await this.container.canPause())) return work();
       try {
         await this.container.pause();
       } catch (error) {

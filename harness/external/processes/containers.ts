@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { allOrAbort } from '../../base/settle.ts';
-import type { ClusterPlan } from '../../cluster/cluster.ts';
+import type { Cluster, ClusterPlan } from '../../cluster/cluster.ts';
 import { EngineRun } from '../../platform/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Site } from '../deployment.ts';
@@ -26,6 +26,10 @@ export class Containers {
   constructor(plan: ClusterPlan, site: Site) {
     this.#plan = plan;
     this.#site = site;
+  }
+
+  get lacks(): Cluster['lacks'] {
+    return this.#run?.lacks;
   }
 
   /** Returns the nodes of the roles that run in containers. */

@@ -99,6 +99,10 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
     this.#pings = new Pings(plan.nodes, this.links);
   }
 
+  get lacks(): Deployment['lacks'] {
+    return this.#containers.lacks;
+  }
+
   get notes(): readonly string[] {
     return [...this.links.notes, ...this.power.notes];
   }

@@ -1,9 +1,10 @@
 /**
  * Finds the Docker engine as the `docker` command does: the engine that DOCKER_HOST names, else that of the current
- * context (Docker Desktop, Colima and others create one), else the first socket in the usual places.
+ * context (Docker Desktop, Colima and others create one), else the first socket in the usual places of
+ * Docker and Podman.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
 import type { AgentOptions } from 'node:https';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
@@ -11,6 +12,7 @@ import { UsageError, messageOf } from '../../base/errors.ts';
 import { readText } from '../../base/files/json-file.ts';
 import { ensureHome } from '../../base/home.ts';
 import { isJsonObject } from '../../base/json.ts';
+import { findOnPath } from '../executable.ts';
 
 /** The engine's usual port with TLS. */
 const TLS_PORT = 2376;
@@ -28,6 +30,19 @@ export function remedyForNamed(): string | undefined {
   const context = contextInUse();
   if (context === undefined) return undefined;
   return `start the daemon of the Docker context ${context.name} (${context.address}), or choose another context`;
+}
+
+/** Advice for a Linux machine that has Podman and no Docker. Podman has no socket until its service is started. */
+export function remedyForPodman(): string | undefined {
+  const hasOnlyPodman = findOnPath('podman') !== undefined && findOnPath('dockerd') === undefined;
+  if (process.platform !== 'linux' || !hasOnlyPodman || remedyForNamed() !== undefined) return undefined;
+  const service = 'podman system service --time 0';
+  // Without a runtime directory, each version of Podman puts its socket somewhere else.
+  const command =
+    process.geteuid?.() === 0 || process.env.XDG_RUNTIME_DIR !== undefined
+      ? `${service} &`
+      : `export DOCKER_HOST=unix://$HOME/podman.sock; ${service} "$DOCKER_HOST" &`;
+  return `start Podman's service with \`${command}\``;
 }
 
 /** The settings of TLS for the engine at this TCP address. Undefined if it speaks plain HTTP. */
@@ -70,8 +85,20 @@ function findSocket(): string {
     join(ensureHome(), '.docker/run/docker.sock'),
     join(ensureHome(), '.docker/desktop/docker.sock'),
     ...(uid === undefined ? [] : [`/run/user/${uid}/docker.sock`]),
-  ];
-  return sockets.find((socket) => existsSync(socket)) ?? '/var/run/docker.sock';
+    ...(uid === 0 ? ['/run/podman/podman.sock'] : []),
+    ...(runtimeDirectory === undefined ? [] : [join(runtimeDirectory, 'podman/podman.sock')]),
+  ].filter((socket) => existsSync(socket));
+  // A user outside the group `docker` may have a rootless engine beside the system's.
+  return sockets.find(isWritable) ?? sockets.at(0) ?? '/var/run/docker.sock';
+}
+
+function isWritable(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 interface Context {

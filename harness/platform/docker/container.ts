@@ -4,6 +4,9 @@ import type Docker from 'dockerode';
 import type { NodeState } from '../../cluster/cluster.ts';
 import { demultiplex, tarOf } from './archive.ts';
 import { EngineError, type DockerEngine } from './engine.ts';
+import { STOP_TIMEOUT_S } from './layout.ts';
+import { createVolumes } from './volumes.ts';
+import { findCgroupLacks } from './cgroups.ts';
 
 /** Most attempts to pause, resume or kill a container. */
 const ATTEMPTS = 5;
@@ -22,8 +25,9 @@ export class Container {
     subject: string,
     options: Docker.ContainerCreateOptions,
   ): Promise<Container> {
+    await createVolumes(engine, options.HostConfig?.Mounts);
     // Without `_query`, the library repeats all options in the URL, secret variables included.
-    const request = { ...options, _query: { name: options.name } };
+    const request = { ...options, StopTimeout: STOP_TIMEOUT_S, _query: { name: options.name } };
     const { id } = await engine
       .within(PATIENCE_MS)
       .ask(`make ${subject}`, (docker) => docker.createContainer(request));
@@ -89,6 +93,10 @@ export class Container {
   /** Sends SIGKILL, also to a paused container. */
   kill(): Promise<void> {
     return this.#bring('kill', 'down', (container) => container.kill({ signal: 'KILL' }));
+  }
+
+  async canPause(): Promise<boolean> {
+    return (await findCgroupLacks(this.#engine)) === undefined;
   }
 
   pause(): Promise<void> {

@@ -16,6 +16,15 @@ const REQUEST_TIMEOUT_MS = 15_000;
 /** The version of the API that splitbrain is written for: that of Engine 20.10. */
 const API_VERSION = '1.41';
 
+/** Reasons for which Podman starts no container at all, and their remedies. */
+const SETUP_REMEDIES: readonly (readonly [RegExp, string])[] = [
+  [
+    /setrlimit|error setting rlimit/,
+    'set default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"] under [containers]',
+  ],
+  [/cgroups in hybrid mode/, 'install runc, and set runtime = "runc" under [engine]'],
+];
+
 /** The versions that were agreed with engines, by address. */
 const agreed = new Map<string, string>();
 
@@ -35,6 +44,12 @@ export class EngineError extends HarnessError {
 /** Whether the error is a refusal with this HTTP status: 404 for something missing, 409 for the wrong state. */
 export function isRefusal(error: unknown, status: number): error is EngineError {
   return error instanceof EngineError && error.status === status;
+}
+
+/** Undefined unless the message shows that the engine is set up wrongly. */
+export function remedyForSetup(message: string): string | undefined {
+  const change = SETUP_REMEDIES.find(([words]) => words.test(message))?.[1];
+  return change && `${change} in /etc/containers/containers.conf, then restart Podman's service`;
 }
 
 /** For `catch`: something that the engine does not have becomes undefined. */
@@ -124,7 +139,8 @@ export class DockerEngine {
     const { statusCode, json } = error as { statusCode?: number; json?: { message?: string } | null };
     if (statusCode === undefined) return this.#silent(what, messageOf(error));
     const reason = json?.message ?? messageOf(error);
-    return new EngineError(`Docker refused to ${what}: ${reason}`, reason, statusCode);
+    const words = [reason, remedyForSetup(reason) ?? []].flat().join('; ');
+    return new EngineError(`Docker refused to ${what}: ${words}`, reason, statusCode);
   }
 
   #silent(what: string, reason: string): EngineError {

@@ -29,5 +29,8 @@ export const FAULT_STATE_PATH = '/splitbrain/trouble.json';
 /** The offset of the node's wall clock, for libfaketime. */
 export const CLOCK_PATH = '/splitbrain/clock';
 
+/** Even a forced removal in Podman waits this long after SIGTERM, which a first process may ignore. */
+export const STOP_TIMEOUT_S = 0;
+
 /** Needed to set packet filters, and to send the packets that end connections. */
 export const CAPABILITIES = ['NET_ADMIN', 'NET_RAW'];

@@ -166,7 +166,6 @@ export async function obstacleTo(
       Labels: { ...labels },
       ExposedPorts: { [`${CLIENT_PORT}/tcp`]: {} },
       HostConfig: {
-        Init: true,
         NetworkMode: network.name,
         PortBindings: { [`${CLIENT_PORT}/tcp`]: [{ HostIp: ports.boundTo, HostPort: String(port) }] },
       },

@@ -4,7 +4,7 @@
  */
 import type Docker from 'dockerode';
 import type { NodeId } from '../../node/program.ts';
-import type { DockerEngine } from './engine.ts';
+import { type DockerEngine, EngineError } from './engine.ts';
 import { labelsFor } from './labels.ts';
 
 export interface Volume {
@@ -24,13 +24,34 @@ export async function createVolumeAt(
   { name, labels }: Volume,
   path: string,
 ): Promise<void> {
-  const options = { type: 'none', o: 'bind', device: path };
-  await engine.ask(`create the volume ${name}`, (docker) =>
-    docker.createVolume({ Name: name, Labels: labels, Driver: 'local', DriverOpts: options }),
-  );
+  await createVolume(engine, {
+    Name: name,
+    Labels: labels,
+    DriverOpts: { type: 'none', o: 'bind', device: path },
+  });
 }
 
-/** The mount for a container. Unless the volume exists, the engine creates it when it is first used. */
+/**
+ * Creates the missing volumes of a container's mounts. Engines do that themselves, but Podman then drops the labels and
+ * the size, and no clean-up would find the volume.
+ */
+export async function createVolumes(engine: DockerEngine, mounts: Docker.MountConfig = []): Promise<void> {
+  for (const { Source: Name, VolumeOptions: options } of mounts)
+    if (options !== undefined)
+      await createVolume(engine, { Name, Labels: options.Labels, DriverOpts: options.DriverConfig.Options });
+}
+
+/** Leaves an existing volume as it is. */
+async function createVolume(engine: DockerEngine, volume: Docker.VolumeCreateOptions): Promise<void> {
+  try {
+    await engine.ask(`create the volume ${volume.Name}`, (docker) => docker.createVolume(volume));
+  } catch (error) {
+    // Podman refuses the slower of two requests that create the same volume at once.
+    if (!(error instanceof EngineError && error.reason.includes('already exists'))) throw error;
+  }
+}
+
+/** The mount for a container. `createVolumes` makes its volume. */
 export function volumeMount({ name, labels, sizeMiB }: Volume, path: string): Docker.MountSettings {
   const options =
     sizeMiB === undefined

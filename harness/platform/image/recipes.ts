@@ -3,11 +3,11 @@
  * and Node at /usr/local/bin/node. Where no registry can be reached, as on many build machines, mmdebstrap makes it
  * from a Debian mirror; elsewhere an ordinary Dockerfile does.
  */
-import { createReadStream, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, copyFileSync, createReadStream, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type Docker from 'dockerode';
-import { tryReadFile } from '../../base/attempt.ts';
+import { attempt, tryReadFile } from '../../base/attempt.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { lastLines } from '../../cluster/not-started.ts';
 import { findOnPath } from '../executable.ts';
@@ -58,18 +58,19 @@ const BOOTSTRAP = [
   ...CUSTOMIZE.map((hook) => `--customize-hook=${hook}`),
 ];
 
-/** For Debian as root, without a registry. */
+/** For Debian, without a registry. */
 const bootstrap: Recipe = {
   how: 'with mmdebstrap and this Node, from a Debian mirror',
   text: BOOTSTRAP.join(' '),
   obstacle(architecture) {
     if (process.platform !== 'linux' || osRelease('ID') !== 'debian')
       return 'this machine does not run Debian';
-    if (process.getuid?.() !== 0) return 'splitbrain is not running as root';
     if (dockerArchitecture() !== architecture)
       return `Node.js is built for ${process.arch}, but Docker runs on ${architecture}`;
     if (findOnPath('mmdebstrap') === undefined)
       return 'mmdebstrap is not installed (apt-get install mmdebstrap)';
+    if (!isRoot() && findOnPath('newuidmap') === undefined)
+      return 'without root, mmdebstrap needs newuidmap (apt-get install uidmap)';
     return undefined;
   },
   async build({ engine, hash, repository, tag, signal }) {
@@ -77,14 +78,20 @@ const bootstrap: Recipe = {
     try {
       const rootfs = join(directory, 'rootfs.tar');
       const suite = osRelease('VERSION_CODENAME') ?? 'stable';
-      const { code, output } = await runCommand('mmdebstrap', [...BOOTSTRAP, suite, rootfs], {
+      // Without root, mmdebstrap works as a subordinate user, who cannot enter a private home or directory.
+      const node = join(directory, 'node');
+      copyFileSync(process.execPath, node);
+      for (const path of [directory, node]) chmodSync(path, 0o755);
+      const mode = isRoot() ? [] : ['--mode=unshare'];
+      const { code, output } = await runCommand('mmdebstrap', [...BOOTSTRAP, ...mode, suite, rootfs], {
         timeoutMs: BUILD_TIMEOUT_MS,
-        environment: { TMPDIR: directory, SPLITBRAIN_NODE_BINARY: process.execPath },
+        environment: { TMPDIR: directory, SPLITBRAIN_NODE_BINARY: node },
         signal,
       });
       if (code !== 0)
         throw new HarnessError(`mmdebstrap failed (exit code ${code}): ${lastLines(output, 5)}`);
-      const options = { repo: repository, tag, changes: `LABEL ${LABEL.image}=${hash}` };
+      // Podman 4 ignores the parameter `tag`.
+      const options = { repo: `${repository}:${tag}`, changes: `LABEL ${LABEL.image}=${hash}` };
       await engine.within(BUILD_TIMEOUT_MS, signal).ask('import the base image', async (docker) => {
         await finish(docker, await docker.importImage(createReadStream(rootfs), options));
       });
@@ -127,14 +134,19 @@ const dockerfile: Recipe = {
 function workDirectory(): string {
   for (const name of readdirSync(tmpdir())) {
     const owner = name.startsWith(WORK_PREFIX) ? name.slice(WORK_PREFIX.length).split('_')[0] : undefined;
+    // The files may belong to another user.
     if (owner !== undefined && !isAlive(owner))
-      rmSync(join(tmpdir(), name), { recursive: true, force: true });
+      attempt(() => rmSync(join(tmpdir(), name), { recursive: true, force: true }));
   }
   return mkdtempSync(join(tmpdir(), `${WORK_PREFIX}${ownMark()}_`));
 }
 
 /** In the order in which they are tried. */
 export const RECIPES: readonly Recipe[] = [bootstrap, dockerfile];
+
+function isRoot(): boolean {
+  return process.getuid?.() === 0;
+}
 
 function dockerArchitecture(): string {
   return process.arch === 'x64' ? 'amd64' : process.arch;

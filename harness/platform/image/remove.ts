@@ -7,8 +7,8 @@ import { messageOf } from '../../base/errors.ts';
 import { type DockerEngine, EngineError, isRefusal } from '../docker/engine.ts';
 import { LABEL } from '../docker/labels.ts';
 
-/** Podman puts `localhost/` before the names of local images. */
-const OWN_TAG = /^(localhost\/)?splitbrain-(node|debian|build):[0-9a-f]{12}(-unverified)?$/;
+/** Podman puts `localhost/`, or the default registry and `library/`, before the names of local images. */
+const OWN_TAG = /^(localhost\/|[\w.]+\/library\/)?splitbrain-(node|debian|build):[0-9a-f]{12}(-unverified)?$/;
 
 export interface BuiltImage {
   /** Its tag, or its id if it has none. */

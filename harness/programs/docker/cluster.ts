@@ -89,6 +89,10 @@ export class DockerCluster extends RealCluster<DockerNode> implements Cluster {
     this.disks = { ...this.injector.disks, ...faults };
   }
 
+  get lacks(): Cluster['lacks'] {
+    return this.#run.lacks;
+  }
+
   start(): Promise<void> {
     this.#starting ??= this.#start();
     return this.#starting;

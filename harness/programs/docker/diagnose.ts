@@ -3,7 +3,8 @@
  * It changes nothing; short-lived containers show what the kernel allows.
  */
 import { messageOf } from '../../base/errors.ts';
-import { EngineError, findEngine, type DockerEngine } from '../../platform/docker/engine.ts';
+import { CGROUP_REMEDY, explainMissingCgroups } from '../../platform/docker/cgroups.ts';
+import { EngineError, findEngine, remedyForSetup, type DockerEngine } from '../../platform/docker/engine.ts';
 import { runOnce } from '../../platform/docker/exec.ts';
 import { FAKETIME_TRIAL } from '../../platform/image/faketime.ts';
 import { hasImage, imageName } from '../../platform/image/image.ts';
@@ -17,8 +18,8 @@ import { RESTORE, rulesOf } from '../../platform/docker/rules.ts';
 import { remedyFor } from './runtime.ts';
 import { setupObstacle } from './setup.ts';
 
-const ANSWER_TIMEOUT_MS = 5000;
 const NO_CONTAINERS = 'container tests are skipped, and runs use --runtime process';
+const FIX_REFUSAL = 'the engine runs but refuses requests; look for the cause in its log';
 
 export interface Finding {
   /** Name of the requirement: `Docker engine`. */
@@ -36,23 +37,25 @@ export interface Finding {
 /** Checks everything that container runs need. Never rejects; takes a few seconds. */
 export async function diagnoseDocker(find = findEngine): Promise<Finding[]> {
   try {
-    const engine = find(ANSWER_TIMEOUT_MS);
+    const engine = find();
     const { version, kernel } = await engine.version();
     const detail = `${version} at ${engine.address}, kernel ${kernel}`;
     const found = await Promise.all([
       diagnoseImage(engine),
-      diagnoseLimits(engine),
+      diagnoseSettings(engine),
       diagnoseLeftovers(engine),
     ]);
     return [{ name: 'Docker engine', status: 'ok', detail }, ...found.flat()];
   } catch (error) {
-    return [missingEngine(error instanceof EngineError ? error.reason : messageOf(error))];
+    const detail = error instanceof EngineError ? error.reason : messageOf(error);
+    const isRunning = error instanceof EngineError && error.status !== undefined;
+    const remedy = isRunning ? (remedyForSetup(detail) ?? FIX_REFUSAL) : remedyForSilence(detail);
+    return [{ name: 'Docker engine', status: 'missing', detail, cost: NO_CONTAINERS, remedy }];
   }
 }
 
-function missingEngine(detail: string): Finding {
-  const remedy = /EACCES/.test(detail) ? remedyFor(detail) : (setupObstacle() ?? 'splitbrain doctor --fix');
-  return { name: 'Docker engine', status: 'missing', detail, cost: NO_CONTAINERS, remedy };
+function remedyForSilence(detail: string): string {
+  return /EACCES/.test(detail) ? remedyFor(detail) : (setupObstacle() ?? 'splitbrain doctor --fix');
 }
 
 async function diagnoseImage(engine: DockerEngine): Promise<Finding[]> {
@@ -148,11 +151,30 @@ const LIMITS: Readonly<Record<string, readonly [field: string, cost: string]>> =
   swap: ['SwapLimit', 'a container that runs out of memory on a machine with swap space gets slow first'],
 };
 
-async function diagnoseLimits(engine: DockerEngine): Promise<Finding> {
+/** Debian 12's rootless Podman has this driver by default. */
+const SLOW_STORAGE: Finding = {
+  name: 'Storage',
+  status: 'limited',
+  detail: 'the storage driver vfs copies the whole image for each container',
+  cost: 'containers start slowly, and requests to the engine may time out',
+  remedy: 'use the driver overlay (docs/reference/podman.md#without-root)',
+};
+
+async function diagnoseSettings(engine: DockerEngine): Promise<Finding[]> {
+  const info = (await engine.ask('report its settings', (docker) => docker.info())) as Record<
+    string,
+    unknown
+  >;
+  return [diagnoseLimits(info), ...(info['Driver'] === 'vfs' ? [SLOW_STORAGE] : [])];
+}
+
+function diagnoseLimits(info: Record<string, unknown>): Finding {
   const name = 'Limits';
-  const info = (await engine.ask('report which resource limits it supports', (docker) =>
-    docker.info(),
-  )) as Record<string, unknown>;
+  const detail = explainMissingCgroups(info);
+  if (detail !== undefined) {
+    const cost = 'pauses, CPU starvation and out-of-memory faults cannot be injected into containers';
+    return { name, status: 'limited', detail, cost, remedy: CGROUP_REMEDY };
+  }
   const lacking = Object.keys(LIMITS).filter((limit) => info[LIMITS[limit][0]] !== true);
   if (lacking.length === 0)
     return {

@@ -11,8 +11,14 @@ import { GenericContainer, type WaitStrategy } from 'testcontainers';
 import { DockerContainerClient } from 'testcontainers/build/container-runtime/clients/container/docker-container-client.js';
 import type { DockerEngine } from '../../platform/docker/engine.ts';
 import { labelsFor } from '../../platform/docker/labels.ts';
-import { CAPABILITIES, CLIENT_PORT, DATA_DIRECTORY, START_PATH } from '../../platform/docker/layout.ts';
-import { volumeMount, volumeOf } from '../../platform/docker/volumes.ts';
+import {
+  CAPABILITIES,
+  CLIENT_PORT,
+  DATA_DIRECTORY,
+  START_PATH,
+  STOP_TIMEOUT_S,
+} from '../../platform/docker/layout.ts';
+import { createVolumes, volumeMount, volumeOf } from '../../platform/docker/volumes.ts';
 import type { Infrastructure } from '../../platform/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
 
@@ -57,6 +63,7 @@ export class NodeContainer extends GenericContainer {
       .withWaitStrategy(DO_NOT_WAIT);
     // The library puts the prefix of a mirror before image names, and this image is in no registry.
     this.createOpts.Image = image;
+    this.createOpts.StopTimeout = STOP_TIMEOUT_S;
     this.createOpts.NetworkingConfig = {
       EndpointsConfig: { [network.name]: { IPAMConfig: { IPv4Address: options.ip } } },
     };
@@ -72,6 +79,7 @@ export class NodeContainer extends GenericContainer {
 
   /** Makes and starts the container. Rejects with an EngineError when the engine refuses or does not answer in time. */
   async startOn(engine: DockerEngine): Promise<void> {
+    await createVolumes(engine, this.hostConfig.Mounts);
     await engine.within(START_TIMEOUT_MS).ask('start a container', async (docker) => {
       const address = { address: '127.0.0.1', family: 4 };
       const client = {

@@ -5,7 +5,7 @@
 import { messageOf } from '../../base/errors.ts';
 import { getAbilities } from '../../cluster/abilities.ts';
 import type { Availability, Runtime } from '../../cluster/cluster.ts';
-import { remedyForNamed } from '../../platform/docker/address.ts';
+import { remedyForNamed, remedyForPodman } from '../../platform/docker/address.ts';
 import { DockerCluster } from './cluster.ts';
 import { EngineError, findEngine } from '../../platform/docker/engine.ts';
 import { withNetem } from './netem.ts';
@@ -44,6 +44,8 @@ export const dockerRuntime: Runtime = {
 
 /** Tells the user how to repair an engine that does not answer. */
 export function remedyFor(problem: string): string {
+  const podman = remedyForPodman();
+  if (podman !== undefined) return podman;
   if (/EACCES/.test(problem)) {
     const join = 'sudo usermod -aG docker "$USER"';
     return (

@@ -8,7 +8,7 @@ import { HarnessError, messageOf } from '../../base/errors.ts';
 import { poll } from '../../base/polling.ts';
 import { lastLines } from '../../cluster/not-started.ts';
 import { installPackages } from '../../platform/apt.ts';
-import { remedyForNamed } from '../../platform/docker/address.ts';
+import { remedyForNamed, remedyForPodman } from '../../platform/docker/address.ts';
 import { findOnPath } from '../../platform/executable.ts';
 import { runCommand } from '../../platform/run-command.ts';
 import { findEngine, type DockerEngine } from '../../platform/docker/engine.ts';
@@ -40,8 +40,8 @@ export function setupObstacle(): string | undefined {
   const system = osRelease('ID');
   if (process.platform !== 'linux')
     return 'splitbrain cannot install Docker on this operating system; install it yourself: https://docs.docker.com/get-docker/';
-  const named = remedyForNamed();
-  if (named !== undefined) return named;
+  const remedy = remedyForNamed() ?? remedyForPodman();
+  if (remedy !== undefined) return remedy;
   if (system !== 'debian' && system !== 'ubuntu')
     return `install Docker Engine with the package manager of ${system ?? 'this system'}, and start it`;
   if (process.getuid?.() !== 0)
