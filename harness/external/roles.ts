@@ -119,11 +119,22 @@ export function splitApplication(roles: readonly PlacedRole[]): ApplicationNodes
   return isOfApp || (nodes.services.length > 0 && nodes.instances.length > 0) ? nodes : undefined;
 }
 
-type Startable = Readonly<Partial<Record<'command' | 'start' | 'image' | 'protocol', unknown>>>;
+type Startable = Readonly<Partial<Record<'command' | 'start' | 'image' | 'container' | 'protocol', unknown>>>;
+
+/** A container of testcontainers has its own network, so it cannot join a pod, which `--runtime docker` needs. */
+export const REPLACE_TESTCONTAINER =
+  'replace testcontainer(…) by postgres(), mysql(), redis() or service(…) with an `image`';
 
 /** Whether the role is a service of an application, and can run in a container beside local instances. */
-export function mayBeContainer({ image, protocol }: Startable, all: readonly Startable[]): boolean {
-  return image !== undefined && protocol !== undefined && all.some((role) => role.protocol === undefined);
+export function mayBeContainer(
+  { image, container, protocol }: Startable,
+  all: readonly Startable[],
+): boolean {
+  return (
+    (image ?? container) !== undefined &&
+    protocol !== undefined &&
+    all.some((role) => role.protocol === undefined)
+  );
 }
 
 export function canRunAsProcesses(all: readonly Startable[]): boolean {

@@ -8,7 +8,7 @@ import { type Machine, inspectMachine } from '../platform/docker/machine.ts';
 import { type TargetSource, findBase, loadsTarget, withInstancePrograms } from './app/instance-program.ts';
 import { type ServiceMaker, withMigration } from './app/migration.ts';
 import { withOperator } from './operator.ts';
-import { canRunAsProcesses, placeRoles } from './roles.ts';
+import { REPLACE_TESTCONTAINER, canRunAsProcesses, placeRoles } from './roles.ts';
 import { startsNode } from './simulated/command.ts';
 import type { Role, Roles, Service, System } from './system.ts';
 
@@ -26,6 +26,12 @@ function listServiceMakers(
   machine?: Machine,
 ): Partial<Record<string, Maker>> {
   const roles = placeRoles(system).map(({ spec }) => spec);
+  const name = placeRoles(system).find(({ spec }) => spec.container !== undefined)?.name;
+  if (name !== undefined && (asked === 'docker' || asked === 'sim'))
+    throw new UsageError(
+      `--runtime ${asked}: uses.${name}: testcontainer(…) works only beside instances that are local processes; ` +
+        `use --runtime process, or ${asked === 'sim' ? 'replace it by postgres() or redis()' : REPLACE_TESTCONTAINER}`,
+    );
   const makePods: ServiceMaker = async (given, target) => {
     const { serviceInPods } = await import('./pods/service.ts');
     return serviceInPods(withInstancePrograms(given, target, 'docker'), findBase(target));

@@ -10,9 +10,9 @@ import { LIMITS, atMost } from '../base/limits.ts';
 import { hostAndPort } from '../cluster/access.ts';
 import { NAMESPACE } from '../platform/kubectl.ts';
 import { PROTOCOLS } from './databases/wire.ts';
-import { canRunAsProcesses } from './roles.ts';
+import { REPLACE_TESTCONTAINER, canRunAsProcesses } from './roles.ts';
 
-const INTERNAL = ['kind', 'locate', 'findServer', 'main', 'runs'];
+const INTERNAL = ['kind', 'locate', 'findServer', 'main', 'runs', 'container'];
 
 /** An object with these fields and no others. */
 export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
@@ -57,7 +57,7 @@ const PROTOCOL = z
   })
   .partial().shape;
 
-const WIRE = z.enum(Object.keys(PROTOCOLS));
+export const WIRE = z.enum(Object.keys(PROTOCOLS));
 
 export const IMAGE = z.union(
   [
@@ -114,11 +114,13 @@ const SERVICE_FIELDS = {
   locate: FUNCTION.optional(),
   findServer: FUNCTION.optional(),
   main: FUNCTION.optional(),
+  container: z.unknown().optional(),
   ...PROTOCOL,
 };
 const NO_PROGRAM = 'expected an image, a command, or both';
 
 const SERVICE = only({ kind: z.literal('service'), ...SERVICE_FIELDS })
+  .refine(({ container }) => container === undefined, 'testcontainer(…) belongs in the `uses` of an app(…)')
   .refine(({ image, command }) => (image ?? command) !== undefined, NO_PROGRAM)
   .refine(({ main }) => main === undefined, 'httpMock(…) belongs in the `uses` of an app(…)');
 
@@ -130,7 +132,10 @@ const ROLE = only({
   clients: z.boolean().optional(),
   start: FUNCTION.optional(),
   runs: z.enum(['instance', 'background', 'once', 'tests']).optional(),
-}).refine(({ image, command, start }) => (image ?? command ?? start) !== undefined, NO_PROGRAM);
+}).refine(
+  ({ image, command, start, container }) => (image ?? command ?? start ?? container) !== undefined,
+  NO_PROGRAM,
+);
 
 const ROLES = only({
   kind: z.literal('roles'),
@@ -154,8 +159,9 @@ function findRolesProblem(roles: Readonly<Record<string, z.infer<typeof ROLE>>>)
   const hasClients = all.some(({ clients }) => clients) || (all.length > 0 && all.at(-1)?.clients !== false);
   if (!hasClients) return 'expected a role that serves clients';
   const runsInDocker = all.every(({ image, start }) => (image ?? start) !== undefined);
-  return runsInDocker || canRunAsProcesses(all)
-    ? undefined
+  if (runsInDocker || canRunAsProcesses(all)) return undefined;
+  return all.some(({ container }) => container !== undefined)
+    ? `testcontainer(…) works only beside local processes; give the application a \`command\`, or ${REPLACE_TESTCONTAINER}`
     : 'expected an image for every role, or a command for every role';
 }
 

@@ -6,6 +6,8 @@
 import type { Link } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, Addresses, NodeAccess } from '../cluster/access.ts';
+import type { Testcontainer } from './app/testcontainer.ts';
+import type { Credentials } from './databases/credentials.ts';
 import type { Wire } from './databases/wire.ts';
 import type { Address } from '../node/config.ts';
 import type { LoginFilter } from './statements/connection.ts';
@@ -95,6 +97,8 @@ export interface Place extends Pick<Placement, 'id' | 'data' | 'config'> {
   readonly host: string;
   readonly port: number;
   readonly roles: Readonly<Record<string, readonly string[]>>;
+  /** Of the services that have any, by name. */
+  readonly credentials?: Readonly<Record<string, Credentials>>;
 }
 
 /** How nodes leave and join, for the `membership` fault. Each function gets a node that stays a member. */
@@ -158,6 +162,8 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly protocol?: Wire;
   /** Internal: finds the program on this machine. Throws a UsageError that says how to install it. */
   locate?(this: void): Partial<Service<Port>>;
+  /** Internal: testcontainers makes the container, in place of `image` and `command`. */
+  readonly container?: Testcontainer;
   /** Internal: what the user should know about this service. Its `setup` may add to them. */
   readonly notes?: ReadonlySet<string>;
   /** Internal: fills the data directory of a local process before its first start. */

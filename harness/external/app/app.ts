@@ -88,8 +88,8 @@ export interface App<Names extends string = string> extends Pick<
   | 'stopSignal'
 > {
   /**
-   * The services that the application depends on, by name: `postgres()`, `mysql()`, `redis()`, `httpMock(…)`, or any
-   * `service(…)`.
+   * The services that the application depends on, by name: `postgres()`, `mysql()`, `redis()`, `httpMock(…)`,
+   * `testcontainer(…)`, or any `service(…)`.
    */
   readonly uses?: Readonly<Record<Names, System>>;
   /** The number of processes that run the application. Default: 2. */
@@ -215,7 +215,7 @@ function toRole(name: string, system: System | undefined): Role {
     throw new UsageError(`app: uses.${name}: this name is taken; choose another one`);
   if (system?.kind !== 'service')
     throw new UsageError(
-      `app: uses.${name}: expected postgres(), mysql(), redis(), httpMock(…), or a service(…) without roles`,
+      `app: uses.${name}: expected postgres(), mysql(), redis(), httpMock(…), testcontainer(() => …), or a service(…) without roles`,
     );
   const { kind: _kind, protocol = 'bytes', ...service } = system;
   return { ...service, protocol };

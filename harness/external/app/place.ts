@@ -1,6 +1,7 @@
 /** What the programs of an application are told: their own addresses and directories, and the services. */
 import { hostAndPort } from '../../cluster/access.ts';
 import type { NodeId } from '../../node/program.ts';
+import { CREDENTIALS } from '../databases/credentials.ts';
 import { findKind } from '../databases/kinds.ts';
 import type { Place, Placement, Role } from '../system.ts';
 import { INSTANCE_PORT } from './instance-protocol.ts';
@@ -47,20 +48,35 @@ export function describePlace({ id, listen, data, config, roles }: Placement): P
   const addresses = Object.entries(roles).map(
     ([name, nodes]) => [name, nodes.map(({ reach }) => Object.values(reach)[0])] as const,
   );
-  return { id, ...hostAndPort(listen[INSTANCE_PORT]), data, config, roles: Object.fromEntries(addresses) };
+  const logins = addresses.flatMap(([name, [first]]) => {
+    const login = CREDENTIALS.get(first);
+    return login === undefined ? [] : [[name, login] as const];
+  });
+  const place = {
+    id,
+    ...hostAndPort(listen[INSTANCE_PORT]),
+    data,
+    config,
+    roles: Object.fromEntries(addresses),
+  };
+  return logins.length === 0 ? place : { ...place, credentials: Object.fromEntries(logins) };
 }
 
-export function describeService(addresses: readonly string[], wire = 'bytes'): UsedService {
+export function describeService(
+  addresses: readonly string[],
+  wire = 'bytes',
+  login = CREDENTIALS.get(addresses[0]),
+): UsedService {
   const [first] = addresses;
   const kind = findKind({ wire });
-  const url = kind.toUrl(first);
-  return { url, standardUrl: kind.toStandardUrl?.(first) ?? url, ...hostAndPort(first), addresses };
+  const url = kind.toUrl(first, login);
+  return { url, standardUrl: kind.toStandardUrl?.(first, login) ?? url, ...hostAndPort(first), addresses };
 }
 
 /** Replaces `roles` by the services. One that is named `data` or `config` hides that directory. */
-export function withServices({ roles, ...own }: Place, wires: Wires): InstancePlace {
+export function withServices({ roles, credentials, ...own }: Place, wires: Wires): InstancePlace {
   const services = Object.entries(wires).map(
-    ([name, wire]) => [name, describeService(roles[name], wire)] as const,
+    ([name, wire]) => [name, describeService(roles[name], wire, credentials?.[name])] as const,
   );
   return { ...own, ...Object.fromEntries(services) } as unknown as InstancePlace;
 }

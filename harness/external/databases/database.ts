@@ -7,13 +7,14 @@ import type { Catalog, DatabaseAddress } from '../../cluster/application.ts';
 import type { DataDirectory, Snapshot } from '../../platform/process/data-directory.ts';
 import type { ServerProgram } from '../system.ts';
 import type { LogOptions, ServiceLog, SqlLog } from './change.ts';
+import type { Credentials } from './credentials.ts';
 import type { Readers } from './reader.ts';
 
 export interface DatabaseKind {
   /** @param address `host:port` */
-  toUrl(address: string): string;
+  toUrl(address: string, login?: Credentials): string;
   /** Only if some drivers demand another form. */
-  toStandardUrl?(address: string): string;
+  toStandardUrl?(address: string, login?: Credentials): string;
   /** A simulation loads the driver before it begins, because its time would pass during an import. */
   loadDriver?(): Promise<unknown>;
   /** Asks which commands or functions write. The statement proxy cannot see that in their replies. */

@@ -8,6 +8,11 @@ export const UNDO_ATTEMPTS = 10;
 /** After DDL. */
 const SCHEMA_REMEDY = 'create and alter tables in a migration, or leave out the request that does it';
 
+/** The codes with which PostgreSQL and MySQL refuse a user who lacks a privilege. */
+const DENIED = /^42501$|ACCESS_DENIED|NEED_SUPER/;
+const DENIED_REMEDY =
+  '. splitbrain needs a superuser for that: give testcontainer(…) the `login` of one, or for MySQL its `rootPassword`';
+
 /** The last thing that the application has done and that no read or undo may reach back beyond. */
 export class Barrier {
   #last = { position: -1, deed: '', rest: '' };
@@ -53,5 +58,6 @@ export function explainFailure(lead: string, error: unknown, waitedMs?: number):
       ? messageOf(error)
       : `a transaction of the application still holds a lock after ${waitedMs} ms; ` +
         'look for a path on which it neither commits nor rolls back';
-  return new HarnessError(`${lead}: ${reason}`, { cause: error });
+  const isDenied = DENIED.test(String((Object(error) as { code?: unknown }).code));
+  return new HarnessError(`${lead}: ${reason}${isDenied ? DENIED_REMEDY : ''}`, { cause: error });
 }

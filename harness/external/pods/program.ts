@@ -73,6 +73,11 @@ export class Program {
     });
   }
 
+  /** Watches a container that is already running, and logs its output from the beginning. */
+  adopt(): Promise<void> {
+    return this.#serially(() => this.#begin(true));
+  }
+
   kill(): Promise<void> {
     return this.#serially(async () => {
       // An exit that came before the kill must be logged as the program's own.
@@ -148,13 +153,15 @@ export class Program {
     if (this.#isDue && !this.#options.stopped.aborted) await this.#begin();
   }
 
-  async #begin(): Promise<void> {
+  async #begin(isRunning = false): Promise<void> {
     const { log, tty, onStart } = this.#options;
     this.#isKilled = false;
     this.#isDue = false;
-    const { drained } = await this.container.ask('follow', (container) => follow(container, log, tty));
+    const { drained } = await this.container.ask('follow', (container) =>
+      follow(container, log, tty, isRunning),
+    );
     log.started();
-    await this.container.start();
+    if (!isRunning) await this.container.start();
     this.#incarnation = this.#inBackground(drained.then(() => this.#ended()));
     onStart();
   }
@@ -193,13 +200,14 @@ export class Program {
   }
 }
 
-/** Logs the output of the container's next incarnation. The engine closes the stream at its exit. */
+/** Logs the output of the container's next incarnation, or with `logs` of its first. The stream closes at its exit. */
 async function follow(
   container: Docker.Container,
   log: OutputLog,
   tty: boolean,
+  logs: boolean,
 ): Promise<{ drained: Promise<unknown> }> {
-  const stream = await container.attach({ hijack: true, stream: true, stdout: true, stderr: true });
+  const stream = await container.attach({ hijack: true, stream: true, logs, stdout: true, stderr: true });
   letIdle(stream);
   const outputs = tty ? [terminalOf(stream)] : outputsOf(container, stream);
   for (const output of outputs) log.follow(output);

@@ -3,7 +3,7 @@
  * file says which services can, and what that changes about the runtime.
  */
 import { UsageError } from '../../base/errors.ts';
-import { type Ability, type Way, listAbilities, native, withoutAbilities } from '../../cluster/abilities.ts';
+import { type Ability, type Way, native } from '../../cluster/abilities.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { findEngine } from '../../platform/docker/engine.ts';
 import type { Machine } from '../../platform/docker/machine.ts';
@@ -80,12 +80,6 @@ function namesPeers({ nodes, spec }: PlacedRole<Role>, roles: readonly PlacedRol
   });
 }
 
-/** Why no fault reaches the files or the system calls of these roles. */
-export function describeOutOfReach(names: readonly string[]): string {
-  const remedy = 'install the program on this machine, or use --runtime docker';
-  return `the files and system calls of ${names.join(', ')} are in a container: ${remedy}`;
-}
-
 const IN_CONTAINERS: readonly (readonly [Ability, string])[] = [
   ['kill', 'docker kill -s KILL'],
   ['terminate', 'its stop signal'],
@@ -100,7 +94,8 @@ export function withContainers(runtime: Runtime, reasons: ReadonlyMap<string, st
   for (const [ability, how] of IN_CONTAINERS)
     abilities.set(ability, native(`${abilities.get(ability)?.how}; for a container, ${how}`));
   return {
-    ...withoutAbilities({ ...runtime, abilities }, listAbilities('files'), describeOutOfReach(names)),
+    ...runtime,
+    abilities,
     summary: `local processes, and containers for ${names.join(', ')}; a proxy in front of every port`,
     needsDocker: true,
     async probe() {

@@ -12,9 +12,11 @@ import { ensureUserImage } from '../pods/image.ts';
 import { podOf } from '../pods/service.ts';
 import type { PlacedRole } from '../roles.ts';
 import type { Role } from '../system.ts';
+import type { ContainerMember } from './container-member.ts';
 import { ContainerNode } from './container-node.ts';
 import type { InContainer } from './container-role.ts';
 import type { Program } from './node.ts';
+import { TestcontainerNode } from './testcontainer-node.ts';
 
 type AnyRole = PlacedRole<Role> & { readonly program: Program | InContainer };
 
@@ -33,13 +35,15 @@ export class Containers {
   }
 
   /** Returns the nodes of the roles that run in containers. */
-  async prepare(roles: readonly AnyRole[]): Promise<Map<NodeId, ContainerNode>> {
+  async prepare(roles: readonly AnyRole[]): Promise<Map<NodeId, ContainerMember>> {
     const { progress } = this.#plan;
     const site = this.#site;
+    if (!roles.some(({ program }) => 'reason' in program)) return new Map();
     const pods = roles.flatMap(({ nodes, spec: role, program }) =>
-      'reason' in program ? nodes.map((id) => ({ role, spec: podOf(role, program.base, id, roles) })) : [],
+      'reason' in program && role.container === undefined
+        ? nodes.map((id) => ({ role, spec: podOf(role, program.base, id, roles) }))
+        : [],
     );
-    if (pods.length === 0) return new Map();
     progress(describePlaces(roles));
     const run = (this.#run = new EngineRun(this.#plan, {}));
     const images = new Map<NodeId, string>();
@@ -47,13 +51,18 @@ export class Containers {
       images.set(id, await ensureUserImage(run.engine, image, { progress, signal }));
     });
     const { name: network } = await run.openNetwork(site.stopped);
-    return new Map(
+    const members = new Map<NodeId, ContainerMember>(
       pods.map(({ role, spec: { data, ...spec } }) => {
         const image = images.get(spec.id);
         assert(image !== undefined && data !== undefined, 'the node of a service has an image and data');
         return [spec.id, new ContainerNode({ run, network, role, spec: { ...spec, data }, image, site })];
       }),
     );
+    for (const { nodes, spec } of roles)
+      for (const id of nodes)
+        if (spec.container !== undefined)
+          members.set(id, new TestcontainerNode(id, run, site, spec.container));
+    return members;
   }
 
   async remove(): Promise<void> {

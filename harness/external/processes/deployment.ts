@@ -2,7 +2,7 @@
  * The nodes of a service as local processes. Each program listens on loopback. Its peers reach it through proxies
  * (network.ts), and the harness's clients reach it directly. In front of a database, the proxy of its first port is a
  * statement proxy, with an address for each instance. A service may be a container whose ports are published on
- * loopback (container-node.ts).
+ * loopback (container-member.ts).
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -34,17 +34,18 @@ import { findStraceObstacle } from '../strace/abilities.ts';
 import { type FileCalls, traceProcesses } from '../strace/file-calls.ts';
 import type { Placement, Role } from '../system.ts';
 import { takeCensus } from './census.ts';
-import { ContainerNode } from './container-node.ts';
+import { ContainerMember } from './container-member.ts';
 import type { InContainer } from './container-role.ts';
 import { Containers } from './containers.ts';
 import { ProxyNetwork } from './network.ts';
 import { ServiceNode, type Program } from './node.ts';
 import { Pings } from './pings.ts';
+import { TestcontainerNode } from './testcontainer-node.ts';
 
 const PING = z.object({ to: z.string(), nonce: z.string(), times: z.int().positive().default(1) });
 const BYTE = z.object({ file: z.string(), offset: z.int().nonnegative() });
 
-type Member = ServiceNode | ContainerNode;
+type Member = ServiceNode | ContainerMember;
 
 export interface LocalRole extends PlacedRole<Role> {
   readonly program: Program | InContainer;
@@ -104,7 +105,8 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   }
 
   get notes(): readonly string[] {
-    return [...this.links.notes, ...this.power.notes];
+    const ofNodes = this.#all.flatMap((node) => (node instanceof TestcontainerNode ? [...node.notes] : []));
+    return [...this.links.notes, ...this.power.notes, ...ofNodes];
   }
 
   async start(): Promise<void> {
@@ -230,7 +232,7 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
 
   async #prepare(node: Member, role: LocalRole): Promise<void> {
     const peers = await this.#listPeers(node.id);
-    if (node instanceof ContainerNode) return node.make(peers);
+    if (node instanceof ContainerMember) return node.make(peers);
     const own = { data: node.disk.path, config: node.config, listen: this.addresses(node.id).reach };
     this.#placed.set(node.id, { role, placement: { ...peers, ...own } });
     this.#install(node.id, FIRST_STAGE);
@@ -245,15 +247,17 @@ export class ProcessDeployment extends NodeGroup<Member> implements Deployment {
   }
 
   async #openStatementProxy(
-    { id: to, ports }: Member,
+    node: Member,
     { spec: { protocol, proxyPort, filterLogins } }: LocalRole,
   ): Promise<void> {
     const application = splitApplication(this.#roles);
     if (application === undefined || protocol === undefined) return;
+    const { id: to, ports } = node;
     const entrances: Entrance[] = [];
     for (const from of application.callers) {
       const reserved = await reservePort();
       this.#entrances.set(linkName({ from, to }), reserved);
+      if (node instanceof TestcontainerNode) node.addresses.push(`${LOOPBACK}:${reserved.port}`);
       entrances.push({
         host: LOOPBACK,
         port: reserved.port,

@@ -4,7 +4,7 @@
  *
  * A service of an application whose program this machine lacks runs in a container instead (container-role.ts).
  */
-import { explainLack, getAbilities, withoutAbilities } from '../../cluster/abilities.ts';
+import { explainLack, getAbilities, listAbilities, withoutAbilities } from '../../cluster/abilities.ts';
 import type { Availability, Runtime } from '../../cluster/cluster.ts';
 import type { Machine } from '../../platform/docker/machine.ts';
 import { findOnPath } from '../../platform/executable.ts';
@@ -17,10 +17,10 @@ import { UsageError } from '../../base/errors.ts';
 import { CLOCK_CONDITIONS } from '../probes.ts';
 import { OutsideCluster } from '../cluster/cluster.ts';
 import { requireVolumesInPlace } from '../launch.ts';
-import { mayBeContainer, mergeProtocols, placeRoles, withRoles } from '../roles.ts';
+import { REPLACE_TESTCONTAINER, mayBeContainer, mergeProtocols, placeRoles, withRoles } from '../roles.ts';
 import { findStraceObstacle, withStrace } from '../strace/abilities.ts';
 import type { Role, Roles, Service } from '../system.ts';
-import { describeOutOfReach, requireContainable, withContainers } from './container-role.ts';
+import { requireContainable, withContainers } from './container-role.ts';
 import { type LocalRole, ProcessDeployment } from './deployment.ts';
 import type { Program } from './node.ts';
 
@@ -32,7 +32,9 @@ import type { Program } from './node.ts';
 export function serviceAsProcesses(given: Service | Roles, base: string, machine?: Machine): Runtime {
   const roles = placeRoles(given);
   const lacksImage = roles.some(({ spec }) => (spec.image ?? spec.start) === undefined);
-  const useDocker = `${lacksImage ? 'give the service an `image` and ' : ''}use --runtime docker`;
+  const hasTestcontainer = roles.some(({ spec }) => spec.container !== undefined);
+  const preparation = hasTestcontainer ? REPLACE_TESTCONTAINER : 'give the service an `image`';
+  const useDocker = `${lacksImage ? `${preparation} and ` : ''}use --runtime docker`;
   const hasClock = roles.every(({ spec }) => spec.clock !== undefined);
   const specs = roles.map(({ spec }) => spec);
   const located = roles.map((role): Pick<LocalRole, 'spec' | 'program'> => {
@@ -46,8 +48,10 @@ export function serviceAsProcesses(given: Service | Roles, base: string, machine
     } catch (error) {
       if (!(error instanceof UsageError && machine !== undefined && mayBeContainer(role.spec, specs)))
         throw error;
+      const withoutCommand =
+        role.spec.container === undefined ? 'it has no command' : 'it is a testcontainer(…)';
       const reason =
-        role.spec.command === undefined ? 'it has no command' : error.message.replace(`${name}: `, '');
+        role.spec.command === undefined ? withoutCommand : error.message.replace(`${name}: `, '');
       requireContainable(role, roles, machine, reason, useDocker);
       return { spec: role.spec, program: { reason, base } };
     }
@@ -56,7 +60,14 @@ export function serviceAsProcesses(given: Service | Roles, base: string, machine
   const reasons = new Map(
     located.flatMap(({ program }, at) => ('reason' in program ? [[roles[at].name, program.reason]] : [])),
   );
-  const outOfReach = reasons.size === 0 ? undefined : describeOutOfReach([...reasons.keys()]);
+  const remedy = hasTestcontainer
+    ? useDocker
+    : 'install the program on this machine, or use --runtime docker';
+  const contained = [...reasons.keys()].join(', ');
+  const outOfReach =
+    reasons.size === 0
+      ? undefined
+      : `the files and system calls of ${contained} are in a container: ${remedy}`;
   const findUpgrade = (role: Role): Program =>
     findProgram({ ...role, ...role.upgrade }, base, 'system.upgrade', useDocker);
   const abilities = getAbilities('externalProcess');
@@ -86,7 +97,11 @@ export function serviceAsProcesses(given: Service | Roles, base: string, machine
       return new OutsideCluster(plan, spec, (site) => new ProcessDeployment(local, plan, site));
     },
   };
-  const powered = withoutAbilities(plain, ['power'], outOfReach ?? loopDiskObstacle());
+  const powered = withoutAbilities(
+    withoutAbilities(plain, listAbilities('files'), outOfReach),
+    ['power'],
+    outOfReach ?? loopDiskObstacle(),
+  );
   const runtime = withStrace(powered, outOfReach ?? findStraceObstacle());
   return withRoles(withContainers(runtime, reasons), roles);
 }

@@ -42,6 +42,15 @@ export async function adaptToTests(
   if (application === undefined)
     throw new UsageError('--tests: only an app(…) can run inside tests; use --record for this system');
   const [name, own] = application;
+  // The tests' own logins are let in by a server that asks for no password (logins.ts).
+  const unfit = roles.find(
+    ([, { container, protocol }]) => container && KINDS.some((kind) => kind === protocol),
+  );
+  if (unfit !== undefined)
+    throw new UsageError(
+      `uses.${unfit[0]}: races inside tests cannot use a database in testcontainer(…); ` +
+        `write ${unfit[1].protocol}({ image }) instead, or use --record`,
+    );
   const server = roles.find(([, { protocol }]) => protocol === 'postgres' || protocol === 'mysql')?.[1];
   const found = readDatabases(dirname(targetFile), server?.protocol === 'mysql' ? 'mysql' : 'postgres');
   const settings = listSettings(found, process.env);

@@ -10,6 +10,7 @@ import { attempt } from '../../../base/attempt.ts';
 import { UsageError } from '../../../base/errors.ts';
 import { within } from '../../../base/settle.ts';
 import { hostAndPort } from '../../../cluster/access.ts';
+import { CREDENTIALS } from '../credentials.ts';
 import { PROTOCOL_VERSION } from './packets.ts';
 
 const DRIVER = 'mysql2/promise';
@@ -61,10 +62,15 @@ export function withMysql<T>(
 ): Promise<T> {
   loadMysqlDriver();
   return withSocket(address, timeoutMs, async (stream) => {
-    const client = await logIn(stream);
+    const client = await logIn(stream, address);
     // The server logs a warning for each connection that ends without this.
     return work(client).finally(() => void client.end().catch(() => undefined));
   });
+}
+
+/** The database that the application's `url` names. */
+export function findMainDatabase(address: string): string {
+  return CREDENTIALS.get(address)?.database ?? MYSQL_DATABASE;
 }
 
 export function dial(address: string): Socket {
@@ -72,8 +78,10 @@ export function dial(address: string): Socket {
 }
 
 /** @param options further ones of the driver */
-export async function logIn(stream: Socket, options?: object): Promise<MysqlClient> {
-  const own = { stream, user: 'root', supportBigNumbers: true, connectTimeout: 0 };
+export async function logIn(stream: Socket, address: string, options?: object): Promise<MysqlClient> {
+  const { user = 'root', password, rootPassword } = CREDENTIALS.get(address) ?? {};
+  const login = rootPassword === undefined ? { user, password } : { user: 'root', password: rootPassword };
+  const own = { stream, ...login, supportBigNumbers: true, connectTimeout: 0 };
   const client = await loadMysqlDriver().createConnection({ ...own, ...options });
   client.on('error', () => undefined);
   return client;

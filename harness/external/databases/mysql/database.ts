@@ -1,4 +1,5 @@
 /** MySQL and MariaDB, as the harness sees them. */
+import { formatUrl } from '../credentials.ts';
 import type { DatabaseKind } from '../database.ts';
 import { MYSQL_DATABASE, SYSTEM_SCHEMAS, withMysql } from './client.ts';
 import { MysqlReader } from './reader.ts';
@@ -9,7 +10,8 @@ const STORED_FUNCTIONS = `
   WHERE routine_type = 'FUNCTION' AND routine_schema NOT IN ${SYSTEM_SCHEMAS}`;
 
 export const MYSQL: DatabaseKind = {
-  toUrl: (address) => `mysql://root@${address}/${MYSQL_DATABASE}`,
+  toUrl: (address, login) =>
+    formatUrl('mysql', address, { user: 'root', database: MYSQL_DATABASE, ...login }),
   async readCatalog(address, timeoutMs) {
     const [functions] = await withMysql(address, timeoutMs, (client) => client.query(STORED_FUNCTIONS));
     return { reads: [], writes: (functions as { name: string }[]).map(({ name }) => name) };

@@ -11,7 +11,7 @@
 import { UsageError, messageOf } from '../../../base/errors.ts';
 import {
   FRESH_STATISTICS,
-  MYSQL_DATABASE,
+  findMainDatabase,
   type MysqlClient,
   SYSTEM_SCHEMAS,
   loadMysqlDriver,
@@ -24,7 +24,7 @@ import { type Reader, type ReaderOptions, Unreachable, connect } from '../reader
 /** A server that `mysql()` has not started may have its data under another name. */
 const CURRENT_DATABASE = `
   SELECT schema_name AS name FROM information_schema.schemata WHERE schema_name NOT IN ${SYSTEM_SCHEMAS}
-  ORDER BY schema_name <> '${MYSQL_DATABASE}', 1 LIMIT 1`;
+  ORDER BY schema_name <> ?, 1 LIMIT 1`;
 const OBJECTS = `
   SELECT table_schema AS db, table_name AS name, engine AS engine, NULL AS code,
     update_time IS NULL AND coalesce(auto_increment, 1) <= 1 AS isUntouched
@@ -156,7 +156,7 @@ export class MysqlReader implements Reader {
     return connect<MysqlClient>(
       (address, timeoutMs, work) =>
         withMysql(address, timeoutMs, async (client) => {
-          const [databases] = await client.query(CURRENT_DATABASE);
+          const [databases] = await client.query(CURRENT_DATABASE, [findMainDatabase(address)]);
           for (const { name } of databases as { name: string }[]) await client.query('USE ??', [name]);
           await client.query(FRESH_STATISTICS);
           await client.query('SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY');

@@ -2,6 +2,9 @@
 import type pg from 'pg';
 import { within } from '../../../base/settle.ts';
 import { hostAndPort } from '../../../cluster/access.ts';
+import { CREDENTIALS } from '../credentials.ts';
+
+export const DEFAULT_LOGIN = { user: 'postgres', database: 'postgres' };
 
 let driver: Promise<typeof pg> | undefined;
 
@@ -54,11 +57,21 @@ export class PostgresSessions {
   }
 }
 
-export async function createClient(address: string, database = 'postgres'): Promise<pg.Client> {
+/** The database that the application's `url` names. */
+export function findMainDatabase(address: string): string {
+  return CREDENTIALS.get(address)?.database ?? DEFAULT_LOGIN.database;
+}
+
+export async function createClient(
+  address: string,
+  database = findMainDatabase(address),
+): Promise<pg.Client> {
   const { Client } = await loadPostgres();
+  const { user = DEFAULT_LOGIN.user, password } = CREDENTIALS.get(address) ?? {};
   // Without these, the driver would take them from PGUSER and similar variables, which are meant for other servers.
   const login = {
-    user: 'postgres',
+    user,
+    password,
     database,
     ssl: false,
     options: '-c application_name=splitbrain',

@@ -1,6 +1,7 @@
 /** PostgreSQL, as the harness sees it. */
+import { formatUrl } from '../credentials.ts';
 import type { DatabaseKind, ServerKind } from '../database.ts';
-import { loadPostgres, withPostgres } from './client.ts';
+import { DEFAULT_LOGIN, loadPostgres, withPostgres } from './client.ts';
 import { createPostgresReaders } from './reader.ts';
 import { SIMULATION } from './simulation.ts';
 
@@ -10,8 +11,8 @@ const READING_FUNCTIONS = `
   EXCEPT SELECT lower(proname) FROM pg_proc WHERE provolatile = 'v'`;
 
 export const POSTGRES: DatabaseKind & { readonly simulation: ServerKind } = {
-  toUrl: (address) => `postgres://postgres@${address}/postgres`,
-  toStandardUrl: (address) => `postgresql://postgres@${address}/postgres`,
+  toUrl: (address, login) => formatUrl('postgres', address, { ...DEFAULT_LOGIN, ...login }),
+  toStandardUrl: (address, login) => formatUrl('postgresql', address, { ...DEFAULT_LOGIN, ...login }),
   loadDriver: loadPostgres,
   async readCatalog(address, timeoutMs) {
     const { rows } = await withPostgres(address, timeoutMs, (client) =>

@@ -1,5 +1,6 @@
 /** Redis, as the harness sees it. */
 import type { Catalog } from '../../../cluster/application.ts';
+import { formatUrl } from '../credentials.ts';
 import type { DatabaseKind, ServerKind } from '../database.ts';
 import { loadRedis, withRedis } from './client.ts';
 import { createRedisReaders } from './reader.ts';
@@ -9,7 +10,7 @@ import { SIMULATION } from './simulation.ts';
 type Command = [string, number, string[], number, number, number, string[]?, unknown?, unknown?, Command[]?];
 
 export const REDIS: DatabaseKind & { readonly simulation: ServerKind } = {
-  toUrl: (address) => `redis://${address}`,
+  toUrl: (address, login) => formatUrl('redis', address, { user: login?.user, password: login?.password }),
   loadDriver: loadRedis,
   readCatalog: async (address, timeoutMs) =>
     classify((await withRedis(address, timeoutMs, (client) => client.call('COMMAND'))) as Command[]),

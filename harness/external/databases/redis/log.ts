@@ -6,9 +6,9 @@ import type { Redis } from 'ioredis';
 import { getOrInsert } from '../../../base/collections.ts';
 import { equal } from '../../../base/json.ts';
 import { asPromise, oneAtATime } from '../../../base/settle.ts';
-import { hostAndPort } from '../../../cluster/access.ts';
 import type { DatabaseAddress } from '../../../cluster/application.ts';
 import type { Change, ServiceLog } from '../change.ts';
+import { locateRedis } from './client.ts';
 import * as keys from './keys.ts';
 import { toKeyPattern } from '../route.ts';
 import { explainFailure, startLog } from '../sql-log.ts';
@@ -32,7 +32,7 @@ export async function openRedisLog({ name, address }: DatabaseAddress): Promise<
   const { Redis: Client } = await import('ioredis');
   const settings = { lazyConnect: true, retryStrategy: null, disconnectTimeout: 0 };
   // In version 3 of the protocol, the driver drops the reports of tracking.
-  const options = { ...hostAndPort(address), ...settings, commandTimeout: TIMEOUT_MS, protocol: 2 as const };
+  const options = { ...locateRedis(address), ...settings, commandTimeout: TIMEOUT_MS, protocol: 2 as const };
   const create = (): Redis => new Client(options).on('error', () => undefined);
   return startLog(new RedisLog(name, create(), create()));
 }

@@ -23,7 +23,7 @@ import {
   hasSucceeded,
   startLog,
 } from '../../sql-log.ts';
-import { MYSQL_DATABASE, withMysql } from '../client.ts';
+import { findMainDatabase, withMysql } from '../client.ts';
 import { type Table, describeSchema, readCatalog } from './catalog.ts';
 import { type Counters, readCounters, setCounters } from './counters.ts';
 import { Mirror, type Patch, parseRow, splitRows, writeDelete } from './mirror.ts';
@@ -63,7 +63,7 @@ class ServerLog implements SqlLog {
     this.#address = address;
     this.#lockTimeoutMs = lockTimeoutMs;
     this.#nameTable = (table) =>
-      hasShortNames || table.db === MYSQL_DATABASE ? table.name : `${table.db}.${table.name}`;
+      hasShortNames || table.db === findMainDatabase(address) ? table.name : `${table.db}.${table.name}`;
     this.#session = new Session(address, lockTimeoutMs);
     this.#mirror = new Mirror(name, this.#session);
   }

@@ -44,7 +44,7 @@ export class Session {
     const seconds = (this.#lockTimeoutS = Math.ceil(lockTimeoutMs / 1000));
     const timeouts = `SET lock_wait_timeout = ${seconds}, innodb_lock_wait_timeout = ${seconds}`;
     this.#socket = dial(address);
-    this.#client = logIn(this.#socket, { multipleStatements: true }).then(async (client) => {
+    this.#client = logIn(this.#socket, address, { multipleStatements: true }).then(async (client) => {
       await client.query(`${SETTINGS}; ${timeouts}`);
       return client;
     });

@@ -17,12 +17,11 @@ import {
 import { parseExactly } from '../../exact-json.ts';
 import { toKeyPattern } from '../../route.ts';
 import { Barrier, LOCK_TIMEOUT_MS, explainFailure, hasSucceeded, startLog } from '../../sql-log.ts';
-import { createClient, disconnect } from '../client.ts';
+import { createClient, disconnect, findMainDatabase } from '../client.ts';
 import { isTable } from './catalog.ts';
 import { DatabaseLog, LOCK_TIMEOUT, findCode } from './database.ts';
 import { HOLD_LOCK } from './sql.ts';
 
-const MAIN_DATABASE = 'postgres';
 /** Tests end all connections to a database before they drop it, and some drop all its schemas, with ours. */
 const GONE: readonly unknown[] = ['57P01', '3F000'];
 const DATABASE_REMEDY = 'create it in a migration, or leave out the request that does it';
@@ -34,10 +33,11 @@ export function openPostgresLog(service: DatabaseAddress, options: LogOptions = 
 }
 
 class ServerLog implements SqlLog {
-  schema: Schema = describeSchema(new Map(), qualify);
+  schema: Schema = describeSchema(new Map(), shorten);
   readonly #service: DatabaseAddress;
   readonly #lockTimeoutMs: number;
-  readonly #qualify: typeof qualify;
+  readonly #main: string;
+  readonly #qualify: typeof shorten;
   readonly #databases = new Map<string, DatabaseLog>();
   readonly #inTurn = oneAtATime();
   readonly #barrier = new Barrier();
@@ -48,7 +48,8 @@ class ServerLog implements SqlLog {
   constructor(service: DatabaseAddress, { lockTimeoutMs = LOCK_TIMEOUT_MS, hasShortNames }: LogOptions) {
     this.#service = service;
     this.#lockTimeoutMs = lockTimeoutMs;
-    this.#qualify = hasShortNames === true ? shorten : qualify;
+    this.#main = findMainDatabase(service.address);
+    this.#qualify = hasShortNames === true ? shorten : this.#toFullName;
   }
 
   mark(): Promise<number> {
@@ -97,9 +98,11 @@ class ServerLog implements SqlLog {
 
   listIds(since: number): IdRange[] {
     return [...this.#databases].flatMap(([name, database]) =>
-      database
-        .listIds(since)
-        .map((range) => ({ service: this.#service.name, ...range, sequence: qualify(name, range.sequence) })),
+      database.listIds(since).map((range) => ({
+        service: this.#service.name,
+        ...range,
+        sequence: this.#toFullName(name, range.sequence),
+      })),
     );
   }
 
@@ -107,11 +110,11 @@ class ServerLog implements SqlLog {
     const findRanges = (sequence: string): IdRange[] =>
       ranges.filter((range) => range.service === this.#service.name && range.sequence === sequence);
     await this.#update('skip ids', () =>
-      this.#forEach((log, name) => log.skipIds((sequence) => findRanges(qualify(name, sequence)))),
+      this.#forEach((log, name) => log.skipIds((sequence) => findRanges(this.#toFullName(name, sequence)))),
     );
   }
 
-  async listRows(table: string, database = MAIN_DATABASE): Promise<StoredRow[]> {
+  async listRows(table: string, database = this.#main): Promise<StoredRow[]> {
     const log = this.#databases.get(database);
     const namesakes = log?.relations.filter(({ name }) => this.#qualify(database, name) === table) ?? [];
     const roots = namesakes.filter(
@@ -153,6 +156,9 @@ class ServerLog implements SqlLog {
     return asPromise(() => this.#databases.forEach(({ client }) => disconnect(client)));
   }
 
+  readonly #toFullName = (database: string, name: string): string =>
+    database === this.#main ? name : `${database}.${name}`;
+
   /** Waits for all databases, also if the work fails in one of them. */
   async #forEach<T>(work: (log: DatabaseLog, name: string) => Promise<T>): Promise<T[]> {
     const results = [...this.#databases].map(([name, log]) => work(log, name));
@@ -176,7 +182,7 @@ class ServerLog implements SqlLog {
         this.#leave(name, log);
       }),
     );
-    const main = this.#databases.get(MAIN_DATABASE) ?? (await this.#connect(MAIN_DATABASE));
+    const main = this.#databases.get(this.#main) ?? (await this.#connect(this.#main));
     for (const name of main.databaseNames) {
       if (this.#databases.has(name)) continue;
       await this.#connect(name);
@@ -204,13 +210,10 @@ class ServerLog implements SqlLog {
   }
 }
 
-const qualify = (database: string, name: string): string =>
-  database === MAIN_DATABASE ? name : `${database}.${name}`;
-
 const shorten = (_database: string, name: string): string =>
   name.replace(/^[^.]+\./, (schema) => (toKeyPattern(schema) === schema ? schema : ''));
 
-function describeSchema(logs: ReadonlyMap<string, DatabaseLog>, toTable: typeof qualify): Schema {
+function describeSchema(logs: ReadonlyMap<string, DatabaseLog>, toTable: typeof shorten): Schema {
   const relations = [...logs.values()].flatMap((log) => log.relations);
   const related = [...Map.groupBy(relations.filter(isTable), ({ bareName }) => bareName)].map(
     ([name, namesakes]) => [name, [...new Set(namesakes.flatMap((table) => table.related))]] as const,

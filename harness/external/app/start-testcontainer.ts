@@ -1,0 +1,75 @@
+/** Starts the container of a `testcontainer` with the user's copy of testcontainers, and asks it for its login. */
+import { UsageError, messageOf } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
+import type { Credentials } from '../databases/credentials.ts';
+import type { ContainerBuilder, Testcontainer } from './testcontainer.ts';
+
+type Started = Awaited<ReturnType<ContainerBuilder['start']>>;
+
+const RYUK_DISABLED = 'TESTCONTAINERS_RYUK_DISABLED';
+/** The starts that are under way, and for which `RYUK_DISABLED` has been set. */
+let startsWithoutRyuk = 0;
+
+/** Rejects with a UsageError that begins with `field`. */
+export async function startTestcontainer(
+  { create }: Testcontainer,
+  labels: Record<string, string>,
+  field: string,
+): Promise<Started> {
+  const started = await withoutRyuk(async () => {
+    const made = Object(await create()) as Partial<ContainerBuilder & Started>;
+    made.withLabels?.(labels);
+    // A container that the function has started has no labels, so nothing else would remove it.
+    return made.start?.() ?? void (await made.stop?.());
+  }).catch((error: unknown) => {
+    throw new UsageError(
+      `${field}: testcontainers could not start the container: ${messageOf(error).trim()}\n` +
+        'Check that its image exists, and that its wait strategy fits the program. ' +
+        "DEBUG='testcontainers*' shows the output of the build and of the container.",
+      { cause: error },
+    );
+  });
+  if (started !== undefined) return started;
+  throw new UsageError(
+    `${field}: expected the function to return a container that is not started, such as new GenericContainer(…) ` +
+      'or GenericContainer.fromDockerfile(…).build(); splitbrain calls .start() itself',
+  );
+}
+
+/**
+ * Ryuk, the reaper of testcontainers, needs a registry, and our labels do its job. The user may still ask for it. The
+ * variable is removed afterwards, because the user's own tests would inherit it.
+ */
+async function withoutRyuk<T>(work: () => Promise<T>): Promise<T> {
+  if (startsWithoutRyuk === 0 && RYUK_DISABLED in process.env) return work();
+  startsWithoutRyuk++;
+  process.env[RYUK_DISABLED] = 'true';
+  return work().finally(
+    () => --startsWithoutRyuk === 0 && Reflect.deleteProperty(process.env, RYUK_DISABLED),
+  );
+}
+
+/** Uses the getters of the modules for databases. Throws a UsageError if the module has another `protocol`. */
+export function readCredentials(
+  started: Started,
+  { protocol, login }: Testcontainer,
+  field: string,
+): Credentials {
+  const get = (getter: string): string | undefined => {
+    const value = (Reflect.get(started, getter) as (() => unknown) | undefined)?.call(started);
+    return typeof value === 'string' && value !== '' ? value : undefined;
+  };
+  const url = get('getConnectionUri') ?? get('getConnectionUrl') ?? '';
+  const spoken = /^(?:postgres|mysql|redis)/.exec(url.replace(/^mariadb/, 'mysql'))?.[0] ?? protocol;
+  if (spoken !== protocol && protocol !== 'bytes')
+    throw new UsageError(
+      `${field}: this container is a database; write testcontainer(…, { protocol: '${spoken}' })`,
+    );
+  return defined({
+    user: get('getUsername'),
+    password: get('getUserPassword') ?? get('getPassword'),
+    database: get('getDatabase'),
+    rootPassword: get('getRootPassword'),
+    ...login,
+  });
+}

@@ -1,0 +1,154 @@
+/**
+ * The node of a `testcontainer`. The user's testcontainers starts it first, and splitbrain takes over from there.
+ * Docker publishes another port at each start, so a relay gives the node an address that stays.
+ */
+import { join } from 'node:path';
+import type Docker from 'dockerode';
+import { UsageError } from '../../base/errors.ts';
+import { poll } from '../../base/polling.ts';
+import { Relay } from '../../cluster/links/relay.ts';
+import { TcpProxy } from '../../cluster/links/tcp-proxy.ts';
+import { LOOPBACK } from '../../cluster/ports.ts';
+import { Container } from '../../platform/docker/container.ts';
+import { ifMissing } from '../../platform/docker/engine.ts';
+import { labelsFor } from '../../platform/docker/labels.ts';
+import type { EngineRun } from '../../platform/engine-run.ts';
+import type { NodeId } from '../../node/program.ts';
+import { readCredentials, startTestcontainer } from '../app/start-testcontainer.ts';
+import type { Testcontainer } from '../app/testcontainer.ts';
+import { CREDENTIALS } from '../databases/credentials.ts';
+import { withRedis } from '../databases/redis/client.ts';
+import type { Site } from '../deployment.ts';
+import { ANSWER_MS } from '../readiness.ts';
+import { copyOut } from './container-files.ts';
+import { ContainerMember } from './container-member.ts';
+
+/** Docker Desktop publishes a port shortly after the start. */
+const PUBLISHING = { withinMs: 10_000, everyMs: 50 };
+
+export class TestcontainerNode extends ContainerMember {
+  /** Those that lead to the node, and get its credentials. The deployment adds those of its proxies. */
+  readonly addresses: string[] = [];
+  readonly notes = new Set<string>();
+  protected innerPort = 0;
+  readonly #spec: Testcontainer;
+  readonly #relay = new TcpProxy<Relay>();
+  #published: number | undefined;
+  /** Why a restart loses data. */
+  #volatility: string | undefined;
+
+  constructor(id: NodeId, run: EngineRun, site: Site, spec: Testcontainer) {
+    super(id, run, site);
+    this.#spec = spec;
+  }
+
+  /** Also starts the container, because the other programs need its credentials. */
+  async make(): Promise<void> {
+    const { id, run, site } = this;
+    const field = `uses.${id}`;
+    const started = await startTestcontainer(this.#spec, labelsFor(run.id, id), field);
+    const container = new Container(run.engine, started.getId(), `the container of ${id}`);
+    const details = await container.ask('inspect', (made) => made.inspect()).catch(ifMissing);
+    // In either case, the removal by label has missed the container, or would miss it.
+    if (details === undefined || site.stopped.aborted) await started.stop();
+    site.stopped.throwIfAborted();
+    if (details === undefined)
+      throw new UsageError(
+        `${field}: testcontainers has used another engine than splitbrain, which uses ${run.engine.address}; ` +
+          'set DOCKER_HOST, and remove tc.host from ~/.testcontainers.properties',
+      );
+    this.innerPort = choosePort(details, this.#spec.port, field);
+    const [{ port }] = this.ports.values();
+    const address = `${LOOPBACK}:${port}`;
+    const credentials = readCredentials(started, this.#spec, field);
+    this.addresses.push(address);
+    for (const known of this.addresses) CREDENTIALS.set(known, credentials);
+    this.watch(container);
+    await this.program.adopt();
+    await this.#findPublishedPort();
+    await this.#relay.listen((inbound) => {
+      const relay = new Relay(inbound, { forth: [], back: [] });
+      relay.open(this.isDown ? undefined : this.#published);
+      return relay;
+    }, port);
+    this.#volatility = await findVolatility(details, this.#spec.protocol === 'redis' ? address : undefined);
+  }
+
+  async start(): Promise<void> {
+    if (!this.isDown) return;
+    if (this.#volatility !== undefined) this.notes.add(`${this.id} was restarted, ${this.#volatility}.`);
+    // Another container may have the old port by now.
+    this.#published = undefined;
+    await this.program.start();
+    await this.#findPublishedPort();
+  }
+
+  override async hint(): Promise<string | undefined> {
+    const login = 'if the database refuses the login, give testcontainer(…) a `login`';
+    return (await super.hint()) ?? login;
+  }
+
+  /** The image's volumes, at their paths in the container. Nothing tells where else the program keeps data. */
+  async storeData(directory: string): Promise<void> {
+    await this.made?.whileStill(async () => {
+      const volumes = (await this.#inspect()).Mounts.filter(({ Type }) => Type === 'volume');
+      for (const { Destination: path } of volumes)
+        await copyOut(this.program.container, path, join(directory, path), []);
+    });
+  }
+
+  override stop(): Promise<void> {
+    this.#relay.close();
+    for (const address of this.addresses) CREDENTIALS.delete(address);
+    return super.stop();
+  }
+
+  #inspect(): Promise<Docker.ContainerInspectInfo> {
+    return this.program.container.ask('inspect', (container) => container.inspect());
+  }
+
+  async #findPublishedPort(): Promise<void> {
+    const look = async (): Promise<number | undefined> => {
+      const ports: Partial<Record<string, Docker.PortBinding[] | null>> = {
+        ...(await this.#inspect()).NetworkSettings.Ports,
+      };
+      // IPv6 may have another port.
+      const binding = ports[`${this.innerPort}/tcp`]?.find(({ HostIp }) => HostIp !== '::');
+      return binding && Number(binding.HostPort);
+    };
+    this.#published = await poll(look, (port) => port !== undefined || this.isDown, PUBLISHING);
+  }
+}
+
+function choosePort(
+  { HostConfig }: Docker.ContainerInspectInfo,
+  wanted: number | undefined,
+  field: string,
+): number {
+  const bound = Object.keys({ ...(HostConfig.PortBindings as object) });
+  // Before version 11, testcontainers leaves out the `/tcp`.
+  const exposed = bound.filter((port) => !port.endsWith('/udp')).map((port) => Number.parseInt(port, 10));
+  const fitting = exposed.filter((port) => port === (wanted ?? port));
+  if (fitting.length === 1) return fitting[0];
+  throw new UsageError(
+    fitting.length === 0
+      ? `${field}: the container does not expose the application's port; add .withExposedPorts(${wanted ?? '…'})`
+      : `${field}: the container exposes the ports ${exposed.join(', ')}; name the one that the application uses, ` +
+          `as in testcontainer(…, { port: ${exposed[0]} })`,
+  );
+}
+
+/** Both are common in tests, and would make the application seem to lose writes. */
+async function findVolatility(
+  { HostConfig }: Docker.ContainerInspectInfo,
+  redisAddress: string | undefined,
+): Promise<string | undefined> {
+  const [tmpfs] = Object.keys({ ...HostConfig.Tmpfs }) as (string | undefined)[];
+  if (tmpfs !== undefined) return `which has emptied ${tmpfs}; if its data is there, remove .withTmpFs(…)`;
+  if (redisAddress === undefined) return undefined;
+  const info = await withRedis(redisAddress, ANSWER_MS, (client) => client.info('persistence')).catch(
+    () => '',
+  );
+  if (!info.includes('aof_enabled:0')) return undefined;
+  return "and without `appendonly` Redis loses writes in a kill; add .withCommand(['redis-server', '--appendonly', 'yes'])";
+}
