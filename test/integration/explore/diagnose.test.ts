@@ -21,7 +21,7 @@ import { scenarioOf, testbedOf } from '../../support/simulate.ts';
 
 const TARGET = join(ROOT, 'test/fixtures/targets/voting-target.ts');
 const REPROS = join(ROOT, 'test/fixtures/stored/repros');
-/** Some whose certain event runs their mistake. `npm run tool -- mutants --causes` counts how many do. */
+/** Some whose certain event runs their mistake. */
 const LEADING = /^(hash-ring|load-balancer|two-phase-commit)\./;
 /** These repros take seconds, so their variants are left to that command. */
 const SLOW = /paxos|mapreduce|dataflow|three-phase|sharded|abd|dfs/;

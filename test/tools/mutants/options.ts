@@ -2,7 +2,6 @@
  * The command line of `npm run tool -- mutants`.
  */
 import { Command, Option } from 'commander';
-import { FULL } from './effort.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Choice } from './row.ts';
 
@@ -22,13 +21,6 @@ test/tools/mutants/catalogue/results.json. --missing, --quick and --out work the
 
 With --yardstick, it searches once for each bug of three ordinary servers (docs/mutants.md), and records that in
 test/tools/mutants/yardstick/results.json. --missing and --quick work there too.
-
-With --causes, it searches once for each variant, and tests its report. The repro is replayed without each fault that
-the report calls a cause. It also counts how often the event that the report names runs the variant's own code, and
-lists the others. It writes nothing, and exits with 1 if a cause is not needed.
-
-With --catalogue --causes, it counts how often that event runs a statement of the patch. The shrunk repros stay in the
-folder "mutants" of --out, and the next measurement starts from them. Delete that folder after a target has changed.
 
 Examples:
   npm run tool -- mutants                                           everything: takes hours
@@ -53,8 +45,6 @@ export interface MutantsOptions extends Choice {
   readonly missing?: boolean;
   readonly quick?: boolean;
   readonly record?: boolean;
-  readonly causes?: boolean;
-  readonly search?: string;
   readonly out: string;
   /** Names of mutants or their targets; empty for all. Absent if variants are measured. */
   readonly catalogue?: readonly string[];
@@ -90,22 +80,6 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
     .option('--missing', 'skip rows that were measured before')
     .option('--quick', 'one try for each row; write nothing')
     .addOption(new Option('--record', 'with --quick: write the rows all the same').conflicts('catalogue'))
-    .addOption(
-      new Option('--search <n>', 'with --causes: use the seeds of this search (default: 2)').choices(
-        Array.from({ length: FULL.searches }, (_, index) => String(index + 1)),
-      ),
-    )
-    .addOption(
-      new Option('--causes', 'test the causes that the reports name').conflicts([
-        'budget',
-        'jobs',
-        'seed',
-        'prove',
-        'runtime',
-        'missing',
-        'quick',
-      ]),
-    )
     .option('--out <directory>', 'the store for runs of correct targets', 'store')
     .addOption(
       new Option('--catalogue [names...]', 'measure mutants: all, or by name or target').conflicts([
@@ -118,7 +92,7 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
       new Option(
         '--yardstick [names...]',
         'measure the bugs of ordinary servers: all, or by name or server',
-      ).conflicts(['target', 'only', 'runtime', 'catalogue', 'causes', 'record']),
+      ).conflicts(['target', 'only', 'runtime', 'catalogue', 'record']),
     )
     .addOption(yardstickMode('--witnesses', 'run the schedule that shows each bug'))
     .addOption(yardstickMode('--correct [runs]', 'search the correct servers (default: 500 runs)'))

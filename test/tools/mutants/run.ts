@@ -10,7 +10,6 @@ import { EXIT, HarnessError, UsageError } from '../../../harness/base/errors.ts'
 import { loadTarget } from '../../../harness/run/load-target.ts';
 import { formatDuration } from '../../../harness/base/time.ts';
 import { describeVersion, writeRows } from '../figures/result-file.ts';
-import { measureCauses } from './causes.ts';
 import { faultsOfTry } from './container-faults.ts';
 import { FULL, QUICK } from './effort.ts';
 import { measure, type Measuring } from './measure.ts';
@@ -37,10 +36,6 @@ async function mutants(options: MutantsOptions): Promise<number> {
   const targets = await Promise.all(Object.values(registry).map(loadTarget));
   const known = chooseRows(targets, {}).map(nameOf);
   const chosen = chooseRows(targets, options);
-  if (options.causes === true)
-    return interruptibly(say, (signal) =>
-      measureCauses(chosen, { signal, say }, Number(options.search ?? 2)),
-    );
   const rows = options.missing === true ? missingRows(readResults(), chosen) : chosen;
   const keep = async (row: MeasuredRow): Promise<void> => {
     if (options.quick === true && options.record !== true) return;

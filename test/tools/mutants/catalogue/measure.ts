@@ -7,7 +7,6 @@ import { EXIT, HarnessError } from '../../../../harness/base/errors.ts';
 import { duration, wholeNumber } from '../../../../harness/plan/values.ts';
 import type { Measuring } from '../measure.ts';
 import type { MutantsOptions } from '../options.ts';
-import { measureEvents } from './events.ts';
 import { findingWords, keepFinding, rates, readFindings, type Finding } from './findings.ts';
 import { chooseMistakes, readCatalogue } from './sets.ts';
 import type { Mistake } from './mistake.ts';
@@ -32,7 +31,6 @@ export async function measureCatalogue(
   const chosen = chooseMistakes(all, options.catalogue ?? [], options.set).filter(
     ({ name }) => !known.includes(name),
   );
-  if (options.causes === true) return measureEvents(chosen, { out, signal, say });
   const jobs = countJobs(options);
   const measured: Finding[] = [];
   try {
