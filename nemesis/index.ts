@@ -64,6 +64,7 @@ export {
 };
 
 // One line each, so that adding one changes one line.
+/** All built-in fault types, in the order in which `splitbrain list` shows them. */
 // prettier-ignore
 export const faults: readonly FaultFamily[] = [
   partition,

@@ -18,76 +18,99 @@ import { cut } from './words.ts';
 export type Kept = 'broken' | 'unknown' | 'not tested' | 'kept' | 'not claimed';
 
 export interface CapClaim {
+  /** The name of the claim, such as `linearizable`. */
   readonly property: string;
+  /** The name of the checker that tests the claim. */
   readonly checker: string;
+  /** Whether the claim held under this fault type. */
   readonly verdict: Kept;
-  /** The target does not claim the property under this family, and it did not hold either. */
+  /** Present if the property did not hold, but the target does not claim it under this fault type. */
   readonly failedUnclaimed?: true;
 }
 
-/**
- * Availability in one run, or in all runs of a cell. Each is a fraction from 0 to 1 of the availability without a
- * fault.
- */
+/** The availability in one run, or in all runs of a `CapCell`. */
 export interface CapFigures {
+  /** The share of requests that succeeded during the fault. 1 means as many as without a fault. */
   readonly served?: number;
-  /** `served` for clients on the majority's side, and for all others. Only for partitions that have sides. */
+  /** `served` for the clients on the majority's side. Present only for partitions that divide the nodes into sides. */
   readonly majority?: number;
+  /** `served` for the clients that a partition left with half of the nodes or fewer. */
   readonly minority?: number;
   /** How long the slowest client waited after the fault. Null if it was still waiting when the run ended. */
   readonly recoveryMs?: number | null;
 }
 
 export interface CapRun extends CapFigures {
+  /** The seed that repeats this run. */
   readonly seed: string;
+  /** The verdict of the run's checkers. */
   readonly valid: Validity;
-  /** The fault in words, and what a probe saw of it. */
+  /** The run's fault in words. */
   readonly fault?: string;
+  /** What a probe saw of the fault. */
   readonly evidence?: string;
-  /** Why the run counts for nothing, or has no verdict. */
+  /** Why the run does not count, or why its verdict is unknown. */
   readonly why?: string;
-  /** The harness could not carry out the run as planned. */
+  /** Present if the harness could not carry out the run as planned. */
   readonly harnessFailed?: true;
 }
 
-/** One target under one family of faults. */
+/** The results of one target under one fault type. */
 export interface CapCell extends CapFigures {
-  /** `none` for the runs without a fault. */
+  /** The fault type, or `none` for the runs without a fault. */
   readonly family: string;
+  /** The combined verdict on all claims under this fault type. */
   readonly verdict: Kept;
-  /** Why these faults do not apply to the target. There are no figures then. */
+  /** Why this fault type does not apply to the target. If present, the cell has no measurements. */
   readonly notApplicable?: string;
+  /** The verdict on each of the target's claims. */
   readonly claims: readonly CapClaim[];
+  /** The runs from which the cell's numbers come. */
   readonly runs: readonly CapRun[];
-  /**
-   * `finding`: the first violation, or why claims were not decided or tested. `repeat`: the command that repeats it.
-   */
+  /** The first violation, or the reason why claims are unknown or not tested. */
   readonly finding?: string;
+  /** The command that repeats the run behind `finding`. */
   readonly repeat?: string;
 }
 
 export interface CapTarget {
+  /** The target's name, which heads its column in the table. */
   readonly name: string;
+  /** The target's one-sentence description. */
   readonly summary: string;
+  /** The name of the workload that was measured. */
   readonly workload: string;
+  /** The number of nodes in each run. */
   readonly nodes: number;
+  /** The target's results under each fault type. */
   readonly cells: readonly CapCell[];
 }
 
+/** The result of `splitbrain cap`, which measures consistency and availability under each fault type. */
 export interface CapReport {
+  /** The verdict of the whole table. It is false if a claim was violated. */
   readonly valid: Validity;
+  /** Whether the command was stopped before it had measured everything. */
   readonly interrupted: boolean;
+  /** Where the nodes ran: `sim`, `process` or `docker`. */
   readonly runtime: string;
+  /** The seed of the first run in each cell. */
   readonly seed: string;
+  /** The number of runs for each pair of target and fault type. */
   readonly runsEach: number;
-  /** Length of each phase of a run. */
+  /** How long each run lasts before, during and after its fault. */
   readonly phases: { readonly quietMs: number; readonly faultMs: number; readonly afterMs: number };
+  /** The clients' timeout. A slower request counts as unavailable. */
   readonly operationTimeoutMs: number;
+  /** The real time that the whole command took. */
   readonly elapsedMs: number;
+  /** The results, in the order in which the targets were measured. */
   readonly targets: readonly CapTarget[];
   /** The command that gives the same table. */
   readonly command: string;
+  /** The version of splitbrain that made the report. */
   readonly version: string;
+  /** When the command started, in ISO 8601 format. */
   readonly started: string;
 }
 
@@ -108,7 +131,7 @@ const COLUMN = 5;
 const PROMISES = 34;
 const OPEN_SHOWN = 5;
 
-/** The terminal output of `cap`: the table, the verdict and the path of the page. Has no line break at its end. */
+/** Formats the terminal output of `splitbrain cap`, without a line break at its end. */
 export function capSummary(
   report: CapReport,
   options: Pick<TerminalOptions, 'colour' | 'width'> & { readonly page: string },

@@ -13,7 +13,14 @@ interface Share {
   readonly all: number;
 }
 
-type Shares = Readonly<Record<'lines' | 'functions' | 'branches', Share>>;
+interface Shares {
+  /** How many lines some run has reached, and how many lines there are. */
+  readonly lines: Share;
+  /** How many functions some run has called, and how many functions there are. */
+  readonly functions: Share;
+  /** How many branches some run has taken, and how many branches there are. */
+  readonly branches: Share;
+}
 
 interface Unreached {
   readonly kind: PointKind;
@@ -25,7 +32,7 @@ interface Unreached {
 }
 
 export interface CoverageReport extends Shares {
-  /** The file with the most unreached lines comes first. */
+  /** The coverage of each file. The file with the most unreached lines comes first. */
   readonly files: readonly (Shares & { readonly file: string; readonly unreached: readonly Unreached[] })[];
   /** The paths of the written files. Absent if they could not be written. */
   readonly written?: { readonly lcov: string; readonly list: string };

@@ -25,55 +25,70 @@ import { listFindings } from './findings/list-lines.ts';
 import { cut, describeLeaderChanges, targetWords } from './words.ts';
 
 export interface ExplorationState {
+  /** The number of runs that the search has finished. */
   readonly runs: number;
+  /** The simulated time of all runs together. */
   readonly simulatedMs: number;
+  /** The real time since the search began. */
   readonly elapsedMs: number;
+  /** The number of distinct behaviours that the search has observed. It grows while runs reach new situations. */
   readonly behaviours: number;
   /** Number of failed runs by kind of failure. */
   readonly failures: Readonly<Record<string, number>>;
+  /** The number of runs in which a checker could not decide. */
   readonly unknown: number;
 }
 
 interface SomeRuns {
+  /** The number of runs in this group. */
   readonly runs: number;
   /** Seeds of the first few runs. */
   readonly seeds: readonly string[];
 }
 
+/** The result of `splitbrain explore`. */
 export interface ExplorationReport extends ExplorationState {
+  /** The verdict of the whole search. It is `unknown` if too little was tested. */
   readonly valid: Validity;
+  /** The `name` of the target that was searched. */
   readonly targetName: string;
+  /** The variant that `--variant` selected. */
   readonly variant?: string;
-  /** The variant's deliberate bug, if it names one. */
+  /** The description of the variant's deliberate bug, if the variant has a `mistake`. */
   readonly mistake?: string;
+  /** The values of `--param`, such as `a=1,b=2`. */
   readonly param?: string;
+  /** The number of processes that made runs in parallel. */
   readonly jobs: number;
+  /** The range of seeds that the runs used. */
   readonly seeds: { readonly first: number; readonly last: number };
   /** Number of runs requested, if there was a limit. */
   readonly planned?: number;
+  /** The number of client operations in all runs together. */
   readonly operations: number;
-  /** Over all runs. Absent if no node was seen to lead. */
+  /** The number of leader changes in all runs together. Absent if no node was seen to lead. */
   readonly leaderChanges?: number | undefined;
-  /** Each claim of the target, with the number of runs in which it held or was violated. */
+  /** Each claim of the target, with the number of runs that tested it. */
   readonly claims?: readonly { readonly property: string; readonly runs: number }[];
-  /** Each `sometimes` and `always`, with the number of judged runs that have reached it. The rarest first. */
+  /** Each `sometimes` and `always`, rarest first, with the number of passing or failing runs that reached it. */
   readonly assertions?: readonly AssertionCount[];
-  /** The required `sometimes` that were never true, if there are any. */
+  /** The required `sometimes` assertions that were never true. */
   readonly unmet?: readonly AssertionCount[];
-  /** What a pass needs and the runs have not shown, with the remedy. */
+  /** What the runs did not test although a pass requires it, with the remedy. */
   readonly missing?: string;
-  /** A violation that showed outside its runs, and so keeps the search from passing. */
+  /** A violation that occurred outside the search's own runs. It prevents a pass. */
   readonly doubt?: string;
-  /** What its runs have noted without a change of their verdicts. */
+  /** Remarks from the runs that did not change a verdict. */
   readonly notes?: readonly string[];
+  /** The code of the node program that the runs reached. Present only if coverage was measured. */
   readonly coverage?: CoverageReport;
   /** The pairs of workload and fault type that passing runs have tested. */
   readonly pairs?: PairCoverage;
-  /** The number of runs with each failure that `--known-failure` has set aside. */
+  /** For each failure that `--known-failure` names, the number of runs that had it. */
   readonly known?: Readonly<Record<string, number>>;
   /** Why a simulated search of a server had no power loss, or no damaged disks. */
   readonly leftOut?: readonly string[];
-  /** Present if the runs were made on real clusters. */
+  /** Present if the runs used real clusters. It lists the fault types that were confirmed and unconfirmed. */
   readonly real?: {
     readonly runtime: string;
     /** The families of which a valid run had a confirmed fault, and the others. */
@@ -84,33 +99,36 @@ export interface ExplorationReport extends ExplorationState {
     /** What a pass needs and no valid run had: `the workload lock under a confirmed fault`. */
     readonly missing: readonly string[];
   };
-  /** Runs without a verdict because too little happened or a fault was not confirmed. */
+  /** The number of runs that are unknown because too little happened, or because a fault was not confirmed. */
   readonly thin: number;
+  /** The number of runs that the harness could not carry out. */
   readonly harnessFailures: number;
+  /** Whether the search was stopped before its end, for example by Ctrl-C. */
   readonly interrupted: boolean;
   /** Why runs are unknown, most frequent reason first. */
   readonly unknownReasons: readonly string[];
-  /** All runs without a verdict, most frequent reason first. */
+  /** The unknown runs, grouped by reason. The most frequent reason comes first. */
   readonly notJudged: readonly (SomeRuns & { readonly reason: string })[];
-  /** Workloads and fault families that took part in many runs, all of them without a verdict. */
+  /** The workloads and fault types that had many runs, but only unknown verdicts. */
   readonly untested: readonly string[];
-  /** The items of `untested` with their runs. */
+  /** The items of `untested`, each with the number and the first seeds of its runs. */
   readonly neverJudged: readonly (SomeRuns & { readonly part: string })[];
-  /** `splitbrain explore …`: repeats a run without a verdict. */
+  /** The command that repeats an unknown run. */
   readonly repeat?: string;
   /**
-   * `splitbrain explore …`: continues an interrupted search, or gives more time to one in which no run began.
-   * `splitbrain replay …`: replays the run that `kept` names.
+   * The command to run next. It continues an interrupted search, gives more time to a search without runs, or replays
+   * the run in `kept`.
    */
   readonly goOn?: string;
-  /** The report of a run without a verdict, or else its directory. A simulated run has one only if it was alone. */
+  /** The report or directory of an unknown run. A simulated run is stored only if it was the search's only run. */
   readonly kept?: string;
+  /** The failures that the search found, each with the command that replays it. */
   readonly found: readonly FoundFailure[];
   /** With `--keep-going`: the distinct failures, in the order in which they were found. */
   readonly findings?: readonly SearchFinding[];
   /** The path of the page that lists `findings`. */
   readonly findingsPage?: string;
-  /** `splitbrain explore … --keep-going`, if the search has stopped at a failure. */
+  /** The command that searches for more failures. Present if the search stopped at a failure. */
   readonly keepGoing?: string;
 }
 
@@ -122,7 +140,7 @@ const LINES_MAX = {
   notes: 9,
 } as const;
 
-/** The status line of a search, at most `columns` long. `leftMs` is undefined if the search has no time limit. */
+/** Formats the status line of a search to fit `columns`. `leftMs` is undefined if the search has no time limit. */
 export function explorationLine(
   state: ExplorationState,
   leftMs: number | undefined,
@@ -139,7 +157,7 @@ export function explorationLine(
   return cut(line, columns);
 }
 
-/** The terminal summary of a search. Has no line break at its end. */
+/** Formats the terminal summary of a search. Has no line break at its end. */
 export function explorationSummary(
   report: ExplorationReport,
   options: Pick<TerminalOptions, 'colour' | 'width' | 'brief'>,

@@ -303,7 +303,10 @@ function judge(history: History, logs: Readonly<Record<string, readonly LogEntry
   });
 }
 
-/** Fails if a transaction violates AC1 to AC5. `unknown` if no node logged a decision, or one stayed down. */
+/**
+ * Fails if a transaction violates atomic commitment (AC1 to AC5), for example if nodes decide differently. `unknown` if
+ * no node logged a decision, or one stayed down.
+ */
 export const atomicCommitment: Checker = {
   name: 'atomic-commitment',
   check: (history, { logs }) => judge(history, logs),

@@ -12,7 +12,7 @@ import { leftOutOf, pairAllCalls } from './calls.ts';
 
 export interface WorkloadChecker extends Checker {
   /**
-   * The same checker for a workload that also has these functions, which do not change the object.
+   * Returns a copy of the checker that skips the operations with these names. They must not change the data.
    *
    * @example checkers: [setFull().ignoring('ping', 'compact')]
    */

@@ -6,9 +6,9 @@ import type { Problem } from '../../harness/history/checker.ts';
 /** The most wrong lines that a problem shows. */
 const SHOWN = 3;
 
-/** A sequential version of a job, with which the results of that job are compared. */
+/** A sequential version of a batch job, which computes the result that the distributed job must match. */
 export interface SequentialJob {
-  /** Throws if the job must fail on this input. */
+  /** Computes the expected output and counters. Throws if the job must fail on this input. */
   sequential(lines: Iterable<string>, parameters: JsonObject): { lines: string[]; counters: JsonObject };
   /** Whether the order of the lines is a part of the result. */
   readonly ordered: boolean;

@@ -40,11 +40,11 @@ const WORDS: Vocabulary = {
 };
 const NO_EVENT = 'no-event';
 
-/** Time limits that certainly hold, in milliseconds. */
+/** The time limits that a system guarantees for its watches, in milliseconds. */
 export interface WatchBounds {
-  /** While no fault is active: time until a watch is set, and time until a change is notified. */
+  /** The longest time that setting a watch, or notifying a client, may take while no fault is active. */
   readonly toldWithinMs: number;
-  /** Time after the last fault until the system has recovered. */
+  /** The longest time that the system may take to recover after the last fault. */
   readonly recoveredWithinMs: number;
 }
 

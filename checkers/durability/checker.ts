@@ -37,13 +37,13 @@ import { commonestError } from '../standard/errors.ts';
 
 export interface DurabilityOptions {
   /**
-   * If true, a read returns a list of all concurrent values, and a write or a delete returns the values that it
-   * replaced. Default: a read returns one value, or null.
+   * Set to true if a read returns a list of all concurrent values. A write or a delete must then return the values that
+   * it replaced. Default: a read returns one value, or null.
    */
   readonly siblings?: boolean;
-  /** If true, the store is a cache and may drop values. A key whose last read returns null is then not judged. */
+  /** Set to true for a cache, which may drop values. The checker then skips a key whose last read returns null. */
   readonly mayMiss?: boolean;
-  /** Reads from the logs where keys are and when they moved, for the figures of a failure. */
+  /** Finds in the nodes' logs which nodes held each key, so that the report can show how a lost key moved. */
   readonly locate?: Locator;
 }
 
@@ -181,9 +181,9 @@ function checkTransactions(history: History, context: CheckContext, ignored: rea
 }
 
 /**
- * Fails if the last read of a key lacks an acknowledged value, or if a read shows one that cannot be
- * there. `unknown` if no key was read after a write and after the last fault. It takes histories of `write`, `delete`
- * and `read`, or of `txn`.
+ * Fails if the last read of a key lacks an acknowledged value, or if a read returns an impossible value. `unknown` if
+ * no key was read after a write and after the last fault. It takes histories of `write`, `delete` and `read`, or of
+ * `txn`.
  */
 export function durability(options: DurabilityOptions = {}): WorkloadChecker & Named<'durability'> {
   const ignoring = (harmless: readonly string[]): WorkloadChecker => ({

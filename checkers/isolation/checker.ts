@@ -18,11 +18,11 @@ const FUNCTIONS = ['txn', 'init'];
 
 export interface IsolationCheckerOptions extends IsolationOptions {
   /**
-   * What the requested levels imply about the order of a register's values. With it, the checker need not search for
-   * that order. Weaker levels do not imply it, so the summary of a failure says nothing about those levels.
+   * What the levels in `consistency` imply about the order of a register's values, which saves the checker a search.
+   * Weaker levels do not imply that order, so the summary of a failure does not mention weaker levels.
    */
   readonly implied?: Assumptions;
-  /** A sentence for the summary of a failure. */
+  /** A sentence that the checker adds to the summary of a failure, such as a hint on what to change. */
   readonly advice?: string;
 }
 

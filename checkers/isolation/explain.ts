@@ -15,24 +15,31 @@ import { ABORTED, ASKED, NEVER, WRITE, type Contents, type Transactions } from '
 import type { Conclusion } from './visibility/conclusions.ts';
 
 export interface TransactionEvidence {
-  /** T1, T2, … in the order of the explanation. */
+  /** The name by which the explanation refers to the transaction: `T1`, `T2` and so on. */
   readonly name: string;
+  /** The number of the client process that ran the transaction. */
   readonly process: number;
-  /** Indices in the history. `returned` is null if the outcome is unknown. */
+  /** The index of the transaction's invocation in the history. */
   readonly invoked: number;
+  /** The index of the transaction's completion in the history. Null if the outcome is unknown. */
   readonly returned: number | null;
+  /** `ok`: the transaction committed. `fail`: it aborted. `info`: its outcome is unknown. */
   readonly outcome: 'ok' | 'fail' | 'info';
-  /** What it did, as in `r x → [1,2], append x 3`. A long transaction is cut down to the steps that matter. */
+  /** The transaction's steps, as in `r x → [1,2], append x 3`. Of a long transaction, only the relevant steps. */
   readonly text: string;
 }
 
 /** A dependency between two transactions, with its reason. */
 export interface DependencyEvidence {
+  /** The name of the transaction that must come first, such as `T1`. */
   readonly from: string;
+  /** The name of the transaction that must come later. */
   readonly to: string;
+  /** The kind of dependency: write-write, write-read, read-write, the order of one process, or real time. */
   readonly type: 'ww' | 'wr' | 'rw' | 'process' | 'realtime';
-  /** The key that relates them. Absent for the order of a process and for real time. */
+  /** The key that both transactions used. Absent for the types `process` and `realtime`. */
   readonly key?: Json;
+  /** Explains in words why `from` must come before `to`. */
   readonly why: string;
 }
 

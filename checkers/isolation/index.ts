@@ -31,19 +31,19 @@ import type { ContentOptions } from './versions/transactions.ts';
 export interface IsolationOptions {
   /** The levels that the history should satisfy. Default: strict serializability. */
   readonly consistency?: readonly Level[];
-  /** Anomalies that the history should not have, instead of levels. */
+  /** The anomalies that the history must not have, such as `G1a`. Use this option instead of `consistency`. */
   readonly anomalies?: readonly string[];
   /** The initial value of each register. Default null. */
   readonly init?: Json;
-  /** What is known about the order of a register's values, besides what transactions read. */
+  /** What you know about the order of a register's values, in addition to what the reads show. */
   readonly assume?: Assumptions;
-  /** False if the order of the entries tells us nothing about real time. Each level then includes session order. */
+  /** Set to false if the history's order says nothing about real time. Each level then includes session order. */
   readonly isTimed?: boolean;
-  /** Default: one minute. */
+  /** The time after which the verdict is `unknown`. Default: 60,000. */
   readonly timeoutMs?: number;
   /**
-   * The time for the levels that `consistency` does not name; they may stay `unknown`. With 0, a weak level takes far
-   * less time and memory. Default: five seconds, and one more for every 4,000 steps.
+   * The extra time for checking the levels that `consistency` does not name. Those levels may stay `unknown`. Set 0 to
+   * check a weak level in far less time and memory. Default: 5 s, plus 1 s for every 4,000 steps.
    */
   readonly othersMs?: number;
 }
@@ -57,16 +57,21 @@ export interface IsolationResult {
   readonly why: string | null;
   /** The levels that were checked. Empty if the question was about anomalies. */
   readonly asked: readonly Level[];
+  /** The kind of data that the transactions worked on, such as `list-append`. */
   readonly kind: ObjectKind;
+  /** The number of transactions in the history. */
   readonly transactions: number;
-  /** The committed transactions that read something. */
+  /** Counts the committed transactions that read something. */
   readonly examined: Examined;
+  /** The verdict on each isolation level, including the levels that you did not request. */
   readonly levels: Readonly<Record<Level, Validity>>;
+  /** The strongest levels that the history satisfies. */
   readonly strongest: readonly Level[];
-  /** The weakest levels that do not hold, each with an anomaly that rules it out. */
+  /** The weakest levels that the history violates, each with an anomaly as evidence. */
   readonly violated: readonly Violation[];
-  /** `isForbidden`: whether the anomaly is a reason for the verdict. */
+  /** The anomalies that were found. `isForbidden` is true for an anomaly that causes the verdict. */
   readonly anomalies: readonly (Anomaly & { readonly isForbidden: boolean })[];
+  /** The real time that the check took. */
   readonly tookMs: number;
 }
 

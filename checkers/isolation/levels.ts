@@ -126,6 +126,7 @@ export const LEVELS = {
   ),
 } as const satisfies Record<string, LevelDefinition>;
 
+/** The name of an isolation level, such as `read-committed`, `snapshot-isolation` or `serializable`. */
 export type Level = keyof typeof LEVELS;
 
 /** The names of all isolation levels that can be checked. */

@@ -26,6 +26,7 @@ import {
   type Contents,
 } from './versions/transactions.ts';
 
+/** The kind of data that transactions work on. */
 export type ObjectKind = 'list-append' | 'rw-register' | 'closed-predicate';
 
 /** The names of steps in histories, and the kind of object that each kind of write implies. */

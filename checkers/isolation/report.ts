@@ -12,27 +12,32 @@ import type { Conclusion } from './visibility/conclusions.ts';
 
 /** An anomaly of one kind, and how often it was found. */
 export interface Anomaly {
-  /** As in Elle: `G1a`, `G-single-item`, `lost-update`, … */
+  /** The name that Jepsen's checker Elle uses, such as `G1a`, `G-single-item` or `lost-update`. */
   readonly name: string;
-  /** The weakest levels that it rules out. */
+  /** The weakest isolation levels that forbid this anomaly. */
   readonly excludes: readonly Level[];
+  /** How often the checker found this anomaly. */
   readonly count: number;
+  /** Some of the occurrences, each with its transactions. */
   readonly examples: readonly AnomalyExample[];
 }
 
 export interface AnomalyExample {
-  /** What happened, in full. It calls the transactions T1, T2, … */
+  /** What happened, in full sentences. The transactions are called T1, T2 and so on. */
   readonly explanation: string;
+  /** The transactions that the explanation mentions. */
   readonly transactions: readonly TransactionEvidence[];
-  /** The dependencies, each of which ends where the next one starts. Empty if the anomaly is not a cycle. */
+  /** The dependencies that form the cycle, in order. Empty if the anomaly is not a cycle. */
   readonly cycle: readonly DependencyEvidence[];
 }
 
-/** A level that does not hold, with an anomaly that rules it out. */
+/** An isolation level that the history violates, with an anomaly as evidence. */
 export interface Violation {
+  /** The level that the history violates. */
   readonly level: Level;
-  /** `no-version-order` if each possible order of some versions closes a forbidden cycle. */
+  /** The anomaly's name. It is `no-version-order` if every possible order of the writes gives a forbidden cycle. */
   readonly anomaly: string;
+  /** One occurrence of the anomaly, with its transactions. */
   readonly example: AnomalyExample;
 }
 

@@ -39,7 +39,7 @@ export interface CallColumns {
   readonly returnedAt: Float64Array;
 }
 
-/** Calls in order of invocation. */
+/** The operations of one key, in the order of their invocations. */
 export class Calls {
   readonly columns: CallColumns;
   readonly functions: readonly string[];

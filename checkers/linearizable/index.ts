@@ -43,42 +43,38 @@ export { algorithms } from './search.ts';
 export type { Algorithm, Reduction } from './search.ts';
 
 export interface LinearizableOptions {
-  /** The initial state, as the model reads it. Default: the model's own. */
+  /** The initial state, which is passed to the model's `init`. Default: the model's initial state. */
   readonly init?: Json | undefined;
   /**
-   * False: search the history as a whole, because keys are not independent. `auto` still splits the history if the
-   * model has `perKey`. Default true.
+   * Whether each key is checked separately. Set to false if the keys are not independent. The algorithm `auto` still
+   * splits the history if the model has `perKey`. Default: true.
    */
   readonly split?: boolean;
-  /** Default `auto`: a monitor if one applies, otherwise several searches in alternating time slices. */
+  /** The default, `auto`, uses a `Monitor` of the model if possible. Otherwise several searches take turns. */
   readonly algorithm?: Algorithm;
   /** Memory limit for the search of one key, in bytes. Default 1 GiB. */
   readonly memoryBytes?: number;
-  /** Also return an order of the operations if there is one. Default false. */
+  /** Set to true to get a valid order of the operations for a history that passes. Default: false. */
   readonly witness?: boolean;
-  /** False: return only the verdict. Default true. */
+  /** Set to false to get only the verdict, without an explanation of a failure. Default: true. */
   readonly explain?: boolean;
   /**
-   * Minimum effort for explaining why a key is wrong, even if the verdict took less: the work that a CPU does
-   * in this many milliseconds. It is counted in steps and not by a clock, so the explanation is the same every
-   * time. Default 100.
+   * The minimum effort for explaining a failing key, in milliseconds of a typical CPU. The checker converts this time
+   * to a number of steps, so the explanation is the same on every machine. Default: 100.
    */
   readonly explainMs?: number;
-  /** Reductions of the search to switch off, in order to test them. Default none. */
+  /** The optimizations of the search to disable, in order to test the checker itself. Default: none. */
   readonly without?: readonly Reduction[];
 }
 
 export interface CheckOptions extends LinearizableOptions {
-  /** The meaning of the operations. A model given as a value is searched in the calling thread, which it blocks. */
+  /** The meaning of the operations. If you pass a model object, the search blocks the calling thread. */
   readonly model: ModelSource;
   /** Milliseconds after which the verdict is `unknown`. Default 60,000. */
   readonly timeoutMs?: number;
-  /**
-   * Largest number of threads that search at once, if the search takes long enough for more than one. Default: the
-   * number of cores.
-   */
+  /** The maximum number of threads that a long search uses. Default: the number of cores. */
   readonly threads?: number;
-  /** Called whenever a key is decided. */
+  /** Called whenever the checker has the verdict on another key. */
   readonly onProgress?: (progress: Progress) => void;
 }
 
@@ -194,7 +190,11 @@ function* operationsIn(parts: readonly Pick<Part, 'calls'>[]): Generator<PlacedO
   }
 }
 
-/** Fails if the history is not linearizable for the model, as in `linearizable('kv')`. Reports one problem per key. */
+/**
+ * Fails if the history is not linearizable for the model, as in `linearizable('kv')`. Reports one problem per key.
+ * @example
+ * const checkers = [linearizable('register', { init: 0 })]; // For the `checkers` of a workload or target.
+ */
 export function linearizable(
   model: ModelSource,
   options: LinearizableOptions = {},

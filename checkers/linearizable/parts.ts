@@ -46,10 +46,11 @@ const GRACE = 0.05;
 const GRACE_MS_MIN = 25;
 
 export interface Progress {
-  /** Number of parts (keys) in the history, and number of decided ones. */
+  /** The number of parts in the history. Usually each key is one part. */
   readonly parts: number;
+  /** The number of parts that have a verdict so far. */
   readonly decided: number;
-  /** Number of decided parts that are not linearizable. */
+  /** The number of parts that were found not to be linearizable. */
   readonly invalid: number;
 }
 

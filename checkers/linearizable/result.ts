@@ -14,95 +14,102 @@ import type { PartOutcome } from './part-search.ts';
 import type { Algorithm } from './search.ts';
 import { sizeOf, type Part } from './split.ts';
 
-/** One operation as evidence: the process, the operation in words, and its place in the history. */
+/** One operation that a result cites as evidence. */
 export interface OperationEvidence {
+  /** The number of the client process that performed the operation. */
   readonly process: number;
-  /** For example `read → 3`. */
+  /** The operation in words, such as `read → 3`. */
   readonly text: string;
-  /** Index of the invocation. */
+  /** The index of the invocation in the history. */
   readonly invoked: number;
-  /** Index of the completion. Null if the operation crashed. */
+  /** The index of the completion in the history. Null if the outcome is unknown. */
   readonly returned: number | null;
 }
 
-/** An operation that could come next in real time, and why it cannot. */
+/** An operation that real time would allow as the next step, but that the model rejects. */
 export interface StuckEvidence extends OperationEvidence {
+  /** Why the model rejects the operation at this point. */
   readonly why: string;
 }
 
 /** A prefix of a history that is not linearizable. */
 export interface FailingPrefix {
-  /** Index of its last entry, a return. Operations that have not returned by then count as crashed. */
+  /** The index of the prefix's last entry. Operations that are still open there count as having unknown outcomes. */
   readonly end: number;
-  /** Whether it is certain that no shorter prefix fails. If not, finding out would have taken too many steps. */
+  /** True if no shorter prefix fails. False if the checker stopped looking for a shorter prefix. */
   readonly exact: boolean;
 }
 
 /** The verdict on one key, with its evidence. */
 export interface KeyResult {
-  /** Null if the history has no keys. */
+  /** The key that was checked. Null if the history has no keys. */
   readonly key: Json;
+  /** Whether the operations on this key are linearizable. */
   readonly valid: Validity;
   /** Why the verdict is `unknown`. Otherwise null. */
   readonly why: string | null;
-  /** Name of the monitor or search that gave the verdict. Empty if there is none. */
+  /** The name of the monitor or search that gave the verdict. Empty if there is no verdict. */
   readonly by: string;
-  /** Number of operations that completed `ok`, and of operations that crashed and may or may not have happened. */
+  /** The number of operations that ended with `ok`. */
   readonly completed: number;
+  /** The number of operations with an unknown outcome. */
   readonly crashed: number;
   /** Number of completed operations in `linearization`. */
   readonly explained: number;
   /**
-   * If valid and requested: an order of the operations that the model allows, as indices of invocations. Otherwise
-   * the longest order that was found.
+   * For a failing key: the longest order of operations that the model allows, as indices of invocations. For a passing
+   * key: a complete order, if you set `witness`.
    */
   readonly linearization: readonly number[];
-  /** The end of `linearization`. */
+  /** The last few operations of `linearization`. */
   readonly last: readonly OperationEvidence[];
   /** The state after `linearization`, in words. */
   readonly state: string;
-  /** If invalid: the operations that cannot follow `linearization`, although one of them has to come next. */
+  /** For a failing key: the candidates for the step after `linearization`. The model rejects each candidate. */
   readonly stuck: readonly StuckEvidence[];
-  /** If invalid: the shortest failing prefix. Null if it is not known. */
+  /** For a failing key: the shortest prefix of the history that fails. Null if the checker did not find it. */
   readonly prefix: FailingPrefix | null;
   /**
-   * If invalid: a few operations that have no order even by themselves. Empty if none were found in a reasonable
-   * number of steps.
+   * For a failing key: a few operations that are enough to show the failure. Empty if the checker found no such
+   * operations in a reasonable number of steps.
    */
   readonly core: readonly OperationEvidence[];
   /**
-   * Whether no operation can be left out of the core. An operation that is left out may have taken effect or not,
-   * with any result, like all operations outside the core.
+   * True if the failure needs every operation in `core`. The checker assumes that an operation outside `core` may or
+   * may not have taken effect, with any result.
    */
   readonly coreIsMinimal: boolean;
-  /** A remark on a core that is not proved to be minimal, as a sentence without its full stop. */
+  /** A remark for the report, if `core` is not proved to be minimal. It has no final full stop. */
   readonly coreNote?: string;
-  /** Why the core is impossible, as a sentence without its full stop. Null if no reason is known. */
+  /** Why the operations in `core` contradict each other, without a final full stop. Null if no reason is known. */
   readonly reason: string | null;
-  /** If invalid and explained: what is wrong, in plain words. */
+  /** For a failing key: what is wrong, in plain words. Absent if `explain` is false. */
   readonly diagnosis?: Diagnosis;
-  /** The interval in which it goes wrong, in nanoseconds since the start of the test. Null if nothing does. */
+  /** The start and end of the failure, in nanoseconds since the start of the test. Null if there is no failure. */
   readonly window: readonly [number, number] | null;
-  /** Number of configurations tried. A configuration is a set of operations that took effect, and a state. */
+  /** The number of configurations that the search tried. Each is a set of applied operations with a state. */
   readonly configurations: number;
 }
 
 /** The verdict on a history. */
 export interface LinearizableResult {
+  /** True if every key is linearizable, false if some key is not, and otherwise `unknown`. */
   readonly valid: Validity;
   /** The model's name. */
   readonly model: string;
+  /** The algorithm that the options selected. The field `by` of each key names the algorithm that decided it. */
   readonly algorithm: Algorithm;
-  /** Why nothing could be checked at all: a bug in the model. Null otherwise. */
+  /** Describes a bug in the model that prevented the whole check. Otherwise null. */
   readonly why: string | null;
-  /**
-   * Number of operations checked: completed and crashed ones, without those that failed or carry no information.
-   */
+  /** The number of operations checked. It excludes operations that failed or that carry no information. */
   readonly operations: number;
-  /** The completed operations, on decided keys, whose results could have shown a violation. */
+  /** Counts the completed operations whose results could have shown a violation, on the keys with a verdict. */
   readonly examined: Examined;
+  /** The sum of `configurations` over all keys, which measures the effort of the search. */
   readonly configurations: number;
+  /** The real time that the check took. */
   readonly tookMs: number;
+  /** The verdict and the evidence for each key. */
   readonly keys: readonly KeyResult[];
 }
 

@@ -8,6 +8,7 @@ import type { StateMachine } from './state-machine.ts';
 /** The linearizability algorithms for `--algorithm`. `auto` uses a monitor if one applies, or races the searches. */
 export const algorithms = ['auto', 'monitor', 'frontier', 'stream', 'wgl'] as const;
 
+/** The name of an algorithm for linearizability, such as `auto` or `wgl`. */
 export type Algorithm = (typeof algorithms)[number];
 
 /**
@@ -45,6 +46,7 @@ export const REDUCTIONS = [
   'additive',
 ] as const;
 
+/** The name of an optimization of the linearizability search, such as `symmetry`. */
 export type Reduction = (typeof REDUCTIONS)[number];
 
 /** The finding of a search. `undecided`: it has tried everything it can, and another search may know more. */

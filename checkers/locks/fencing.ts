@@ -161,8 +161,8 @@ function check(history: History): ReturnType<Checker['check']> {
 }
 
 /**
- * Fails if tokens do not increase, or a resource accepted a lower token after a greater one. `unknown` without
- * tokens.
+ * Fails if fencing tokens do not increase, or if a resource accepted a token that was lower than an earlier token.
+ * `unknown` without tokens.
  */
 export const fencing: Checker & Named<'fencing'> = {
   name: 'fencing',

@@ -14,19 +14,21 @@ import { answerOf, byKey } from '../common/calls.ts';
 
 /** An interval in which a client certainly holds the lock, in nanoseconds since the start of the test. */
 export interface Hold {
-  /** The acquire or renew that granted it. */
+  /** The `acquire` or `renew` operation that granted the lock. */
   readonly call: Call;
+  /** The time from which the client certainly holds the lock. */
   readonly from: number;
+  /** The time until which the client certainly holds the lock. */
   readonly to: number;
-  /** True for a reader's hold, which may overlap with the holds of other readers. */
+  /** True if the client holds a read lock, which other readers may hold at the same time. */
   readonly shared: boolean;
 }
 
-/** Two overlapping holds of different processes, not both shared. The earlier one comes first. */
+/** Two holds of different processes that overlap, where at least one hold is exclusive. The earlier one comes first. */
 export type Overlap = readonly [Hold, Hold];
 
 export interface HoldFindings {
-  /** Number of acquires, campaigns and renews that were granted. */
+  /** The number of successful `acquire`, `campaign` and `renew` operations. */
   readonly grants: number;
   /** One overlap for each hold that began during another process's hold. */
   readonly overlaps: readonly Overlap[];

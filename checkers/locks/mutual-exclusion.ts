@@ -19,8 +19,8 @@ import { endOfLease, findOverlaps } from './holds.ts';
 import { overlapVerdict } from './overlaps.ts';
 
 /**
- * Fails if two processes must have held a lock at once, not both as readers. `unknown` if no process was granted
- * one.
+ * Fails if two processes certainly held a lock at the same time, unless both were readers. `unknown` if no process was
+ * granted one.
  */
 export const mutualExclusion: Checker & Named<'mutual-exclusion'> = {
   name: 'mutual-exclusion',

@@ -104,8 +104,5 @@ function check(history: History): Verdict {
   });
 }
 
-/**
- * Fails if a resource changed while a reader certainly held the lock. `unknown` if no reader examined it within its
- * lease.
- */
+/** Fails if a resource changed while a reader certainly held the lock. `unknown` if no reader examined it in time. */
 export const readerIsolation: Checker = { name: 'reader-isolation', check };

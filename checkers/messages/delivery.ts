@@ -29,9 +29,9 @@ import {
 } from './verdict.ts';
 
 export interface DeliveryOptions {
-  /** Whether the queue may deliver a message that a client has taken already. Default: false. */
+  /** Whether the queue may deliver a message again after a client has taken it. Default: false. */
   readonly atLeastOnce?: boolean;
-  /** Whether a message stays until a client acks it. Default: false. */
+  /** Whether a message stays in the queue until a client acknowledges it. Default: false. */
   readonly acks?: boolean;
 }
 
@@ -169,8 +169,8 @@ function judgeKey(
 }
 
 /**
- * Fails if a message is lost, or taken twice where that is not allowed. `unknown` if a queue was not
- * drained in the end, or if unknown outcomes could hide the loss of most messages.
+ * Fails if a message is lost, or if it is delivered twice although the options forbid duplicates. `unknown` if a queue
+ * was not drained in the end, or if unknown outcomes could hide the loss of most messages.
  */
 export function delivery(options: DeliveryOptions = {}): WorkloadChecker & Named<'delivery'> {
   const { atLeastOnce = false, acks = false } = options;

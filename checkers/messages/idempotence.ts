@@ -116,10 +116,7 @@ function judgeKey(calls: readonly Call[]): KeyResult<Kind> {
   };
 }
 
-/**
- * Fails if a request had several effects, or an acknowledged one had none. `unknown` if no request was
- * repeated.
- */
+/** Fails if a request had several effects, or if an acknowledged request had no effect. `unknown` without repeats. */
 export const idempotence = checkerOf({
   name: 'idempotence',
   functions: ['request', 'read'],

@@ -21,7 +21,11 @@ import { set } from './set.ts';
 import { stack } from './stack.ts';
 import { znodes } from './znodes.ts';
 
-/** The built-in models, by their names for `--model` and `linearizable('…')`. */
+/**
+ * The built-in models, by their names for `--model` and `linearizable('…')`.
+ * @example
+ * const checkers = [linearizable(models['fifo-queue'])];
+ */
 export const models = {
   register,
   'cas-register': casRegister,

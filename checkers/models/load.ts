@@ -15,7 +15,7 @@ export interface ModelReference {
   readonly export?: string;
 }
 
-/** A built-in model's name, a user's module, or a model as a value. */
+/** A model, given as the name of a built-in model, as a reference to your module, or as a `Model` object. */
 export type ModelSource = string | ModelReference | Model;
 
 /** A model, and the reference by which a worker thread loads it. A model given as a value has no reference. */

@@ -27,16 +27,16 @@ import type { ModelOperation } from './operation.ts';
 
 /** What a model can tell in advance about the states of one history. The search uses it for pruning. */
 export interface Foresight<State> {
-  /** False only for a state that no linearization of the history passes through. */
+  /** Returns false for a state that cannot occur in any valid order of the history. If unsure, return true. */
   admits(state: State): boolean;
   /**
-   * A representative of this state: from here on, both allow the operations of the history in the same orders. This
-   * merges states that no operation can tell apart. Default: every state represents itself.
+   * Returns a representative state that allows the history's operations in the same orders as the given state. The
+   * search then treats both states as one. Default: every state represents itself.
    */
   standIn?(state: State): State;
 }
 
-/** Several states, any of which a step may lead to. Made by `oneOf`. */
+/** A set of states, any of which can be the result of a step. Made by `oneOf`. */
 export class Choice<State> {
   readonly states: readonly State[];
 
@@ -45,22 +45,18 @@ export class Choice<State> {
   }
 }
 
-/**
- * The result of a non-deterministic step: the object is in one of these states. An empty list means that the step is
- * not allowed.
- */
+/** Lets a model's `step` return several possible next states. An empty list means that the step is not allowed. */
 export function oneOf<State>(states: readonly State[]): Choice<State> {
   return new Choice(states);
 }
 
-/**
- * An operation on an object that holds one value. It is allowed if and only if the value equals `needs` and differs
- * from `lacks`, if given.
- */
+/** An operation on an object that holds one value. It is allowed exactly if `needs` and `lacks` are satisfied. */
 export interface CellAccess {
+  /** The operation is allowed only if the value equals this value. */
   readonly needs?: Json;
+  /** The operation is allowed only if the value differs from this value. */
   readonly lacks?: Json;
-  /** The value afterwards. Default: the value stays the same. */
+  /** The value after the operation. Default: the value stays the same. */
   readonly leaves?: Json;
 }
 
@@ -70,94 +66,103 @@ export interface CellAccess {
  */
 export interface AdditiveAccess {
   /**
-   * What an update adds whenever it is allowed. It may leave out numbers that stay the same. An update whose result is
-   * unknown may also add nothing.
+   * The amounts that an update adds, in the shape of the state. You may omit numbers that stay the same. The checker
+   * assumes that an update with an unknown outcome may have added nothing.
    */
   readonly adds?: Json | undefined;
-  /** The update is refused if it would take a number below this. Default: no such limit is known. */
+  /** The update is rejected if it would make a number lower than this limit. Default: no limit. */
   readonly floor?: number;
-  /** The whole state, as a read found it. The read is allowed in no other state, and changes nothing. */
+  /** The whole state that a read returned. The read is allowed only in this state, and changes nothing. */
   readonly finds?: Json | undefined;
 }
 
-/** A sequential specification. `State` may be any immutable type. Without `key` it must be JSON. */
+/** Describes how one correct copy of the data behaves. `State` must be immutable, and JSON unless you define `key`. */
 export interface Model<State = unknown> {
   /** The name for `--model`. */
   readonly name: string;
   /** One sentence for `splitbrain list`. */
   readonly summary: string;
-  /**
-   * The functions that the model supports, and what each takes and returns. Any other `f` is rejected.
-   */
+  /** The names of the supported operations, each with a description. The checker rejects any other operation. */
   readonly operations: Readonly<Record<string, string>>;
-  /** The initial state. `value` comes from `--init`. Throw a UsageError if it does not fit. */
+  /** Returns the initial state. `value` comes from `--init`. Throw a UsageError if the value is invalid. */
   init(value?: Json): State;
   /**
-   * The state after the operation. Undefined if the operation cannot have this result in this state. `oneOf([…])`
-   * if it may lead to any of several states.
+   * Returns the state after the operation, or undefined if the operation cannot have this result in this state. If
+   * several next states are possible, return `oneOf([…])`.
    */
   step(state: State, operation: ModelOperation): State | Choice<State> | undefined;
-  /** Equal for equal states, and only for these. Default: the state as canonical JSON. */
+  /** Returns an identifier that is equal exactly for equal states. Default: the state as canonical JSON. */
   key?(state: State): string | number;
   /**
-   * True if the operation, with this result, never changes *any* state. A read is pure; an `add` that happens to
-   * find its element is not. Crashed pure operations are left out of the search. Default: false.
+   * Returns true if the operation, with this result, changes no state at all, like a read. An `add` is not pure, even
+   * if its element is already there. The search skips pure operations with unknown outcomes. Default: false.
    */
   pure?(operation: ModelOperation): boolean;
   /**
-   * True if the operation, with this result, is allowed in every state and always leads to the same state. An
-   * example is a plain write. The search may assume that the value it overwrites was never seen. Default: false.
+   * Returns true if the operation is allowed in every state and always gives the same next state, like a plain write.
+   * The search may then assume that no client saw the overwritten value. Default: false.
    */
   blind?(operation: ModelOperation): boolean;
   /**
-   * True if in every state the two operations, with their results, are allowed either in both orders or in neither,
-   * and lead to the same state. An example is two additions. The search then tries only one of the orders. Default:
+   * Returns true if the order of two operations never matters, as with two additions. In every state, both orders must
+   * be allowed or both forbidden, and they must give the same state. The search then tries only one order. Default:
    * false.
    */
   commutes?(a: ModelOperation, b: ModelOperation): boolean;
   /**
-   * The values that the operation concerns. Define it only if leaving out all operations on one value never makes
-   * the others impossible. Undefined for an operation that concerns all values. It makes the explanation of a
-   * failure shorter and keeps the reason in it. Default: every operation concerns all values.
+   * Returns the values that the operation touches, such as the element of an `enqueue`, or undefined for all values.
+   * This shortens the explanation of a failure. Define it only if a valid history stays valid when all operations on
+   * one value are removed. Default: every operation touches all values.
    */
   concerns?(operation: ModelOperation): readonly Json[] | undefined;
   /**
-   * The model of one key. Define it if every operation has a key and the object is a product of its keys, so that
-   * the state is smaller. The initial state of the key, `init()`, follows from that of the whole. Default: each key
-   * is an object of this model and starts with `init`.
+   * A smaller model for a single key. Define it if every operation has a key, and the keys are independent. The checker
+   * derives each key's initial state from the initial state of the whole object. Default: each key is a separate object
+   * of this model, and starts with `init`.
    */
   perKey?(key: Json, init: Json | undefined): Model;
-  /** Algorithms for this kind of object, tried before the general search. Default: none. */
+  /** Fast algorithms for this kind of object, which the checker tries before its general search. Default: none. */
   readonly monitors?: readonly Monitor[];
   /**
-   * For an object whose state is one value: the value that the operation needs, and the one that it leaves.
-   * Undefined for an operation that cannot be described in this way. The search then looks ahead, at the writers
-   * and readers of each value. Default: not described.
+   * An optional speed-up for an object that holds one value. Returns the value that the operation needs and the value
+   * that it leaves, or undefined if the operation does not fit this form. The search can then look ahead at the writers
+   * and readers of each value.
    */
   cell?(operation: ModelOperation): CellAccess | undefined;
   /**
-   * For an object such as a counter or a bank: what an update adds, or what a read found. Undefined for an operation
-   * that cannot be described in this way. If all can, the checker computes from the reads which crashed updates took
-   * effect, instead of trying every subset. Default: not described.
+   * An optional speed-up for an object such as a counter or a bank. Returns what an update adds or what a read found,
+   * or undefined if the operation does not fit this form. If all operations fit, the checker computes from the reads
+   * which updates with unknown outcomes took effect.
    */
   additive?(operation: ModelOperation): AdditiveAccess | undefined;
   /**
-   * Derives a `Foresight` from all operations of a history. Without it, a search may follow a wrong path up to the next
-   * read that contradicts it. Default: all states are admitted.
+   * An optional speed-up that gets all operations of a history, and rules out states in advance. Without it, a search
+   * may follow a wrong path until a later read contradicts that path.
    */
   foresee?(operations: readonly ModelOperation[]): Foresight<State>;
   /**
-   * The part of the object that the operation belongs to, if the object is a product of parts that do not influence
-   * each other. Undefined for an operation on several parts, which keeps the object whole. Default: one part.
+   * If the object consists of independent parts, returns the part that the operation uses. Return undefined for an
+   * operation on several parts. The checker then does not split the object. Default: the object has one part.
    */
   partition?(operation: ModelOperation): Json | undefined;
-  /** The operation in a few words, such as `read → 3`. Default: f, argument and result. */
+  /** Returns the operation in a few words, such as `read → 3`. Default: its name, argument and result. */
   describe?(operation: ModelOperation): string;
-  /** The state in a few words, such as `3` or `held`. Default: the state as JSON. */
+  /** Returns the state in a few words, such as `3` or `held`. Default: the state as JSON. */
   describeState?(state: State): string;
 }
 
-/** Defines a model: the sequential behaviour that a linearizability check compares a history with. */
+/**
+ * Defines a model, which tells the linearizability checker how a single correct copy of the data behaves.
+ * @example
+ * export default defineModel<number>({
+ *   name: 'tickets',
+ *   summary: 'hands out the numbers 1, 2, 3 and so on',
+ *   operations: { take: 'returns the next number' },
+ *   init: () => 0,
+ *   // `result` is undefined if the outcome is unknown. Return undefined if the result is impossible.
+ *   step: (last, { result }) => (result === undefined || result === last + 1 ? last + 1 : undefined),
+ * });
+ */
 export function defineModel<State>(model: Model<State>): Model {
   return model;
 }

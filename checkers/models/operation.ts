@@ -6,10 +6,11 @@ import type { Json } from '../../harness/base/json.ts';
 
 /** The request and the response of an operation. */
 export interface ModelOperation {
+  /** The name of the operation, such as `read`. */
   readonly f: string;
-  /** Value of the invocation. */
+  /** The value that the client sent. */
   readonly argument: Json;
-  /** Value of the completion. Undefined if the operation crashed, because its result is unknown. */
+  /** The value that the client got back. Undefined if the outcome is unknown. */
   readonly result: Json | undefined;
   /** The part of the object that the operation concerns, if the history names one. */
   readonly key?: Json;

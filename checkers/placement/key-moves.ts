@@ -20,9 +20,11 @@ const RANGES_SHOWN = 8;
 /** The columns of the table. A problem counts in the first column whose name occurs in its kind. */
 const DAMAGES = ['lost', 'stale', 'duplicated'];
 
-/** One owner's step in a move. `time` is that of its log entry. */
+/** What one owner of a key logged during a move. `time` is that of its log entry. */
 export interface MoveStep extends Pick<Mark, 'label' | 'look'> {
+  /** The name of the owner that logged the step. */
   readonly owner: string;
+  /** The time of the log entry, by the clock of the node that wrote it. */
   readonly time: number;
 }
 
@@ -30,8 +32,9 @@ export interface MoveStep extends Pick<Mark, 'label' | 'look'> {
 export type Move = readonly MoveStep[];
 
 export interface KeyPlaces {
-  /** The name of the key's range, such as `shard 7`. */
+  /** Returns the name of the key's range, such as `shard 7`. */
   readonly rangeOf: (key: Json) => string;
+  /** Returns the changes of the key's owners that the logs show. */
   readonly movesOf: (key: Json) => readonly Move[];
 }
 

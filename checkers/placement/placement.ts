@@ -208,8 +208,9 @@ function chanceOfLoad(keys: number, samples: number, own: number, total: number)
 }
 
 /**
- * Fails if nodes place keys differently in one epoch, a membership change moved keys unnecessarily, a key has no
- * owner, or a member has far more than its share. `unknown` if no node logged a placement.
+ * Checks how keys are assigned to nodes. It fails if nodes disagree within one epoch, if a membership change moved keys
+ * unnecessarily, if a key has no owner, or if a member has far more than its share. `unknown` if no node logged a
+ * placement.
  */
 export const placement: Checker = {
   name: 'placement',

@@ -143,8 +143,8 @@ function unrequestedProblem({ operation, key, value }: UnrequestedRead): Problem
 }
 
 /**
- * Fails if the digests of two nodes differ, a slot was applied out of order, or a value was read that no client had
- * requested. `unknown` if no digests could be compared.
+ * Fails if replicas have different state digests, if a log slot was applied out of order, or if a read returned a value
+ * that no client had sent. `unknown` if no digests could be compared.
  */
 export const agreement: Checker = {
   name: 'agreement',

@@ -29,8 +29,9 @@ const ALL_MISSED =
   'Every read returned null: make sure that read and write use the same cache and the same key.';
 
 export interface StalenessBound {
+  /** How long a read may still return a value after that value was replaced. */
   readonly maxStalenessMs: number;
-  /** If true, a read of null is a cache miss: it is never stale, and it is no evidence. Default: false. */
+  /** Set to true if a read of null is a cache miss. The checker then ignores such reads. Default: false. */
   readonly mayMiss?: boolean;
 }
 

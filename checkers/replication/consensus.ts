@@ -232,8 +232,8 @@ function problemsOf(instance: Instance, startedMs: number | undefined): Sketch[]
 }
 
 /**
- * Fails if an instance decided two values or one that was not proposed, or if it lost its decision. `unknown` if no
- * instance decided.
+ * Fails if a consensus instance decided two values, decided a value that was not proposed, or lost its decision.
+ * `unknown` if no instance decided.
  */
 export const consensus: Checker & Named<'consensus'> = {
   name: 'consensus',

@@ -206,7 +206,7 @@ function explain(kind: string): (flaw: Flaw) => Problem {
   };
 }
 
-/** Fails if replicas stay different. `unknown` if their copies could not be compared. */
+/** Fails if replicas still have different values at the end. `unknown` if their copies could not be compared. */
 export const convergence: Checker & Named<'convergence'> = {
   name: 'convergence',
   check(history, context) {

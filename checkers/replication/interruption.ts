@@ -77,7 +77,7 @@ function findInterruptions(history: History): {
   return { longest, keys: demands.size, neverServed };
 }
 
-/** Reports the key, the moment and the length of the longest interruption, and never fails. */
+/** Reports the longest interruption of service, with its key and time, and never fails. */
 export const interruption: Checker = {
   name: 'interruption',
   check(history) {

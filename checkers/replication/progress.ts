@@ -130,9 +130,9 @@ function judge(phase: ProgressPhase): Verdict {
 }
 
 /**
- * Fails if clients tried a kind of operation while a majority was healthy, and it never succeeded. `unknown` if
- * the phase was interrupted, or no probe saw that the minority was gone. It does not apply to histories without
- * such a phase.
+ * Fails if some kind of operation never succeeded, although clients tried it while a majority of the nodes was healthy.
+ * `unknown` if the phase was interrupted, or no probe saw that the minority was gone. It does not apply to histories
+ * without such a phase.
  */
 export const progress: Checker & Named<'progress'> = {
   name: PROGRESS,

@@ -50,7 +50,7 @@ interface Placed {
 type Missed = Placed & { readonly read: Answered };
 
 /**
- * Fails if a read began after a record was acknowledged, and does not have it whole at its offset.
+ * Fails if a read lacks a record that was acknowledged before the read began, or has only part of that record.
  * `unknown` if no record was acknowledged, or if one was never read afterwards.
  */
 export const recordAppend: Checker = {

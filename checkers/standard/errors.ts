@@ -270,7 +270,8 @@ function summaryOf(groups: readonly ErrorGroup[]): string {
 }
 
 /**
- * Groups failed and indeterminate operations by error. Does not pass if a client threw, or if no fault explains them.
+ * Groups the operations that failed or have unknown outcomes by their error. Does not pass if a client threw, or if no
+ * fault explains them.
  */
 export const errors: Checker = {
   name: 'errors',

@@ -10,11 +10,13 @@ import { messageTemplate } from '../../harness/history/failure-name.ts';
 
 /** An entry that should never be logged. All given fields must match. */
 export interface LogPattern {
-  /** The meaning of the entry, for the report: "an error". */
+  /** What a matching entry means, in words for the report, such as "an error". */
   readonly what: string;
+  /** Matches only entries of this level. */
   readonly level?: LogEntry['level'];
+  /** Matches only entries with exactly this event name. */
   readonly event?: string;
-  /** Tested against the entry as JSON. */
+  /** Matches only entries whose JSON text matches this expression. */
   readonly text?: RegExp;
 }
 

@@ -27,8 +27,9 @@ import { sequentialProblem, sessionCount, type SequentialProblem } from './seque
 import { searchSequential, type SequentialLimits, type SequentialOutcome } from './sequential-search.ts';
 
 export interface SequentialOptions {
+  /** The meaning of the operations, such as `models.register`. */
   readonly model: Model;
-  /** The initial state of every key, as the model reads it. Default: the model's own. */
+  /** The initial state of every key, which is passed to the model's `init`. Default: the model's initial state. */
   readonly init?: Json | undefined;
   /** Milliseconds after which the verdict is `unknown`. Default 60,000. */
   readonly timeoutMs?: number;
@@ -36,40 +37,43 @@ export interface SequentialOptions {
   readonly memoryBytes?: number;
 }
 
-/** One operation that must come before another in every order. */
+/** Two operations that must have this order in every explanation of the history. */
 export interface OrderConstraint {
+  /** The operation that must come first. */
   readonly before: OperationEvidence;
+  /** The operation that must come later. */
   readonly after: OperationEvidence;
+  /** The rule that forces this order. */
   readonly reason: OrderReason;
-  /** The read that forces this order, unless it is `before` or `after` itself. */
+  /** The read that forces this order. Null if no third operation is involved. */
   readonly read: OperationEvidence | null;
 }
 
 /** Whether a history is sequentially consistent, with the evidence. */
 export interface SequentialResult {
+  /** Whether one order of all operations fits the model and keeps the order of each client. */
   readonly valid: Validity;
   /** Why the verdict is `unknown`. Otherwise null. */
   readonly why: string | null;
   /** One sentence: what was checked, and the verdict. */
   readonly summary: string;
-  /** Number of operations that completed, and of operations that crashed and may or may not have happened. */
+  /** The number of operations that ended with `ok`. */
   readonly completed: number;
+  /** The number of operations with an unknown outcome. */
   readonly crashed: number;
-  /** The completed operations whose results could have shown a violation. */
+  /** Counts the completed operations whose results could have shown a violation. */
   readonly examined: Examined;
-  /** If invalid: a key that fails by itself. Null if none was found. */
+  /** After a failure: a key whose operations alone are enough to fail. Null if the checker found no such key. */
   readonly key: Json;
-  /** If invalid and known: a cycle of operations, each of which must come before the next. */
+  /** After a failure: a cycle in which each operation must come before the next. Empty if none was found. */
   readonly cycle: readonly OrderConstraint[];
-  /** If invalid and known: a read of a value that no client wrote. */
+  /** After a failure: a read of a value that no client wrote. Null if there is no such read. */
   readonly garbage: OperationEvidence | null;
-  /**
-   * The longest order that was found, as indices of invocations. If valid, it contains all completed operations.
-   */
+  /** The longest valid order, as indices of invocations. After a pass, it has all completed operations. */
   readonly order: readonly number[];
-  /** If the order is incomplete: the next operation of each client. */
+  /** If `order` is incomplete: the next operation of each client. */
   readonly stuck: readonly OperationEvidence[];
-  /** Number of configurations searched. A configuration is the progress of each client, and a state. */
+  /** The number of configurations that the search tried. Each is a position for every client, with a state. */
   readonly configurations: number;
 }
 

@@ -44,22 +44,25 @@ const GUARANTEES = [
 /** A session guarantee, such as read-your-writes. */
 export type Guarantee = (typeof GUARANTEES)[number];
 
-/** One version that must come before another. */
+/** Two values of a key that must have been written in this order. */
 export interface VersionConstraint {
+  /** The value that must be older. */
   readonly before: Json;
+  /** The value that must be newer. */
   readonly after: Json;
-  /** Null: the initial value comes before all others. */
+  /** The guarantee that forces this order. Null if `before` is the initial value, which is always the oldest. */
   readonly guarantee: Guarantee | null;
-  /** The operations of one session from which this follows. */
+  /** The operations of one session that show this order. */
   readonly operations: readonly OperationEvidence[];
 }
 
 /** Guarantees that cannot hold together on one key. Without any one of them, the others could. */
 export interface SessionConflict {
-  /** Null if the history has no keys. */
+  /** The key on which the guarantees conflict. Null if the history has no keys. */
   readonly key: Json;
+  /** A minimal set of guarantees that cannot all hold. */
   readonly guarantees: readonly Guarantee[];
-  /** A cycle of versions, each of which the guarantees put before the next. */
+  /** The evidence: a cycle of values in which each value must be older than the next. */
   readonly cycle: readonly VersionConstraint[];
 }
 
@@ -71,11 +74,13 @@ export interface SessionResult {
   readonly why: string | null;
   /** One sentence: what was checked, and the verdict. */
   readonly summary: string;
+  /** Counts the operations that could have shown a violation. */
   readonly examined: Examined;
   /** The verdict on each guarantee by itself. */
   readonly guarantees: Readonly<Record<Guarantee, Validity>>;
+  /** The sets of guarantees that the history violates, each with its key and evidence. */
   readonly conflicts: readonly SessionConflict[];
-  /** Reads of values that no client had begun to write. The guarantees are checked without them. */
+  /** The reads of values that no client had begun to write. The check of the guarantees ignores these reads. */
   readonly garbage: readonly OperationEvidence[];
 }
 

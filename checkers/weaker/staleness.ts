@@ -28,34 +28,33 @@ import { zoneEvidence, zonesOf, type Zone, type ZoneEvidence } from './zones.ts'
 
 /** The staleness of the reads of one key. */
 export interface KeyStaleness {
-  /** Null if the history has no keys. */
+  /** The key that was measured. Null if the history has no keys. */
   readonly key: Json;
-  /** True if Δ is 0. */
+  /** True if no read was stale. */
   readonly valid: Validity;
-  /** Why Δ is unknown. Null if it is known. */
+  /** Why the staleness could not be measured. Otherwise null. */
   readonly why: string | null;
-  /** Nanoseconds. Null if Δ is unknown, or if no Δ is enough. */
+  /** The staleness of the stalest read. Null if it is unknown, or if no amount of staleness explains the reads. */
   readonly deltaNs: number | null;
-  /**
-   * The two versions that need this Δ, first the one with the stale read. Null if Δ is 0 or unknown, or if no Δ is
-   * enough.
-   */
+  /** The value that the stalest read returned, and the newer value that it missed. Null if `deltaNs` is 0 or null. */
   readonly conflict: readonly [ZoneEvidence, ZoneEvidence] | null;
-  /** Reads of values that no client had begun to write. No Δ is enough for these. */
+  /** The reads of values that no client had begun to write. Staleness cannot explain these reads. */
   readonly garbage: readonly OperationEvidence[];
 }
 
 /** The staleness of the reads of a history. */
 export interface StalenessResult {
-  /** True if Δ is 0 for every key, which means that the history is linearizable. */
+  /** True if no read of any key was stale, which means that the history is linearizable. */
   readonly valid: Validity;
-  /** Why Δ is unknown for some key. Null if it is known for all. */
+  /** Why the staleness of some key could not be measured. Otherwise null. */
   readonly why: string | null;
-  /** The largest known Δ of a key, in nanoseconds. Null if no Δ is enough for some key. */
+  /** The largest staleness of any key. Null if staleness cannot explain the reads of some key. */
   readonly deltaNs: number | null;
   /** One sentence: what was measured, and the result. */
   readonly summary: string;
+  /** Counts the operations that could have shown a stale read. */
   readonly examined: Examined;
+  /** The result for each key. */
   readonly keys: readonly KeyStaleness[];
 }
 

@@ -28,24 +28,28 @@ import { examinedReads, versionedKeys, type VersionedKey } from './versions.ts';
 import { zoneEvidence, zonesOf, type Zone, type ZoneEvidence } from './zones.ts';
 
 export interface KeyTwoAtomicity {
-  /** Null if the history has no keys. */
+  /** The key that was checked. Null if the history has no keys. */
   readonly key: Json;
+  /** Whether every read of this key returned one of the two latest values. */
   readonly valid: Validity;
   /** Why the verdict is `unknown`. Otherwise null. */
   readonly why: string | null;
-  /** If invalid: a few versions that no order of writes reconciles. */
+  /** After a failure: a few values whose reads no order of the writes can explain. */
   readonly conflict: readonly ZoneEvidence[];
   /** Reads of values that no client had begun to write. */
   readonly garbage: readonly OperationEvidence[];
 }
 
 export interface TwoAtomicityResult {
+  /** Whether every read returned one of the two latest values of its key. */
   readonly valid: Validity;
   /** Why the verdict on some key is `unknown`. Otherwise null. */
   readonly why: string | null;
   /** One sentence: what was checked, and the verdict. */
   readonly summary: string;
+  /** Counts the operations that could have shown a violation. */
   readonly examined: Examined;
+  /** The verdict and the evidence for each key. */
   readonly keys: readonly KeyTwoAtomicity[];
 }
 

@@ -25,11 +25,13 @@ export interface Zone {
 
 /** A value of a register, with the operations that bound the time in which it was current. */
 export interface ZoneEvidence {
+  /** The value that was written, or the initial value. */
   readonly value: Json;
-  /** Null for the initial value. */
+  /** The operation that wrote the value. Null for the initial value. */
   readonly write: OperationEvidence | null;
+  /** The write or read of this value that ended first. Null for the initial value. */
   readonly firstToReturn: OperationEvidence | null;
-  /** The read of this version that began last. Null if there is none. */
+  /** The read of this value that began last. Null if no client read the value. */
   readonly lastRead: OperationEvidence | null;
 }
 

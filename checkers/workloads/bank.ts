@@ -29,7 +29,7 @@ const ACCOUNTS_SHOWN = 8;
 const VOTERS = 15;
 
 export interface BankOptions {
-  /** The sum of all balances; as a string if a number would round it. Default: what most of the first reads show. */
+  /** The sum of all balances. Use a string for a very large sum. Default: the sum that most early reads show. */
   readonly total?: Decimal;
   /** Whether balances may be negative. Default: false. */
   readonly negativeBalances?: boolean;

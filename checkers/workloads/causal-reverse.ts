@@ -153,7 +153,7 @@ function judge(calls: readonly Call[], { unordered = false }: CausalReverseOptio
   );
 }
 
-/** Fails if a read shows a write without an earlier one. `unknown` if no read succeeded. */
+/** Fails if a read shows a write, but misses an earlier write. `unknown` if no read succeeded. */
 export function causalReverse(options: CausalReverseOptions = {}): WorkloadChecker {
   return perKey({
     name: 'causal-reverse',

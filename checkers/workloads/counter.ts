@@ -34,7 +34,7 @@ import { judgeWithBlankReads } from './blank-reads.ts';
 import { explainSum, tallyOf, type Addition } from '../common/sums.ts';
 
 export interface CounterOptions {
-  /** The initial sum; as a string if a number would round it. Default: 0. */
+  /** The initial sum. Use a string if a JavaScript number would round it. Default: 0. */
   readonly init?: Decimal;
 }
 

@@ -91,8 +91,9 @@ export function eventualSetTimed(timing?: Timing): WorkloadChecker {
 }
 
 /**
- * `eventual-set`: `add` or `broadcast` puts an element into the set. Fails if a final read lacks an element that was
- * acknowledged or read before, or if any read shows one that was not added. A read may show an element twice.
+ * Checks an eventually consistent set, to which `add` or `broadcast` adds elements. Fails if a final read lacks an
+ * element that was acknowledged or read before, or if any read shows one that was not added. A read may show an element
+ * twice.
  */
 export const eventualSet: WorkloadChecker = eventualSetTimed();
 
@@ -160,7 +161,7 @@ function possibleSums(adds: readonly Call[]): { readonly words: string; has(sum:
 
 const COUNTER = { name: 'eventual-counter', functions: ['add', FINAL_READ], harmless: ['read'], empty: 0 };
 
-/** `eventual-counter`: `add` adds an integer, which may be negative. Fails if a final read is not a possible sum. */
+/** Checks an eventually consistent counter. `add` may be negative. Fails if a final read is not a possible sum. */
 export const eventualCounter: WorkloadChecker = onEveryNode(COUNTER, (calls, finals) => {
   const adds = callsOf(calls, 'add');
   const sums = possibleSums(adds);

@@ -26,7 +26,7 @@ import type { WorkloadChecker } from '../common/known-functions.ts';
 import { perKey } from '../common/per-key.ts';
 
 export interface LongForkOptions {
-  /** How many keys each read takes. If a read takes another number, the verdict is `unknown`. Default: not fixed. */
+  /** The number of keys in each read. A read of any other size makes the verdict `unknown`. Default: any size. */
   readonly group?: number;
 }
 

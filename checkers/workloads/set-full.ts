@@ -44,8 +44,8 @@ export function addsIn(calls: readonly Call[]): readonly Call[] {
 
 export interface SetFullOptions {
   /**
-   * For how many nanoseconds reads may lack an element that is certainly there, if a later read shows it. 0 allows
-   * none, as a linearizable set requires. Default: no limit.
+   * For how many nanoseconds reads may miss an element that was added, provided that a later read shows it. Set 0 for a
+   * linearizable set. Default: no limit.
    */
   readonly maxStalenessNs?: number;
 }

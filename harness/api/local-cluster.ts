@@ -18,7 +18,7 @@ const NODES = 3;
 
 /** The settings of `startCluster`. */
 export interface ClusterSettings {
-  /** The number of nodes. Default: the target's own, or 3. */
+  /** The number of nodes. Default: the target's `nodes`, or 3. */
   readonly nodes?: number;
   /** Options for the node program. For a target, they override the defaults that `splitbrain up` uses. */
   readonly options?: JsonObject;
@@ -30,10 +30,11 @@ export interface ClusterSettings {
 export interface LocalCluster {
   /** Each node's address for clients. */
   readonly addresses: Readonly<Record<NodeId, string>>;
+  /** Stops all nodes of the cluster. */
   stop(): Promise<void>;
 }
 
-/** Starts the nodes of a target, given by its name, or of a node program, inside this process on 127.0.0.1. */
+/** Starts a cluster inside this process on 127.0.0.1, from the name of a target or from a node program. */
 export async function startCluster(
   what: string | NodeProgram,
   settings: ClusterSettings = {},

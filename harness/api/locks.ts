@@ -30,13 +30,13 @@ const DIRECTORY_BYTES_MAX = KEY_BYTES_MAX - 100;
 
 /** The settings of `acquireLock`. */
 export interface LockSettings {
-  /** The target that runs at the addresses. */
+  /** The name of the built-in lock target that runs at `addresses`. */
   readonly service: keyof typeof SERVICES;
   /** The addresses of all nodes, including the resource node. */
   readonly addresses: Addresses;
-  /** How long the lock outlives a holder that died: 500 to 60,000. Default: 10,000. */
+  /** How long the lock stays taken after its holder has died, from 500 to 60,000. Default: 10,000. */
   readonly ttlMs?: number;
-  /** No new attempt begins after this time; one attempt can take 3 s. Default: 30,000. */
+  /** How long to keep trying for the lock. The last attempt can take 3 s longer. Default: 30,000. */
   readonly waitMs?: number;
 }
 
@@ -46,7 +46,7 @@ export interface Lock {
   readonly token: number;
   /** Aborts when the lock is released, or when its lease may have ended. */
   readonly signal: AbortSignal;
-  /** Never rejects: a lock that the service does not release ends with its lease. */
+  /** Releases the lock, and never throws. If the service does not respond, the lock ends with its lease. */
   release(): Promise<void>;
 }
 

@@ -16,7 +16,7 @@ import { nameSimulator, writeRepro } from '../run/repro/repro.ts';
 import { loadInMainContext } from './sandbox.ts';
 
 /**
- * Runs the scenario of a `repro.json` in the simulator, and then similar ones with other timing.
+ * Asserts that a bug is fixed, by simulating its `repro.json` and several similar runs with different timing.
  *
  * @throws AssertionError with the failure and the scenario as a table, as long as a run fails; also if a run could not
  * be made as planned, or if the runs lack the faults, the operations or the check of the failure

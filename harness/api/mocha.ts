@@ -5,8 +5,8 @@ import type { VerifyOptions } from './verify.ts';
 export type { VerifyOptions };
 
 /**
- * Defines a test for each combination of the options, in mocha, Jest, or Vitest with `globals: true`. A failed test
- * shows the summary and the path of the report.
+ * Defines one test for each combination of the options, in Mocha, in Jest, or in Vitest with `globals: true`. A failed
+ * test shows the summary and the path of the report.
  *
  * @param target a registered name, a path relative to the working directory, or the URL of a module
  * @throws UsageError if an option is invalid

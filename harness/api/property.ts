@@ -40,23 +40,23 @@ import { loadInMainContext } from './sandbox.ts';
 export interface ClusterPropertyOptions {
   /** Name of a broken version of the target. */
   readonly variant?: string;
-  /** Name of the workload; default: the target's first. */
+  /** The name of the workload. Default: the target's first workload. */
   readonly workload?: string;
-  /** Number of nodes; default: the target's own. */
+  /** The number of nodes. Default: the target's `nodes`. */
   readonly nodes?: number;
-  /** Number of clients; default: 5. */
+  /** The number of clients. Default: 5. */
   readonly concurrency?: number;
-  /** Operations per simulated second over all clients; default: 50. */
+  /** Operations per simulated second, across all clients. Default: 50. */
   readonly rate?: number;
-  /** Fault types, such as those of `splitbrain/nemesis`. Each run picks some at random. Default: none. */
+  /** Fault types from `splitbrain/nemesis`. Each run picks some of them at random. Default: no faults. */
   readonly faults?: readonly FaultFamily[];
-  /** How long clients work, in simulated time; default: `5s`. */
+  /** How long clients work, in simulated time. Default: `5s`. */
   readonly timeLimit?: string;
-  /** Client timeout for one operation, in simulated time; default: `1s`. */
+  /** How long a client waits for one operation, in simulated time. Default: `1s`. */
   readonly operationTimeout?: string;
-  /** Real time for shrinking a failure; default: `30s`. Mocha's timeout must be longer. */
+  /** The real time for shrinking a failure. Your test's timeout must be longer. Default: `30s`. */
   readonly shrinkBudget?: string;
-  /** The results directory in which `repro.json` is written; default: `store`. */
+  /** The results directory, into which `repro.json` is written. Default: `store`. */
   readonly out?: string;
 }
 
@@ -72,7 +72,7 @@ interface Found {
 }
 
 /**
- * The property that the target's claims hold in a simulated cluster.
+ * Creates a fast-check property that asserts the target's claims in a simulated cluster.
  *
  * A run whose verdict is unknown does not count, as if it had not met fast-check's `pre`.
  *

@@ -19,17 +19,19 @@ import { type Selection, type SuiteSource, planSuite } from '../tasks/suite/plan
 import { Simulators, runShard } from '../tasks/suite/run.ts';
 import { loadInMainContext } from './sandbox.ts';
 
+/** The options of `verifyTarget` and `verify`: the options of a suite's entry, and a few more. */
 export interface VerifyOptions<Nemesis = unknown> extends EntryOptions<Nemesis> {
   /** Wall-clock time after which no new run starts. Default: no limit. */
   readonly budget?: string;
+  /** Failures of this target that do not fail the test until they expire. */
   readonly knownFailures?: readonly Omit<KnownFailure, 'target'>[];
-  /** The results directory, for real runs and failures. Default: `store`. */
+  /** The results directory, which receives failed runs and all runs outside the simulator. Default: `store`. */
   readonly out?: string;
   /** The number of parallel runs. Default: one for each CPU core. */
   readonly jobs?: number;
-  /** Your own assertions, called for each entry after a pass. For example, check how many operations succeeded. */
+  /** Your own assertions, which run after a pass. For example, check `entry.succeeded` for enough writes. */
   readonly check?: (entry: EntryVerdict) => void;
-  /** Stops the runs and removes their clusters. */
+  /** Abort this signal to stop the runs and remove their clusters. */
   readonly signal?: AbortSignal;
 }
 
@@ -105,13 +107,14 @@ async function runAndJudge(
 }
 
 /**
- * Tests a target like an entry of a suite, and resolves with the results if it passes. Works in every test runner, for
- * node programs and external systems. Give the test a timeout that is long enough for all runs.
+ * Tests a target as `splitbrain suite` would, and throws unless the target passes. Works in every test runner, for node
+ * programs and external systems. Give the test a timeout that is long enough for all runs.
  *
  * @param target a registered name, a path relative to the working directory, or the URL of a module
  * @throws Error with the summary and the path of the report, if a run fails or the verdict is unknown
  * @throws UsageError if the target or an option is invalid
  * @example
+ * import { test } from 'node:test';
  * test('likes', { timeout: 120_000 }, async () => void (await verifyTarget('./likes.ts', { runtime: 'sim' })));
  */
 export async function verifyTarget<const Nemesis>(

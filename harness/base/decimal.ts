@@ -3,7 +3,7 @@
  * number prints is kept as text, in one spelling. So two decimals are equal exactly if they are `===`.
  */
 
-/** A number, or the digits of a value that a number would round. */
+/** A number, or a string of digits for a value that a JavaScript number would round. */
 export type Decimal = number | string;
 
 const PARTS = /^([+-]?)(\d+)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;

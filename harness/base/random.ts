@@ -14,18 +14,15 @@ export interface Random {
   int(bound: number): number;
   /** A number in [low, high). */
   between(low: number, high: number): number;
-  /** True with this probability. */
+  /** Returns true with the given probability. */
   chance(probability: number): boolean;
-  /** One of the items. Throws a RangeError if there are none. */
+  /** Returns one of the items at random. Throws a RangeError if the list is empty. */
   pick<T>(items: readonly T[]): T;
   /** Returns a copy of the items in random order. */
   shuffle<T>(items: readonly T[]): T[];
   /** A random number from the exponential distribution with this mean. */
   exponential(mean: number): number;
-  /**
-   * Creates an independent generator. Its values depend only on this generator's seed and the label, not on earlier
-   * calls.
-   */
+  /** Creates an independent generator. Its values depend only on this generator's seed and on the label. */
   fork(label: string | number): Random;
 }
 

@@ -47,9 +47,9 @@ export class Bell implements Interruption {
 
 /** A clock that callers can wait on. */
 export interface Time {
-  /** Whole nanoseconds since this clock was made. */
+  /** The whole nanoseconds since this clock was created. */
   now(): number;
-  /** Milliseconds since the epoch on the matching wall clock. Relates this clock to the nodes' logs. */
+  /** The wall-clock time in milliseconds since the epoch. Use it to compare this clock with the nodes' logs. */
   wall(): number;
   /**
    * Resolves after this many milliseconds, or as soon as the signal aborts. Never rejects. With 0, resolves after
@@ -60,9 +60,9 @@ export interface Time {
 
 /** A cluster's clock. Simulated time advances only while a caller waits for it. */
 export interface ClusterTime extends Time {
-  /** Like `sleep`, for background work such as a repeating fault. Does not make simulated time advance. */
+  /** Like `sleep`, but does not advance simulated time. Use it for background work, such as a repeating fault. */
   doze(ms: number, signal?: Interruption): Promise<void>;
-  /** Waits for work that may doze: simulated time advances until the promise settles. Returns the same promise. */
+  /** Advances simulated time until the promise settles. Use it to wait for work that calls `doze`. */
   until<T>(work: Promise<T>): Promise<T>;
 }
 

@@ -34,15 +34,12 @@ export interface ClientContext {
   readonly session: string;
   /** The node that this process prefers. Processes are spread over all nodes. */
   readonly node: NodeId;
-  /**
-   * The current members of the cluster. Members can change during a test, so read this property for each request
-   * instead of keeping a copy.
-   */
+  /** The current members of the cluster. They can change during a test, so read this property for each request. */
   readonly nodes: readonly NodeId[];
   /**
-   * The members to choose from when any node will do. Normally these are all members. A client can be located next to a
-   * node, as in a data centre; a partition then leaves only the members on that node's side. Like `nodes`, read this
-   * property for each request. The harness always sets it.
+   * The members that the client can reach, for requests that any node can serve. Normally these are all members. If the
+   * client is located next to a node, a partition leaves only the members on that node's side. The list changes during
+   * a test, so read it for each request. The harness always sets it.
    */
   readonly near?: readonly NodeId[];
   /** A seeded random number generator. Use it instead of `Math.random`. */
@@ -52,8 +49,8 @@ export interface ClientContext {
   /** Waits for `ms` milliseconds, which are simulated in the simulator. */
   sleep(ms: number): Promise<void>;
   /**
-   * Sends `POST /<path>` to the client port of a node, and waits at most `timeoutMs`. Never rejects: the reply says
-   * whether the node responded or rejected the request, or whether the request was lost.
+   * Sends `POST /<path>` to the client port of a node, and waits at most `timeoutMs`. It never throws. The reply says
+   * whether the node responded, the node rejected the request, or the request was lost.
    */
   call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply>;
   /** Internal: access to the nodes of an external system. Absent for node programs. */
@@ -84,10 +81,7 @@ export interface Client {
 /** Opens a client for a process. */
 export type ClientFactory = (context: ClientContext) => Client;
 
-/**
- * Converts the reply to an operation's only request into its outcome: `ok` for a response, `fail` for a rejected
- * request, and `info` for a lost one.
- */
+/** Converts a `Reply` into an outcome: `ok` for a response, `fail` for a rejection, and `info` for a lost request. */
 export function completionOf(reply: Reply, node: NodeId): Completion {
   switch (reply.kind) {
     case 'answer':
@@ -100,8 +94,8 @@ export function completionOf(reply: Reply, node: NodeId): Completion {
 }
 
 /**
- * The default client, for targets that do not need their own. It sends `{ key?, value }` to `POST /<f>` on the
- * preferred node, and the response is the operation's value.
+ * The default client, for targets that define no `client`. It sends `{ key?, value }` to `POST /<f>` on the preferred
+ * node, and the response is the operation's value.
  */
 export const plainClient: ClientFactory = (context) => ({
   async invoke({ f, value, key }, timeoutMs) {

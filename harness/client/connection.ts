@@ -7,9 +7,7 @@ import type { ClientContext } from './client.ts';
 import { callNode } from '../cluster/call.ts';
 import type { NodeId } from '../node/program.ts';
 
-/**
- * The client ports of a cluster's nodes, such as `http://127.0.0.1:41001`: by name, or as a list that begins with `n1`.
- */
+/** The addresses of a cluster's nodes, such as `http://127.0.0.1:41001`, by name or as a list that begins with `n1`. */
 export type Addresses = Readonly<Record<NodeId, string>> | readonly string[];
 
 /** What a client needs to reach these nodes. It opens no connection yet, and idle ones do not keep a program alive. */

@@ -273,7 +273,9 @@ const TABLE = {
   },
 } satisfies Record<string, Row>;
 
+/** A kind of fault that a runtime may support, such as `kill`. */
 export type Ability = keyof typeof TABLE;
+/** The abilities of a runtime, each with the way in which the runtime provides it. */
 export type Abilities = ReadonlyMap<Ability, Way>;
 /** For abilities that are missing: how to get them, or why that is impossible. */
 export type Lacks = Readonly<Partial<Record<Ability, string>>>;

@@ -8,7 +8,7 @@ import type { NodeId } from '../node/program.ts';
 import type { Application, DatabaseAddress } from './application.ts';
 import type { Operator } from './operator.ts';
 
-/** `host:port` by the name of the port. */
+/** A node's addresses in the form `host:port`, by port name. */
 export type Addresses<Port extends string = string> = Readonly<Record<Port, string>>;
 
 export interface NodeAddresses<Port extends string = string> {
@@ -22,20 +22,25 @@ export interface NodeAddresses<Port extends string = string> {
 }
 
 export interface HttpRequest {
-  /** Default: GET. */
+  /** The HTTP method. Default: `GET`. */
   readonly method?: string;
+  /** The request's headers, in addition to the `http.headers` of the system. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** The body, which is sent unchanged. Default: no body. */
   readonly body?: string | Uint8Array;
 }
 
 export interface StreamRequest extends HttpRequest {
-  /** Closes the stream. The iteration then throws. */
+  /** Abort this signal to close the stream. The iteration then throws. */
   readonly signal?: AbortSignal;
 }
 
 export interface HttpResponse {
+  /** The HTTP status code, such as 200. */
   readonly status: number;
+  /** The response's headers, by their names in lower case. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+  /** The whole body as a string. */
   readonly text: string;
 }
 
@@ -46,15 +51,16 @@ export interface HttpResponse {
 export interface Http<Port extends string = string> {
   /** Sends a GET request and returns the JSON response. Throws an `HttpError` unless the status is 2xx. */
   readonly get: <Answer = JsonObject>(port: Port, path: string) => Promise<Answer>;
-  /** Sends a POST request with a JSON body. Returns and throws like `get`. */
+  /** Sends a POST request with a JSON body, and returns the JSON response. Throws like `get`. */
   readonly post: <Answer = JsonObject>(port: Port, path: string, body?: Json) => Promise<Answer>;
-  /** Sends a PUT request with a JSON body. Returns and throws like `get`. */
+  /** Sends a PUT request with a JSON body, and returns the JSON response. Throws like `get`. */
   readonly put: <Answer = JsonObject>(port: Port, path: string, body?: Json) => Promise<Answer>;
   /** Sends any HTTP request and returns the response, whatever its status. */
   readonly request: (port: Port, path: string, request?: HttpRequest) => Promise<HttpResponse>;
   /**
-   * Yields each line of a response, or the data of each server-sent event, as JSON. It reads only as fast as you
-   * iterate, has no timeout, and closes with the loop or the client. Throws an `HttpError` unless the status is 2xx.
+   * Yields each line of a response, or the data of each server-sent event, as JSON. The stream has no timeout, and is
+   * read only as fast as you iterate. It closes when your loop ends or the client closes. Throws an `HttpError` unless
+   * the status is 2xx.
    */
   readonly stream: <Item = JsonObject>(
     port: Port,
@@ -69,12 +75,13 @@ export interface NodeAccess<Port extends string = string> extends NodeAddresses<
   readonly id: NodeId;
 }
 
+/** Data whose type you need not declare. */
 // oxlint-disable-next-line typescript/no-explicit-any -- users read their own data without declaring its type
 type Untyped = any;
 
 /** Options of a request that a `UserSession` sends. */
 export interface UserRequest {
-  /** They replace the user's headers of the same name. Undefined leaves a header out. */
+  /** Headers that replace the user's headers of the same name. Set a header to undefined to omit it. */
   readonly headers?: Readonly<Record<string, string | undefined>>;
   /** The name of the port. Default: `http`, or else the node's first port. */
   readonly port?: string;
@@ -82,10 +89,11 @@ export interface UserRequest {
 
 /** The whole response to a request of a `UserSession`. */
 export interface UserResponse<Body = Untyped> extends HttpResponse {
-  /** The text as JSON. Any other text stays a string, and an empty one is null. */
+  /** The body, parsed as JSON. A body that is not JSON stays a string, and an empty body is null. */
   readonly body: Body;
 }
 
+/** Sends a user's request, and resolves to the parsed body of the response. */
 type Send = <Body = Untyped>(path: string, body?: unknown, options?: UserRequest) => Promise<Body>;
 
 /**
@@ -94,11 +102,11 @@ type Send = <Body = Untyped>(path: string, body?: unknown, options?: UserRequest
  * from 400 to 499 throws a `Refusal`, and one from 500 on an `HttpError`. Both have `status` and `text`.
  */
 export interface UserSession {
-  /** Sent with each request of this user. Change them at any time: `ann.headers.authorization = …`. */
+  /** The headers of each request of this user. You can change them at any time: `ann.headers.authorization = …`. */
   headers: Record<string, string | undefined>;
   /** The user's cookies by name, for example to read a CSRF token. */
   readonly cookies: Readonly<Record<string, string | undefined>>;
-  /** Sends a GET request, with the body as its query. Resolves to the parsed body of the response. */
+  /** Sends a GET request, and uses the argument `body` as its query. Resolves to the parsed response. */
   readonly get: Send;
   /** Sends a POST request. Resolves to the parsed body of the response. */
   readonly post: Send;
@@ -108,7 +116,7 @@ export interface UserSession {
   readonly patch: Send;
   /** Sends a DELETE request. Resolves to the parsed body of the response. */
   readonly delete: Send;
-  /** Sends any request, by default a GET. Resolves to the response whatever its status, and follows no redirect. */
+  /** Sends any request, by default a GET. Resolves to the response whatever its status. Follows no redirect. */
   readonly request: <Body = Untyped>(
     path: string,
     request?: UserRequest & { readonly method?: string; readonly body?: unknown },
@@ -117,19 +125,19 @@ export interface UserSession {
 
 /** Access to one node, and to the rest of its cluster. */
 export interface Access<Port extends string = string> extends NodeAccess<Port> {
-  /** All nodes, including this one. Services of a compose file are listed even if faults never target them. */
+  /** All nodes, including this node. For a Compose file, the list includes services that get no faults. */
   readonly nodes: readonly NodeAccess<Port>[];
-  /** Milliseconds after which the harness stops waiting. */
+  /** The number of milliseconds after which the harness stops waiting for your function. */
   readonly timeoutMs: number;
-  /** The user with this name, who keeps cookies and headers for the whole run: `user('ann').post('/orders')`. */
+  /** Returns the user with this name, who keeps cookies and headers for the whole run: `user('ann').post('/cart')`. */
   readonly user: (name: Json) => UserSession;
-  /** Prefer `user`, which gives the same users: the first call of `session` may start a client function again. */
+  /** Returns the same users as `user`. Prefer `user`, because the first call of `session` can restart your function. */
   readonly session: (name: Json) => UserSession;
-  /** An object that `setup` and all operations of one run share, for example for ids. It is empty at first. */
+  /** An initially empty object that `setup` and all operations of a run share, for example to pass ids. */
   readonly state: Record<string, Untyped>;
 }
 
-/** The node responded with an HTTP error status. It may still have carried out the request. */
+/** The error for an HTTP response with an error status. The node may still have carried out the request. */
 export class HttpError extends Error {
   override readonly name = 'HttpError';
   readonly status: number;
@@ -147,7 +155,11 @@ export class NeverSent extends Error {
   override readonly name = 'NeverSent';
 }
 
-/** Splits `host:port`, for drivers and programs that take them separately. */
+/**
+ * Splits `host:port`, for drivers and programs that take them separately.
+ * @example
+ * const { host, port } = hostAndPort('127.0.0.1:6379'); // '127.0.0.1' and 6379
+ */
 export function hostAndPort(address: string): { host: string; port: number } {
   const match = /^(?:\[([\da-f:.]+)\]|([\w.-]+)):(\d{1,5})$/i.exec(address);
   const port = Number(match?.[3]);

@@ -25,7 +25,9 @@ export type { ClockSkew, CrashPoint, DiskTrouble };
 
 /** A directed link: messages that `from` sends to `to`. */
 export interface Link {
+  /** The node that sends. */
   readonly from: NodeId;
+  /** The node that receives. */
   readonly to: NodeId;
 }
 
@@ -39,11 +41,11 @@ export function allLinks(nodes: readonly NodeId[]): Link[] {
   return nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => ({ from, to })));
 }
 
-/** All disturbances of a link. An absent field means no disturbance. */
+/** The faults of a network link. An absent field means no disturbance. */
 export interface LinkShape {
   /** Milliseconds added to each message. */
   readonly delayMs?: number;
-  /** Maximum of a further delay, picked at random for each message. */
+  /** The maximum of an extra delay, which is picked at random for each message. */
   readonly jitterMs?: number;
   /** Maximum bytes per second. */
   readonly rate?: number;
@@ -51,35 +53,43 @@ export interface LinkShape {
   readonly loss?: number;
   /** Share of the messages that arrive twice. */
   readonly duplicate?: number;
-  /** Holds back a share of the messages for `byMs`, while later ones overtake them. */
+  /** Holds back a share of the messages for `byMs`, so that later messages overtake them. */
   readonly reorder?: { readonly share: number; readonly byMs: number };
   /** Share of the messages that arrive damaged. The receiver detects the damage and breaks the connection. */
   readonly corrupt?: number;
-  /** Milliseconds until one end learns that the other has closed a connection, or died. */
+  /** The milliseconds until one end of a connection learns that the other end has closed it or died. */
   readonly closeMs?: number;
-  /** The sender cannot resolve the receiver's name. Open connections stay open, and new ones fail. */
+  /** If true, the sender cannot resolve the receiver's name. Open connections stay open, and new connections fail. */
   readonly unresolved?: boolean;
 }
 
 /** A flipped bit, with the value of its whole byte before and after. */
 export interface FlippedBit {
+  /** The file that contains the bit. */
   readonly file: string;
   /** Position of the byte in the file. */
   readonly offset: number;
+  /** The value of the byte before the flip. */
   readonly was: number;
+  /** The value of the byte after the flip. */
   readonly is: number;
 }
 
 /** A truncated file, with its length in bytes before and after. */
 export interface TruncatedFile {
+  /** The file that was truncated. */
   readonly file: string;
+  /** The file's length in bytes before the fault. */
   readonly was: number;
+  /** The file's length in bytes after the fault. */
   readonly is: number;
 }
 
 /** Two blocks on a node's disk that were exchanged. */
 export interface SwappedBlocks {
+  /** The size of each block. */
   readonly bytes: number;
+  /** The file and the offset of each block. */
   readonly blocks: readonly [BlockPlace, BlockPlace];
 }
 
@@ -90,7 +100,9 @@ export interface BlockPlace {
 
 /** A handle for a copy of a node's disk. The cluster keeps the copy. */
 export interface SavedDisk {
+  /** The node whose disk was copied. */
   readonly node: NodeId;
+  /** The number by which the cluster finds the copy. */
   readonly id: number;
 }
 
@@ -158,10 +170,11 @@ export function requireProgram({ nodeModule }: ClusterPlan): string {
   return nodeModule;
 }
 
-/** The inside of the nodes that are up, at one moment. */
+/** The state inside all running nodes at one moment. */
 export interface Inspection {
+  /** What the `status` function of each node returned. */
   readonly statuses: Readonly<Record<NodeId, NodeStatus>>;
-  /** The first `always` that failed, for each node that has one. */
+  /** For each node on which an `always` has failed, the name of the first such assertion. */
   readonly failures: Readonly<Record<NodeId, { readonly name: string }>>;
 }
 
@@ -178,47 +191,47 @@ export interface Cluster extends Partial<Parts> {
   readonly spares: readonly NodeId[];
   /** Names of the versions that `restart` accepts. */
   readonly versions?: readonly string[];
-  /** Real time, or the simulator's. */
+  /** The cluster's clock, which is simulated in the simulator. */
   readonly time: ClusterTime;
-  /** Access to an external system through its own protocol. Absent for node programs. */
+  /** Internal: access to an external system through its own protocol. Absent for node programs. */
   readonly system?: SystemAccess;
   /** Whether the network delays messages for seconds, or loses many, even while no fault is active. */
   readonly hasBadNetwork?: boolean;
   /** Notes for the run's reports, one sentence each. */
   readonly notes?: readonly string[];
-  /** The runtime's abilities that have turned out not to reach this system, each with the reason and the remedy. */
+  /** The runtime's abilities that do not work for this system, each with the reason and the remedy. */
   readonly lacks?: Lacks | undefined;
-  /** Present if sockets and timers are simulated only for work that is passed to this function. */
+  /** Internal: present if sockets and timers are simulated only for work that is passed to this function. */
   readonly enter?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
-  /** Present if `start` has loaded a copy of the target, which this run must use. */
+  /** Internal: present if `start` has loaded a copy of the target, which this run must use. */
   readonly target?: unknown;
-  /** Whether something asks which operation the running code belongs to. Following that costs time. */
+  /** Internal: whether something asks which operation the running code belongs to. Following that costs time. */
   readonly followsCallers?: boolean;
-  /** Starts all nodes. Resolves when each responds on its client port. */
+  /** Starts all nodes. Resolves when every node responds on its client port. */
   start(): Promise<void>;
   /**
-   * Waits until all nodes accept client requests, which may be later than their health check passes. If a node does
-   * not, returns a message about it.
+   * Waits until all nodes accept client requests, which may be later than their health check passes. If a node does not
+   * become ready, returns a message about that node.
    */
   awaitReady?(signal: AbortSignal): Promise<string | undefined>;
   /** Address of the node's client port, for display: `http://127.0.0.1:41001`. */
   endpoint(node: NodeId): string;
-  /** `POST /<path>` on the node's client port. Never rejects. */
+  /** Sends `POST /<path>` to the node's client port. It never throws. */
   call(node: NodeId, path: string, body: JsonObject, timeoutMs: number): Promise<Reply>;
   /**
-   * Present if the cluster can look into its nodes without changing the run. It calls `look` when an `always` has
-   * failed. With `everyMs` it also does so at that interval, and only then includes the statuses.
+   * Calls `look` whenever an `always` has failed. With `everyMs`, it also calls `look` at that interval, and includes
+   * the nodes' statuses. Present only if the cluster can inspect its nodes without changing the run.
    */
   inspect?(look: (seen: Inspection) => void, everyMs?: number): void;
-  /** Present where `inspect` is. Calls `look` once, before any time passes. A node that is down has no status. */
+  /** Calls `look` once, before any time passes. A node that is down has no status. Present if `inspect` is present. */
   peek?(look: (node: NodeId, status: NodeStatus | undefined) => void): void;
   /** Returns whether the node is running, paused or down. */
   state(node: NodeId): Promise<NodeState>;
   /** Kills the node immediately, as SIGKILL does, even if it is paused. Its unsynced writes are lost. */
   kill(node: NodeId): Promise<void>;
   /**
-   * Starts a node that is down, on its old disk. Resolves when it responds. With a `version` of the plan, the node runs
-   * that version from now on.
+   * Starts a node that is down, on its old disk, and resolves when the node responds. If you pass one of the cluster's
+   * `versions`, the node runs that version from then on.
    */
   restart(node: NodeId, version?: string): Promise<void>;
   /** Freezes the node, as SIGSTOP does. */
@@ -226,8 +239,8 @@ export interface Cluster extends Partial<Parts> {
   /** Resumes a paused node, as SIGCONT does. */
   resume(node: NodeId): Promise<void>;
   /**
-   * Writes the nodes' logs to `nodes/<id>/node.log`, and with `disks` their files to `nodes/<id>/data/`. `except` names
-   * databases of an application whose files are not wanted.
+   * Writes the nodes' logs to `nodes/<id>/node.log`. With `disks`, also copies their files to `nodes/<id>/data/`.
+   * `except` names the databases of an application whose files are not wanted.
    */
   collect(options: { readonly disks: boolean; readonly except?: readonly NodeId[] }): Promise<void>;
   /** Removes everything that belongs to this cluster. */
@@ -240,9 +253,11 @@ export interface Cluster extends Partial<Parts> {
  * A "place" on a disk is a number in [0, 1): a relative position in the durable content of all files, concatenated.
  */
 export interface Parts {
+  /** Cuts, heals and disturbs the network links between nodes. */
   readonly links: {
     /** Drops everything on these links silently. Cutting a cut link changes nothing. */
     cut(links: readonly Link[]): Promise<void>;
+    /** Restores these links after a `cut`. */
     heal(links: readonly Link[]): Promise<void>;
     /** Breaks the connections that are open now on these links. */
     reset?(links: readonly Link[]): Promise<void>;
@@ -251,6 +266,7 @@ export interface Parts {
     /** Replaces the disturbances of these links. An empty shape ends them. */
     shape?(links: readonly Link[], shape: LinkShape): Promise<void>;
   };
+  /** Makes a node's disk fail, or damages its files. */
   readonly disks: {
     /** Replaces the disturbances of the node's disk. An empty object ends them. Lost data stays lost. */
     break?(node: NodeId, trouble: DiskTrouble): Promise<void>;
@@ -271,14 +287,17 @@ export interface Parts {
     /** Removes all files of a node that is down. */
     wipe?(node: NodeId): Promise<void>;
   };
+  /** Intercepts the system calls with which an unmodified program makes its files durable. */
   readonly fileCalls: {
     /** Applies the rule to every process of the node, beside its other rules. */
     intercept(node: NodeId, rule: CallRule): Promise<Interception>;
   };
+  /** Makes a node's wall clock wrong. */
   readonly clocks: {
     /** Replaces the skew of the node's wall clock. An empty skew corrects the clock. Monotonic time stays correct. */
     skew(node: NodeId, skew: ClockSkew): Promise<void>;
   };
+  /** Slows a node down, or limits its CPU time. */
   readonly processors: {
     /**
      * Adds `busyMs` milliseconds to each message, timer, request and disk result that the node's program handles. Other
@@ -288,14 +307,17 @@ export interface Parts {
     /** Limits the node to this share of a CPU. 1 ends the limit. */
     throttle?(node: NodeId, share: number): Promise<void>;
   };
+  /** Keeps a node from opening more files and connections. */
   readonly descriptors: {
     /** While `limited`, the node cannot open more files and connections than it has open now. */
     limit(node: NodeId, limited: boolean): Promise<void>;
   };
+  /** Makes a node run out of memory. */
   readonly memory: {
     /** Makes the node use up its memory. Resolves when it has died of that. */
     exhaust(node: NodeId): Promise<void>;
   };
+  /** Cuts a node's power, so that it can lose unsynced writes. */
   readonly power: {
     /**
      * Kills the node as a power failure does: a part of its unsynced writes may be on the disk, torn. If more work
@@ -303,10 +325,12 @@ export interface Parts {
      */
     cut(node: NodeId, isOff?: () => void): Promise<void>;
   };
+  /** Asks a node to exit, as SIGTERM does. */
   readonly shutdowns: {
     /** Asks the node to exit, as SIGTERM does, and kills it after `graceMs`. Resolves when it is down. */
     terminate(node: NodeId, graceMs: number): Promise<void>;
   };
+  /** Crashes a node program at a fail point, or at a moment that the node chooses. */
   readonly crashes: {
     /** Makes the node crash at this fail point, in this incarnation or a later one. `undefined` disarms it. */
     arm(node: NodeId, crash: CrashPoint | undefined): Promise<void>;

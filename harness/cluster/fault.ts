@@ -166,6 +166,7 @@ export interface Aiming {
   problem(text: string, nodes: readonly NodeId[]): string | undefined;
 }
 
+/** A fault type, such as `partition`, with its kinds. */
 export interface FaultFamily {
   /** The name that `--nemesis` takes. */
   readonly name: string;
@@ -173,7 +174,7 @@ export interface FaultFamily {
   readonly summary: string;
   /** The kinds that `--nemesis name:kind+kind` takes, each with a short description. */
   readonly kinds: Readonly<Record<string, string>>;
-  /** Kinds that are not in `kinds`, because the user writes parameters in place of a name. */
+  /** Lets users write parameters in place of a kind's name, such as the sides of a partition in `n1-n2/n3-n4-n5`. */
   readonly explicit?: {
     /** The form of the text, for `splitbrain list`: `n1-n2/n3-n4-n5`. */
     readonly form: string;
@@ -182,51 +183,51 @@ export interface FaultFamily {
     /** Required if the `needs` of the family differ by kind. */
     readonly needs?: readonly Ability[];
   };
-  /** Present if a kind can be followed by the nodes to aim at, as in `loss@leader`. See `plannedAim`. */
+  /** Present if users can name the affected nodes after a kind, as in `loss@leader`. */
   readonly aimed?: Aiming;
-  /** Abilities that the runtime must have, for all kinds or for each. */
+  /** The abilities that the runtime must have, as one list or as a list for each kind. */
   readonly needs: readonly Ability[] | Readonly<Partial<Record<string, readonly Ability[]>>>;
-  /** Abilities that the family uses where a runtime has them. That runtime prepares them, as it does for `needs`. */
+  /** Optional abilities that the fault type uses. A runtime that has these abilities prepares them before the run. */
   readonly uses?: readonly Ability[];
-  /** A feature that the target must have. `calls`: its clients send every request by `ClientContext.call`. */
+  /** A feature that the target must have. With `calls`, its clients must send all requests with `call`. */
   readonly asks?: 'membership' | 'calls' | 'maintenance';
-  /** The kinds that need a second node, apart from those that need links. */
+  /** The kinds that need at least two nodes. You need not list the kinds that need network links. */
   readonly withPeers?: readonly string[];
   /** Default number of spare nodes. */
   readonly spares?: number;
   /**
-   * Duration in milliseconds of the kinds that are a sequence of steps. Other faults would disturb the sequence, so a
-   * search also runs these kinds alone (harness/explore/swarm.ts). With `Infinity`, one fault lasts for the whole run.
+   * The duration of each kind that is a sequence of steps. Other faults would disturb the sequence, so a search also
+   * runs these kinds alone. With `Infinity`, one fault lasts for the whole run.
    */
   readonly takesMs?: Readonly<Record<string, number>>;
   /**
-   * The shortest and longest duration, for a family whose faults must be long. In the tests of an application, such a
-   * fault gets a stretch of time without any other (harness/run/faults/stretches.ts).
+   * The shortest and longest duration, for a fault type whose faults must be long. In a test of an application, no
+   * other fault is active during such a fault.
    */
   readonly lastsMs?: readonly [least: number, most: number];
-  /** The least share of a search's runs that have this family, if many known bugs need it. Default: far fewer. */
+  /** The minimum share of a search's runs that use this fault type. Set it if many known bugs need the type. */
   readonly searchShare?: number;
   /**
-   * The least milliseconds between two faults in a search. The nemesis heals one fault at a time, so a family whose
-   * probes take seconds would leave no time for the others.
+   * The minimum time between two faults of this type in a search. Set it if the probes take seconds. The nemesis heals
+   * one fault at a time, so slow probes would leave no time for other fault types.
    */
   readonly intervalMsMin?: number;
-  /** Kinds that are picked twice as often as the others. */
+  /** The kinds that are picked twice as often as other kinds. */
   readonly favourites?: readonly string[];
-  /** The kinds that a runtime with these abilities picks only if the user names them. */
+  /** Returns the kinds that are injected only if the user names them, on a runtime with these abilities. */
   readonly onRequest?: (abilities: Abilities) => readonly string[];
   /**
-   * Says where parameters of this kind are wrong, as in `.nodes.0: expected a string`. Undefined if they are right.
-   * Without this function, parameters that users write need only have the form of generated ones.
+   * Validates parameters that a user wrote. Returns a message such as `.nodes.0: expected a string`, or undefined if
+   * they are valid. By default, parameters need only have the same form as generated parameters.
    */
   parametersProblem?(kind: string, parameters: Json): string | undefined;
-  /** Plans a random fault of this kind, on random nodes unless the user gives `aim`. Pure except for `random`. */
+  /** Plans a random fault of this kind. It picks nodes at random unless `aim` is given. It must use only `random`. */
   plan(kind: string, nodes: readonly NodeId[], random: Random, aim?: string): FaultPlan;
-  /** Plans a fault that separates exactly these nodes from the others. harness/run/phases/progress.ts uses it. */
+  /** Plans a fault that separates exactly these nodes from all other nodes. The progress check uses this fault. */
   takeAway?(nodes: readonly NodeId[], others: readonly NodeId[]): FaultPlan;
   /**
-   * Aims the fault at the cluster in its present state, without changing anything. Returns a sentence if the fault
-   * cannot apply, such as a fault of the leader when there is none. The fault then counts as skipped.
+   * Applies the plan to the cluster's present state, and returns the fault without injecting it. If the fault cannot
+   * apply, for example because there is no leader, it returns the reason. The fault then counts as skipped.
    */
   aim(plan: FaultPlan, ledger: FaultLedger): Promise<Fault | string>;
 }

@@ -17,7 +17,7 @@ export interface Trap {
   readonly only?: string;
 }
 
-/** All rules but traps apply to syncs, and stay in force when the node restarts. */
+/** A rule that delays, blocks or fails a node's syncs, or that stops the node inside a file operation. */
 export type CallRule =
   | { readonly effect: 'delay'; readonly delayMs: number }
   /** No sync begins until the rule ends. */
@@ -34,9 +34,9 @@ export interface MetCalls {
 }
 
 export interface Interception {
-  /** Rejects if the rule could not be kept in force. After `end`, the result is final. */
+  /** Returns the calls that the rule has affected so far. Throws if the rule could not be kept active. */
   met(): Promise<MetCalls>;
-  /** Leaves the node's other rules in force. Calling it twice is safe. */
+  /** Ends this rule, and leaves the node's other rules active. It is safe to call twice. */
   end(): Promise<void>;
 }
 

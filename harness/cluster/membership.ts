@@ -11,9 +11,9 @@ import type { FullCluster } from './full-cluster.ts';
 export interface MembershipView {
   /** The names of the members. */
   readonly members: readonly NodeId[];
-  /** Whether the change to these members is not yet committed, and may fail. */
+  /** True if the change to these members is not committed yet, and may still fail. */
   readonly pending: boolean;
-  /** Number of the change that led to these members. Later changes have higher numbers. */
+  /** The number of the change that produced these members. Later changes have higher numbers. */
   readonly epoch: number;
 }
 
@@ -23,21 +23,19 @@ export interface MembershipChange {
   readonly change: 'add' | 'remove';
   /** The node to add or remove. */
   readonly node: NodeId;
-  /** With `add`: a member that the target may remove in the same step. If it does not, a `remove` follows. */
+  /** With `add`: a member that the target may remove in the same step. Otherwise the nemesis sends a `remove` later. */
   readonly inPlaceOf?: NodeId;
 }
 
 /** Reads and changes the members of a target. */
 export interface Membership {
-  /**
-   * Members that never leave, because they decide on membership changes instead of an elected leader. Default: none.
-   */
+  /** The members that never leave, because they decide on changes in place of an elected leader. Default: none. */
   readonly permanent?: readonly NodeId[];
   /** Asks a node for the current members. Returns undefined if the node does not report them. */
   view(cluster: FullCluster, node: NodeId): Promise<MembershipView | undefined>;
   /**
-   * Requests a change from the node `at`. A response means that the node has accepted the request; only views show
-   * whether the change succeeds. A rejection may name the node to ask instead, as `details.leader`.
+   * Asks the node `at` for a change. A response means only that the node accepted the request, so the nemesis uses
+   * `view` to see the result. A rejection may name a better node to ask, in `details.leader`.
    */
   request(cluster: FullCluster, at: NodeId, change: MembershipChange): Promise<Reply>;
 }

@@ -4,9 +4,11 @@ import type { Outcome } from './evaluate/evaluate.ts';
 import type { SearchSpace, Strategy } from './strategy.ts';
 
 export interface PairCoverage {
+  /** The number of pairs of workload and fault type that a passing run tested. */
   readonly tested: number;
+  /** The number of pairs that the search could have tested. */
   readonly all: number;
-  /** The families that each workload has not met. */
+  /** For each workload, the fault types under which it was not tested. */
   readonly missed: Readonly<Record<string, readonly string[]>>;
 }
 

@@ -25,20 +25,29 @@ import { type ConnectionLife, type Slot, borrowSlot } from './kept-connections.t
 /** The argument of `connect`: access to the client's node, and the client's name, clock and random number generator. */
 export type Session<Port extends string = string> = Access<Port> &
   Pick<ClientContext, 'process' | 'session' | 'random'> & {
-    /** Identifies the run. Use it as the key of a WeakMap with state that its clients share. */
+    /** An object that identifies the run. Use it as the key of a WeakMap to share state between the run's clients. */
     readonly run: object;
     /** Aborts when the client's connection closes. Use it to end work that outlives an operation. */
     readonly signal: AbortSignal;
+    /** Returns the time in milliseconds on the harness's monotonic clock. Use it to measure durations. */
     readonly now: () => number;
+    /** Waits for `ms` milliseconds. In the simulator, the time is simulated. */
     readonly sleep: (ms: number) => Promise<void>;
   };
 
-/** The argument of a client function: the operation's key and value, the connection, and access to the node. */
+/**
+ * The argument of a client function: the operation's key and value, the connection, and access to the node.
+ * @example
+ * async function write({ put, key, value }: Call<number>) {
+ *   await put('http', `/keys/${key}`, value);
+ * }
+ */
 export type Call<Value = Json, Connection = unknown, Port extends string = string> = Session<Port> & {
-  /** The operation's key as a text. On a running cluster, it begins with the id of the run. */
+  /** The operation's key as a string. With a `running` cluster, it begins with the id of the run. */
   readonly key: string;
+  /** The operation's argument, such as the number to write. Null if the operation has no argument. */
   readonly value: Value;
-  /** The result of `connect`. */
+  /** The value that the target's `connect` returned, such as a driver's client. */
   readonly connection: Connection;
 };
 
@@ -55,9 +64,7 @@ export type Perform<Value, Connection, Port extends string> = {
  * the result.
  */
 export interface Operations<Connection = unknown, Port extends string = string> {
-  /**
-   * Internal: never set this field. It tells the compiler that an object with a spread of these may have any function.
-   */
+  /** Internal: never set. It tells the compiler that an object with a spread of these may have any function. */
   readonly 'is open'?: never;
   /** Performs a compare-and-set, and returns whether the comparison succeeded. */
   readonly cas?: Perform<readonly [expected: Json, next: Json], Connection, Port>;
@@ -71,9 +78,9 @@ export interface Driver<Connection = unknown, Port extends string = string> {
   /** Closes a connection that `connect` opened. */
   disconnect?(this: void, connection: Connection): unknown;
   /**
-   * `replaced` (default): a client closes its connection after an error, and opens a new one. `kept`: the connection
-   * lasts for the whole run, as a driver does in an application. `shared`: it lasts too, and all clients of a node use
-   * the same one.
+   * How long a connection lasts. With `replaced` (default), a client closes its connection after an error and opens a
+   * new connection. With `kept`, each client's connection lasts for the whole run, as in an application. With `shared`,
+   * all clients of a node use one connection for the whole run.
    */
   readonly connections?: ConnectionLife;
 }

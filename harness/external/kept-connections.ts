@@ -14,7 +14,7 @@ const CLOSE_MS = 1000;
 /** A client closes after each error, and `abort` would create a new reason with a stack trace each time. */
 const CLOSED: unknown = AbortSignal.abort().reason;
 
-/** What becomes of a connection after an error. */
+/** How long a client keeps its connection. */
 export type ConnectionLife = 'replaced' | 'kept' | 'shared';
 
 /** One result of `connect`, with the sockets that its driver opens. */

@@ -12,6 +12,7 @@ import type { Wire } from './databases/wire.ts';
 import type { Address } from '../node/config.ts';
 import type { LoginFilter } from './statements/connection.ts';
 
+/** Strings by name. */
 type Texts = Readonly<Record<string, string>>;
 
 /** A database server on this machine. */
@@ -29,27 +30,24 @@ export interface ServerProgram {
 /** How the harness talks to the nodes. Each function gets one node, and may be asynchronous. */
 export interface Protocol<Port extends string = string> {
   /**
-   * Readiness check: throw or return false if the node is not ready for clients. All nodes must pass it before the
-   * test, and after all faults are healed. Default: the node listens on its first port.
+   * The readiness check. Throw or return false if the node is not ready for clients. All nodes must pass this check
+   * before the test, and again after all faults are healed. Default: the node listens on its first port.
    */
   ready?(this: void, node: Access<Port>): unknown;
-  /** Time for all nodes to become ready. Default: 60 s. */
+  /** How long all nodes may take to become ready. Default: 60 s. */
   readonly readyTimeoutMs?: number;
   /** Runs once when all nodes are ready, for example to create tables. It gets the first node that clients use. */
   setup?(this: void, node: Access<Port>): unknown;
-  /** Returns whether the node is the leader. A leader may return its term instead of true; the highest term wins. */
+  /** Returns whether the node is the leader. A leader may return its term instead of true. The highest term wins. */
   leads?(this: void, node: Access<Port>): boolean | number | Promise<boolean | number>;
-  /**
-   * The time as the program reports it, in milliseconds since the epoch. Clock faults need it to confirm that they took
-   * effect.
-   */
+  /** Returns the program's own time, in milliseconds since the epoch. Clock faults are confirmed with this function. */
   clock?(this: void, node: Access<Port>): number | Promise<number>;
   /**
-   * Routine actions by name, such as a compaction or a failover, which the `maintenance` fault repeats. Return false if
-   * there was nothing to do on this node.
+   * Routine actions by name, such as a compaction or a failover. The fault type `maintenance` calls them repeatedly. An
+   * action returns false if it had nothing to do on this node.
    */
   readonly maintenance?: Readonly<Record<string, { run(this: void, node: Access<Port>): unknown }['run']>>;
-  /** Settings of the HTTP helpers. */
+  /** The headers and TLS settings for the HTTP helpers, such as `get` and `post`. */
   readonly http?: {
     /** Sent with every request, for example `authorization`. */
     readonly headers?: Texts;
@@ -70,13 +68,13 @@ export type Image =
   | { readonly debian: readonly string[] }
   | { readonly build: string; readonly dockerfile?: string; readonly args?: Texts; readonly target?: string };
 
-/** The directories and addresses to configure a node's program with. They stay the same when the node restarts. */
+/** The directories and addresses with which you configure a node's program. A restart does not change them. */
 export interface Placement<Port extends string = string> {
   /** The node's name, such as `n1`. */
   readonly id: NodeId;
   /** The node's position in `nodes`, starting at 0. */
   readonly index: number;
-  /** A directory that is empty at first and survives kills. Disk faults affect it. */
+  /** A directory that is empty at first and survives kills. Disk faults affect this directory. */
   readonly data: string;
   /** The directory with the service's `files`. */
   readonly config: string;
@@ -84,11 +82,11 @@ export interface Placement<Port extends string = string> {
   readonly listen: Addresses<Port>;
   /** The addresses that the program must advertise to its peers. */
   readonly reach: Addresses<Port>;
-  /** All nodes of the same role, including this one, with the addresses at which this one reaches them. */
+  /** All nodes of the same role, including this node. Each has the addresses at which this node reaches it. */
   readonly nodes: readonly Pick<Placement<Port>, 'id' | 'index' | 'reach'>[];
-  /** In a system with `roles`: the nodes of each role, by its name. */
+  /** In a system with `roles`: the nodes of each role, by the name of the role. */
   readonly roles: Readonly<Record<string, Placement['nodes']>>;
-  /** True if the node was removed by `members`, and now joins the running cluster with an empty disk. */
+  /** True if the `membership` fault removed the node, and the node is joining again with an empty disk. */
   readonly rejoins?: boolean;
 }
 
@@ -105,15 +103,15 @@ export interface Place extends Pick<Placement, 'id' | 'data' | 'config'> {
 export interface Members<Port extends string = string> {
   /** Returns the names of the current members, such as `['n1', 'n3']`. */
   list(this: void, node: Access<Port>): readonly NodeId[] | Promise<readonly NodeId[]>;
-  /** Asks `node` to remove a member. It is repeated until `list` shows the change. */
+  /** Asks `node` to remove a member. splitbrain repeats the call until `list` shows the change. */
   remove(this: void, node: Access<Port>, member: NodeAccess<Port>): unknown;
-  /** Asks `node` to add a member. It is repeated until `list` shows the change. */
+  /** Asks `node` to add a member. splitbrain repeats the call until `list` shows the change. */
   add(this: void, node: Access<Port>, member: NodeAccess<Port>): unknown;
-  /** Set to true if a new member must run before `add`. By default, it starts afterwards. */
+  /** Set to true if a new member must be running before `add` is called. By default, it starts after `add`. */
   readonly startsFirst?: boolean;
 }
 
-/** The same value for all nodes, or a function of the node. */
+/** A value that all nodes share, or a function that returns the value for one node. */
 type PerNode<T, Port extends string> = T | { of(node: Placement<Port>): T }['of'];
 
 /** Options of `service`: how to start each node from an image or a binary. */
@@ -122,42 +120,44 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly image?: Image;
   /** The program, for `--runtime process`. In a container, it replaces the entry point of the image. */
   readonly command?: string;
-  /** Names of the TCP ports, with the port for clients first. Numbers fix the ports inside containers. */
+  /** The names of the TCP ports, with the clients' port first. Use an object to set their numbers in containers. */
   readonly ports: readonly Port[] | Readonly<Record<Port, number>>;
-  /** The program's command-line arguments. Default: those of the image. */
+  /** The program's command-line arguments. Default: the arguments of the image. */
   readonly args?: PerNode<readonly (string | number)[], NoInfer<Port>>;
   /** The program's environment variables. */
   readonly env?: PerNode<Readonly<Record<string, string | number>>, NoInfer<Port>>;
   /**
-   * File contents by path, written once before the first start. Relative paths start at `config`; for processes,
-   * absolute ones must be inside `config` or `data`. The program may change its files. They are not stored with a run.
+   * File contents by path, which splitbrain writes once before the first start. A relative path starts at `config`. For
+   * a local process, an absolute path must be inside `config` or `data`. The program may change these files. They are
+   * not stored with a run.
    */
   readonly files?: PerNode<Readonly<Record<string, string | Uint8Array>>, NoInfer<Port>>;
-  /** How nodes leave and join. */
+  /** Functions that add and remove nodes, for the fault type `membership`. */
   readonly members?: Members<NoInfer<Port>>;
-  /** The settings that differ in a second version, to which `scenario:rolling-upgrade` moves the nodes. */
+  /** The settings of a second version of the program. `scenario:rolling-upgrade` restarts the nodes with them. */
   readonly upgrade?: Pick<Service<NoInfer<Port>>, 'image' | 'command' | 'args' | 'env' | 'files'>;
   /** Containers: the path of the data directory. Default: `/data`. */
   readonly data?: string;
   /**
-   * Files and directories of this machine, mounted read-only, by their path in the container. Outside containers, both
-   * paths must be the same, and nothing is mounted.
+   * Files and directories to mount read-only, as `{ pathInContainer: pathOnThisMachine }`. A local process gets no
+   * mounts, so the two paths must then be the same.
    */
   readonly volumes?: Texts;
   /**
-   * The user that runs the program. Default: that of the image. A process gets it only if splitbrain runs as root and
-   * this machine has that user.
+   * The user that runs the program. Default: the image's user. For a local process, this option applies only if
+   * splitbrain runs as root and the user exists on this machine.
    */
   readonly user?: string;
   /** The signal with which the `terminate` fault asks the program to exit. Default: `SIGTERM`. */
   readonly stopSignal?: NodeJS.Signals;
-  /** Whether a supervisor restarts a node that exits. Its exits and uncaught errors then do not fail a run. */
+  /** Set to true if a supervisor restarts a node that exits. Exits and uncaught errors then do not fail a run. */
   readonly supervised?: boolean;
-  /** The number of nodes. Default: 1 in a role, and otherwise `nodes` of the target. */
+  /** The number of nodes. Default: 1 for a role, and otherwise the target's `nodes`. */
   readonly count?: number;
   /**
-   * Marks a database, and names the protocol of its first port: `postgres`, `mysql`, `redis`, `http`, or `bytes` for
-   * any other. Nodes of other roles then reach it through a proxy that injects the `statements` faults.
+   * Marks the service as a database, and names the protocol of its first port. Use `postgres`, `mysql`, `redis` or
+   * `http`, or `bytes` for any other protocol. Other roles then connect through a proxy that injects the `statements`
+   * faults.
    */
   readonly protocol?: Wire;
   /** Internal: finds the program on this machine. Throws a UsageError that says how to install it. */
@@ -174,21 +174,21 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   main?(this: void, place: Place, own: typeof process): Promise<void>;
   /** Containers: the memory limit in MiB. Default: none. */
   readonly memoryMiB?: number;
-  /** The size of the data directory in tests that fill it (containers) or cut its power. */
+  /** The size of the data directory in MiB, in tests that cut the power or fill a container's disk. */
   readonly diskMiB?: number;
   /**
-   * Processes: `per-peer` gives each node a separate address for each peer, which identifies the sender of a
-   * connection. That fits only systems whose nodes never compare addresses or pass them on. With `shared`, the default,
-   * all nodes know a peer by one address, and the operating system identifies the sender.
+   * How local processes address each other. With `shared` (default), all nodes know a peer by the same address, and the
+   * operating system identifies the sender of a connection. With `per-peer`, each node gets a different address for the
+   * same peer. Use `per-peer` only if nodes never compare or forward addresses.
    */
   readonly addresses?: 'shared' | 'per-peer';
 }
 
-/** A group of alike nodes within a system. A single node is named as its role, `db`, and several are `db-1`, `db-2`. */
+/** A group of nodes with the same settings. One node is named like its role, `db`, and several are `db-1`, `db-2`. */
 export interface Role extends Service {
-  /** The roles that must be ready, and have run their `setup`, before this one first starts. */
+  /** The roles that must be ready, and must have run their `setup`, before this role starts for the first time. */
   readonly after?: readonly string[];
-  /** Whether clients talk to these nodes. Default: only to those of the last role. */
+  /** Whether clients send operations to these nodes. Default: true only for the last role. */
   readonly clients?: boolean;
   /** Internal: the `start` of `app`, which splitbrain runs in place of a command. */
   start?(this: void, context: never): unknown;
@@ -213,25 +213,25 @@ export interface Roles {
 
 /** Options of `compose`. */
 export interface Compose extends Protocol {
-  /** The services that are nodes, and that faults are injected into. Default: all that keep running. */
+  /** The services that get faults, and so count as nodes. Default: all services that keep running. */
   readonly strike?: readonly string[];
-  /** The services that clients talk to. Default: those with the first of `ports`, or else with any port. */
+  /** The services that clients call. Default: the services with the first port in `ports`, or else with any port. */
   readonly clients?: readonly string[];
-  /**
-   * Names for ports inside the containers. Ports in the compose file are also available by number, such as `'8080'`.
-   */
+  /** Names for ports inside the containers. You can also refer to a port of the file by number, as in `'8080'`. */
   readonly ports?: Readonly<Record<string, number>>;
   /** Values for `${…}` in the file. They take precedence over the environment and `.env`. */
   readonly env?: Texts;
-  /** The services that are databases, each with its protocol as in `Service.protocol`: `{ db: 'postgres' }`. */
+  /** The services that are databases, each with its protocol, such as `{ db: 'postgres' }`. See `Service.protocol`. */
   readonly protocols?: Readonly<Record<string, Wire>>;
   /** The Compose profiles to enable. */
   readonly profiles?: readonly string[];
 }
 
-/** The user's functions that begin and end a fault. Both may be asynchronous. `undo` must be safe to repeat. */
+/** Your functions that inject and heal one type of fault. Both may be asynchronous. `undo` must be safe to repeat. */
 export interface Means<Subject> {
+  /** Injects the fault into this node or link. It may be asynchronous. */
   do(this: void, subject: Subject): unknown;
+  /** Heals the fault. It may be asynchronous, and must be safe to call twice. */
   undo(this: void, subject: Subject): unknown;
 }
 
@@ -239,7 +239,7 @@ export interface Means<Subject> {
 export interface Running<Port extends string = string> extends Omit<Protocol<Port>, 'clock'> {
   /** The addresses of each node, by its name. */
   readonly nodes: Readonly<Record<NodeId, Addresses<Port>>>;
-  /** Functions that inject and undo faults. No other faults are injected. `ready` confirms kills and pauses. */
+  /** Your functions that inject and heal faults. No other faults are injected. `ready` confirms kills and pauses. */
   readonly faults?: {
     readonly kill?: Means<Access<Port>>;
     readonly pause?: Means<Access<Port>>;
@@ -252,17 +252,17 @@ export interface Running<Port extends string = string> extends Omit<Protocol<Por
 
 /** Options of `kubernetes`: which pods to test, and how to reach them. */
 export interface Kubernetes<Port extends string = string> extends Omit<Protocol<Port>, 'clock'> {
-  /** A context of `kubectl`. The current context is never used. */
+  /** The name of a `kubectl` context. splitbrain never falls back to the current context. */
   readonly context: string;
   /** The namespace of the pods. */
   readonly namespace: string;
-  /** The labels of the pods that are nodes, as for `kubectl --selector`: `app=etcd`. No other pod is touched. */
+  /** A label selector for the pods that are nodes, such as `app=etcd`. splitbrain touches no other pod. */
   readonly selector: string;
   /** The TCP ports of the pods by name, with the port for clients first. */
   readonly ports: Readonly<Record<Port, number>>;
-  /** Readiness check: throw or return false if the node is not ready for clients. */
+  /** The readiness check. Throw or return false if the node is not ready for clients. */
   ready(this: void, node: Access<Port>): unknown;
-  /** The image of the ephemeral container that cuts links, with `sh`, `iptables` and `nc`. Partitions need it. */
+  /** An image with `sh`, `iptables` and `nc`. Partitions need it for the ephemeral container that cuts links. */
   readonly partitionImage?: string;
 }
 
@@ -272,13 +272,13 @@ export interface Maelstrom {
   readonly args?: readonly string[];
   /** The program's environment variables. */
   readonly env?: Texts;
-  /** Names of the nodes. They replace `nodes` of the target, which numbers them from n0. */
+  /** The names of the nodes. Default: `n0`, `n1` and so on, as many as the target's `nodes`. */
   readonly nodes?: readonly NodeId[];
-  /** What to print while the test runs: the nodes' logs, and messages when they are sent or received. */
+  /** What to print during the test: the nodes' logs (`stderr`), and the messages that they `send` or `receive`. */
   readonly print?: readonly ('stderr' | 'send' | 'receive')[];
   /** How delays vary around `latencyMs`. Default: `constant`. */
   readonly latencyDistribution?: 'constant' | 'uniform' | 'exponential';
-  /** Delay of messages between nodes, and to and from services. Default: 0. */
+  /** The delay of each message between nodes, or between a node and one of Maelstrom's services. Default: 0. */
   readonly latencyMs?: number;
   /** Time for a node to respond to `init`. Default: 10 s. */
   readonly readyTimeoutMs?: number;
@@ -296,12 +296,23 @@ export type System<Port extends string = string> =
 /**
  * Defines a system whose nodes are containers from any image, or local processes from any binary. With `roles`, each
  * group of nodes has its own settings.
+ * @example
+ * const system = service({
+ *   command: './store-server',
+ *   ports: ['http'],
+ *   args: ({ data, listen }) => ['--data', data, '--listen', listen.http],
+ *   ready: ({ get }) => get('http', '/health'),
+ * });
  */
 export function service<Port extends string>(options: Service<Port> | Roles): System<Port> {
   return 'roles' in options ? { ...options, kind: 'roles' } : { ...options, kind: 'service' };
 }
 
-/** Defines a system whose nodes are the services of a compose file. The `docker compose` plugin is not needed. */
+/**
+ * Defines a system whose nodes are the services of a Compose file. The `docker compose` plugin is not needed.
+ * @example
+ * const system = compose('compose.yaml', { ports: { http: 8080 }, clients: ['api'], strike: ['api', 'db'] });
+ */
 export function compose(file: string, options: Compose = {}): System {
   return { ...options, kind: 'compose', file };
 }
@@ -311,10 +322,7 @@ export function running<Port extends string>(options: Running<Port>): System<Por
   return { ...options, kind: 'running' };
 }
 
-/**
- * Defines a system whose nodes are the pods of a StatefulSet or Deployment that is already running. splitbrain acts
- * through `kubectl`.
- */
+/** Defines a system from the pods of a running StatefulSet or Deployment. splitbrain acts through `kubectl`. */
 export function kubernetes<Port extends string>(options: Kubernetes<Port>): System<Port> {
   return { ...options, kind: 'kubernetes' };
 }

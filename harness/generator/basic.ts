@@ -19,15 +19,12 @@ const REJECTIONS_MAX = 10_000;
 export const nothing: Generator = fromSteps(() => undefined);
 
 /**
- * A value, or a function that picks one at random. The function must have no side effects other than using `random`,
- * because it can be called several times for one operation.
+ * A value, or a function that picks a value at random. The function must have no side effects other than using
+ * `random`, because it can be called several times for one operation.
  */
 export type ValueSource = Json | ((random: Random, context: GeneratorContext) => Json);
 
-/**
- * The return value of a `fromFunction` callback: the next operation, `pending` for "not now", or undefined for "no
- * more".
- */
+/** What a `fromFunction` callback returns: the next operation, `pending` for "not now", or undefined for "no more". */
 export type FunctionAnswer = Invocation | 'pending' | undefined;
 
 /** A step that invokes the operation now on one of the idle threads. `pending` if none is idle. */
@@ -61,8 +58,8 @@ export function op(f: string, value: ValueSource = null): Generator {
  * Generates operations by calling a function until it returns undefined. Its first argument is the number of operations
  * so far. It must have no side effects other than using `context.random`, because it can be called several times for
  * one operation.
- *
- * @example fromFunction((index) => ({ f: 'add', value: index }))
+ * @example
+ * const writes = fromFunction((index, { random }) => ({ f: 'write', key: random.int(5), value: index }));
  */
 export function fromFunction(
   answer: (index: number, context: GeneratorContext) => FunctionAnswer,

@@ -14,9 +14,9 @@ import { type Draws, randomAt } from './draws.ts';
 import type { GeneratorContext, Thread } from './generator.ts';
 
 /**
- * The state of a test's threads: the process that each runs, and which threads are idle. Also counts the operations
- * taken, because random values depend on that number. Every program that runs a generator keeps one. The threads are
- * the clients 0 to n-1 and the nemesis. At first, client thread n runs process n.
+ * Tracks which process each thread of a test runs, and which threads are idle. Also counts the operations taken,
+ * because random values depend on that number. Every program that runs a generator keeps one. The threads are the
+ * clients 0 to n-1 and the nemesis. At first, client thread n runs process n.
  */
 export class Workers {
   readonly threads: readonly Thread[];

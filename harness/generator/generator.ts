@@ -42,7 +42,7 @@ export interface PlannedOperation {
   readonly thread: Thread;
 }
 
-/** An operation, and the generator that remains after it is taken. */
+/** A step that invokes an operation. */
 export interface OperationStep {
   /** The operation to invoke. */
   readonly operation: PlannedOperation;
@@ -50,18 +50,15 @@ export interface OperationStep {
   readonly next: Generator;
 }
 
-/**
- * Nothing to invoke before this time, in nanoseconds since the start of the test. Ask again then, or after the next
- * event.
- */
+/** A step that means that no operation is due before a certain time. Ask again then, or after the next event. */
 export interface WaitStep {
   /** The end of the wait, in nanoseconds since the start of the test. */
   readonly until: number;
 }
 
 /**
- * No operation yet: the generator becomes `change`, which has to be asked at once. Generators use this to remember
- * when they were first asked, and to move on to their next part. `settle` (step.ts) takes these steps.
+ * A step that replaces the generator with another generator, without invoking an operation. Generators use this to
+ * remember when they were first asked, and to move on to their next part. `settle` (step.ts) takes these steps.
  */
 export interface ChangeStep {
   /** The generator that replaces the current one. */
@@ -69,8 +66,8 @@ export interface ChangeStep {
 }
 
 /**
- * The return value of `Generator.next`: an operation, a wait, a change, `pending` for "ask again after the
- * next event", or undefined for "no more operations".
+ * What `Generator.next` returns: a step object, `pending` for "ask again after the next event", or undefined for "no
+ * more operations".
  */
 export type Step = undefined | 'pending' | OperationStep | WaitStep | ChangeStep;
 
@@ -78,6 +75,6 @@ export type Step = undefined | 'pending' | OperationStep | WaitStep | ChangeStep
 export interface Generator {
   /** Returns the next step, without modifying this generator. */
   next(context: GeneratorContext): Step;
-  /** The generator after an event: the invocation or completion of an operation, on any thread. */
+  /** Returns the generator as it is after an event. An event is an invocation or a completion on any thread. */
   update(context: GeneratorContext, event: Operation, thread: Thread): Generator;
 }

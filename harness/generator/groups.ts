@@ -119,8 +119,8 @@ export function eachThread(generator: Generator): Generator {
 }
 
 /**
- * Divides the threads: the first ones go to the first generator, the next ones to the second, and the remaining ones
- * to `rest`. The nemesis is the last thread, so use this within `clients`.
+ * Reserves a given number of threads for each generator in `groups`, and gives the remaining threads to `rest`. The
+ * nemesis is the last thread, so use this within `clients`.
  *
  * @throws UsageError, when first asked, if there are too few threads.
  * @example clients(reserve([[2, repeat(op('write', 1))], [1, repeat(op('cas', [1, 2]))]], repeat(op('read'))))

@@ -48,7 +48,7 @@ export function onKey(key: Json, generator: Generator): Generator {
   return stream(canonical(key), new OnKey(generator, key));
 }
 
-/** A list of keys, or a function that returns the key at an index, and undefined after the last. */
+/** A list of keys, or a function that returns the key at an index, and undefined if there are no more keys. */
 export type KeySource = readonly Json[] | ((index: number) => Json | undefined);
 
 /**

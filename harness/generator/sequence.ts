@@ -34,8 +34,8 @@ class Sequence extends Wrapper {
 }
 
 /**
- * Generates all operations of the first generator, then all of the second, and so on. Operations of one generator may
- * still be running when the next one begins; `phases` waits for them.
+ * Generates all operations of the first generator, then all operations of the second generator, and so on. Operations
+ * of one generator may still be running when the next one begins; `phases` waits for them.
  *
  * @example sequence(op('write', 1), op('read'))
  */

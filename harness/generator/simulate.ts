@@ -22,10 +22,7 @@ export interface Outcome {
   readonly tookNs: number;
 }
 
-/**
- * A simulated system: returns the outcome of each invocation. It has its own random numbers, separate from the
- * generator's.
- */
+/** Simulates a system by returning the outcome of each invocation. Its random numbers are not the generator's. */
 export type Outcomes = (invocation: Operation, random: Random) => Outcome;
 
 /** Options of `simulate`. */
@@ -40,13 +37,13 @@ export interface SimulationOptions {
   readonly operationsMax?: number;
 }
 
-/** Every operation succeeds at once. */
+/** A simulated system for `simulate`, in which every operation succeeds at once. */
 export const quickOutcomes: Outcomes = ({ value }) => ({ type: 'ok', value, tookNs: 0 });
 
-/** Every operation succeeds after 10 ms. */
+/** A simulated system for `simulate`, in which every operation succeeds after 10 ms. */
 export const perfectOutcomes: Outcomes = ({ value }) => ({ type: 'ok', value, tookNs: 10 * NANOS_PER_MS });
 
-/** A third of the operations succeed, a third fail, and a third have an unknown outcome. Each takes up to 20 ms. */
+/** For `simulate`: operations succeed, fail or have an unknown outcome equally often. Each takes up to 20 ms. */
 export const imperfectOutcomes: Outcomes = ({ value }, random) => ({
   type: random.pick(['ok', 'fail', 'info'] as const),
   value,
@@ -161,8 +158,8 @@ export function simulate(
 }
 
 /**
- * The invocations in a history, those of the nemesis included. All entries of the nemesis are `info`: every second
- * one is a completion.
+ * Returns the invocations in a history, including the invocations of the nemesis. All entries of the nemesis are
+ * `info`: every second one is a completion.
  */
 export function invocationsOf(history: readonly Operation[]): Operation[] {
   let nemesisBusy = false;

@@ -15,7 +15,7 @@ import type {
 /** After this many changes in a row, a generator is assumed to change for ever. */
 const CHANGES_MAX = 10_000;
 
-/** Whether the step invokes an operation. */
+/** Returns whether the step invokes an operation. */
 export function isOperation(step: Step): step is OperationStep {
   return typeof step === 'object' && 'operation' in step;
 }
@@ -24,7 +24,7 @@ export function isChange(step: Step): step is ChangeStep {
   return typeof step === 'object' && 'change' in step;
 }
 
-/** When the step is due, in nanoseconds since the start of the test. */
+/** Returns when the step is due, in nanoseconds since the start of the test. */
 export function timeOf(step: OperationStep | WaitStep): number {
   return 'operation' in step ? step.operation.time : step.until;
 }

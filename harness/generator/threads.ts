@@ -62,8 +62,8 @@ export function nemesis(generator: Generator): Generator {
 }
 
 /**
- * Runs one generator on the clients and one on the nemesis, at the same time. For a test without a nemesis, pass
- * `nothing`: the clients' operations then stay the same.
+ * Runs one generator on the clients and another generator on the nemesis, at the same time. For a test without a
+ * nemesis, pass `nothing`: the clients' operations then stay the same.
  *
  * @example clientsAndNemesis(stagger(10, repeat(op('read'))), delay(5_000, repeat(op('kill'))))
  */

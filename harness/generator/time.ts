@@ -76,7 +76,7 @@ export function rate(perSecond: number, generator: Generator): Generator {
 }
 
 /**
- * Keeps operations at least this far apart, over all threads together. The first one comes at once. Unlike `stagger`,
+ * Keeps at least `gapMs` between any two operations, across all threads. The first one comes at once. Unlike `stagger`,
  * it has no schedule to catch up with.
  *
  * @example delay(100, repeat(op('read')))

@@ -8,15 +8,12 @@ import type { Figure, Linearization } from './figure.ts';
 import type { History, Operation } from './operation.ts';
 
 /**
- * `true`: nothing wrong was found. `false`: a violation was found. `unknown`: the checker could not decide, for
- * example because it ran out of time; reports never show that as a pass.
+ * The verdict of a check. `true`: nothing wrong was found. `false`: a violation was found. `unknown`: the checker could
+ * not decide, for example because it ran out of time; reports never show that as a pass.
  */
 export type Validity = true | false | 'unknown';
 
-/**
- * A violation or another finding, explained so that a person can act on it. Only `title` and `explanation` are
- * required; the other fields add detail to the report.
- */
+/** A violation, explained so that a person can act on it. Only `title` and `explanation` are required. */
 export interface Problem {
   /** A few words, such as "Stale read of key 7". */
   readonly title: string;
@@ -26,56 +23,51 @@ export interface Problem {
   readonly operations?: readonly number[];
   /** The start and end of the problem, in nanoseconds since the start of the test. */
   readonly window?: readonly [number, number];
-  /** One plain sentence: "Read on n5 missed write 5, which had finished 6 ms earlier." Default: the title. */
+  /** The report's headline, such as "Read on n5 missed write 5, which had finished earlier." Default: `title`. */
   readonly sentence?: string;
-  /**
-   * The category by which reports group problems, such as `stale read`. Default: the title without numbers and values.
-   */
+  /** The category in reports, such as `stale read`. Default: the title without its numbers and values. */
   readonly kind?: string;
   /**
-   * Distinguishes unrelated bugs of the same kind: an error message or code location, without variable values. Known
-   * failures must match it too.
+   * Separates unrelated bugs of the same `kind`. Use an error message or a code location, without values that vary. A
+   * known failure must match this field too.
    */
   readonly origin?: string;
   /** Set by splitbrain if the node returned the right value, crashed, and then returned the wrong one. */
   readonly afterCrash?: true;
-  /** How many more problems of this kind the checker found and did not list. Reports add these numbers up. */
+  /** How many more problems of this kind the checker found but did not list. Reports show the total. */
   readonly unlisted?: number;
-  /** The affected key. Default: the key that all of `operations` have. */
+  /** The affected key. Default: the key that all `operations` share. */
   readonly key?: Json;
   /** The history index of the operation that violates the property: its invocation or its completion. */
   readonly culprit?: number;
   /** The expected and the actual result of the `culprit` operation, in a few words each. */
   readonly mismatch?: { readonly expected: string; readonly got: string };
   /**
-   * Words for some of `operations`, by the index of their invocation, such as "read lacks 40". The evidence shows them
-   * in place of a long result, whose middle it would leave out.
+   * Short labels for some of the `operations`, by the index of their invocation, such as "read lacks 40". The report
+   * shows a label in place of a long result, which it would otherwise cut.
    */
   readonly labels?: Readonly<Record<number, string>>;
   /** The nodes that misbehaved. Reports list the faults injected into them. Default: the node of `culprit`. */
   readonly nodes?: readonly string[];
   /** Diagrams of the evidence, most important first. Default: a timeline of up to five of `operations`. */
   readonly figures?: readonly Figure[];
-  /** For an application: values that identify the problem. Reports show background statements that mention them. */
+  /** For an application: values that identify the problem. Reports show the workers' statements with these values. */
   readonly clues?: readonly string[];
   /** Set by splitbrain for an application: the statements that `operations` sent to the databases. */
   readonly statements?: Figure;
-  /** Set by splitbrain for an application: what the statements show and `operations` do not, in short sentences. */
+  /** Set by splitbrain for an application: a few sentences on what the statements add to `operations`. */
   readonly remark?: string;
   /** For a linearizability violation: the data for the report's diagram of the attempted order. */
   readonly linearization?: Linearization;
   /** The verdict of another algorithm on the same operations. */
   readonly secondOpinion?: { readonly algorithm: string; readonly valid: Validity };
-  /**
-   * An error's stack trace, or a location such as `/path/file.ts:12`. splitbrain converts it to a `place` in the
-   * target's code.
-   */
+  /** An error's stack trace, or a location such as `/path/file.ts:12`. splitbrain derives `place` from it. */
   readonly stack?: string;
   /** The line of code at which the problem was detected. Reports print it with the lines around it. */
   readonly place?: CodePlace;
 }
 
-/** Operations with one name that a checker skipped. */
+/** Counts the operations of one name that a checker skipped. */
 export interface LeftOut {
   /** The name of the skipped operations. */
   readonly f: string;
@@ -87,7 +79,7 @@ export interface LeftOut {
 
 /** How much a checker examined. A pass with too little evidence becomes `unknown`. */
 export interface Examined {
-  /** The number of items checked. Count only those that could have shown a violation. */
+  /** The number of items checked. Count only the items that could have shown a violation. */
   readonly judged: number;
   /** A plural noun for the checked items: `reads`, `log entries`. Default: `operations`. */
   readonly what?: string;
@@ -96,11 +88,11 @@ export interface Examined {
   /** What the user can do if nothing was checked, or if skipped operations matter. One or two sentences. */
   readonly remedy?: string;
   /**
-   * A message that says which acknowledged writes were never read back, and how to fix that. A run with final
-   * operations then cannot pass, and neither can its search or suite entry.
+   * A message that says which acknowledged writes were never read back, and how to fix that. If you set it, a run with
+   * final operations cannot pass. The search or suite entry of that run cannot pass either.
    */
   readonly unread?: string;
-  /** The target's invariants by name: true for one that was tested, or else the reason why not. */
+  /** For each of the target's invariants: true if it was tested, or else the reason why it was not tested. */
   readonly invariants?: Readonly<Record<string, true | string>>;
 }
 
@@ -112,9 +104,9 @@ export interface Verdict {
   readonly summary: string;
   /** The violations and other findings to show in the report. */
   readonly problems: readonly Problem[];
-  /** The evidence for a pass. Every built-in checker sets it. If omitted, the verdict is accepted unchanged. */
+  /** How much evidence a pass rests on. With too little, a pass becomes `unknown`. If omitted, a pass stands. */
   readonly examined?: Examined;
-  /** What a reader of a pass should know, one or two sentences each. Runs, searches and suites show them. */
+  /** Remarks on a pass, of one or two sentences each. The summaries of runs, searches and suites show them. */
   readonly notes?: readonly string[];
   /** Machine-readable details. Each checker defines its own shape. */
   readonly details?: JsonObject;
@@ -132,17 +124,14 @@ export interface LogEntry {
   readonly [field: string]: Json;
 }
 
-/** A share from 0 to 1 for all operations, or shares by the names of operations. */
+/** The share of calls that may end in an error, from 0 to 1, as one number or as a number for each operation. */
 export type AllowedErrors = number | Readonly<Record<string, number>>;
 
 /** What a checker can look at besides the history. */
 export interface CheckContext {
-  /** Each node's log in order, by node. Empty when a history file is checked on its own. */
+  /** The log entries of each node, in order. Empty if you check a history file without its run. */
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
-  /**
-   * Milliseconds since the epoch at time 0 of the history, if known. Use it to compare the times of log entries and
-   * operations.
-   */
+  /** The history's time 0 in milliseconds since the epoch, if known. Use it to align log entries with operations. */
   readonly startedMs?: number | undefined;
   /** The names of the target's `invariants` that the harness tested during the run. */
   readonly watched?: readonly string[] | undefined;
@@ -150,9 +139,9 @@ export interface CheckContext {
   readonly isExternal?: boolean | undefined;
   /** The nodes whose role serves no clients. */
   readonly nodesWithoutClients?: readonly string[] | undefined;
-  /** The target's `allowedErrors`. */
+  /** The share of calls that may end in an error without a fault, as the target's `allowedErrors` sets it. */
   readonly allowedErrors?: AllowedErrors | undefined;
-  /** Time limit in milliseconds. A checker should stop by itself before then and return `unknown`. */
+  /** The time limit in milliseconds. A checker should stop before this time is up, and return `unknown`. */
   readonly timeoutMs: number;
 }
 
@@ -168,7 +157,7 @@ export interface Violation {
 export interface OnlineCheck {
   /** Takes the next entry of the history. Returns the first violation as soon as it is found. */
   add(entry: Operation): Violation | undefined;
-  /** Ends the history: calls that are still open count as crashed. */
+  /** Call this method when the history ends. Operations that are still open count as having unknown outcomes. */
   finish(): Violation | undefined;
 }
 
@@ -185,7 +174,7 @@ export interface OnlineCheck {
  *   };
  */
 export interface Checker {
-  /** The name in results, in claims and on the command line: `linearizable`, `election-safety`, … */
+  /** The name in results, in claims and on the command line, such as `linearizable`. */
   readonly name: string;
   /**
    * Whether this history has anything to check. If not, the run skips the checker and reports its claims as not tested.
@@ -195,13 +184,14 @@ export interface Checker {
   /** Checks the history and returns the verdict. */
   check(history: History, context: CheckContext): Verdict | Promise<Verdict>;
   /**
-   * True if a violation in a prefix of the history is always a violation of the whole history. The checker can then
-   * fail a run that was killed before its final operations, or whose logs are incomplete. `online` implies it.
+   * Set to true if a violation in a prefix of the history is always a violation in the whole history. The checker can
+   * then fail a run that was killed before its final operations, or whose logs are incomplete. A checker with `online`
+   * need not set this field.
    */
   readonly prefixClosed?: boolean;
   /**
-   * True if the checker treats the final operations like any others, so that their absence can cause no violation.
-   * Shrinking then removes those that its failure does not need.
+   * Set to true if missing final operations can never cause a violation. Shrinking then removes the final operations
+   * that the failure does not need.
    */
   readonly needsNoFinal?: boolean;
   /** Starts a check that follows the run, so that `--fail-fast` can stop at the first violation. Optional. */

@@ -8,7 +8,7 @@ import { callWords, nodeOf } from './words.ts';
 /** A point in time: nanoseconds since the start of the test, or the `time` of a log entry on its node's own clock. */
 export type Moment = number | { readonly logged: number };
 
-/** A bar on a timeline, or a single event if it has no `to`. */
+/** A bar on a timeline, or a single event if `to` is absent. */
 export interface Mark {
   /** The start of the bar, or the time of the event. */
   readonly from: Moment;
@@ -17,8 +17,9 @@ export interface Mark {
   /** A few words: `write 5`, `holds, token 7`, `prepared`. */
   readonly label: string;
   /**
-   * The style of the mark. `wrong`: part of the violation. `unsure`: the outcome is unknown. `refused`: it had no
-   * effect. `state`: a state instead of an action. Default: an action that took effect.
+   * The style of the mark. `wrong` marks a part of the violation, and `unsure` an action with an unknown outcome.
+   * `refused` marks an action without effect, and `state` a state instead of an action. Default: an action that took
+   * effect.
    */
   readonly look?: 'wrong' | 'unsure' | 'refused' | 'state';
 }
@@ -27,25 +28,31 @@ export interface Mark {
 export interface Lane {
   /** The label of the row. */
   readonly name: string;
-  /** The node that the lane stands for. Reports mark its crashes and other faults. */
+  /** The node that the row represents. Reports draw that node's crashes and other faults in the row. */
   readonly node?: string;
   /** The bars and events in the row. */
   readonly marks: readonly Mark[];
 }
 
-/** Lanes over time. The order of moments is drawn exactly, and distances are not. A dozen marks fit on a screen. */
+/** A timeline with several rows. It keeps the order of moments, but not their distances. A dozen marks fit. */
 export interface LanesFigure {
+  /** Identifies the figure as a timeline. */
   readonly shape: 'lanes';
+  /** The caption above the timeline. */
   readonly title: string;
+  /** The rows of the timeline, from top to bottom. */
   readonly lanes: readonly Lane[];
-  /** A period that must not exist, drawn across all lanes: `both hold the lock for 12 ms`. */
+  /** A period that violates the property. It is drawn across all rows, with a label such as `both hold the lock`. */
   readonly overlap?: { readonly from: Moment; readonly to: Moment; readonly label: string };
 }
 
-/** A cycle: each member must come before the next, and the last before the first. */
+/** A cycle, in which each member must come before the next member. */
 export interface RingFigure {
+  /** Identifies the figure as a cycle. */
   readonly shape: 'ring';
+  /** The caption above the cycle. */
   readonly title: string;
+  /** The members in order. `lines` says what a member did. `arrow` and `reason` label its arrow to the next member. */
   readonly members: readonly {
     readonly name: string;
     /** What it did, in short lines. */
@@ -56,21 +63,27 @@ export interface RingFigure {
   }[];
 }
 
+/** A cell of a `TableFigure`: a plain value, a value that is marked as `wrong`, or a time. */
 export type Cell = string | number | { readonly wrong: string | number } | { readonly at: Moment };
 
-/** Values side by side, or counts. The first cell of a row names it. */
+/** A table of values or counts. The first cell of a row names it. */
 export interface TableFigure {
+  /** Identifies the figure as a table. */
   readonly shape: 'table';
+  /** The caption above the table. */
   readonly title: string;
+  /** The headings of the columns. */
   readonly columns: readonly string[];
+  /** The rows. The first cell of each row is its name. */
   readonly rows: readonly (readonly Cell[])[];
 }
 
 /** A diagram that explains a problem in the report: a timeline, a cycle or a table. */
 export type Figure = LanesFigure | RingFigure | TableFigure;
 
-/** An order that the model allows, up to the impossible step. Operations are indices of invocations. */
+/** An order of operations that the model allows, up to the step that is impossible. */
 export interface Linearization {
+  /** The operations in this order, as the indices of their invocations. */
   readonly order: readonly number[];
   /** In words: the initial state, then the state after each operation of `order`. */
   readonly states: readonly string[];

@@ -1,24 +1,25 @@
 /**
- * The habits of a run's clients: how they crowd, pace themselves and lose patience. A search draws them
+ * Unusual behaviours of a run's clients, which a search picks at random. A search draws them
  * (harness/explore/draw-clients.ts). An absent field means the usual behaviour, and draws nothing.
  */
 export interface Habits {
   /**
-   * Mix, bursts, slowness, patience and impatience end at this time, so that the system can show that it recovers.
-   * They end with the clients' work at the latest.
+   * The time at which mixes, bursts, slowness, patience and impatience end, so that the system can recover. They also
+   * end when the clients stop.
    */
   readonly untilMs: number;
-  /** As in `WorkloadOptions`. */
+  /** A multiplier for the number of clients per key, lock or account. */
   readonly contention?: number;
+  /** A multiplier for the number of operations per key. */
   readonly keyLife?: number;
-  /** Some functions of the workload are rare, and a new choice of them is made at this interval. */
+  /** Makes some operations of the workload rare, and picks different operations at this interval. */
   readonly mixMs?: number;
-  /** Clients work and rest in turn. After a rest they catch up with their rate, all at once. */
+  /** Clients work and rest in turn. After a rest, they send the operations that they missed all at once. */
   readonly bursts?: { readonly workMs: number; readonly restMs: number };
-  /** Three of four clients prefer this node first. Each request to it and each answer take up to `slowMs` longer. */
+  /** Three in four clients start with this node. Each of its requests and responses takes up to `slowMs` longer. */
   readonly crowd?: { readonly node: string; readonly slowMs: number };
-  /** One client in four waits up to this long for an operation, so that its driver has time for its own retries. */
+  /** One client in four waits up to this long for an operation, so that its driver has time to retry. */
   readonly patienceMs?: number;
-  /** Clients get no answer to this share of their requests. Some of these requests arrive up to `lateMs` late. */
+  /** Clients get no response to this share of their requests. Some of these requests arrive up to `lateMs` late. */
   readonly impatience?: { readonly share: number; readonly lateMs: number };
 }

@@ -8,6 +8,7 @@ import { UsageError } from '../base/errors.ts';
 import { firstIndexWhere } from '../base/searching.ts';
 import type { Json } from '../base/json.ts';
 
+/** Whether an entry of the history begins an operation, or reports its outcome. */
 export type OperationType = 'invoke' | 'ok' | 'fail' | 'info';
 
 /** A logical client process, or the nemesis. A process ends with its first `info`, and its number is never reused. */
@@ -28,16 +29,15 @@ export interface Operation {
   /** The number of the client process that performed the operation, or `nemesis` for a fault. */
   readonly process: ProcessId;
   /**
-   * `invoke`: the operation begins. `ok`: it took effect. `fail`: it certainly did not and will not take effect.
-   * `info`: the outcome is unknown, so it is concurrent with everything after it. Entries of the nemesis are always
-   * `info`.
+   * `invoke`: the operation begins. `ok`: it took effect. `fail`: it did not take effect, and never will. `info`: its
+   * outcome is unknown, so it may take effect at any later time. All entries of the nemesis have the type `info`.
    */
   readonly type: OperationType;
   /** The name of the operation: `read`, `write`, `cas`, `start-partition`, … */
   readonly f: string;
-  /** The argument of an `invoke`, the result of an `ok`. For `cas`, the pair `[expected, next]`. */
+  /** The argument in an `invoke` entry, or the result in an `ok` entry. For `cas`, the pair `[expected, next]`. */
   readonly value: Json;
-  /** The object that the operation is about, if there are several independent ones. */
+  /** The key of the operation, if the workload uses several independent objects. */
   readonly key?: Json;
   /** Why the operation failed, or why its outcome is unknown. */
   readonly error?: Json;

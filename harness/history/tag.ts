@@ -17,4 +17,7 @@ export type TagsOf<T> = T extends unknown
 type Unprefixed<Key> = Key extends `is ${infer Name}` ? Name : never;
 
 /** Records a checker's name in its type, as in `Checker & Named<'fencing'>`. A copy with another name loses the tag. */
-export type Named<Name extends string> = { readonly name: string & Tag<Name> };
+export type Named<Name extends string> = {
+  /** The checker's name. */
+  readonly name: string & Tag<Name>;
+};

@@ -32,8 +32,9 @@ let ofRunningNode: () => NodeAssertions | undefined = () => undefined;
 /**
  * Asserts an invariant in a node program. A false condition fails the run, and the report shows the time and this line.
  * In a node under test it does not throw, so no `catch` can hide the failure. Anywhere else, a false condition throws.
- *
- * @example always(applied <= committed, 'only committed entries are applied')
+ * @example
+ * const log = { applied: 4, committed: 5 };
+ * always(log.applied <= log.committed, 'only committed entries are applied', log);
  */
 export function always(condition: boolean, name: string, details?: JsonObject): void {
   const assertions = ofRunningNode();
@@ -43,10 +44,10 @@ export function always(condition: boolean, name: string, details?: JsonObject): 
 }
 
 /**
- * Declares a state that tests should reach: a search lists it if its condition was true in no run. Write the name as a
- * string literal, so that a search can also list a call that never ran.
- *
- * @example sometimes(offset > 0, 'a snapshot arrives in pieces')
+ * Declares a state that tests should reach, so that a search can warn you if the condition was never true. Write the
+ * name as a string literal, so that a search can also list a call that never ran.
+ * @example
+ * const onSnapshotChunk = (offset: number) => sometimes(offset > 0, 'a snapshot arrives in pieces');
  */
 export function sometimes(condition: boolean, name: string): void {
   if (condition) ofRunningNode()?.reached(name);

@@ -44,7 +44,9 @@ export interface NodeConfig {
 }
 
 export interface Address {
+  /** A host name or an IP address. */
   readonly host: string;
+  /** A TCP port number. */
   readonly port: number;
 }
 

@@ -24,17 +24,17 @@ import { hasFunctions, isProgram, startProgram } from './start.ts';
 export interface NodeSettings {
   /** The name of this node. It must be a key of `nodes`. */
   readonly id: NodeId;
-  /** Where each node of the cluster, this one included, listens for the others: `{ n1: '10.0.0.1:7000', … }`. */
+  /** The address at which each node listens for its peers, including this node: `{ n1: '10.0.0.1:7000', … }`. */
   readonly nodes: Readonly<Record<NodeId, string>>;
-  /** The port for clients, on the same host. Neither port has authentication or encryption. */
+  /** The port for clients, on the same host. The ports for clients and peers have no authentication or encryption. */
   readonly clientPort: number;
-  /** The directory for the node's durable files. It is locked while the node runs, so give each node its own. */
+  /** The directory for the node's durable files. A running node locks it, so each node needs a separate directory. */
   readonly directory: string;
   /** The nodes that are not members at first. */
   readonly spares?: readonly NodeId[];
   /** The program's options. They must be the same on all nodes. */
   readonly options?: JsonObject;
-  /** Receives each line of the node's log. Default: errors become process warnings, and the rest is dropped. */
+  /** Receives each line of the node's log. By default, errors become process warnings, and other lines are dropped. */
   readonly log?: (line: string) => void;
 }
 
@@ -46,9 +46,7 @@ export interface EmbeddedNode {
   stop(): Promise<void>;
 }
 
-/**
- * Starts a node inside this process. An error that the program does not catch is an uncaught exception in your process.
- */
+/** Starts a node inside this process. An uncaught error of the program is an uncaught exception in your process. */
 export async function startNode(program: NodeProgram, settings: NodeSettings): Promise<EmbeddedNode> {
   const { id, nodes, clientPort, directory, spares = [], options = {} } = settings;
   if (!isProgram(program)) throw new UsageError('expected a node program, such as raftNode(machine) returns');

@@ -27,28 +27,30 @@ export interface ClockSkew {
   readonly offsetMs?: number;
   /** Milliseconds that the clock gains in each second from now on, or loses if negative. */
   readonly driftMs?: number;
-  /** The clock jumps ahead by `offsetMs` and back again, every `everyMs`. */
+  /** Makes the clock jump ahead by `offsetMs` and back again, at intervals of `everyMs`. */
   readonly strobe?: { readonly offsetMs: number; readonly everyMs: number };
 }
 
 /** Operations a node can request from its disk. A `write` may take effect only at the next `sync`. */
 export type DiskOperation = 'read' | 'write' | 'sync';
 
-/** All disturbances of a disk. An absent field means no disturbance. */
+/** The faults of a disk. An absent field means no disturbance. */
 export interface DiskTrouble {
   /** Writes fail with ENOSPC, at the latest when they are synced. */
   readonly full?: boolean;
-  /** Share of the operations that fail with EIO. Data of a failed write or sync is lost, even if later ones succeed. */
+  /** The share of operations that fail with EIO. A failed write or sync loses its data, even if later calls succeed. */
   readonly failing?: number;
-  /** The operations that `failing` applies to; all by default. */
+  /** The operations to which `failing` applies. Default: all operations. */
   readonly failingOn?: readonly DiskOperation[];
   /** Milliseconds added to each read and each durable change. */
   readonly slowMs?: number;
 }
 
-/** The node dies the nth time (`passes`, from 1) it passes the point of this name (`NodeContext.failPoint`). */
+/** Makes a node crash when it reaches a call of `NodeContext.failPoint`. */
 export interface CrashPoint {
+  /** The name that the program passes to `failPoint`. */
   readonly name: string;
+  /** The node crashes when it reaches the fail point for this time. 1 means the first time. */
   readonly passes: number;
 }
 
@@ -68,19 +70,22 @@ export interface ArmedCrash extends CrashPoint {
  * role or the epoch has changed. `lead`: the node leads. `start`: the first thing that the program does.
  */
 const MOMENT_CLASSES = ['answer', 'send', 'disk', 'compaction', 'point', 'role', 'lead', 'start'] as const;
+/** A kind of moment at which a node can crash, such as `send` for a message or `disk` for a disk operation. */
 export type MomentClass = (typeof MOMENT_CLASSES)[number];
 
 /** A crash at a moment that the node chooses. It applies to the present life, or with `start` to the next. */
 export interface Ambush {
+  /** The kinds of moment from which the node chooses. */
   readonly on: readonly MomentClass[];
-  /** Mean time until a moment is chosen. 0 chooses the first. */
+  /** The mean time until the node chooses a moment. With 0, it chooses the first moment. */
   readonly meanMs: number;
-  /** The node dies this many moments, of any class, after the chosen one. */
+  /** The node crashes this many moments after the chosen moment. Moments of every kind count. */
   readonly later: number;
-  /** Moments that are not to be chosen, in the words that a dying node reports. */
+  /** Moments that the node must not choose, in the words with which a crashing node reports them. */
   readonly except?: readonly string[];
-  /** Whether the node dies as by a power failure. */
+  /** Whether the crash acts like a power failure, which can leave writes half done. */
   readonly torn: boolean;
+  /** The seed for the node's random choice of the moment. */
   readonly seed: string;
 }
 

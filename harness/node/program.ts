@@ -32,11 +32,11 @@ export type MessageHandler = (from: NodeId, message: Json, bytes?: Uint8Array) =
 /** Messages between nodes. Messages can be lost, duplicated and reordered. */
 export interface NodeNetwork {
   /**
-   * Sends a message without waiting. Throws if the node is unknown. If the node is unreachable, the message is lost.
-   * A copy of `bytes` travels with the message. Both together can have 16 MiB.
+   * Sends a message without waiting. A copy of `bytes` travels with the message, and the two may have 16 MiB together.
+   * Throws if the node is unknown. If the node is unreachable, the message is lost.
    */
   send(to: NodeId, message: Json, bytes?: Uint8Array): void;
-  /** Sets the handler of incoming messages. There is only one. Messages that arrive before it is set are lost. */
+  /** Sets the node's only handler for incoming messages. Messages that arrive before this call are lost. */
   receive(handler: MessageHandler): void;
 }
 
@@ -57,17 +57,17 @@ export interface ByteRange {
  */
 export interface NodeDisk {
   /**
-   * The content of the file, synced and unsynced, or only a range of it. The result is shorter than the range if the
-   * file ends before. Undefined if there is no file.
+   * Returns the file's content, including unsynced bytes, or undefined if there is no file. If you pass a range, it
+   * returns the part of that range that the file contains.
    */
   read(name: string, range?: ByteRange): Promise<Uint8Array | undefined>;
-  /** Appends a copy of the bytes, and creates the file if necessary. Durable only after `sync`. */
+  /** Appends a copy of the bytes, and creates the file if necessary. The bytes are durable only after `sync`. */
   append(name: string, bytes: Uint8Array): void;
   /** Resolves when all earlier appends to the file are durable. Concurrent calls share one fsync. */
   sync(name: string): Promise<void>;
   /**
-   * Replaces the whole file atomically and durably: after a crash, it has either the old or the new content. Sync all
-   * appends before.
+   * Replaces the whole file atomically and durably. After a crash, the file has either the old or the new content. Sync
+   * all appends to the file before you call `replace`.
    */
   replace(name: string, bytes: Uint8Array): Promise<void>;
   /** Removes the file durably. Does nothing if there is no file. */
@@ -94,7 +94,7 @@ export type RequestHandler = (body: JsonObject) => Json | Promise<Json>;
 
 /** The client port. It speaks HTTP and JSON, so `curl -d '{"key":"x"}' http://127.0.0.1:PORT/read` works. */
 export interface NodeClients {
-  /** Sets the handlers by name. Earlier requests are rejected. */
+  /** Sets the request handlers by name. Requests that arrive before this call are rejected. */
   serve(handlers: Readonly<Record<string, RequestHandler>>): void;
 }
 
@@ -108,7 +108,7 @@ export interface FunctionData {
 
 /** What a function can use while it runs. */
 export interface FunctionScope {
-  /** Counts a unit of work, such as a record. If the function fails, the count shows how far it got. */
+  /** Counts one unit of work, such as a record. If the function fails, the count shows how far the function got. */
   readonly step: () => void;
   /** A cache that the node's functions share between calls. It can be empty at any call. */
   readonly memory: Map<string, unknown>;
@@ -134,8 +134,8 @@ export type FunctionOutcome =
 /** Runs the program's `functions`, one at a time. The node keeps serving meanwhile, even if a function hangs. */
 export interface NodeFunctions {
   /**
-   * Never rejects. The deadline counts CPU time, so that a paused node or a busy machine does not make a
-   * function miss it. A call without a deadline (`Infinity`) is cheaper, because no thread has to watch it.
+   * Runs a function, and never throws. The deadline counts CPU time, so a pause or a busy machine cannot cause a
+   * timeout. A call with the deadline `Infinity` is cheaper, because no thread has to watch it.
    */
   run(name: string, input: FunctionData, deadlineMs: number): Promise<FunctionOutcome>;
 }
@@ -146,10 +146,7 @@ export interface NodeContext {
   readonly id: NodeId;
   /** All other nodes of the cluster. */
   readonly peers: readonly NodeId[];
-  /**
-   * Spare nodes, which are not members of the cluster at first. May include this node. Only targets whose members can
-   * change have spares.
-   */
+  /** The nodes that are not members at first, possibly including this node. Empty without the target's `membership`. */
   readonly spares: readonly NodeId[];
   /** The wall clock and the monotonic clock. Use them instead of `Date.now` and `performance.now`. */
   readonly clock: NodeClock;
@@ -157,7 +154,7 @@ export interface NodeContext {
   readonly timers: NodeTimers;
   /** A seeded random number generator. Use it instead of `Math.random`. */
   readonly random: Random;
-  /** Sends messages to other nodes and receives theirs. */
+  /** Sends messages to other nodes, and receives messages from them. */
   readonly network: NodeNetwork;
   /** The node's files. Synced data survives a crash. */
   readonly disk: NodeDisk;
@@ -170,8 +167,8 @@ export interface NodeContext {
   /** Settings from the target, the same on every node. */
   readonly options: JsonObject;
   /**
-   * Marks a fail point, such as `after-append` or `before-vote-reply`. A nemesis can crash the node there, as if it
-   * were killed. Put one wherever a crash is interesting. Otherwise it does nothing, and costs next to nothing.
+   * Marks a place at which the nemesis can crash the node, such as `after-append` or `before-vote-reply`. Call it
+   * wherever a crash is interesting. Without such a fault, the call does nothing and costs almost no time.
    */
   readonly failPoint: (name: string) => void;
 }
@@ -180,7 +177,7 @@ export interface NodeContext {
 export interface NodeStatus {
   /** The node's current role. The nemesis can aim faults at `leader` and `primary`. */
   readonly role?: string;
-  /** Term, ballot or epoch of that role. If several nodes claim to be the leader, the highest epoch counts. */
+  /** The term, ballot or epoch of that role. If several nodes report `leader`, the highest epoch wins. */
   readonly epoch?: number;
   /** Any other state, for example for the target's `invariants`. */
   readonly [field: string]: Json | undefined;
@@ -194,34 +191,30 @@ export interface RunningNode {
 
 /**
  * A node program. Its module exports it under the name `node`.
- *
  * @example
- *   export const node: NodeProgram = {
- *     start({ clients }) {
- *       let value: Json = null;
- *       clients.serve({
- *         read: () => value,
- *         write(body) {
- *           value = body.value ?? null;
- *           return null;
- *         },
- *       });
- *       return { status: () => ({ role: 'leader' }) };
- *     },
- *   };
+ * export const node: NodeProgram = {
+ *   start({ id, clients }) {
+ *     clients.serve({ greet: ({ value }) => `${id} greets ${value}` });
+ *     return { status: () => ({}) };
+ *   },
+ * };
  */
 export interface NodeProgram {
-  /** Recovers from the disk and starts handling requests. The node is up when the result resolves. */
+  /** Recovers from the disk and starts handling requests. The node counts as up when `start` has finished. */
   start(context: NodeContext): RunningNode | Promise<RunningNode>;
-  /** Code that takes long or may never end, by name. `NodeContext.functions` runs it. */
+  /** Functions that take long or may never end, by name. Run them with `NodeContext.functions`. */
   readonly functions?: Readonly<Record<string, NodeFunction>>;
 }
 
 /**
- * Throw this from a request handler if the request certainly had no effect and will have none. The client sees a
- * failed operation instead of an unknown outcome.
- *
- * @example throw new Refusal('not the leader', { leader: 'n2' })
+ * The error that a client function or a request handler throws if the request had no effect and never will. The client
+ * sees a failed operation instead of an unknown outcome.
+ * @example
+ * async function write({ request, key, value }: Call<number>) {
+ *   const { status } = await request('http', `/keys/${key}`, { method: 'PUT', body: `${value}` });
+ *   if (status === 409) throw new Refusal('conflict'); // The write certainly did not happen.
+ *   if (status !== 200) throw new Error(`status ${status}`); // The write may have happened.
+ * }
  */
 export class Refusal extends Error {
   override readonly name = 'Refusal';

@@ -186,7 +186,7 @@ export const RUN_OPTIONS = {
     commands: ['test'],
     help: 'time limit for checking the history of a run, for all checkers together (default: 2m)',
   },
-  /** Stops a run at its first violation, and an entry of a suite after its first failure that blocks. */
+  /** Stops a run at its first violation. In a suite, also stops the entry after its first blocking failure. */
   failFast: {
     group: 'Checking',
     type: types.FLAG,
@@ -210,7 +210,7 @@ export const RUN_OPTIONS = {
     help: 'first simulate the test twice. If the two runs differ, print the first difference and exit with 254',
     isPassive: true,
   },
-  /** The seed of the first run; the others follow it. A suite derives its default from the commit. */
+  /** The seed of the first run. Later runs derive their seeds from it. A suite's default depends on the commit. */
   seed: {
     type: types.SEED,
     commands: ['test', 'cap'],

@@ -17,7 +17,7 @@ export interface Happenings {
 
 /** An event that must occur in a run for a claim to count as tested. */
 export interface Need {
-  /** Completes "not tested, because …": `no data moved`. */
+  /** Completes the sentence "not tested, because …", for example with `no data moved`. */
   readonly unmet: string;
   /** How to make the event occur, such as `add --nemesis membership`. */
   readonly remedy?: string;
@@ -29,12 +29,12 @@ export interface Need {
 export interface Claim<CheckerName = string, Family = string> {
   /** The name of the property in reports, such as `linearizable`. */
   readonly property: string;
-  /** Name of the checker that checks the claim. A workload tests only the claims whose checkers it runs. */
+  /** The name of the checker that tests the claim. Only a workload that runs this checker tests the claim. */
   readonly checker: CheckerName;
-  /** Fault types under which the claim holds: a list, all, or all except some. */
+  /** The fault types under which the claim holds: a list, `'any'`, or all types `except` some. */
   readonly under: readonly Family[] | 'any' | { readonly except: readonly Family[] };
-  /** What must have happened in a run. Otherwise the claim is NOT TESTED, though its checker found nothing. */
+  /** Events that must occur in a run. Without them the claim is NOT TESTED, even if its checker found nothing. */
   readonly needs?: readonly Need[];
-  /** The kinds of problems that violate the claim, if its checker tests other claims too. Default: every kind. */
+  /** The kinds of problem that violate the claim. Set it if one checker tests several claims. Default: every kind. */
   readonly violatedBy?: readonly string[];
 }

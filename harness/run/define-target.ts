@@ -22,20 +22,20 @@ interface OutsideParts<Connection, Port extends string> extends Driver<Connectio
   readonly client?: Operations<Connection, Port> | ClientFactory;
 }
 
-/** A target whose system was not written for splitbrain: see docs/guides/external-systems.md. */
+/** A target for an external system, whose code does not know about splitbrain. */
 export interface OutsideTarget<Connection = unknown, Port extends string = string>
   extends OutsideParts<Connection, Port>, Pick<DefinedTarget, OfBothKinds | 'requests' | 'ignore'> {
   /** A one-sentence description of the target. */
   readonly summary?: string;
-  /** The number of nodes. Default: 3. Roles, a compose file and a running cluster name their nodes themselves. */
+  /** The number of nodes. Default: 3. It does not apply to roles, a Compose file or a running cluster. */
   readonly nodes?: number;
   /** Conditions on the data in the system's databases, by name. They are checked during the run and at its end. */
   readonly invariants?: Readonly<Record<string, DataInvariant>>;
   /** The properties that the target guarantees. Default: none, so every checker must pass under every fault. */
   readonly claims?: readonly Claim[];
   /**
-   * Other settings or clients by name. A variant's operations replace those of the same name. Reports call a variant
-   * wrong on purpose if it names a `mistake`.
+   * Other versions of the target by name, each with a different system or client. A variant's client functions replace
+   * the target's functions of the same name. If a variant has a `mistake`, reports say that its bug is deliberate.
    */
   readonly variants?: Readonly<
     Record<string, Partial<OutsideParts<Connection, Port> & Pick<Variant, 'mistake' | 'caughtBy'>>>
@@ -124,6 +124,17 @@ type Parts<Declared, Client, Own, Connection, Port extends string, Module, Check
 /**
  * Defines a target, and type-checks it against the operations and checkers of its workloads. Use it for the default
  * export of the target's module.
+ * @example
+ * export default defineTarget({
+ *   name: 'store',
+ *   system: compose('compose.yaml', { ports: { http: 8080 } }),
+ *   client: {
+ *     read: ({ get, key }) => get<number | null>('http', `/keys/${key}`),
+ *     write: async ({ put, key, value }) => void (await put('http', `/keys/${key}`, value)),
+ *   },
+ *   workloads: [readWrite],
+ *   claims: [{ property: 'linearizable', checker: 'linearizable', under: ['partition', 'kill'] }],
+ * });
  */
 export function defineTarget<
   Connection,

@@ -29,15 +29,18 @@ const declarations = new WeakMap<object, { readonly generator: unknown; readonly
 
 /**
  * Defines a workload with typed operations.
- *
  * @example
- *   defineWorkload({
- *     name, summary, generator, checkers,
- *     operations: {
- *       read: { does: '{ key } returns the value', returns: is.either(is.number, is.null) },
- *       write: { does: '{ key, value } sets the value', value: is.number },
- *     },
- *   });
+ * import { defineWorkload, fromFunction, is } from 'splitbrain';
+ * const likes = defineWorkload({
+ *   name: 'likes',
+ *   summary: 'like a post, and count its likes',
+ *   operations: {
+ *     add: { does: '{ value } adds likes', value: is.number },
+ *     read: { does: 'returns the number of likes', returns: is.number },
+ *   },
+ *   generator: () => fromFunction((index) => (index % 2 ? { f: 'read', value: null } : { f: 'add', value: 1 })),
+ *   checkers: [linearizable(models.counter)],
+ * });
  */
 export function defineWorkload<
   const Name extends string,

@@ -39,7 +39,7 @@ export type Faults<Given extends string, MayBeOwn = false> = Given extends unkno
       >
   : never;
 
-/** Such a text, or a list of them. */
+/** Fault types as `--nemesis` takes them, such as `partition,kill`, or a list of such strings. */
 export type EachFaults<Given> = Given extends string
   ? Faults<Given>
   : Given extends readonly string[]

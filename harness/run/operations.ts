@@ -55,7 +55,7 @@ export function createGenerator(
 export interface ScheduledOperation extends Invocation {
   /** Milliseconds since the start of the test. */
   readonly at: number;
-  /** The client thread that performs it, from 0. */
+  /** The number of the client thread that performs the operation, starting at 0. */
   readonly thread: number;
 }
 

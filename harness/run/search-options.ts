@@ -11,6 +11,7 @@ export type OptionRange =
   | { readonly least: number; readonly most: number }
   | { readonly oneOf: readonly Json[] };
 
+/** The ranges from which a search picks the values of a node program's options, by option name. */
 export type OptionRanges = Readonly<Record<string, OptionRange>>;
 
 export type RangesByWorkload = Readonly<Partial<Record<string, OptionRanges>>>;

@@ -15,16 +15,16 @@ import type { Claim } from './claim.ts';
 import type { OptionRanges } from './search-options.ts';
 import type { Workload } from './workload.ts';
 
-/** A condition on the statuses of all nodes at one moment, by node. A node that is down has none. */
+/** A condition on the statuses of all nodes at one moment. A node that is down has none. */
 export type Invariant = (statuses: Readonly<Record<NodeId, NodeStatus>>) => boolean;
 
 /** A version of the target with a deliberate bug. */
 export interface Variant {
-  /** URL of the module that exports `node` (a NodeProgram); the target's own when only the client is wrong. */
+  /** The URL of the module that exports the variant's `node`. If only the client differs, use the target's module. */
   readonly nodeModule: string;
-  /** The external system to run. Default: the target's. */
+  /** The external system to run. Default: the target's `system`. */
   readonly system?: System;
-  /** Opens a client for each process; default: the target's own. */
+  /** Opens a client for each process. Default: the target's `client`. */
   readonly client?: ClientFactory;
   /** The bug in one sentence. */
   readonly mistake: string;
@@ -38,7 +38,7 @@ export interface DefinedTarget {
   readonly name: string;
   /** One sentence for `splitbrain list`. */
   readonly summary: string;
-  /** URL of the module that exports `node` (a NodeProgram); `import.meta.url` when it is this file. */
+  /** The URL of the module that exports the `NodeProgram` as `node`. Use `import.meta.url` for the target's file. */
   readonly nodeModule: string;
   /** An external system, which was not written for splitbrain. The target then has no `nodeModule`. */
   readonly system?: System;
@@ -46,10 +46,7 @@ export interface DefinedTarget {
   readonly nodes: number;
   /** The minimum number of nodes. Default: 1. */
   readonly nodesMin?: number;
-  /**
-   * For a claim of progress: given the cluster size, returns how many nodes may be unavailable. Default: the largest
-   * minority.
-   */
+  /** Returns how many nodes may be unavailable under a claim of progress. Default: the largest minority. */
   readonly mayMiss?: (nodes: number) => number;
   /**
    * Set to true if the claims require messages to arrive on time. Simulated searches then drop and delay messages only
@@ -57,41 +54,41 @@ export interface DefinedTarget {
    */
   readonly needsTimelyMessages?: boolean;
   /**
-   * Set to true if the system never replaces a leader. Tests and searches then skip the attacks that wait for a
-   * failover, and the runs that consist of fault sequences aimed at leaders.
+   * Set to true if the system never replaces a leader. Tests and searches then skip the faults that wait for a
+   * failover, and the sequences of faults that aim at leaders.
    */
   readonly hasNoElections?: boolean;
   /**
-   * The default of `--nemesis`: faults under which the target's main claim holds, and which exercise that claim.
-   * Default: partitions, kills and pauses.
+   * The default of `--nemesis`. Choose faults that put the target's main claim to the test, and under which that claim
+   * holds. Default: partitions, kills and pauses.
    */
   readonly nemesis?: string;
   /** Passed to every node as `NodeContext.options`. */
   readonly options?: JsonObject;
   /**
-   * Overrides of `options` for `splitbrain up`, because values that provoke bugs in a short test rarely suit
-   * interactive use. `up --option` can set any option that appears in either.
+   * Overrides of `options` for `splitbrain up`. Values that provoke bugs in a short test rarely suit interactive use.
+   * `up --option` can set any option in `options` or `upOptions`.
    */
   readonly upOptions?: JsonObject;
   /**
    * The options that a search picks at random, each with the values under which the claims hold. Any combination of
-   * them must work. A name with dots is a path: `{ 'raft.maxBatch': { least: 1, most: 16 }, leases: { oneOf: [true] }
-   * }`.
+   * these values must work. Use dots for a nested option:
+   * `{ 'raft.maxBatch': { least: 1, most: 16 }, leases: { oneOf: [true] } }`.
    */
   readonly searchOptions?: OptionRanges;
-  /** Conditions that must hold at every moment, by name. A run fails as soon as one is seen to be false. */
+  /** Conditions that must hold at every moment, by name. A run fails as soon as a condition is seen to be false. */
   readonly invariants?: Readonly<Record<string, Invariant>>;
   /**
-   * The share of an operation's calls that may end in an error while no fault explains it, from 0 to 1: one number, or
-   * one for each operation. Default: 0.1, and 0.5 for a node program.
+   * The share of an operation's calls that may end in an error without a fault, from 0 to 1. Give one number, or a
+   * number for each operation. Default: 0.1, or 0.5 for a node program.
    */
   readonly allowedErrors?: AllowedErrors;
   /**
-   * Fields of a status, at any depth, that only `invariants` read. They are omitted from the statuses that the progress
-   * check records in the history.
+   * The fields of a node's status, at any depth, that only `invariants` read. The progress check omits these fields
+   * when it records statuses in the history.
    */
   readonly unrecorded?: readonly string[];
-  /** Opens a client for each process; default: `plainClient`. */
+  /** Opens a client for each process. Default: `plainClient`. */
   readonly client?: ClientFactory;
   /** The workloads that the target supports. The first is the default. */
   readonly workloads: readonly Workload[];
@@ -102,20 +99,19 @@ export interface DefinedTarget {
   /** Deliberately broken versions of the target, by name. */
   readonly variants?: Readonly<Record<string, Variant>>;
   /**
-   * How nodes are added and removed while the cluster runs, for targets that can do so. The fault type `membership`
-   * then has nodes join, leave and replace one another. `NodeContext.spares` names the nodes that are not members at
-   * first.
+   * Functions that add and remove nodes while the cluster runs. The fault type `membership` uses them to make nodes
+   * join, leave and replace one another. `NodeContext.spares` names the nodes that are not members at first.
    */
   readonly membership?: Membership;
   /**
-   * For `splitbrain races` on an application: runs once, and returns the requests to race by name. The data that it
-   * leaves is the starting state. A target with it needs no `client`, `workloads` or `invariants`.
+   * For `splitbrain races`: a function that prepares the starting state once, and returns the requests to race by name.
+   * A target with `requests` needs no `client`, `workloads` or `invariants`.
    */
   readonly requests?: Requests;
   /**
-   * For `splitbrain races`: data that is only bookkeeping, and is not compared. Each entry is a table (`access_log`), a
-   * column (`users.last_seen`), a Redis key (`rate:*`) or a call to a mock (`POST /tax/quote`). `*` matches any text.
-   * Inside tests, an entry can also be a route that is not to be raced.
+   * For `splitbrain races`: data that is only bookkeeping, and that the search does not compare. Each entry is a table
+   * (`access_log`), a column (`users.last_seen`), a Redis key (`rate:*`) or a call to a mock (`POST /tax/quote`). `*`
+   * matches any text. If the search runs inside your tests, an entry can also be a route to skip.
    */
   readonly ignore?: readonly string[];
 }

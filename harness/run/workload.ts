@@ -14,26 +14,26 @@ export interface WorkloadOptions {
   /** The planned duration of the workload. The run can take longer if clients stall. */
   readonly timeLimitMs?: number | undefined;
   /**
-   * A multiplier, set by a search, for the number of clients per key, lock or account. Limit the result to what the
-   * checkers can handle. Default: 1.
+   * A multiplier for the number of clients per key, lock or account, which a search sets. Cap the resulting number at
+   * what your checkers can handle. Default: 1.
    */
   readonly contention?: number | undefined;
-  /** A multiplier, set by a search, for the number of operations per key. Default: 1. */
+  /** A multiplier for the number of operations per key, which a search sets. Default: 1. */
   readonly keyLife?: number | undefined;
-  /** True with an external system, which gets few runs: vary the data within this one. */
+  /** True for an external system. Such a system gets few runs, so the generator should vary its data within a run. */
   readonly varies?: boolean | undefined;
 }
 
 /** What the instances of an application do in the background, for a workload that checks it. */
 export interface Background {
-  /** Operations that only start the instance's function. The instance responds without waiting for its end. */
+  /** The operations for which the instance responds as soon as its function has started. */
   readonly detached?: readonly string[];
   /**
-   * Events that each instance must report again after a fault, each with what it means if none comes: `{ ran: 'ran no
-   * job' }`. Until then, the instance has not recovered.
+   * The events that each instance must report again after a fault, in order to count as recovered. Each value is the
+   * message for a missing event, as in `{ ran: 'ran no job' }`.
    */
   readonly recurring?: Readonly<Record<string, string>>;
-  /** Work that must be done before the run ends. The run waits as long as its amount falls. */
+  /** Counts the work that must be done before the run ends. The run waits as long as the count keeps falling. */
   readonly backlog?: {
     /** Returns the amount of work that is left. */
     count(history: History): number;
@@ -42,7 +42,7 @@ export interface Background {
     /** Whether the run goes on for `patienceMs` after the work is done, because some of it may yet come again. */
     mayRecur?(history: History): boolean;
   };
-  /** Present if the instances are devices that sync. They go offline by default, and each is read at the end. */
+  /** Present if the instances are devices that sync. The default faults then take devices offline. */
   readonly devices?: {
     /** The operation that returns a device's state. Its value is null, and in the final read the device's name. */
     readonly read: string;
@@ -65,18 +65,15 @@ export interface Workload {
   readonly name: string;
   /** One sentence for `splitbrain list`. */
   readonly summary: string;
-  /**
-   * The names of the operations, each with a description of what it takes and returns. The target's client must support
-   * them.
-   */
+  /** The operations that the target's client must support, each with a description of its argument and result. */
   readonly operations: Readonly<Record<string, string>>;
   /** The default of `--rate`: operations per second across all clients. Without it, there is no limit. */
   readonly rate?: number;
-  /** The clients' operations. The harness adds the rate, the time limit and the nemesis. */
+  /** Returns the clients' operations. The harness adds the rate, the time limit and the nemesis. */
   generator(options: WorkloadOptions): Generator;
   /**
-   * Operations after all faults are healed, such as a read of each of the `keys` that the test used, or on each of the
-   * `nodes`. `clientNodes` leaves out those whose role serves no clients. They may take `finalLimitMs`.
+   * Returns the operations that run after all faults are healed, such as one read of each key. Its argument has the
+   * `keys` that the test used, all `nodes`, and the `clientNodes` that serve clients.
    */
   finalGenerator?(
     options: WorkloadOptions & {
@@ -85,28 +82,26 @@ export interface Workload {
       readonly clientNodes?: readonly NodeId[];
     },
   ): Generator;
-  /** Time limit for all final operations together. Default: 15 s. Raise it if they wait for work that has piled up. */
+  /** The time limit for all final operations together. Raise it if they wait for a backlog. Default: 15 s. */
   readonly finalLimitMs?: number;
   /**
-   * Operations that prove progress. Each is retried on any client until it succeeds; when all have succeeded, the
-   * healthy majority has made progress. Begin with a write, which reads may follow. Omit operations that a correct
-   * system may reject for a long time. Use `delay` to limit retries on a cluster that is stuck.
+   * Returns the operations that prove progress. The harness retries each operation on any client until it succeeds.
+   * Begin with a write, and add reads after it if you like. Omit operations that a correct system may reject for a long
+   * time. Use `delay` to limit the retries on a cluster that is stuck.
    */
   progressGenerator?(options: WorkloadOptions): Generator;
   /**
-   * Operations besides `cas` and `dequeue` that a healthy system may reject for a long time, such as a `create` of a
-   * name that is taken. If any other operation stops succeeding, the nemesis waits for it, and a run in which it rarely
-   * succeeds does not pass.
+   * The operations that a healthy system may reject for a long time, such as a `create` of a name that is taken. You
+   * need not list `cas` and `dequeue`. If any other operation stops succeeding, the nemesis waits for it to succeed
+   * again. A run in which such an operation rarely succeeds does not pass.
    */
   readonly mayFail?: readonly string[];
   /** Present if the workload checks the background work of an application. */
   readonly background?: Background;
-  /** Ranges that replace those of `Target.searchOptions`, where this workload needs other limits. */
+  /** Ranges that replace the ranges in `Target.searchOptions`, for a workload that needs different limits. */
   readonly searchOptions?: OptionRanges;
   /** The checkers that run on this workload's history. */
   readonly checkers: readonly Checker[];
-  /**
-   * The default client for targets that define none. Set it if the workload has its own protocol, as Maelstrom's do.
-   */
+  /** The client for targets that define no `client`. Set it if the workload has its own protocol. */
   readonly client?: ClientFactory;
 }

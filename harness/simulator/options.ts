@@ -44,36 +44,35 @@ export type LateRule = z.infer<typeof lateRule>;
 
 /** The defaults model a local network, solid-state disks and small programs. */
 const settings = z.strictObject({
-  /** Delay of each message. Messages overtake one another when a later one is faster. */
+  /** The delay of each message. A message with a short delay can overtake an earlier message. */
   latencyMs: distribution.default({ uniform: [0.2, 2] }),
-  /**
-   * Share of the messages between nodes that are lost. The default is none, because a test begins on a working network.
-   */
+  /** The share of the messages between nodes that are lost. Default: 0. */
   loss: share.default(0),
   /** Share of the messages between nodes that arrive twice. */
   duplicates: share.default(0.001),
-  /** Time of a read from disk. */
+  /** The time that a read from disk takes. */
   readMs: distribution.default({ uniform: [0.02, 0.2] }),
-  /** Time to make bytes durable. */
+  /** The time that a sync takes. */
   syncMs: distribution.default({ uniform: [0.1, 2] }),
   /** Time until a node's program begins. */
   bootMs: distribution.default({ uniform: [5, 50] }),
-  /** Lateness of timers on an idle node. Above 0, so that virtual time passes for a program that only sets timers. */
+  /** How late timers fire on an idle node. Keep it above 0, so that time passes for a program that only sets timers. */
   timerLatenessMs: distribution.default({ uniform: [0.01, 0.2] }),
-  /** Single messages with an additional delay: the `nth` message (from 0) that `from` sends to `to`. */
+  /** Extra delays for single messages. Each entry delays the `nth` message from `from` to `to`, counted from 0. */
   delays: z.array(z.strictObject({ from: z.string(), to: z.string(), nth: z.int().min(0), ms })).default([]),
+  /** Rules that make some types of message arrive seconds late, for example after an election. Default: none. */
   late: z.array(lateRule).exactOptional(),
-  /** Share of the TCP writes that an ordinary Node program receives in several reads. Default: none. */
+  /** The share of TCP writes that a simulated application receives in several reads. Default: 0. */
   splits: share.exactOptional(),
-  /** Share of the TCP writes that such a program receives late, in one read with the following ones. Default: none. */
+  /** The share of TCP writes that a simulated application receives in one read with later writes. Default: 0. */
   joins: share.exactOptional(),
-  /** The rules for the files and sockets of such a program. Only older stored runs lack it, and keep their rules. */
+  /** Makes an application's simulated files and sockets behave as on Linux. Only older stored runs lack it. */
   rules: z.literal('linux').exactOptional(),
-  /** Whether the harness sends HTTP requests without Node's client, which is faster and has other events. */
+  /** Makes the harness send HTTP requests without Node's client. This is faster, and changes the run's events. */
   http: z.literal('direct').exactOptional(),
 });
 
-/** The settings apply while no fault is in force; faults come on top. */
+/** The behaviour of the simulated network, disks and timers while no fault is active. */
 export type SimSettings = Readonly<z.infer<typeof settings>>;
 
 /** Parses settings from a plan or a file, and fills in defaults. Throws a UsageError that begins with `name`. */

@@ -5,7 +5,7 @@ import { html } from './html-report.ts';
 
 export * from '../../reports/index.ts';
 
-/** The reporters, in the order in which `splitbrain list` names them. */
+/** The built-in report formats, in the order in which `splitbrain list` shows them. */
 export const reporters: readonly Reporter[] = registered.map((each) =>
   each.name === html.name ? html : each,
 );

@@ -34,11 +34,15 @@ export interface RunRepro {
 
 /** The load that repeats a failure on real clusters. */
 export interface Recipe {
+  /** The name of the workload. */
   readonly workload: string;
+  /** The number of concurrent clients. */
   readonly clients: number;
   /** Operations per second, or null for full speed. */
   readonly rate: number | null;
+  /** How long the clients send operations. */
   readonly seconds: number;
+  /** The number of faults in the repro. */
   readonly faults: number;
 }
 

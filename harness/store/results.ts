@@ -20,7 +20,7 @@ import { failureName, messageTemplate } from '../history/failure-name.ts';
 
 /** The fields that a stored plan and a scenario share. */
 export interface RunFields extends RunKindSettings {
-  /** Registered name, or path of the user's module. */
+  /** The name of a built-in target, or the path of your target's module. */
   readonly target: string;
   /** Name of the target's variant. */
   readonly variant?: string;
@@ -42,47 +42,44 @@ export interface RunFields extends RunKindSettings {
   readonly timeLimitMs: number;
   /** Client timeout for one operation. */
   readonly operationTimeoutMs: number;
-  /** Client timeout for a final operation, if it is not the default. */
+  /** The client's timeout for a final operation. Absent if it is the default. */
   readonly finalTimeoutMs?: number;
-  /** Time that the system gets to recover once all faults are healed; 0 or absent: the nemesis does not wait. */
+  /** How long the system may take to recover after all faults are healed. If 0 or absent, the nemesis does not wait. */
   readonly recoveryLimitMs?: number;
   /**
-   * After this long without a success, the nemesis heals and waits, and the run is prolonged. Absent: the faults keep
-   * their times.
+   * If no operation succeeds for this long, the nemesis heals its faults and waits, and the run is extended. If absent,
+   * the faults keep their times.
    */
   readonly stallMs?: number;
-  /** Time that stalls may cost before they prolong the run; default: none. */
+  /** How long clients may stall in total before the run is extended. Default: 0. */
   readonly toleratedMs?: number;
-  /** How often the run may go on for half its time limit, if too little has succeeded for a verdict; default: never. */
+  /** How often the run may be extended by half its time limit, if too few operations succeeded. Default: 0. */
   readonly overtimes?: number;
-  /** Whether the nemesis goes on with other families while a probe confirms a fault; default: it waits. */
+  /** Whether the nemesis injects faults of other types while a probe confirms a fault. By default, it waits. */
   readonly probesAside?: boolean;
-  /**
-   * Whether the run follows a server's leader, and keeps clients on both sides of a fault. Runs of older versions did
-   * neither, and are repeated as they were.
-   */
+  /** Whether the run tracks a server's leader, and keeps clients on both sides of a fault. Older runs lack it. */
   readonly followsLeader?: boolean;
-  /** Present if a suite may excuse some failures: the names of the known ones. The run then stops at no violation. */
+  /** The names of the suite's known failures. If this field is present, the run does not stop at a violation. */
   readonly known?: readonly string[];
-  /** Whether checks follow the run and stop it at the first violation. */
+  /** Whether checkers watch the run, and stop it at the first violation. */
   readonly failFast?: boolean;
   /** Whether the run goes on after a broken invariant or a crash. An instance that has crashed is restarted. */
   readonly keepsGoing?: boolean;
-  /** The number of events after which a simulated run is cut short. It repeats a run that ran out of real time. */
+  /** The number of events after which a simulated run stops. It is set to replay a run that ran out of real time. */
   readonly eventLimit?: number;
-  /** `all`: every claim is judged, also under faults for which the target does not make it. */
+  /** With `all`, every claim is checked, even under faults that the claim excludes. */
   readonly claims?: 'all';
-  /** Whether each client lives beside a node, and a cut link between two nodes loses its requests as well. */
+  /** Whether each client is located next to a node, so that a cut link between nodes also loses its requests. */
   readonly localClients?: boolean;
-  /** Values that replace some of the target's options, as `Target.searchOptions` names them. */
+  /** Values that replace some of the target's `options`. The names are as in `Target.searchOptions`. */
   readonly options?: JsonObject;
-  /** The share of the program's `rarely` points that are open; default: none. */
+  /** The share of the program's `rarely` calls that may return true. Default: 0. */
   readonly rarePaths?: number;
-  /** How the clients crowd, pace themselves and lose patience; default: as the workload says. */
+  /** Unusual behaviours of the clients, such as bursts of requests. Default: none. */
   readonly habits?: Habits;
-  /** What happens to an application's statements while its instances start; default: nothing. */
+  /** The faults that an application's statements meet while its instances start. Default: none. */
   readonly startTrouble?: StartTrouble;
-  /** Set by shrinking: if the first reads of devices differ, the run waits all of `settleMs` without polling. */
+  /** Set by shrinking. If the first reads of devices differ, the run waits for all of `settleMs` without polling. */
   readonly pollsOnce?: boolean;
 }
 
@@ -125,7 +122,9 @@ export interface TestPlan extends RunFields {
 }
 
 export interface CheckResult extends Verdict {
+  /** The name of the checker that gave this verdict. */
   readonly checker: string;
+  /** The real time that the check took. */
   readonly tookMs: number;
 }
 
@@ -233,26 +232,29 @@ export function confirmedKinds(faults: readonly FaultRecord[]): string[] {
 
 /** One fault, from its injection to its healing. Times are in nanoseconds since the start of the test. */
 export interface FaultRecord {
+  /** The fault type, such as `partition`. */
   readonly family: string;
+  /** The kind within that type, such as `halves`. */
   readonly kind: string;
-  /** The node spec, if the family can be aimed. Older runs lack it. */
+  /** The nodes at which the fault was aimed, such as `leader`. Absent if the type has no aim, and in older runs. */
   readonly aim?: string;
-  /** In words: "n1 n2 | n3 n4 n5 cut both ways". */
+  /** The fault in words, such as "n1 n2 | n3 n4 n5 cut both ways". */
   readonly description: string;
+  /** The nodes that the fault affected. */
   readonly nodes: readonly string[];
-  /** Older runs lack it, and so may the faults of a user's family. */
+  /** What the fault does, as data for reports. It can be absent in older runs, and for your own fault types. */
   readonly effect?: FaultEffect;
-  /** How the runtime brought the fault about. Records of older versions lack it. */
+  /** How the runtime caused the fault. Absent in older runs. */
   readonly way?: Way;
-  /** The event that the fault waited for, in words; absent when it began at a time. */
+  /** The event that the fault waited for, in words. Absent if the fault began at a fixed time. */
   readonly trigger?: string;
-  /** Present if the fault was held until an event, and that wait has ended. */
+  /** For a fault that was held until an event: how the wait ended. */
   readonly hold?: Hold;
-  /** Errors of its nodes that the fault explains; see `Fault.errors`. */
+  /** The errors that the fault is expected to cause in its nodes, as parts of log entries. */
   readonly errors?: readonly string[];
   /** The sides of a partition: groups of nodes that could not reach each other. */
   readonly sides?: readonly (readonly string[])[];
-  /** When the injection began. */
+  /** When the injection began, in nanoseconds since the start of the test. */
   readonly start: number;
   /** When the healing was over. Absent if the fault was never healed. */
   readonly end?: number;
@@ -262,11 +264,13 @@ export interface FaultRecord {
   readonly heldUntil?: number;
   /** Whether a probe saw that the fault held. */
   readonly confirmed: boolean;
-  /** Other faults left no node that could observe this one. It counts neither as confirmed nor as a doubt. */
+  /** Present if other faults left no node that could observe this fault. The fault is then ignored. */
   readonly masked?: true;
+  /** What the probe saw during the fault, such as "6 of 6 cut links silent". */
   readonly evidence: string;
   /** Whether a probe saw the end of the fault. */
   readonly healed: boolean;
+  /** What the probe saw after the fault was healed. */
   readonly healEvidence: string;
 }
 

@@ -5,7 +5,7 @@ import type { EachFaults } from '../run/names.ts';
 /** A value, or a list of values. A test runs with every combination of its lists. */
 type Each<T> = T | readonly T[];
 
-/** Text with a unit: `500ms`, `30s`, `10m`, `2h`. */
+/** A string with a unit, such as `500ms`, `30s`, `10m` or `2h`. */
 type Duration = string;
 
 /** The options of `splitbrain races`. */
@@ -16,11 +16,11 @@ export interface RaceOptions {
   readonly tests?: string;
   /** With `tests`: a shell command that prepares the empty database. It runs in the target's directory. */
   readonly migrate?: string;
-  /** With `tests`: the address that they have in their code, such as `postgres://shop@localhost:5432/shop_test`. */
+  /** With `tests`: the URL that is written in the tests' code, such as `postgres://shop@localhost:5432/shop_test`. */
   readonly database?: string;
   /** Whether warnings fail the entry. */
   readonly strict?: boolean;
-  /** Real time for the search, in each shard. The suite's budget limits it too. */
+  /** The real time that the search may take in each shard. The suite's `budget` also limits the search. */
   readonly budget?: Duration;
 }
 
@@ -40,70 +40,72 @@ export function describeKindField(field: string, value: unknown): string | undef
     .join(' ');
 }
 
-/** The options of `splitbrain test` in camel case, and those that only a suite has. */
+/** The options of a suite's entry: the options of `splitbrain test` in camel case, and a few more. */
 export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, 'nemesis'> {
-  /** Names the entry in reports, in JUnit and in the file of durations. Default: made from its options. */
+  /** The entry's name in reports, in JUnit and in the file of durations. Default: a name made from its options. */
   readonly name?: string;
-  /** Number of runs. Default: 20 in the simulator, and 1 elsewhere. With `expect`, the maximum: 200 and 10. */
+  /** The number of runs. Default: 20 in the simulator, or else 1. With `expect`, at most 200 or 10 by default. */
   readonly runs?: number;
   /** Another name for `runs`. */
   readonly testCount?: number;
-  /** The entry is unknown unless this many runs, in all shards together, pass or fail. Default: no such minimum. */
+  /** The entry is unknown unless at least this many runs pass or fail, across all shards. Default: no minimum. */
   readonly minRuns?: number;
-  /** `caught`: the entry passes as soon as a run fails, and fails if none does. */
+  /** With `caught`, the entry passes as soon as a run fails, and fails if no run fails. Default: `pass`. */
   readonly expect?: 'pass' | 'caught';
   /**
-   * Whether simulated runs pick all unset options at random, as `explore` does. Default: yes, unless there is a
-   * `schedule`, an `interval` or `spares`. Otherwise they run as `test` does.
+   * Whether simulated runs pick all unset options at random, like `explore`. If false, they run like `test`. Default:
+   * true, unless the entry has a `schedule`, an `interval` or `spares`.
    */
   readonly search?: boolean;
   /** The fault types to inject, such as `partition,kill`. */
   readonly nemesis?: EachFaults<Nemesis>;
   /** Measures the code coverage of simulated runs, and writes `lcov.info` into the results directory. */
   readonly coverage?: boolean;
-  /** No pass unless these `sometimes` (`true`: all) are true in some run of the suite with this target and variant. */
+  /** The `sometimes` assertions that some run of this target and variant must reach, or `true` for all of them. */
   readonly requireSometimes?: boolean | readonly string[];
   /** Real time for shrinking a simulated failure. Default: 20s. */
   readonly shrink?: Duration | boolean;
-  /** Searches for races, as `splitbrain races` does. Default: only if the target has `requests` and no workloads. */
+  /** Makes the entry a search for races. Default: enabled only if the target has `requests` and no workloads. */
   readonly races?: true | RaceOptions;
 }
 
+/** One test of a suite. Where an option is a list, the test becomes one entry for each value. */
 export interface SuiteTest<Nemesis = unknown> extends EntryOptions<Nemesis> {
-  /** A registered name, or a path relative to the configuration. */
+  /** The name of a built-in target, or a path relative to the configuration file. */
   readonly target: Each<string>;
-  /** The test belongs only to these profiles. `default` is the one without `--profile`. */
+  /** Limits the test to these profiles. Write `default` for a suite that runs without `--profile`. */
   readonly profiles?: readonly string[];
 }
 
-/** A failure that does not block merges until its date. */
+/** A failure that does not block merges until it expires. */
 export interface KnownFailure {
   /** The target, written as in `tests`. */
   readonly target: string;
   /** The variant in which the failure occurs. */
   readonly variant?: string;
   /**
-   * The failure as the summary names it, such as `linearizable: stale read`; or several. A message in brackets may end
-   * with `*`. A name that ends with faults, such as `under kill`, excuses only the runs that had them.
+   * The failure's name from the summary, such as `linearizable: stale read`, or a list of names. If a name has a
+   * message in brackets, that message may end with the wildcard `*`. If a name ends with faults, such as `under kill`,
+   * it matches only the runs that had those faults.
    */
   readonly failure: Each<string>;
   /** Why the failure is accepted, such as the URL of its issue. */
   readonly reason: string;
-  /** The last day on which it holds, in UTC: `2027-03-01`. */
+  /** The last day on which the failure is accepted, in UTC, such as `2027-03-01`. */
   readonly expires: string;
 }
 
 /** Settings of the whole suite, which a profile can replace. */
 export interface Profile {
-  /** Real time on each machine after which no run begins. Default: no limit. */
+  /** The real time after which no new run begins, on each machine. Default: no limit. */
   readonly budget?: Duration;
-  /** `tree` (default): derived from the commit's tree. `fresh`: random each time, and recorded. */
+  /** With `tree` (default), the seeds depend on the commit's files. With `fresh`, they are random, and recorded. */
   readonly seeds?: 'tree' | 'fresh';
-  /** Multiplies the runs of every entry that must pass. A scale below 1 also lowers `minRuns`. */
+  /** Multiplies the number of runs of every entry that must pass. A scale below 1 also lowers `minRuns`. */
   readonly scale?: number;
-  /** Whether simulated searches go on as `explore --keep-going` does, and `failFast` ends no entry. Default: no. */
+  /** Whether simulated searches continue after a failure, like `explore --keep-going`, even with `failFast`. */
   readonly keepGoing?: boolean;
-  /** Whether a failure blocks if it also shows on the base commit. Default: `block`. */
+  /** Whether a failure blocks the merge if the base commit has the same failure. Default: `block`. */
   readonly oldFailures?: 'block' | 'report';
 }
 
@@ -114,17 +116,17 @@ export interface SuiteConfig<Nemeses extends readonly unknown[] = readonly unkno
   readonly profiles?: Readonly<Record<string, Profile>>;
   /** Failures that do not fail the suite until they expire. */
   readonly knownFailures?: readonly KnownFailure[];
-  /** A shell command that installs and builds in a checkout of the base, such as `npm ci && npm run build`. */
+  /** A shell command that prepares a checkout of the base commit, such as `npm ci && npm run build`. */
   readonly baseSetup?: string;
-  /** The directory of `splitbrain keep`. Default: `regressions`. */
+  /** The directory in which `splitbrain keep` stores regressions. Default: `regressions`. */
   readonly regressions?: string;
-  /** The file by which shards are balanced. Default: `splitbrain.durations.json`, if it exists. */
+  /** The file with the entries' durations, for balancing shards. Default: `splitbrain.durations.json`, if it exists. */
   readonly durations?: string;
 }
 
 /**
- * Gives a configuration its type. `splitbrain suite` checks it.
- *
+ * Defines the suite in your configuration file, so that your editor can check and complete its fields.
+ * `splitbrain suite` checks it.
  * @example
  * export default defineSuite({ budget: '10m', tests: [{ target: './likes.ts', runtime: 'sim', runs: 200 }] });
  */

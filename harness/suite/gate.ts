@@ -19,101 +19,123 @@ export const ENTRY_STATES = {
   passed: { word: 'PASS', valid: true },
 } as const;
 
+/** The result of a suite's entry, such as `passed`, `failed` or `unknown`. */
 export type EntryState = keyof typeof ENTRY_STATES;
 
 export interface EntryVerdict {
-  /** Unique in its suite. */
+  /** The entry's name, which is unique in the suite. */
   readonly name: string;
+  /** The entry's result, such as `passed`, `failed` or `unknown`. */
   readonly state: EntryState;
   /** The reason for the state, in a sentence or two. */
   readonly words: string;
+  /** The number of runs with each verdict. `noTime` counts the runs that did not fit into the budget. */
   readonly runs: Readonly<Record<'passed' | 'failed' | 'unknown' | 'noTime', number>>;
-  /** Over all runs. Absent if no node was seen to lead. */
+  /** The number of leader changes in all runs together. Absent if no node was seen to lead. */
   readonly leaderChanges?: number;
-  /** The faults that only runs beyond the budget would have tested: whole families, and then `family:kind`. */
+  /** The faults that were not tested because the budget ran out, as fault types or as `type:kind`. */
   readonly unreachedFaults?: readonly string[];
-  /** The claims that none of its runs has tested. */
+  /** The claims that no run of the entry tested. */
   readonly untested: readonly string[];
-  /** What its runs have noted without a change of their verdicts, if anything. */
+  /** Remarks from the entry's runs that did not change a verdict. */
   readonly notes?: readonly string[];
-  /** Successful operations of all its runs, by function. */
+  /** The number of successful operations in all runs of the entry, by operation name. */
   readonly succeeded: Readonly<Record<string, number>>;
-  /** The assertions of its node program, with the runs of the whole suite that reached them. Rarest first. */
+  /** The node program's assertions, rarest first. Each has the number of the suite's runs that reached it. */
   readonly assertions?: readonly AssertionCount[];
-  /** Real time of all its runs. */
+  /** The real time of all runs of the entry, in milliseconds. */
   readonly ms: number;
   /** Seeds of runs with a blocking failure. */
   readonly seeds: readonly string[];
-  /** The command that repeats a run without a verdict. */
+  /** The command that repeats a run whose verdict is unknown. */
   readonly command?: string | undefined;
 }
 
 /** A failed run in words. Only a stored run has more than the sentence. */
 export interface Telling {
-  /** `raft violated its claim "linearizable".` */
+  /** The violated claim as a sentence, such as `raft violated its claim "linearizable".` */
   readonly claim?: string | undefined;
+  /** What went wrong, in one sentence. */
   readonly sentence: string;
+  /** Sentences about the cause, such as the faults that were active at the time. */
   readonly cause?: readonly string[] | undefined;
-  /** The sentence about the event after which nearly all reruns fail. */
+  /** A sentence that names the event after which nearly all reruns fail. */
   readonly event?: string | undefined;
+  /** The line of code at which the failure was detected. */
   readonly place?: CodePlace | undefined;
 }
 
 /** The runs of one target that failed in the same way, in all entries and shards. */
 export interface GateFinding extends Telling, RunKindMark {
+  /** The `name` of the target that failed. */
   readonly targetName: string;
+  /** The variant that failed. Absent for the target itself. */
   readonly variant?: string | undefined;
-  /** Checker, kind of problem, and for some kinds a message or a place in brackets. */
+  /** The checker and the kind of problem, such as `linearizable: stale read`. A detail in brackets may follow. */
   readonly failure: string;
-  /** Present if a search that keeps going has found it: `failure` with its faults, as `knownFailures` takes it. */
+  /** `failure` with the faults that it needs, for use in `knownFailures`. Only searches with `keepGoing` set it. */
   readonly name?: string;
+  /** The faults that the failure needs, and whether reruns have confirmed that. */
   readonly faults?: Pick<Sightings, 'needs' | 'triggers' | 'isProved'>;
-  /** Other kinds that the same runs have shown. */
+  /** Other kinds of failure that occurred in the same runs. */
   readonly also: readonly string[];
-  /** Present if reports show it under that other finding, which has the same cause and the same status. */
+  /** Another finding with the same cause and status. If present, reports show this finding under that finding. */
   readonly shownUnder?: string;
-  /** The findings that reports show under this one. */
+  /** The findings that reports show under this finding, because they have the same cause. */
   readonly followers?: readonly Pick<GateFinding, 'failure' | 'sentence'>[];
-  /** `failed`: it was not tried on a base. */
+  /**
+   * `new` or `old`: the result of a comparison with the base commit. `failed`: there was no comparison. `known`: the
+   * failure is in `knownFailures`. `caught`: the entry expected the failure.
+   */
   readonly status: 'failed' | 'new' | 'old' | 'known' | 'caught';
+  /** Whether the finding fails the gate. */
   readonly blocks: boolean;
-  /** The reason for the status; empty if there is none. */
+  /** The reason for the status. It can be empty. */
   readonly note: string;
+  /** The number of runs that failed in this way. */
   readonly runs: number;
+  /** The names of the entries that had such runs. */
   readonly entries: readonly string[];
-  /** This field, the following ones and those of `Telling` describe the run with the smallest repro. */
+  /** The seed of the run with the smallest repro. The fields that describe a single run refer to this run. */
   readonly seed: string;
-  /** Relative to the store. */
+  /** The run's directory, relative to the results directory. */
   readonly directory?: string | undefined;
-  /** This path and those in the command are relative to the working directory. */
+  /** The path of the run's report, relative to the working directory. */
   readonly report?: string | undefined;
-  /** Present if the simulator can replay it. */
+  /** The path of the run's repro. Present only if the simulator can replay it. */
   readonly repro?: string | undefined;
+  /** The size of the run after shrinking. Absent if the run was not shrunk. */
   readonly shrunk?: Readonly<Record<'operations' | 'faults' | 'nodes', number>> | undefined;
+  /** The command that repeats the failure. Its paths are relative to the working directory. */
   readonly command?: string | undefined;
 }
 
+/** The result of a suite, as `gate.json` stores it. */
 export interface Gate {
+  /** The verdict of the whole suite. Only `true` lets a merge through. */
   readonly valid: Validity;
+  /** The exit code of `splitbrain suite`: 0 for a pass, 1 for a failure, and higher for an unknown verdict. */
   readonly exitCode: number;
+  /** The one-line summary with which the suite's reports begin. */
   readonly headline: string;
-  /** The worst first. */
+  /** The result of each entry, the worst first. */
   readonly entries: readonly EntryVerdict[];
-  /** Those that block come first. */
+  /** The distinct failures. The findings that fail the gate come first. */
   readonly findings: readonly GateFinding[];
-  /** Shards that are missing, cut off or foreign. Each makes the gate red. */
+  /** Messages about shards that are missing, incomplete or from another suite. Any such problem prevents a pass. */
   readonly problems: readonly string[];
   /** Remarks that change no verdict. */
   readonly notes: readonly string[];
-  /** The claims that no entry of their target and variant has tested. */
+  /** The claims that no entry tested, although the suite has entries for their target and variant. */
   readonly untested?: readonly string[] | undefined;
-  /** Those of the notes that are about assertions that no run has reached. */
+  /** The `notes` about assertions that no run reached. */
   readonly unreached?: readonly string[] | undefined;
-  /** In words: the runs, the time that they took, and the runs that did not fit into the budget. */
+  /** A summary of the number of runs, their total time, and the runs that did not fit into the budget. */
   readonly effort: string;
-  /** The commit, and where the seeds came from. */
+  /** A sentence that names the commit and the source of the seeds. */
   readonly origin: string;
+  /** The profile that `--profile` selected. */
   readonly profile?: string | undefined;
-  /** A single seed, unless shards have drawn fresh ones. */
+  /** The suite's seed. The list has several seeds only if the shards picked fresh seeds. */
   readonly seeds: readonly string[];
 }

@@ -8,43 +8,48 @@ import type { Sightings } from '../../harness/history/findings/finding.ts';
 import type { Recipe } from '../../harness/store/reporter.ts';
 import type { Gate, GateFinding } from '../../harness/suite/gate.ts';
 
-/** Failures that have one check, one place in the code, and need the same kinds of fault. */
+/** A group of failures that have the same checker, the same place in the code and the same fault kinds. */
 export interface SearchFinding extends Sightings {
-  /** Unique in its search, and what `--known-failure` takes. */
+  /** A name that is unique in the search. You can pass it to `--known-failure`. */
   readonly name: string;
   /** The name of the failure, without the faults. */
   readonly failure: string;
-  /** Its smallest repro and its report. Absent if the run could not be saved. */
+  /** The failure with the smallest repro. Absent if that run could not be saved. */
   readonly example?: FoundFailure | undefined;
 }
 
 export interface FoundFailure {
+  /** The name of the checker that found the failure. */
   readonly kind: string;
-  /** The failures of its run as `--known-failure` takes them, the deciding one first. */
+  /** The run's failures, as names for `--known-failure`. The failure that decided the verdict comes first. */
   readonly names?: readonly string[] | undefined;
+  /** The checker's description of the failure. */
   readonly summary: string;
-  /** The sentence with which its report begins. */
+  /** The first sentence of the run's report. */
   readonly sentence?: string;
-  /** The operations that prove it, as the lines of a table. */
+  /** The operations that prove the failure, as the lines of a table. */
   readonly evidence?: readonly string[];
-  /** The line of code at which it showed. */
+  /** The line of code at which the failure was detected. */
   readonly place?: CodePlace | undefined;
-  /** The sentence about the event after which nearly all reruns fail. */
+  /** A sentence that names the event after which nearly all reruns fail. */
   readonly certain?: string;
-  /** The path of its repro, if the simulator can replay that. */
+  /** The path of the run's repro. Present only if the simulator can replay it. */
   readonly repro?: string;
+  /** The seed of the run that failed. */
   readonly seed: string;
-  /** Number of runs until the search found it. */
+  /** The number of runs that the search needed to find the failure. */
   readonly after: number;
+  /** The directory in which the run is stored. */
   readonly directory: string;
-  /** Path of the report. Absent if replaying the run would end the process that writes the report. */
+  /** The path of the report. Absent if a replay would crash the process that writes the report. */
   readonly report?: string;
-  /** `splitbrain replay …` */
+  /** The `splitbrain replay` command that repeats the failure. */
   readonly command: string;
-  /** The same scenario did not fail when it ran again. */
+  /** True if the same scenario did not fail when it ran again. */
   readonly unrepeatable?: boolean;
-  /** What the search drew besides faults, such as options. After shrinking, only what is left of it. */
+  /** The search's random choices other than faults, such as options. Shrinking removes the irrelevant choices. */
   readonly drawn?: readonly string[];
+  /** The size of the run after shrinking, and the effort of shrinking. Absent if the run was not shrunk. */
   readonly shrunk?: {
     readonly operations: number;
     readonly faults: number;
@@ -62,7 +67,7 @@ export interface FoundFailure {
     /** Present if the repro generates load instead of listing operations. */
     readonly recipe?: Recipe;
   };
-  /** `splitbrain shrink …`, if time ran out. */
+  /** The `splitbrain shrink` command that continues shrinking. Present if shrinking ran out of time. */
   readonly further?: string;
 }
 

@@ -43,7 +43,7 @@ section:target { outline: 2px solid var(--doubt); } .facts button { font-size: 1
 @media (max-width: 640px) { dl.facts { grid-template-columns: minmax(0, 1fr); } }`;
 
 /**
- * Returns the page's path, from the working directory. Throws if it cannot be written.
+ * Writes the HTML page of a search's findings, and returns its relative path. Throws if it cannot be written.
  *
  * @param directory the results directory
  */

@@ -36,6 +36,7 @@ dl.guide dt { font-weight: 600; } dl.guide dd { margin: 0 0 8px; max-width: 88ch
 .own td.number, .own th.number { padding-right: 12px; } .own + details { margin-top: 8px; }
 `;
 
+/** Returns the HTML report of `splitbrain cap`. */
 export function capPage(report: CapReport): string {
   const { targets, started, version } = report;
   return framedPage({

@@ -5,8 +5,9 @@ import type { Validity } from '../../harness/history/checker.ts';
 import { cut, verdictWords } from '../words.ts';
 
 export interface TerminalOptions {
+  /** Whether the text contains ANSI colour codes. */
   readonly colour: boolean;
-  /** Columns of the terminal. The summary uses at least 40 and at most 100. */
+  /** The terminal's width in columns. The summary uses at least 40 and at most 100 columns. */
   readonly width: number;
   /** The run's directory. If absent, the summary does not name the report's path. */
   readonly directory?: string;

@@ -5,21 +5,21 @@ import { cut } from '../words.ts';
 import { plain } from './layout.ts';
 
 export interface LiveState {
-  /** The current phase, unless it is the main one: `starting 5 nodes`, `healing`, `checking`. */
+  /** The current phase, such as `starting 5 nodes`, `healing` or `checking`. Absent during the main phase. */
   readonly phase?: string;
-  /** Milliseconds until the clients stop; negative counts as 0. */
+  /** The milliseconds until the clients stop. A negative number is shown as 0. */
   readonly remainingMs: number;
   /** Client operations invoked so far. */
   readonly operations: number;
   /** Client operations that completed per second, recently. */
   readonly operationsPerSecond: number;
-  /** The part of those operations that ended in `fail` or `info`. */
+  /** The part of `operationsPerSecond` that ended in `fail` or `info`. */
   readonly errorsPerSecond: number;
   /** Descriptions of the active faults. */
   readonly faults: readonly string[];
 }
 
-/** The status line, at most `columns` characters long and without a line break. */
+/** Formats the status line of a run, with at most `columns` characters and without a line break. */
 export function liveLine(state: LiveState, columns: number): string {
   const left = state.remainingMs > 0 ? `${formatDuration(state.remainingMs)} left` : 'time is up';
   const line = [

@@ -49,7 +49,7 @@ const SHORTENED_FIRST = [
 /** The evidence for tested claims matters more than the reasons why others were not tested. */
 const BRIEF_SHORTENED_FIRST = ['NOT CLAIMED', 'NOT TESTED', 'Run', 'Also', 'Event', ...SHORTENED_FIRST];
 
-/** The terminal summary of a test, without a line break at its end. Only violated claims can exceed its lines. */
+/** Formats the terminal summary of a run. It has no final line break. Only violated claims can exceed its lines. */
 export function terminalSummary(stored: RunRecord, options: TerminalOptions): string {
   const record = toShownRecord(stored);
   const search = describeRun(record);

@@ -5,7 +5,9 @@
 import type { ByteRange, NodeId } from '../../harness/node/program.ts';
 
 export interface FileInfo {
+  /** The file's full path in the distributed file system. */
   readonly path: string;
+  /** The file's size in bytes. */
   readonly length: number;
   /** The file's chunks in order, each with the servers that store a replica. */
   readonly chunks: readonly { readonly length: number; readonly servers: readonly NodeId[] }[];

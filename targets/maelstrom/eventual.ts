@@ -88,7 +88,7 @@ const announceTopology = onThreads((thread) => thread === 0, untilOk(repeat(op('
 
 export const broadcast = adjustable(
   SETTLING.extend({
-    /** The layout of neighbours that is suggested to the nodes. Default: `grid`. */
+    /** Which nodes the `topology` message names as neighbours. Default: `grid`. */
     topology: z.enum(TOPOLOGIES).default('grid'),
   }),
   ({ topology, settleMs }) =>
@@ -135,7 +135,7 @@ function counter(name: string, least: number): Adjustable<z.input<typeof SETTLIN
   return adjustable(SETTLING, ({ settleMs }) =>
     workloadOf({
       name,
-      summary: `add numbers from ${least} to ${DELTA_MAX} to a counter; all nodes must eventually return the sum`,
+      summary: `add to a counter (${least} to ${DELTA_MAX} each time); all nodes must eventually return the sum`,
       operations: { add: '{ value } adds an integer to the counter', ...READS },
       generator: () => mix(repeat(add), repeat(op('read'))),
       finalGenerator: readEveryNode(settleMs),

@@ -31,7 +31,7 @@ import { type Requests, VALUE, adjustable, listOf, workloadOf } from './workload
 const OPTIONS = SETTLING.extend({
   /** The number of logs in use at a time. Default: 4. */
   keyCount: COUNT.default(4),
-  /** The number of messages sent to a log before a new log replaces it. Default: 50. */
+  /** The number of messages that clients send to a log before they switch to a new log. Default: 50. */
   maxWritesPerKey: COUNT.default(50),
 });
 /** A test at a high rate leaves hundreds of logs, and many programs return only a few messages for each poll. */
@@ -158,7 +158,7 @@ const poll: Requests[string] = ({ value }) => ({
 export const kafka = adjustable(OPTIONS, ({ settleMs, ...pool }) =>
   workloadOf({
     name: 'kafka',
-    summary: 'append to and poll logs, and commit offsets; no message may be lost, moved or skipped',
+    summary: 'append to logs, poll them, and commit offsets; no message may be lost, moved or skipped',
     operations: {
       send: '{ key: log, value } appends the value to the log; returns [offset, value]',
       poll: '{ value: { log: offset } } reads each log from its offset; returns { log: [[offset, message], …] }',

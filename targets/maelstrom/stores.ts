@@ -64,7 +64,7 @@ const OPTIONS = z.strictObject({
   keyCount: COUNT.optional(),
   /** The maximum number of steps in a transaction. Default: 4 if `keyCount` or `maxWritesPerKey` is set. */
   maxTxnLength: COUNT.optional(),
-  /** The number of writes before a key is replaced. Default: 16 if `keyCount` or `maxTxnLength` is set. */
+  /** The number of writes before clients switch to a new key. Default: 16 if `keyCount` or `maxTxnLength` is set. */
   maxWritesPerKey: COUNT.optional(),
 });
 
@@ -107,7 +107,7 @@ function transactions(
       ...withoutProgress(stock.with({})),
       ...(Object.keys(keys).length > 0 && pooled(write, keys)),
       name: `txn-${stock.name}`,
-      summary: `transactions over several keys; must satisfy ${levels.join(' and ')}`,
+      summary: `run ${stock.name} transactions; the history must satisfy ${levels.join(' and ')}`,
       requests: {
         txn: ({ value }) => ({
           type: 'txn',

@@ -146,7 +146,7 @@ const answers: Checker = {
 
 /** The options that every workload has. */
 const COMMON = z.object({
-  /** The fraction of operations that must succeed, from 0 to 1, or `'total'` for all. Default: not checked. */
+  /** The share of operations that must succeed, from 0 to 1, or `'total'` for all. By default, it is not checked. */
   availability: z
     .union([z.literal('total'), z.number().min(0).max(1)], "expected 'total' or a number from 0 to 1")
     .optional(),

@@ -13,11 +13,17 @@ import { isTimeout, TIMEOUT_RULE } from './steps.ts';
 
 /** A step of a saga's plan. `at` selects its functions, which receive `input`, or otherwise `item` and `add`. */
 export type Step = {
+  /** The step's name, which must be unique in the saga. */
   readonly step: string;
+  /** Selects the functions that perform the step, by their name in `sagaNode`. */
   readonly at: string;
+  /** The argument that the step's functions receive. */
   readonly input?: Json;
+  /** For the built-in ledger steps: the item whose amount changes, such as the free seats of a flight. */
   readonly item?: string;
+  /** For the built-in ledger steps: the change of the amount. With 0, the step only reads the amount. */
   readonly add?: number;
+  /** Marks the point of no return. After this step is done, the saga is never compensated. */
   readonly pivot?: true;
   /** How long the step is retried before the saga is compensated, in milliseconds. */
   readonly timeoutMs?: number;

@@ -15,8 +15,11 @@ const PAUSE_MS = { first: 10, longest: 500 };
 
 /** A saga to start. In each step, `at` selects one of the steps given to `sagaNode`, and defaults to `step`. */
 export type NewSaga = {
+  /** A unique name for the saga. Starting it again with the same id and plan has no effect. */
   readonly id: string;
+  /** The steps, and the order in which they run. */
   readonly plan: Plan<Omit<Step, 'at'> & { readonly at?: string }>;
+  /** Set to true to keep other sagas away from this saga's items until it has ended. Default: false. */
   readonly isolated?: boolean;
   /** A ticket from `ticket()`. Store it with the ID if you may retry this saga much later. Default: a new ticket. */
   readonly ticket?: string;

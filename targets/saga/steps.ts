@@ -14,7 +14,7 @@ import { nonJsonPart, shortened } from '../lib/user-values.ts';
 
 /** Information about the saga, passed to a step's `run` and `compensate` functions. */
 export interface StepCall {
-  /** The idempotency key: the same for all attempts of this step and of its compensation, also after a restart. */
+  /** The idempotency key. It is the same for all attempts of this step and its compensation, even after a restart. */
   readonly key: string;
   /** The saga's id. */
   readonly saga: string;
@@ -27,18 +27,16 @@ export interface StepCall {
 /** One kind of saga step. Both functions must be idempotent: they can be called several times with the same key. */
 export interface SagaStep<Call extends StepCall = StepCall> {
   /**
-   * Runs the step, and returns or resolves with JSON. Throw a `Refusal` if the step has had no effect and will have
-   * none: the saga is then compensated. After any other error, `run` is called again.
+   * Runs the step, and returns JSON. Throw a `Refusal` if the step had no effect and never will. The saga is then
+   * compensated. After any other error, `run` is called again.
    */
   run(input: unknown, call: Call): unknown;
   /**
-   * Undoes the step, and is retried after every error. `result` is undefined if no attempt of `run` has returned. In
-   * that case, an attempt may have taken effect or may still be in progress.
+   * Undoes the step, and is called again after every error. `result` is undefined if no attempt of `run` has returned.
+   * In that case, an attempt may have taken effect, or may still be in progress.
    */
   compensate?(input: unknown, result: unknown, call: Call & { readonly why: string }): unknown;
-  /**
-   * How long `run` is retried before the saga is compensated, in milliseconds. A plan can override it. Default: 30,000.
-   */
+  /** How long `run` is retried before the saga is compensated. A plan can override this time. Default: 30,000. */
   readonly timeoutMs?: number;
 }
 

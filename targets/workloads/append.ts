@@ -24,7 +24,7 @@ export const appendOperations = {
 
 export const append = defineWorkload({
   name: 'append',
-  summary: 'append to and read lists under many keys; must be linearizable',
+  summary: 'append to lists under many keys, and read them; the history must be linearizable',
   operations: appendOperations,
   generator: (options) => onManyKeys(options, () => ({ updates: appendUpdates })),
   progressGenerator: () => updateAndRead(numbered('append')),

@@ -59,8 +59,8 @@ const readInTheEnd = (keys: readonly Json[]): Generator =>
 /** The options of `cached.with()`. */
 export interface CachedOptions {
   /**
-   * Whether a read may return null although the key has a value. Set this to false if reads fall back to a store, which
-   * must lose no write. Default: true.
+   * Whether a read may return null although the key has a value. Set to false if reads fall back to a store. That store
+   * must then lose no write. Default: true.
    */
   readonly mayMiss?: boolean;
 }
@@ -68,7 +68,7 @@ export interface CachedOptions {
 function createCached(options: CachedOptions): Workload {
   requireOptions('cached', options, { mayMiss: [true, false] });
   const { mayMiss = true } = options;
-  const rule = mayMiss ? 'or miss' : 'and no write may be lost';
+  const rule = mayMiss ? 'or be cache misses' : 'and no write may be lost';
   return {
     name: 'cached',
     summary: `read and write keys through a cache; reads may be up to a second stale, ${rule}`,

@@ -17,9 +17,18 @@ const updates = fromFunction((_index, { random }) =>
   random.chance(READ_SHARE) ? { f: 'read', value: null } : ADD,
 );
 
+/**
+ * Adds to counters and reads them, which shows additions that are lost or applied twice.
+ * @example
+ * const client = {
+ *   add: async ({ post, key, value }: Call) => void (await post('8080', `/${encodeURIComponent(key)}`, value)),
+ *   read: ({ get, key }: Call) => get<number>('8080', `/${encodeURIComponent(key)}`),
+ * };
+ * export default defineTarget({ name: 'likes', system: compose('compose.yaml'), client, workloads: [counter] });
+ */
 export const counter = defineWorkload({
   name: 'counter',
-  summary: 'add to and read counters under many keys; must be linearizable',
+  summary: 'add to counters under many keys, and read them; the history must be linearizable',
   operations: {
     read: {
       does: '{ key: ["counter", name] } returns the value of the counter, initially 0',

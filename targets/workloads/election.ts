@@ -62,12 +62,12 @@ export const election: Workload = {
     'other clients look up the leader',
   operations: {
     campaign:
-      '{ key } waits until the client is elected leader; returns { token, untilMs }: the fencing ' +
-      'token, and how long the leadership lasts from the time of the request',
+      '{ key } waits until the client is elected leader; returns { token, untilMs }; `token` is the ' +
+      'fencing token; the leadership lasts for `untilMs` from the request',
     renew: "{ key } extends the client's leadership; returns { token, untilMs }",
     resign: "{ key } gives up the client's leadership",
     update:
-      '{ key, value: { think } } reads the resource, waits for `think` times the length of a lease, and ' +
+      '{ key, value: { think } } reads the resource, waits for `think` lease lengths, and ' +
       'writes; returns { id, token, base, version }',
     leader: '{ key } returns { leader, token }, both null if there is no leader',
     read: '{ key } returns the resource: { value, version, effects }',

@@ -46,7 +46,7 @@ const listAll = repeat(op('list', ROOT));
 export const files: Workload = {
   name: 'files',
   summary:
-    'write, upload, rename, remove, list and read files; must be linearizable, including rejected requests',
+    'write, upload, rename, remove, list and read files; the history must be linearizable, including rejected requests',
   operations: model.operations,
   generator: (options) =>
     onManyKeys(

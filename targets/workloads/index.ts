@@ -91,7 +91,7 @@ export {
   znodes,
 };
 
-/** All built-in workloads that targets share, as shown by `splitbrain list`. */
+/** All built-in workloads, as `splitbrain list` shows them. */
 // One line each, so that adding one changes one line.
 // prettier-ignore
 export const workloads: readonly Workload[] = [

@@ -11,7 +11,7 @@ import { registerOperations, registerUpdates } from './register.ts';
 
 export const kv = defineWorkload({
   name: 'kv',
-  summary: 'read and update registers and lists in a key-value store; must be linearizable',
+  summary: 'read and update registers and lists in a key-value store; the history must be linearizable',
   operations: {
     ...appendOperations,
     ...registerOperations,

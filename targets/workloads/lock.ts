@@ -62,12 +62,12 @@ export const lock: Workload = {
     'some clients keep working after their lease expires',
   operations: {
     acquire:
-      '{ key } acquires the lock; returns { token, untilMs }: the fencing token, and how long the ' +
-      'client holds the lock, counted from the request',
+      '{ key } acquires the lock; returns { token, untilMs }; `token` is the fencing token; the ' +
+      'client holds the lock for `untilMs` from the request',
     renew: '{ key } extends the lease of the lock; returns { token, untilMs }',
     release: '{ key } releases the lock',
     update:
-      '{ key, value: { think } } reads the resource, waits for `think` times the length of a lease, and ' +
+      '{ key, value: { think } } reads the resource, waits for `think` lease lengths, and ' +
       'writes; returns { id, token, base, version }',
     read: '{ key } returns the resource: { value, version, effects }',
   },
@@ -83,8 +83,8 @@ export const optimistic: Workload = {
     'update a resource with a version check instead of a lock (optimistic concurrency); no update may be lost',
   operations: {
     'cas-update':
-      '{ key, value: { think } } reads the resource, waits, and writes if the version has not changed, ' +
-      'otherwise fails; returns { id, token: null, base, version }',
+      '{ key, value: { think } } reads the resource, waits, and writes; fails if the version has ' +
+      'changed meanwhile; returns { id, token: null, base, version }',
     read: '{ key } returns the resource: { value, version, effects }',
   },
   generator: (options) => byContenders(options, stagger(GAP_MS, repeat(op('cas-update', thought)))),

@@ -12,6 +12,7 @@ import { deletes } from './store/deletes.ts';
 import { largeValues } from './store/large-values.ts';
 import { txn } from './txn.ts';
 
+/** The workloads for a replicated key-value store: `kv`, `register`, `append`, `counter`, `set` and `txn`. */
 // prettier-ignore
 export const logWorkloads: readonly Workload[] = [
   kv,

@@ -40,7 +40,7 @@ const holding = sequence(
 const operations = {
   acquire: { does: '{ key } acquires the lock; returns { token, untilMs }' },
   update: {
-    does: '{ key, value: { think } } reads the resource, waits for `think` times the length of a lease, and writes',
+    does: '{ key, value: { think } } reads the resource, waits for `think` lease lengths, and writes',
     value: is.object({ think: is.number }),
   },
   release: {

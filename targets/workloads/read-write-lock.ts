@@ -52,15 +52,15 @@ export const readWriteLock: Workload = {
     'some clients keep working after their lease expires',
   operations: {
     acquire:
-      '{ key, value: { mode: "read" | "write" } } acquires the lock; returns { token, untilMs, mode }: ' +
-      'the fencing token, and how long the client holds the lock, counted from the request',
+      '{ key, value: { mode: "read" | "write" } } acquires the lock; returns { token, untilMs, mode }; ' +
+      '`token` is the fencing token; the client holds the lock for `untilMs` from the request',
     renew: '{ key } extends the lease of the lock; returns the same fields as acquire',
     release: '{ key } releases the lock',
     update:
-      '{ key, value: { think } } with a write lock: reads the resource, waits for `think` times the ' +
-      'length of a lease, and writes; returns { id, token, base, version }',
+      '{ key, value: { think } } under a write lock, reads the resource, waits for `think` lease ' +
+      'lengths, and writes; returns { id, token, base, version }',
     examine:
-      '{ key, value: { think } } with a read lock: reads the resource, waits, and reads it again; ' +
+      '{ key, value: { think } } under a read lock, reads the resource, waits, and reads it again; ' +
       'returns both versions, { before, after }',
     read: '{ key } returns the resource: { value, version, effects }',
   },

@@ -35,9 +35,18 @@ export const readsAndWrites: Omit<Workload, 'name' | 'summary' | 'checkers'> = {
   finalGenerator: ({ keys }) => readEveryKey(keys),
 };
 
+/**
+ * Reads and writes keys, and checks linearizability and durability. The client needs `read` and `write`.
+ * @example
+ * const client = {
+ *   read: ({ get, key }: Call) => get<number | null>('8080', `/keys/${key}`), // null for a missing key
+ *   write: async ({ put, key, value }: Call) => void (await put('8080', `/keys/${key}`, value)),
+ * };
+ * export default defineTarget({ name: 'kv', system: compose('compose.yaml'), client, workloads: [readWrite] });
+ */
 export const readWrite = defineWorkload({
   name: 'read-write',
-  summary: 'read and write registers under many keys; must be linearizable and lose no acknowledged write',
+  summary: 'read and write many keys; the history must be linearizable; no acknowledged write may be lost',
   ...readsAndWrites,
   operations: readWriteOperations,
   checkers: [linearizable(models.register), durability()],

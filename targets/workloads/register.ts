@@ -25,15 +25,26 @@ export const registerUpdates = fromFunction((index, { random }) => {
 export const registerOperations = {
   ...readWriteOperations,
   cas: {
-    does: '{ key, value: [expected, next] } sets the value if it is the expected one, otherwise fails',
+    does: '{ key, value: [expected, next] } sets the value to `next` if it is `expected`, and otherwise fails',
     value: is.tuple(is.number, is.number),
     returns: is.either(is.boolean, is.nothing),
   },
 };
 
+/**
+ * Like `readWrite`, with compare-and-set. The client's `cas` returns whether it has set the value.
+ * @example
+ * const client = {
+ *   read: ({ get, key }: Call) => get<number | null>('8080', `/keys/${key}`),
+ *   write: async ({ put, key, value }: Call) => void (await put('8080', `/keys/${key}`, value)),
+ *   cas: ({ post, key, value: [from, to] }: Call<readonly [number, number]>) =>
+ *     post<boolean>('8080', `/keys/${key}/swap`, { from, to }),
+ * };
+ * export default defineTarget({ name: 'kv', system: compose('compose.yaml'), client, workloads: [register] });
+ */
 export const register = defineWorkload({
   name: 'register',
-  summary: 'read, write and compare-and-set registers under many keys; must be linearizable',
+  summary: 'read, write and compare-and-set registers under many keys; the history must be linearizable',
   operations: registerOperations,
   generator: (options) => onManyKeys(options, () => ({ updates: registerUpdates })),
   progressGenerator: () => updateAndRead(numbered('write')),

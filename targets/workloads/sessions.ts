@@ -59,14 +59,14 @@ export const sessions: Workload = {
   operations: {
     register:
       "{ key, value: { name } } creates an ephemeral node in the client's session; returns { session, " +
-      'zxid, untilMs }, where the session lasts at least untilMs, counted from the request; fails if ' +
+      'zxid, untilMs }; the session lasts for at least `untilMs` from the request; fails if ' +
       'the name is taken',
     touch:
       "sends a heartbeat; returns { session, untilMs }; fails with 'session-expired' if the session is over",
     close: 'ends the session; returns { session }',
     sleep:
       '{ value: { ms } } stops heartbeats for `ms` milliseconds, then sends one; ' +
-      'returns { session, expired, untilMs }, without untilMs if the session has expired',
+      'returns { session, expired, untilMs }; `untilMs` is absent if the session has expired',
     list: '{ key } returns the registered names: [{ name, session }, …]',
   },
   generator: (options) => byContenders(options, withObserver(list, living), CONTENDERS),

@@ -47,7 +47,7 @@ const ELEMENTS = is.list(is.number);
 
 export const set = defineWorkload({
   name: 'set',
-  summary: 'add to, remove from and read sets under many keys; must be linearizable',
+  summary: 'change and read sets under many keys; the history must be linearizable',
   operations: {
     read: {
       does: '{ key: ["set", name] } returns the elements as a list, in any order',

@@ -95,9 +95,9 @@ export interface TransactionOptions extends KeySettings {
    * `strict-serializable`, otherwise 1,000.
    */
   readonly settleMs?: number;
-  /** The most steps in a transaction that may write, from 1 to 100. Default: 4, or 2 to 8 with an external system. */
+  /** The most steps that an updating transaction has, from 1 to 100. Default: 4, or 2 to 8 for an external system. */
   readonly maxSteps?: number;
-  /** The share of those steps that read, from 0 to 0.9. Default: 0.5, or 0.25 to 0.75 with an external system. */
+  /** The share of reads among those steps, from 0 to 0.9. Default: 0.5, or 0.25 to 0.75 for an external system. */
   readonly readShare?: number;
 }
 
@@ -127,6 +127,7 @@ const registerOperations = {
   },
 };
 
+/** A workload of transactions, with the checkers `isolation` and `durability`. */
 type Transactions<Name extends string, Declared> = TypedWorkload<Name, Declared, 'isolation' | 'durability'>;
 
 /** The type of `listAppend` and `rwRegister`. */
@@ -187,7 +188,7 @@ function workloadOf<Name extends string, Declared extends Signatures>(
   const { settleMs = consistency === STRICT ? 0 : SETTLE_MS } = options;
   return defineWorkload({
     name,
-    summary: `transactions that ${does}; must satisfy ${consistency} and lose no committed write`,
+    summary: `run transactions that ${does}; the history must satisfy ${consistency}; no commit may be lost`,
     operations,
     generator: (clients) =>
       onManyKeys(applySettings(clients, options), (group) => ({
@@ -221,6 +222,18 @@ function withOptions<Name extends string, Declared extends Signatures>(
   return { ...workloadOf(kind, {}), with: (options) => workloadOf(kind, options) };
 }
 
+/**
+ * Runs transactions on lists, and checks their isolation level.
+ * @example
+ * type Step = ['append', number, number] | ['r', number, number[] | null];
+ * export default defineTarget({
+ *   name: 'lists',
+ *   system: compose('compose.yaml'),
+ *   // The server gets [['append', 1, 7], ['r', 1, null]], and responds with [['append', 1, 7], ['r', 1, [7]]].
+ *   client: { txn: ({ post, value }) => post<Step[]>('8080', '/transaction', value) },
+ *   workloads: [listAppend.with({ consistency: 'snapshot-isolation' })],
+ * });
+ */
 export const listAppend = withOptions({
   name: 'list-append',
   write: 'append',

@@ -74,7 +74,7 @@ export const transfer: Workload = {
   operations: {
     transfer:
       '{ key, value: { id, isolated, plan } } transfers money in a saga; fails if the saga was compensated (undone)',
-    read: '{ key, value: { id, isolated, plan } } returns all balances of the key by company',
+    read: '{ key, value: { id, isolated, plan } } returns the balance of the key at each company',
     audit: AUDIT,
   },
   generator: (options) =>

@@ -41,7 +41,7 @@ const PROGRESS = -1;
 
 export const txn = defineWorkload({
   name: 'txn',
-  summary: 'transactions that append to and read several lists; must be linearizable',
+  summary: 'run transactions that append to and read lists; the history must be linearizable',
   operations: listOperations,
   generator: (options) =>
     onManyKeys(options, (group) => ({ updates: transactions(group), reads: readAll(group) }), SMALL),

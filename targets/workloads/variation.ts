@@ -16,7 +16,7 @@ import { requireOptions } from './messages/common.ts';
 
 /** How a workload uses its keys. With an external system, a setting that you omit varies within each run. */
 export interface KeySettings {
-  /** A multiplier for the number of clients per key, from 0.1 to 10. Built-in workloads allow at most 8 clients. */
+  /** A multiplier for the number of clients per key, from 0.1 to 10. Built-in workloads allow at most 8 per key. */
   readonly contention?: number | undefined;
   /** A multiplier for the number of operations per key, from 0.1 to 10. */
   readonly keyLife?: number | undefined;

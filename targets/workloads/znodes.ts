@@ -81,7 +81,7 @@ const PROGRESS: JsonObject = { name: SEQUENTIAL, data: 'progress', sequential: t
 export const znodes: Workload = {
   name: 'znodes',
   summary:
-    'create, read, update and delete tree nodes (znodes); must be linearizable, with increasing sequence numbers',
+    'create, read, update and delete tree nodes (znodes); the history must be linearizable, with increasing sequence numbers',
   operations: {
     create:
       '{ key, value: { name, data, sequential } } creates a node, with a number after its name if ' +
@@ -91,7 +91,7 @@ export const znodes: Workload = {
       'it is null; returns { version, zxid }',
     get: '{ key, value: { name } } returns { data, version, zxid }, or null if the node does not exist',
     delete:
-      '{ key, value: { name, version } } deletes the node if it has this version, or any if it is null; ' +
+      '{ key, value: { name, version } } deletes the node if it has this version, or if `version` is null; ' +
       'returns { zxid }',
     children: '{ key } returns the names of all nodes, sorted',
   },
@@ -120,7 +120,7 @@ const nestedUpdates: Generator = fromFunction((data, { random }) => {
 export const nestedZnodes: Workload = {
   name: 'nested-znodes',
   summary:
-    'create, read, update and delete nested tree nodes (znodes); must be linearizable, including rejected requests',
+    'create, read, update and delete nested tree nodes (znodes); the history must be linearizable, including rejected requests',
   operations: nestedNodes.operations,
   generator: (options) => onManyKeys(options, () => ({ updates: nestedUpdates, reads: nestedReads }), SMALL),
   progressGenerator: () =>

@@ -23,9 +23,10 @@ export type Transaction = {
 /** What every kind of transaction has. A user's own steps have no item and no amount. */
 type Named = { readonly step: string };
 
-/** Plans can be nested: each part is a saga of its own. */
+/** The steps of a saga: either one step, or a combination of smaller plans. */
 export type Plan<Step extends Named = Transaction> = Step | Composite<Step>;
 
+/** Runs plans in `sequence`, runs them in `parallel`, or tries them in turn until the `first` succeeds. */
 type Composite<Step extends Named> =
   /** One part after another. */
   | { readonly sequence: readonly Plan<Step>[] }

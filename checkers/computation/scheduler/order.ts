@@ -9,7 +9,7 @@ import { failuresOf, phaseAt } from './lives.ts';
 import { wrongAt } from './picture.ts';
 import type { Submission } from './records.ts';
 
-/** Fails if a job starts before its dependencies are done, or keeps waiting for one that failed. */
+/** Fails if a job starts before its dependencies are done, or keeps waiting for a dependency that failed. */
 export const jobDependencies = queueChecker({
   name: 'job-dependencies',
   promise: 'A job must wait for all its dependencies, and fail if any of them fails.',

@@ -64,7 +64,7 @@ function* late(evidence: Evidence): Generator<Flaw> {
   }
 }
 
-/** Fails if an attempt starts or expires early, or a worker gets no job while one is due. */
+/** Fails if an attempt starts or expires early, or if a worker gets no job although a job is due. */
 export const jobTiming = queueChecker({
   name: 'job-timing',
   promise: 'No attempt may start or expire early, and no worker may be left without work while a job is due.',

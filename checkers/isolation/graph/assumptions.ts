@@ -18,13 +18,13 @@ import { NO_WRITER } from '../versions/versions.ts';
 
 /** What the user knows about the order of a register's values. */
 export interface Assumptions {
-  /** A transaction that reads a key and then writes it replaces what it read. */
+  /** True if a transaction that reads a key and then writes that key always replaces the value that it read. */
   readonly writesFollowReads?: boolean;
-  /** Each key by itself is sequentially consistent: no process sees it go back. */
+  /** True if each key is sequentially consistent, so that no process reads an older value after a newer value. */
   readonly sequentialKeys?: boolean;
-  /** Each key by itself is linearizable: no transaction sees an older version than one that had returned before. */
+  /** True if each key is linearizable, so that no transaction misses a version that was complete before it began. */
   readonly linearizableKeys?: boolean;
-  /** The order in which transactions took effect. They are numbered from 1 by invocation, and some may be missing. */
+  /** The order in which transactions took effect. Number them from 1 by invocation. You may leave some out. */
   readonly transactionOrder?: readonly number[];
 }
 

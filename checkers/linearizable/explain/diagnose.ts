@@ -17,16 +17,19 @@ import { ILLEGAL, type StateMachine } from '../state-machine.ts';
 
 /** What is wrong with a history, in words. Operations are named by the indices of their invocations. */
 export interface Diagnosis {
+  /** The category under which reports list the failure. */
   readonly kind: 'stale read' | 'lost write' | 'duplicated write' | 'impossible answer';
-  /** The operation that fits nowhere. */
+  /** The operation that the model cannot explain: the index of its invocation, and its process. */
   readonly culprit: { readonly invoked: number; readonly process: number };
-  /** The two halves of the sentence, such as `read` and `missed write 5`. The node or process is named in between. */
+  /** The start of the sentence in the report, such as `read`. The report adds the node or process after it. */
   readonly subject: string;
+  /** The rest of that sentence, such as `missed write 5`. */
   readonly predicate: string;
+  /** The result that the culprit should have had, and its actual result. */
   readonly mismatch?: { readonly expected: string; readonly got: string };
-  /** The state that held from the end of the operation `since` until the culprit. */
+  /** The state that the culprit should have seen, in words. It held from the end of the operation `since`. */
   readonly inForce?: { readonly since: number; readonly words: string };
-  /** The number of updates that ran among those of `shown` and may have changed the state too. */
+  /** The number of further updates that ran between the operations in `shown` and may have changed the state. */
   readonly hidden?: number;
   /** Up to five operations that show the failure. */
   readonly shown: readonly {

@@ -7,7 +7,7 @@
  */
 import type { Calls } from '../calls.ts';
 
-/** The result of a monitor. Calls are named by their position among the calls that the monitor was given. */
+/** The result of a `Monitor`. Calls are named by their position among the calls that the monitor was given. */
 export type MonitorVerdict =
   | {
       readonly valid: true;
@@ -27,9 +27,9 @@ export type MonitorVerdict =
       readonly why: string;
     };
 
-/** A decision procedure for one kind of object. */
+/** A fast algorithm that decides linearizability for one kind of object, such as a register or a queue. */
 export interface Monitor {
-  /** Its name in verdicts: `register-zones`. */
+  /** The name that results show, such as `register-zones`. */
   readonly name: string;
   /** Decides whether the calls are linearizable from the state `initial`. A verdict of true or false is exact. */
   check(calls: Calls, initial: unknown): MonitorVerdict;

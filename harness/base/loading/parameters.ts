@@ -29,11 +29,13 @@ const loading: string[] = [];
 let required: string | undefined;
 
 /**
- * Declares the parameters of a target, and returns their values: those of `--param name=value`, or else the defaults.
- * Call it at the top level of the target's own file. A value has the type of its default.
+ * Declares the parameters of a target with their defaults, and returns their values, which `--param name=value` can
+ * override. Call it at the top level of the target's own file. A value has the type of its default.
  *
- * @example const { version, batch } = parameters({ version: '6.9.0', batch: 10 });
  * @throws UsageError if another file calls it, or if a name looks like that of a secret: values appear in reports
+ * @example
+ * const { version } = parameters({ version: 16 }); // To change it, run with --param version=17.
+ * const db = postgres({ version });
  */
 export function parameters<Defaults extends Readonly<Record<string, Value>>>(
   defaults: Defaults,

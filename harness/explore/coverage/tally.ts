@@ -25,9 +25,11 @@ export interface FileCoverage {
 
 /** A call of `sometimes` or `always`. */
 export interface Assertion {
+  /** The function that the program calls. */
   readonly kind: 'sometimes' | 'always';
+  /** The name that the program passes to that function. */
   readonly name: string;
-  /** File and line. Absent if only the logs know the call. */
+  /** The file and line of the call. Absent if the call is known only from the logs. */
   readonly at?: string | undefined;
 }
 
@@ -35,6 +37,7 @@ export interface Assertion {
 export type AssertionsReached = Record<Assertion['kind'], string[]>;
 
 export interface AssertionCount extends Assertion {
+  /** The number of runs in which the `sometimes` was true, or in which the `always` was evaluated. */
   readonly runs: number;
 }
 

@@ -24,9 +24,9 @@ const LOCAL_PROGRAMS = 'PATH="$PWD/node_modules/.bin:$PATH"';
 
 /** The argument of an application's `start`. */
 export type InstanceContext<Names extends string = string> = InstancePlace<Names> & {
-  /** Reports that a background job has done its work. Pass the value that `enqueue` got. */
+  /** Call this function when a background job has done its work. Pass the value that `enqueue` got. */
   readonly ran: (job: Json) => void;
-  /** Marks a place where real code would do other work. The `steps` faults wait, reset, pause or kill there. */
+  /** Marks a place where real code would do other work. The fault type `steps` injects its faults at these places. */
   readonly step: () => Promise<void>;
 };
 
@@ -37,8 +37,8 @@ export interface InstanceCall<Value = Json> {
   /** The operation's argument. */
   readonly value: Value;
   /**
-   * For the workload `oneHolder`: stands for the work under the lock. Await it while you hold the lock, and pass a
-   * signal that aborts when your library says that the lock is lost.
+   * For the workload `oneHolder`: simulates the work under the lock. Await it while you hold the lock. Pass a signal
+   * that aborts when your library reports that the lock is lost.
    */
   readonly work: (lost?: AbortSignal) => Promise<void>;
 }
@@ -48,18 +48,20 @@ export type InstanceOperations = Readonly<
   Record<string, { perform(call: InstanceCall): unknown }['perform']>
 >;
 
+/** A value that all instances share, or a function that returns the value for one instance. */
 type PerInstance<T, Names extends string> = T | ((instance: InstancePlace<Names>) => T);
+/** Environment variables by name. */
 type Variables = Readonly<Record<string, string | number>>;
 
-/** A program of an application besides its instances. It has their `env`, `files`, `user` and `volumes`. */
+/** A further program of an application, such as a migration. It inherits `env`, `files`, `user` and `volumes`. */
 export interface AppProgram<Names extends string = string> {
   /** The program. Default: the application's `command`, or the entry point of the image. */
   readonly command?: string;
-  /** Its command-line arguments. */
+  /** The program's command-line arguments. */
   readonly args?: PerInstance<readonly (string | number)[], Names>;
-  /** Default: the application's `image`. */
+  /** The image that contains the program. Default: the application's `image`. */
   readonly image?: Image;
-  /** Environment variables in addition to the application's. */
+  /** Environment variables in addition to the application's `env`. */
   readonly env?: PerInstance<Variables, Names>;
 }
 
@@ -95,8 +97,8 @@ export interface App<Names extends string = string> extends Pick<
   /** The number of processes that run the application. Default: 2. */
   readonly instances?: number;
   /**
-   * Runs once in each process. It creates the drivers and workers, and returns a function for each operation. If the
-   * target has a `client`, or sends its `requests` over HTTP, it listens on `port` instead.
+   * Runs once in each process. Create your drivers and workers here, and return a function for each operation. If the
+   * target has a `client`, or sends its `requests` over HTTP, start a server on `port` instead.
    */
   start?(this: void, instance: InstanceContext<Names>): StartResult | Promise<StartResult>;
   /** The command-line arguments of `command`. */
@@ -106,23 +108,32 @@ export interface App<Names extends string = string> extends Pick<
   /** File contents by path, written before the first start. Relative paths start at `config`. */
   readonly files?: PerInstance<Readonly<Record<string, string | Uint8Array>>, NoInfer<Names>>;
   /**
-   * Prepares the databases before the instances start: a shell command, a program, or a function of the services. It
-   * runs once without faults, and all runs of a command begin with the data that it has left.
+   * Prepares the databases before the instances start. Give a shell command, a program, or a function that gets the
+   * services' addresses. It runs once and without faults. Every run of a splitbrain command begins with the resulting
+   * data.
    */
   readonly migrate?:
     | string
     | AppProgram<NoInfer<Names>>
     | ((services: InstancePlace<NoInfer<Names>>) => unknown);
-  /** The workers by name. Faults can aim at a name, as in `kill:mailer`. */
+  /** The application's background processes, by name. A fault can aim at a name, as in `kill:mailer`. */
   readonly workers?: Readonly<Record<string, AppWorker<NoInfer<Names>>>>;
 }
 
+/** What an application's `start` returns: its operations, or nothing if it starts a server. */
 // oxlint-disable-next-line typescript/no-invalid-void-type -- a function without `return` has this type
 type StartResult = InstanceOperations | void;
 
 /**
  * Defines a system that consists of an application and its databases. Each instance keeps its drivers, and faults
  * affect its connections to the databases. It runs as a process, in a container, or in the simulator.
+ * @example
+ * const system = app({
+ *   uses: { db: postgres() },
+ *   command: 'node',
+ *   args: ['server.js'],
+ *   env: ({ db, host, port }) => ({ DATABASE_URL: db.url, HOST: host, PORT: port }),
+ * });
  */
 export function app<Names extends string = never>(options: App<Names>): System<typeof INSTANCE_PORT> {
   return describeRoles(options as unknown as App);

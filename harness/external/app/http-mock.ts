@@ -22,11 +22,12 @@ const FRAMING_HEADERS = ['content-length', 'content-encoding', 'transfer-encodin
 type Handler = (request: Request) => Response | Promise<Response>;
 
 /**
- * Defines a service for an application's `uses` that responds to HTTP with a function. Invariants can read what it has
- * received, and the `statements` faults delay its requests and lose its responses. An error in the function fails
- * the run.
- *
- * @example payments: httpMock(() => Response.json({ id: 'ch_1' }))
+ * Defines an HTTP service for an application's `uses`, whose responses come from your function. Invariants can read
+ * what it has received, and the `statements` faults delay its requests and lose its responses. An error in the function
+ * fails the run.
+ * @example
+ * const payments = httpMock(() => Response.json({ id: 'ch_1', paid: true }));
+ * const system = app({ uses: { payments }, image: 'shop', env: ({ payments }) => ({ PAY_URL: payments.url }) });
  */
 export function httpMock(handler: Handler): System<typeof INSTANCE_PORT> {
   if (typeof handler !== 'function')

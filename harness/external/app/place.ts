@@ -6,15 +6,15 @@ import { findKind } from '../databases/kinds.ts';
 import type { Place, Placement, Role } from '../system.ts';
 import { INSTANCE_PORT } from './instance-protocol.ts';
 
-/** Where an instance reaches a service that it uses. */
+/** The address at which an instance reaches a service in `uses`. */
 export interface UsedService {
-  /** Such as `postgres://postgres@127.0.0.1:5432/postgres` or `redis://…`. For any other service, `http://…`. */
+  /** The URL for a driver, such as `postgres://postgres@127.0.0.1:5432/postgres`. Other services get `http://…`. */
   readonly url: string;
   /** Like `url`, except that PostgreSQL's begins with `postgresql://`, which SQLAlchemy requires. */
   readonly standardUrl: string;
   /** The host of the service's first node. */
   readonly host: string;
-  /** The first port of that node. */
+  /** The first port of the service's first node. */
   readonly port: number;
   /** `host:port` of each node, for a service with a `count`. */
   readonly addresses: readonly string[];
@@ -23,9 +23,9 @@ export interface UsedService {
 interface OwnPlace {
   /** The instance's name, such as `app-1`. */
   readonly id: NodeId;
-  /** The address on which a server must listen. */
+  /** The address on which your server must listen. */
   readonly host: string;
-  /** The port on which a server must listen. Clients know it as `http`. */
+  /** The port on which your server must listen. Clients refer to this port by the name `http`. */
   readonly port: number;
 }
 
@@ -36,7 +36,7 @@ interface Directories {
   readonly config: string;
 }
 
-/** The argument of an application's `env` and `args`: the instance, and each service by its name in `uses`. */
+/** The argument of an application's `env` and `args`, with the addresses of the instance and of its services. */
 export type InstancePlace<Names extends string = string> = Readonly<Record<Names, UsedService>> &
   OwnPlace &
   Omit<Directories, Names>;

@@ -3,8 +3,9 @@ import type { Json } from '../../base/json.ts';
 import type { Access } from '../../cluster/access.ts';
 
 /**
- * One request. It succeeds by returning, is refused by a `Refusal` or a status from 400 to 499, and otherwise has
- * failed. It gets the instance whose turn it is, and users send their requests there.
+ * A function that sends one request for `splitbrain races`. It succeeds by returning, is refused by a `Refusal` or a
+ * status from 400 to 499, and otherwise has failed. It gets the instance whose turn it is, and users send their
+ * requests there.
  */
 export type RaceRequest = (instance: Access) => unknown;
 
@@ -19,7 +20,7 @@ export interface RequestsContext extends Access {
   >;
 }
 
-/** Runs once, and returns the requests by name. The data that it leaves is the starting state. */
+/** A function that prepares the starting state once, and returns the requests to race by name. */
 export type Requests = (
   context: RequestsContext,
 ) => Readonly<Record<string, RaceRequest>> | Promise<Readonly<Record<string, RaceRequest>>>;

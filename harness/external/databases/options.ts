@@ -15,13 +15,13 @@ import type { Image } from '../system.ts';
 /** Options of `redis`. */
 export interface DatabaseOptions {
   /**
-   * The version to run, such as `16` or `'7.2'`. A local server must have it, and a container gets the official image
-   * with this tag. Default: the local server's, or else that of Debian's package.
+   * The version to run, such as `16` or `'7.2'`. A local server must have this version. A container uses the official
+   * image with this tag. Default: the version of the local server, or else of Debian's package.
    */
   readonly version?: string | number;
   /** The image to run. The server then always runs in a container. */
   readonly image?: Image;
-  /** Settings of the server by their own names, such as `{ max_connections: 20 }`. They replace the defaults. */
+  /** The server's configuration, such as `{ max_connections: 20 }`. These values replace splitbrain's defaults. */
   readonly settings?: Readonly<Record<string, string | number>>;
 }
 

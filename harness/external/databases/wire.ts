@@ -3,7 +3,7 @@ import { ByteFraming, OK, UNKNOWN, readCommandTraits } from './framing.ts';
 import type { WireProtocol } from './protocol.ts';
 import * as protocols from './protocols.ts';
 
-/** What a database speaks. `bytes` is any other protocol: the proxy then knows requests and replies, but no more. */
+/** The protocol of a database. With `bytes`, for any other protocol, the proxy knows only requests and replies. */
 export type Wire = keyof typeof protocols | 'bytes';
 
 export const PROTOCOLS: Readonly<Record<string, WireProtocol>> = {

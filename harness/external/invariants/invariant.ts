@@ -20,6 +20,7 @@ import { PROTOCOLS } from '../databases/wire.ts';
 import type { ReaderOptions, Readers } from '../databases/reader.ts';
 import { type Database, Reads } from './reads.ts';
 
+/** An SQL query that must return no rows, or a function that checks the databases. */
 type Check =
   | string
   | ((databases: Readonly<Record<string, Database>>, succeeded: readonly Operation[]) => unknown);

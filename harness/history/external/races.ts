@@ -15,22 +15,23 @@ import type { StatementKind } from './statement.ts';
 export const RACES = 'races';
 
 export interface RaceSettings {
+  /** The real time that the search may take. */
   readonly budgetMs: number;
-  /** Present if the requests are recorded: the shell command that sends them, or `true` if a person does. */
+  /** The shell command whose requests are recorded, or `true` if a person sends them. Absent without recording. */
   readonly record?: string | true;
-  /** Present if the application runs inside the tests that send the requests: their shell command. */
+  /** The shell command of the tests, if the application runs inside the tests that send the requests. */
   readonly tests?: string;
-  /** With `tests`: a shell command in place of the target's `migrate`. */
+  /** With `tests`: a shell command that replaces the target's `migrate`. */
   readonly migrate?: string;
-  /** With `tests`: the URL of PostgreSQL that they have in their code. */
+  /** With `tests`: the PostgreSQL URL that is written in the tests' code. */
   readonly database?: string;
-  /** Only these pairs are tried. A list with one name stands for the faults and the jobs of that request. */
+  /** Limits the search to these pairs of requests. A list with one name selects that request's faults and jobs. */
   readonly only?: readonly (readonly string[])[];
-  /** Only this part of the pairs is tried. `index` begins at 1. */
+  /** Limits the search to one of `count` parts of the pairs. `index` begins at 1. */
   readonly part?: { readonly index: number; readonly count: number };
   /** Whether warnings fail the run. */
   readonly strict?: boolean;
-  /** In a repetition: the tables, or `table.column`, of its findings. It passes only if its requests change them. */
+  /** In a replay: the tables or columns of the findings. The replay passes only if its requests change them. */
   readonly mustChange?: readonly string[];
 }
 

@@ -19,15 +19,15 @@ export const SEARCH_NAMES = [RACES] as const;
 
 /** The fields by which a plan or a scenario tells its kind. */
 export interface RunKindSettings {
-  /** Present if the run is a search for races. It then has no clients and no faults. */
+  /** Present if the run is a search for races, which has no clients and no faults. */
   readonly races?: RaceSettings;
-  /** The directory in which the command of `races.record` or `races.tests` runs, from that of the target's file. */
+  /** The directory in which `races.record` or `races.tests` runs, relative to the target's file. */
   readonly recordedIn?: string;
 }
 
 /** The fields by which journals, verdicts of suites and lists of runs tell it. */
 export interface RunKindMark {
-  /** Present if a search for races has found it. `seed` then names the part of the pairs: `2/3`. */
+  /** Present if a search for races found the failure. `seed` then names the part of the pairs, such as `2/3`. */
   readonly isRaces?: true;
 }
 

@@ -12,11 +12,11 @@ import type { History, Operation } from '../operation.ts';
 /** The name of the checker, and of the entry. The value is a `StartFailure`. */
 export const STARTUP = 'startup';
 
-/** What happens to the statements of an application while its instances start for the first time. */
+/** The faults that an application's statements meet while its instances start for the first time. */
 export interface StartTrouble {
   /** The longest delay of a statement. */
   readonly delayMs?: number;
-  /** The kind of the fault `statements` that breaks connections. An instance that exits is then started again. */
+  /** When connections break, as a kind of the fault type `statements`. An instance that then exits is restarted. */
   readonly breaks?: 'reply' | 'transaction' | 'commit';
 }
 

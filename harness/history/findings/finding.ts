@@ -22,19 +22,19 @@ export interface KeptFinding extends Finding {
 
 /** How often a search has seen a finding, and under which faults. */
 export interface Sightings {
-  /** The number of runs that showed it. */
+  /** The number of runs that showed the finding. */
   readonly runs: number;
   /** The seeds of those runs. */
   readonly seeds?: readonly string[] | undefined;
-  /** Kinds of fault, such as `statements:reply`. Empty if it occurs without faults. */
+  /** The fault kinds that the finding needs, such as `statements:reply`. Empty if it occurs without faults. */
   readonly needs: readonly string[];
-  /** Present if several sets of faults each trigger it. `needs` then has the faults of all. */
+  /** Present if several different sets of faults trigger the finding. `needs` then has the faults of all sets. */
   readonly triggers?: Triggers | undefined;
-  /** Other failures of the same check that came with it. */
+  /** Other failures of the same checker that occurred together with the finding. */
   readonly also?: readonly string[] | undefined;
-  /** Whether reruns have shown that it needs them. Otherwise they are only the kinds that all its runs had. */
+  /** True if reruns have confirmed `needs`. Otherwise `needs` only lists the faults that all failing runs had. */
   readonly isProved: boolean;
-  /** The time of the search at which it first showed. */
+  /** How long the search had run when the finding first occurred. */
   readonly afterMs: number;
 }
 

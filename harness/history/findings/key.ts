@@ -10,7 +10,7 @@
 
 import { defined } from '../../base/json.ts';
 
-/** Sets of faults, each of which is enough for a failure. A fault is `family:kind`, or a whole family. */
+/** Sets of faults, where each set is enough to cause a failure. A fault is `family:kind`, or a whole family. */
 export type Triggers = readonly (readonly string[])[];
 
 export interface FindingKey {

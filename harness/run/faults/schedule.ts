@@ -22,21 +22,24 @@ import type { Trigger, Triggers } from './triggers.ts';
 
 /** A fault with its times, in milliseconds since the start of the test. */
 export interface ScheduledFault {
-  /** Unique in the run. */
+  /** A number that is unique within the run. */
   readonly id: number;
+  /** When the fault is injected. */
   readonly start: number;
+  /** When the fault is healed. */
   readonly end: number;
-  /** The event that the fault waits for, from `start` on. It then lasts as long as from `start` to `end`. */
+  /** An event for which the fault waits, beginning at `start`. After the event, the fault lasts for `end - start`. */
   readonly trigger?: Trigger;
-  /** The event that the fault is held for. Its end and all later faults then count from that event (pace.ts). */
+  /** An event until which the fault is held. The times of `end` and of all later faults count from that event. */
   readonly until?: Until;
-  /** For a fault of the kind `leader`: the position of the member that it hits if no node is seen to lead. */
+  /** For the kind `leader`: the position of the member that gets the fault if no node is seen to lead. */
   readonly standIn?: number;
   /**
-   * If the nemesis begins this fault late, its end and the later faults of its family move by as much. Without this, a
-   * fault that begins after its planned end is healed at once.
+   * Set to true to keep the fault's duration if the nemesis injects it late. Later faults of the same type then move
+   * too. Otherwise, a fault that begins after its planned end is healed at once.
    */
   readonly keepsLength?: boolean;
+  /** The fault's type, kind and parameters. */
   readonly plan: FaultPlan;
 }
 

@@ -29,7 +29,7 @@ export interface Scenario extends RunFields {
   readonly faults: readonly ScheduledFault[];
   /** An explicit list of client operations, used instead of `rate`. If omitted, the workload generates them. */
   readonly operations?: readonly ScheduledOperation[];
-  /** Whether the workload's final operations follow. */
+  /** Whether the workload's final operations run after the faults are healed. */
   readonly final: boolean;
   /** The time within which a healthy majority must make progress after the faults. 0 disables this check. */
   readonly progressLimitMs: number;

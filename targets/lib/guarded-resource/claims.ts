@@ -43,7 +43,7 @@ function contends({ invoke, completion = invoke }: Call, grant: Call): boolean {
   return !wouldShare && completion.time < endOfLease(grant);
 }
 
-/** For a claim's `needs`: a client requested a lock while another client held it. */
+/** An item for a claim's `needs`, which is met if a client requested a lock while another client held it. */
 export const lockContended: Need = {
   unmet: 'the run never had lock contention',
   remedy: CONTENDERS,
@@ -57,7 +57,7 @@ export const writerWaited: Need = {
     meetsHolder(history, (request, grant) => isShared(grant) && contends(request, grant)),
 };
 
-/** For a claim's `needs`: a client acquired a lock that the previous holder never released. */
+/** An item for a claim's `needs`, which is met if a client acquired a lock that the previous holder never released. */
 export const holderDied: Need = {
   unmet: 'the run never had an abandoned lock taken over',
   remedy: CONTENDERS,

@@ -14,7 +14,7 @@ import { leaseEnd } from './lock-service.ts';
 export interface LockProtocol<Grant, Connection = unknown> {
   /** The minimum duration of a lease in milliseconds, measured from the call of `acquire`. About 1,000 works best. */
   readonly leaseMs: number;
-  /** Acquires the lock, and returns whatever `release` needs. If the lock is held, waits or throws a `Refusal`. */
+  /** Acquires the lock, and returns whatever `release` needs. If the lock is taken, wait or throw a `Refusal`. */
   acquire(this: void, call: Call<unknown, Connection>): Promise<Grant>;
   /** Releases the lock. `grant` is the value that `acquire` returned. */
   release(this: void, call: Call<unknown, Connection>, grant: Grant): unknown;
@@ -22,7 +22,7 @@ export interface LockProtocol<Grant, Connection = unknown> {
   token?(this: void, grant: Grant): number;
 }
 
-/** The client's functions for a lock. */
+/** The client functions `acquire`, `update` and `release` of the workload that `outsideLock` creates. */
 export type Holders<Connection, Code = Perform<Json, Connection, string>> = Readonly<
   Record<'acquire' | 'update' | 'release', Code> & Partial<Record<string, Code>>
 >;

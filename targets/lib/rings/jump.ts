@@ -18,7 +18,8 @@ function multiplyHigh(a: number, b: number): number {
 }
 
 /**
- * The bucket of a key, from 0 to `buckets` − 1. When a bucket is added, a key either stays or moves to the new one.
+ * Returns the bucket of a key by jump consistent hashing, as a number from 0 to `buckets` − 1. When a bucket is added,
+ * a key either stays or moves to the new one.
  *
  * @example jumpHash('user/17', 10)
  */

@@ -15,6 +15,7 @@ import { fnv1a } from '../../../harness/base/fnv.ts';
 
 /** A node on the ring. A node with twice the weight has twice the points, and so about twice the keys. */
 export interface RingNode {
+  /** The name that lookups return. Its hash decides the node's points on the ring. */
   readonly name: string;
   /** The node's relative share of the keys. Default: 1. */
   readonly weight?: number;

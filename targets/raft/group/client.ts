@@ -16,6 +16,7 @@ import { FAILED, type Machine } from './machine.ts';
  */
 const CALLS_MAX = 64;
 
+/** Converts the functions of a state machine into the asynchronous functions of its client. */
 type Remote<Functions> = {
   readonly [Name in keyof Functions]: Functions[Name] extends (
     state: never,
@@ -27,7 +28,7 @@ type Remote<Functions> = {
 
 type Parts = Pick<Machine<never>, 'commands' | 'queries'>;
 
-/** The machine's commands and queries as asynchronous functions, without their first parameter. */
+/** A client with an asynchronous function for each command and query of a `Machine`, without the parameter `state`. */
 export type RaftClient<Own extends Parts> = Remote<Own['commands'] & Own['queries']>;
 
 /**

@@ -9,14 +9,13 @@ import { nonJsonPart, shortened } from '../../lib/user-values.ts';
 import { restoreState, saveState } from './saved-state.ts';
 
 /**
- * A command or query. It receives the state and the request's `value` and `key`, and returns JSON or nothing, or
- * throws a `Refusal`.
+ * A command or query. It gets the state and the request's `value` and `key`. It may return JSON or throw a `Refusal`.
  */
 export type MachineFunction<State> = (state: State, value: never, key: never) => unknown;
 
 /** A state machine for `raftNode`. Its functions are synchronous, and use no clock, randomness, file or network. */
 export interface Machine<State = unknown> {
-  /** The initial state, as JSON. Commands may add non-JSON data, but no functions or instances of your own classes. */
+  /** The initial state, as JSON. Commands may add other data, but no functions or instances of your own classes. */
   readonly initial: State;
   /** Functions that change the state in place. To reject a request, throw a `Refusal` before changing anything. */
   readonly commands: Readonly<Record<string, MachineFunction<State>>>;

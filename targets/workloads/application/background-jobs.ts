@@ -7,16 +7,17 @@ import { requireOptions } from '../messages/common.ts';
 
 /** The options of `backgroundJobs.with()`. */
 export interface BackgroundJobsOptions {
-  /** `at-least-once` (default): every accepted job runs. `exactly-once`: and none runs twice. */
+  /** With `at-least-once` (default), every accepted job must run. With `exactly-once`, no job may run twice either. */
   readonly delivery?: 'at-least-once' | 'exactly-once';
   /**
-   * How long the queue may take to run a job whose worker has died, in milliseconds. The run waits this long after the
-   * queue has last advanced; with `exactly-once`, also when every job has run. Default: 90,000.
+   * How long the queue may take to rerun a job whose worker has died, in milliseconds. At the end, the run waits this
+   * long after the queue's last progress. With `exactly-once`, it waits even if every job has run, to catch duplicates.
+   * Default: 90,000.
    */
   readonly redeliveryMs?: number;
   /**
-   * Set this to true if an instance may run no jobs while another does, as with a single active consumer. By default,
-   * each instance must run a job again after every fault.
+   * Set to true if an instance may stay idle while another instance runs the jobs, as with a single active consumer. By
+   * default, each instance must run a job again after every fault.
    */
   readonly standby?: boolean;
 }
@@ -27,7 +28,10 @@ const REDELIVERY_MS = 90_000;
 const GAP_MS = 40;
 
 const operations = {
-  enqueue: { does: '{ value } adds a job; the worker that does it calls ran(value)', value: is.number },
+  enqueue: {
+    does: '{ value } adds a job; the worker that runs the job must call ran(value)',
+    value: is.number,
+  },
 };
 
 function createWorkload(
@@ -41,7 +45,7 @@ function createWorkload(
   const { delivery = 'at-least-once', redeliveryMs = REDELIVERY_MS, standby = false } = options;
   return defineWorkload({
     name: 'background-jobs',
-    summary: `enqueue jobs for an application's workers; each must run ${delivery.replaceAll('-', ' ')}`,
+    summary: `enqueue jobs for an application's workers; each job must run ${delivery.replaceAll('-', ' ')}`,
     operations,
     generator: () =>
       delay(
@@ -63,5 +67,17 @@ function createWorkload(
 /**
  * A workload for an application with workers: every accepted job must run. `start` must return `enqueue`, and its
  * workers must call `ran`. `backgroundJobs.with({ delivery: 'exactly-once' })` also forbids a second run.
+ * @example
+ * import { Redis } from 'ioredis';
+ * const system = app({
+ *   uses: { broker: redis() },
+ *   start({ broker, ran }) {
+ *     const client = new Redis(broker.url);
+ *     // This worker loses a job if it is killed between the pop and `ran`, which the workload reports.
+ *     setInterval(() => client.rpop('jobs').then((job) => job && ran(Number(job)), console.error), 10);
+ *     return { enqueue: async ({ value }) => void (await client.lpush('jobs', Number(value))) };
+ *   },
+ * });
+ * export default defineTarget({ name: 'jobs', system, workloads: [backgroundJobs] });
  */
 export const backgroundJobs = { ...createWorkload({}), with: createWorkload };

@@ -16,17 +16,17 @@ import { randomOperations, requireArbitraries } from './random-operations.ts';
 /** The options that `convergence.with()` and `pubSub.with()` share. */
 export interface DeviceOptions {
   /**
-   * Set this to true if a device's restart loses nothing. By default, it may lose the device's own writes that no other
-   * device has shown yet, and in `pubSub` the messages to the device until it is back.
+   * Set to true if a device loses nothing when it restarts. By default, a device may lose its own writes that no other
+   * device has seen yet. In `pubSub`, it may also miss the messages that are sent while it is down.
    */
   readonly survivesRestart?: boolean;
-  /** Set this to true if a server's restart loses nothing. Only then do the default faults restart servers. */
+  /** Set to true if a server loses nothing when it restarts. The default faults then include restarts of servers. */
   readonly survivesServerRestart?: boolean;
   /** How long the devices may take to catch up after the faults, in milliseconds. Default: 240,000. */
   readonly settleMs?: number;
   /**
-   * How long the run then waits for late duplicates, in milliseconds. Default: 100,000 in the simulator, and otherwise
-   * 30,000.
+   * How long the run waits for late duplicates after the devices have caught up, in milliseconds. Default: 100,000 in
+   * the simulator, and otherwise 30,000.
    */
   readonly watchMs?: number;
 }
@@ -35,7 +35,7 @@ export interface DeviceOptions {
 export interface ConvergenceOptions extends DeviceOptions {
   /**
    * Your own operations in place of `add`, each with a fast-check arbitrary for its value. `read` may then return any
-   * JSON, and only the agreement of the devices is checked.
+   * JSON, and the checker tests only that the devices agree.
    */
   readonly edits?: Readonly<Record<string, { generate(...given: never[]): unknown }>>;
 }
@@ -45,8 +45,8 @@ export interface PubSubOptions extends DeviceOptions {
   /** How often each device receives an acknowledged message. Default: `exactly-once`. */
   readonly delivery?: 'at-least-once' | 'at-most-once' | 'exactly-once';
   /**
-   * `per-publisher` (default): the messages of one device arrive in the order in which it published them. `total`: and
-   * any two devices receive messages in the same order.
+   * With `per-publisher` (default), the messages of one device must arrive in the order in which it published them.
+   * With `total`, all devices must also receive all messages in the same order.
    */
   readonly order?: 'none' | 'per-publisher' | 'total';
 }
@@ -108,7 +108,7 @@ function createConvergence(options: ConvergenceOptions): Workload {
   const rules = edits === undefined ? convergenceRules(survivesRestart) : ownEditRules;
   const shared = {
     name: 'convergence',
-    summary: 'edit on devices that go offline; all must end with the same state',
+    summary: 'edit on devices that go offline; all devices must end with the same state',
     checkers: [deviceChecker('devices-converge', rules)],
   };
   if (edits === undefined)
@@ -139,7 +139,7 @@ function createPubSub(options: PubSubOptions): TypedWorkload<'pub-sub', typeof O
   const rules = pubSubRules({ delivery, order, survivesRestart });
   return defineWorkload({
     name: 'pub-sub',
-    summary: `publish on devices that go offline; each must receive every message ${delivery.replaceAll('-', ' ')}`,
+    summary: `publish on devices that go offline; each device must get every message ${delivery.replaceAll('-', ' ')}`,
     operations: OF_PUB_SUB,
     ...createParts(rules, numbered('publish'), options),
     checkers: [deviceChecker('pub-sub', rules)],

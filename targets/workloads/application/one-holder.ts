@@ -11,11 +11,11 @@ import { requireOptions } from '../messages/common.ts';
 
 /** The options of `oneHolder.with()`. */
 export interface OneHolderOptions {
-  /** How long a holder may take after a pause to learn that it has lost the lock, in milliseconds. Default: 1,000. */
+  /** How long a holder may take to notice that it lost the lock during a pause, in milliseconds. Default: 1,000. */
   readonly noticeMs?: number;
   /**
-   * Set this to true if a holder that is cut off from its database gives up before its lease ends. By default, being
-   * cut off counts as a pause.
+   * Set to true if a holder that cannot reach its database gives up the lock before its lease ends. By default, the
+   * checker treats such a holder like a paused holder, which may overlap with the next holder.
    */
   readonly strict?: boolean;
 }
@@ -29,7 +29,7 @@ const GAP_MS = 10;
 
 const operations = {
   lock: {
-    does: '{ key, work } waits for the lock or the leadership, awaits work(lost), and releases it',
+    does: '{ key, work } waits for the lock or the leadership, awaits work(lost), and releases the lock',
     value: is.number,
   },
 };
@@ -45,7 +45,7 @@ function createWorkload(
   });
   return defineWorkload({
     name: 'one-holder',
-    summary: "compete for an application's self-renewing locks or elections; only one instance may hold each",
+    summary: "compete for an application's locks or elections; only one instance at a time may hold a lock",
     operations,
     generator: () => delay(GAP_MS, attempts),
     background: { detached: ['lock'], recurring: { [HOLDING]: 'held no lock' } },
@@ -56,5 +56,20 @@ function createWorkload(
 /**
  * A workload for an application's locks or elections that renew themselves: one instance at a time may hold each.
  * `start` must return `lock`. Give the lock a lease of 1 to 2 s, so that faults outlast it.
+ * @example
+ * import pg from 'pg';
+ * const system = app({
+ *   uses: { db: postgres() },
+ *   start: ({ db }) => ({
+ *     async lock({ key, work }) {
+ *       const lost = new AbortController();
+ *       const client = new pg.Client(db.url).on('error', () => lost.abort());
+ *       await client.connect();
+ *       await client.query('SELECT pg_advisory_lock(hashtext($1))', [key]);
+ *       await work(lost.signal).finally(() => client.end()); // Closing the connection releases the lock.
+ *     },
+ *   }),
+ * });
+ * export default defineTarget({ name: 'locks', system, workloads: [oneHolder] });
  */
 export const oneHolder = { ...createWorkload({}), with: createWorkload };

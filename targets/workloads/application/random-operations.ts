@@ -25,10 +25,18 @@ export function requireArbitraries(where: string, arbitraries: object): void {
 }
 
 /**
- * Creates a workload from one arbitrary for each operation. Each operation gets a value from its arbitrary, as JSON,
- * and a `key` that no other operation has, which can serve as the id of a request. The target needs `invariants`.
- *
- * @example randomOperations({ buy: fc.record({ item: fc.constantFrom('tea', 'jam'), amount: fc.nat(3) }) })
+ * Creates a workload from fast-check arbitraries, with one arbitrary for each operation. Each operation gets a value
+ * from its arbitrary, as JSON, and a `key` that no other operation has, which can serve as the id of a request. The
+ * target needs `invariants`.
+ * @example
+ * import fc from 'fast-check';
+ * export default defineTarget({
+ *   name: 'shop',
+ *   system: app({ uses: { db: postgres() }, image: 'shop', env: ({ db, port }) => ({ DB: db.url, PORT: port }) }),
+ *   client: { buy: ({ post, value }) => post('http', '/orders', value) },
+ *   workloads: [randomOperations({ buy: fc.record({ amount: fc.integer({ min: 1, max: 3 }) }) })],
+ *   invariants: { 'never oversold': 'SELECT * FROM item WHERE stock < 0' },
+ * });
  */
 export function randomOperations(
   arbitraries: Readonly<Record<string, { generate(...given: never[]): unknown }>>,

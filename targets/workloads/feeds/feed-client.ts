@@ -25,6 +25,7 @@ const FINAL_PLAN: SubscriptionPlan = { start: 'latest', back: 0, subscribers: 1,
 /** The share of its timeout for which a final poll waits, and the time between its looks. */
 const FINAL_WAIT = { share: 0.75, stepMs: 10 };
 
+/** The client functions `upsert`, `remove`, `compact` and `poll` of the workload that `changeFeed` creates. */
 export type FeedClient<Connection> = Readonly<
   Record<'upsert' | 'remove' | 'compact' | 'poll', Perform<Json, Connection, string>>
 >;

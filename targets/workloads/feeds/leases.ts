@@ -24,7 +24,7 @@ import { retried } from '../keys.ts';
 import { RETRY_MS } from '../messages/common.ts';
 import { requireFunctions } from './require-functions.ts';
 
-/** How a client uses the lease `call.key`. Any client may get the `lease` that another one was granted. */
+/** Your functions for the lease `call.key`. Any client may get the `lease` that another client was granted. */
 export interface LeaseProtocol<Lease, Connection = unknown> {
   /** The time to live that `grant` and `renew` ask for, in milliseconds. About 2,000 works best. */
   readonly ttlMs: number;
@@ -32,7 +32,7 @@ export interface LeaseProtocol<Lease, Connection = unknown> {
   readonly graceMs?: number;
   /** Creates the lease, and returns whatever the other functions need. */
   grant(this: void, call: Call<unknown, Connection>): Promise<Lease>;
-  /** Renews the lease, and returns whether the system did so. */
+  /** Renews the lease, and returns whether the renewal succeeded. */
   renew(this: void, call: Call<unknown, Connection>, lease: Lease): Promise<boolean>;
   /** Returns whether the lease exists. This read must not be stale. */
   isAlive(this: void, call: Call<unknown, Connection>, lease: Lease): Promise<boolean>;
@@ -140,7 +140,7 @@ function createClient<Lease, Connection>(
 
 /** The workload and the client that `renewedLeases` returns. */
 export interface RenewedLeases<Connection> {
-  /** The workload `leases`, for the target's `workloads`. Its checker has the same name. */
+  /** The workload `leases`, for the target's `workloads`. Its checker is also called `leases`. */
   readonly workload: TypedWorkload<'leases', typeof OPERATIONS, 'leases'>;
   /** The workload's operations, for the target's `client`. */
   readonly client: Readonly<Record<keyof typeof OPERATIONS, Perform<Json, Connection, string>>>;

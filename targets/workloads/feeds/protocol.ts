@@ -3,18 +3,21 @@ import type { Call } from '../../../harness/external/client.ts';
 
 /** One change, as a subscriber gets it. */
 export interface FeedEvent {
-  /** The position that the write returned. */
+  /** The position of the change, which `put` or `delete` returned. */
   readonly position: number;
   /** The key that was written. */
   readonly key: string;
   /** The new value, or null for a delete. */
   readonly value: string | null;
-  /** If the feed is `multiplexed`: the subscriber that got the event, from 0. */
+  /** If the feed is `multiplexed`: the number of the subscriber that got the event, starting at 0. */
   readonly subscriber?: number;
 }
 
-/** `feed` names the feed, and is a prefix of all its keys. */
-type FeedCall<Value, Connection> = Call<Value, Connection> & { readonly feed: string };
+/** The argument of the functions of a `FeedProtocol`. */
+type FeedCall<Value, Connection> = Call<Value, Connection> & {
+  /** The name of the feed, which is a prefix of all its keys. */
+  readonly feed: string;
+};
 
 /**
  * How a client writes to a system and follows its changes. A position is an integer that grows with each change, such
@@ -26,7 +29,7 @@ export interface FeedProtocol<Connection = unknown> {
   /** Deletes `key`, and returns the position of that change, or null if nothing changed. */
   delete?(this: void, call: FeedCall<unknown, Connection>): Promise<number | null>;
   /**
-   * Yields the changes at position `from` and later. It returns if the system ends the subscription, as after a
+   * Yields the changes at position `from` and later. Return if the system ends the subscription, for example after a
    * compaction. `signal` aborts when the subscriber leaves.
    */
   subscribe(
@@ -35,6 +38,6 @@ export interface FeedProtocol<Connection = unknown> {
   ): AsyncIterable<FeedEvent>;
   /** Discards the changes before `position`. */
   compact?(this: void, call: FeedCall<unknown, Connection> & { readonly position: number }): Promise<unknown>;
-  /** Set to true if `subscribe` opens as many `subscribers` as it is asked for, on one connection. */
+  /** Set to true if `subscribe` can open several subscriptions on one connection. `subscribers` says how many. */
   readonly multiplexed?: boolean;
 }

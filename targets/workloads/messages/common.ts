@@ -59,10 +59,7 @@ export function requireOptions(
 
 /** The options of `stream.with()`, which `queue` and `idempotent` also accept. */
 export interface SettleOptions {
-  /**
-   * How long the system may take to catch up before the final reads count, in milliseconds. At most 600,000. Default:
-   * 1,000.
-   */
+  /** How many milliseconds the system may take to catch up for the final reads. At most 600,000. Default: 1,000. */
   readonly settleMs?: number;
 }
 

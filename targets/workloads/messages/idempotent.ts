@@ -26,8 +26,8 @@ import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 /** The options of `idempotent.with()`. */
 export interface IdempotentOptions extends SettleOptions {
   /**
-   * When a request is sent again. `after-unknown`: only until it succeeds, like a client's retry. `always` (default):
-   * also twice concurrently, and again after it has succeeded.
+   * When a client sends a request again. With `after-unknown`, it retries only until the request succeeds. With
+   * `always` (default), it also sends two copies at the same time, and repeats requests that have succeeded.
    */
   readonly repeat?: 'always' | 'after-unknown';
 }
@@ -119,7 +119,7 @@ export function requestKey({ key, value }: { readonly key: Json; readonly value:
   return [key, value].map((part) => (typeof part === 'string' ? part : JSON.stringify(part))).join('-');
 }
 
-/** For a claim's `needs`: a request had an unknown outcome, and its retry succeeded. */
+/** An item for a claim's `needs`, which is met if a request had an unknown outcome and its retry succeeded. */
 export const retriedAfterUnknown: Need = {
   unmet: 'the run never retried a request with an unknown outcome',
   remedy: 'add --nemesis clients',

@@ -11,15 +11,12 @@ import { FINAL_MS, RATE, type SettleOptions, onTwoKeys, requireOptions, settleMs
 
 /** The options of `queue.with()`. */
 export interface QueueOptions extends SettleOptions {
-  /**
-   * The delivery guarantee to check. `exactly-once` (default): no message may be lost or consumed twice.
-   * `at-least-once`: duplicates are allowed.
-   */
+  /** With `exactly-once` (default), no message may be lost or consumed twice. `at-least-once` allows duplicates. */
   readonly delivery?: 'exactly-once' | 'at-least-once';
   /**
-   * Set this option if consumers acknowledge messages: the time in milliseconds after which the queue redelivers an
-   * unacknowledged message. `dequeue` must then return `{ message, receipt }`, and the client needs an `ack` function,
-   * which receives that object as its value. Default: no acknowledgements.
+   * Set this option if consumers acknowledge messages. It is the time in milliseconds after which the queue redelivers
+   * an unacknowledged message. `dequeue` must then return `{ message, receipt }`. The client also needs an `ack`
+   * function, which gets that object as its value. Default: no acknowledgements.
    */
   readonly redeliveryMs?: number;
 }
@@ -86,7 +83,7 @@ function workloadOf(options: QueueOptions): Queues<typeof PLAIN | typeof ACKED> 
   const quietMs = settleMsOf(options) + 2 * (redeliveryMs ?? 0);
   return defineWorkload({
     name: 'queue',
-    summary: `enqueue and dequeue messages; each must be delivered ${promise.replaceAll('-', ' ')}`,
+    summary: `enqueue and dequeue messages; each message must be delivered ${promise.replaceAll('-', ' ')}`,
     operations: acks ? ACKED : PLAIN,
     rate: RATE,
     generator(clients) {
@@ -103,5 +100,11 @@ function workloadOf(options: QueueOptions): Queues<typeof PLAIN | typeof ACKED> 
 /**
  * A workload that checks that queues deliver each message exactly once, or at least once. The client must implement
  * `enqueue` and `dequeue`.
+ * @example
+ * const client = {
+ *   enqueue: async ({ post, key, value }: Call) => void (await post('8080', `/queues/${key}`, value)),
+ *   dequeue: ({ post, key }: Call) => post<number | null>('8080', `/queues/${key}/take`), // null if empty
+ * };
+ * export default defineTarget({ name: 'mail', system: compose('compose.yaml'), client, workloads: [queue] });
  */
 export const queue = { ...workloadOf({}), with: workloadOf } as QueueWorkload;

@@ -40,7 +40,8 @@ function workloadOf(options: SettleOptions): Streams {
   requireOptions('stream', options, { settleMs: 'ms' });
   return defineWorkload({
     name: 'stream',
-    summary: 'publish to and read streams; acknowledged messages must be kept, in order',
+    summary:
+      'publish messages to streams, and read the streams; acknowledged messages must be kept, in order',
     operations: OPERATIONS,
     rate: RATE,
     generator: (clients) => onTwoKeys(clients, operations),
@@ -50,8 +51,5 @@ function workloadOf(options: SettleOptions): Streams {
   });
 }
 
-/**
- * A workload that checks that streams keep acknowledged messages in order. The client must implement `publish` and
- * `scan`.
- */
+/** Checks that streams keep acknowledged messages in order. The client must implement `publish` and `scan`. */
 export const stream: StreamWorkload = { ...workloadOf({}), with: workloadOf };

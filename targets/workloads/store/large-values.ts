@@ -113,7 +113,7 @@ export function largeValuesUnder(keyOf: (index: number) => Json, prefix = ''): W
   return {
     ...kv,
     name: 'large-values',
-    summary: 'write bursts of values of up to 2 MB among small values; must be linearizable',
+    summary: 'write bursts of values of up to 2 MB among small values; the history must be linearizable',
     operations: { read, write, append, delete: '{ key } removes the value' },
     mayFail: ['append', 'delete'],
     searchOptions: { [`${prefix}snapshotChunk`]: CHUNKS },

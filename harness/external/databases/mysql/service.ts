@@ -20,8 +20,8 @@ import { SETUP, findSetupFile, readSetupFile } from '../setup-file.ts';
 /** Options of `mysql`. */
 export interface MysqlOptions extends DatabaseOptions {
   /**
-   * SQL that runs once on the empty database, before the application starts, or the path or URL of a file with it, such
-   * as one that `mysqldump` has written. A relative path starts at the file that calls `mysql`.
+   * SQL that runs once on the empty database, before the application starts. You can also give the path or URL of an
+   * SQL file, such as the output of `mysqldump`. A relative path starts at the file that calls `mysql`.
    */
   readonly setup?: string | URL;
 }
@@ -73,8 +73,12 @@ const START_MYSQL = `
   exec "$server" --no-defaults --datadir="$DATA/mysql" --pid-file="$DATA/pid" --secure-file-priv="$TMPDIR" $own "$@"`;
 
 /**
- * Defines a real MySQL or MariaDB server: a local process if this machine has either, and otherwise a container. A
- * `version` from 10 to 19 means MariaDB. `setup`, invariants and `races` need the package `mysql2` in your project.
+ * Defines a real MySQL or MariaDB server, which runs as a local process if one is installed, and otherwise in a
+ * container. A `version` from 10 to 19 means MariaDB. `setup`, invariants and `races` need the package `mysql2` in your
+ * project.
+ * @example
+ * const db = mysql({ setup: 'schema.sql', settings: { max_connections: 50 } });
+ * const system = app({ uses: { db }, image: 'shop', env: ({ db }) => ({ DATABASE_URL: db.url }) });
  */
 export function mysql(options: MysqlOptions = {}): System<'db'> {
   assertOptions('mysql', { ...OPTIONS, setup: SETUP }, options);

@@ -23,11 +23,11 @@ import { SETUP, findSetupFile } from '../setup-file.ts';
 /** Options of `postgres`. */
 export interface PostgresOptions extends DatabaseOptions {
   /**
-   * SQL that runs once on the empty database, before the application starts, or a file that has it: a URL, or a path
-   * that starts at the calling file, such as `'schema.sql'`. Both may be the output of `pg_dump`.
+   * SQL that runs once on the empty database, before the application starts. You can also give the path or URL of an
+   * SQL file. A relative path starts at the calling file. The output of `pg_dump` works in both forms.
    */
   readonly setup?: string | URL;
-  /** How text is sorted, such as `'sv_SE.utf8'` or `'C'`. Default: that of the image, or else `'en_US.utf8'`. */
+  /** How text is sorted, such as `'sv_SE.utf8'` or `'C'`. Default: the image's locale, or else `'en_US.utf8'`. */
   readonly locale?: string;
 }
 
@@ -45,7 +45,12 @@ const POSTGRES_SETTINGS = {
   dynamic_shared_memory_type: 'mmap',
 };
 
-/** Defines a real PostgreSQL server: a local process if this machine has the program, and otherwise a container. */
+/**
+ * Defines a real PostgreSQL server, which runs as a local process if it is installed, and otherwise in a container.
+ * @example
+ * const db = postgres({ version: 16, setup: 'CREATE TABLE item (name text PRIMARY KEY, stock int)' });
+ * const system = app({ uses: { db }, image: 'shop', env: ({ db }) => ({ DATABASE_URL: db.url }) });
+ */
 export function postgres(options: PostgresOptions = {}): System<'db'> {
   assertOptions('postgres', { ...OPTIONS, setup: SETUP, locale: LOCALE }, options);
   const { version, image, settings, setup, locale } = options;

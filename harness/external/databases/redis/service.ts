@@ -29,7 +29,12 @@ const START_IMAGE = `
   export SKIP_DROP_PRIVS=1
   exec $(PATH=$PATH:/ command -v docker-entrypoint.sh) $server "$@"`;
 
-/** Defines a real Redis server: a local process if this machine has the program, and otherwise a container. */
+/**
+ * Defines a real Redis server, which runs as a local process if it is installed, and otherwise in a container.
+ * @example
+ * const cache = redis({ version: '7.2' });
+ * const system = app({ uses: { cache }, image: 'shop', env: ({ cache }) => ({ REDIS_URL: cache.url }) });
+ */
 export function redis(options: DatabaseOptions = {}): System<'db'> {
   assertOptions('redis', OPTIONS, options);
   const { version, image, settings } = options;
