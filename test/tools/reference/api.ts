@@ -1,14 +1,26 @@
 /** Makes a page for each entry point of the package, from the declarations of everything that it exports. */
 import ts from 'typescript';
-import { type Export, listExports } from './exports.ts';
+import { type Export, listExports, loadValues } from './exports.ts';
 import { formatTable, listFields } from './fields.ts';
 import { listNamedTypes } from './named-types.ts';
-import { wrap } from './wrap.ts';
+import { toSentences, wrap } from './wrap.ts';
 
 const GENERATED = '<!-- Written by "npm run tool -- reference" from the types. Do not edit. -->';
 
-const OTHERS = `The [API](../api.md) uses these types, which cannot be imported by name. To refer to one, index the type
-that uses it: \`NodeContext['disk']\`.`;
+const OTHERS = `The [API](../api.md) uses these types, which cannot be imported by name. To refer to such a type, index
+an exported type that uses it. For example, \`NodeContext['disk']\` is the type \`NodeDisk\`.`;
+
+/** What a reader needs to know before the list of an entry point's exports. */
+const INTRODUCTIONS: Readonly<Record<string, string | undefined>> = {
+  'splitbrain/maelstrom': `These workloads test programs that speak [Maelstrom's protocol](../../guides/maelstrom.md).
+    List them in the \`workloads\` of a target whose \`system\` is \`maelstrom('./your-program')\`.`,
+  'splitbrain/mocha': `Call \`verify\` in a test file, where you would call \`it\`. For example,
+    \`verify('./likes.ts', { runtime: 'sim', nemesis: ['partition', 'kill'] })\` defines two tests of the target
+    \`likes.ts\`. The first test injects partitions, and the second test kills nodes.`,
+  'splitbrain/nemesis': `Each fault type is a \`FaultFamily\` object. You need these objects only for the option
+    \`faults\` of [\`clusterProperty\`](explore.md), as in \`{ faults: [partition, kill] }\`. Commands and suites take
+    the names in the [table of faults](../faults.md) instead.`,
+};
 
 const KINDS = ['Functions', 'Classes', 'Values', 'Types'] as const;
 
@@ -26,8 +38,11 @@ export function makeApiPages(program: ts.Program, entries: ReadonlyMap<string, s
   const modules = [...entries].map(([entry, path]) => ({
     file: nameApiPage(entry),
     title: entry,
-    lead: `Everything that \`${entry}\` exports. The [API overview](../api.md) has the most common names.`,
-    names: listExports(program, path),
+    lead: `This page lists the exports of \`${entry}\`. The [API overview](../api.md) has examples.`,
+    names: listExports(program, path).map((each) => ({
+      ...each,
+      summary: summarise(entry, path, each.name),
+    })),
   }));
   const exported = modules.flatMap(({ names }) => names);
   const others = {
@@ -39,10 +54,20 @@ export function makeApiPages(program: ts.Program, entries: ReadonlyMap<string, s
   const tableLinks = new Map<ts.Node, string>();
   return new Map(
     [...modules, others].map(({ file, title, lead, names }) => {
-      const blocks = [`# ${title}`, GENERATED, lead, ...describeAll(checker, names, file, tableLinks)];
+      const head = [`# ${title}`, GENERATED, lead, wrap(INTRODUCTIONS[title] ?? '')].filter(Boolean);
+      const blocks = [...head, ...describeAll(checker, names, file, tableLinks)];
       return [file, exported.reduce(useExportedName, `${blocks.join('\n\n')}\n`)];
     }),
   );
+}
+
+/** Workloads and fault types describe themselves for `splitbrain list`, so they need no comment. */
+function summarise(entry: string, path: string, name: string): string | undefined {
+  const value = loadValues<{ name?: string; summary?: string; generator?: unknown }>(path)[name];
+  if (value?.summary === undefined) return undefined;
+  if (value.generator === undefined) return toSentences(value.summary);
+  const anchor = `${entry.endsWith('/maelstrom') ? 'maelstrom-' : ''}${value.name}`;
+  return `${toSentences(`clients ${value.summary}`)} See its [operations](../workloads.md#${anchor}).`;
 }
 
 /** Signatures name a type as its source does, and the package may export it by another name. */
@@ -103,17 +128,12 @@ function describeType(checker: ts.TypeChecker, { name, declaration }: Export): s
   ].filter(Boolean);
 }
 
-/** A list for each kind. The names without a comment share its last item. */
+/** A list for each kind. */
 function groups(exports: readonly Export[]): string[] {
   return KINDS.flatMap((kind) => {
-    const items: string[] = [];
-    const bare: string[] = [];
-    for (const each of exports.filter(({ declaration }) => kindOf(declaration) === kind)) {
-      const sentence = firstSentence(each.declaration);
-      if (sentence === '') bare.push(`\`${signature(each)}\``);
-      else items.push(`\`${signature(each)}\`: ${sentence}`);
-    }
-    if (bare.length > 0) items.push(bare.join(', '));
+    const items = exports
+      .filter(({ declaration }) => kindOf(declaration) === kind)
+      .map((each) => `\`${signature(each)}\`: ${each.summary ?? firstSentence(each.declaration)}`);
     return items.length === 0 ? [] : [`## ${kind}`, items.map((item) => wrap(`- ${item}`, '  ')).join('\n')];
   });
 }
@@ -146,7 +166,7 @@ function defineAlias(name: string, { type, typeParameters }: ts.TypeAliasDeclara
     .replace(/\/\*.*?\*\/|readonly |^\| /gs, '')
     .replace(/\s+/g, ' ');
   // Definitions that compute a type tell a reader less than their comment does.
-  const isPlain = text.length <= DEFINITION_MAX && !/`|\b(?:extends|keyof|typeof|infer)\b/.test(text);
+  const isPlain = text.length <= DEFINITION_MAX && !/`|< |\b(?:extends|keyof|typeof|infer)\b/.test(text);
   const parameters = typeParameters ? `<${typeParameters.map((each) => each.name.text).join(', ')}>` : '';
   return isPlain ? `${name}${parameters} = ${text}` : name;
 }

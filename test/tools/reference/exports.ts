@@ -1,11 +1,14 @@
 /** Asks the compiler what a module exports. It resolves only the types that are asked for, and checks nothing. */
 import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
 import ts from 'typescript';
 
 /** An exported name and its declaration. For a name that comes from another package, that is the re-export. */
 export interface Export {
   readonly name: string;
   readonly declaration: ts.Node;
+  /** Replaces the declaration's comment on the page. */
+  readonly summary?: string | undefined;
 }
 
 export function compile(paths: readonly string[]): ts.Program {
@@ -20,6 +23,10 @@ export function compile(paths: readonly string[]): ts.Program {
   host.fileExists = (path) => !/\/node_modules\/(?!zod\/)/.test(path) && ts.sys.fileExists(path);
   return ts.createProgram(paths, options, host);
 }
+
+export const loadValues = createRequire(import.meta.url) as <T>(
+  path: string,
+) => Record<string, T | undefined>;
 
 export function listExports(program: ts.Program, path: string): Export[] {
   const checker = program.getTypeChecker();

@@ -1,6 +1,7 @@
 /** Lists the fields of a type. Only the compiler knows those that come from `extends`, `Omit` or a zod schema. */
 import ts from 'typescript';
 import { OPTION_ROWS } from '../../../harness/plan/options.ts';
+import { toSentences } from './wrap.ts';
 
 /** A Markdown table. Outside code spans, `<` would begin an HTML tag. */
 export function formatTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
@@ -12,13 +13,27 @@ export function formatTable(head: readonly string[], rows: readonly (readonly st
   return [head, head.map(() => '---'), ...rows].map((row) => `| ${row.map(escape).join(' | ')} |`).join('\n');
 }
 
-/** One table row for each field: name, type and comment. Unions, arrays and primitives have none. */
+/** A field that only forwards to a method, such as `Cluster.cut`, has the comment of that method. */
+function describeField(checker: ts.TypeChecker, field: ts.Symbol): string {
+  const method = checker.getTypeOfSymbol(field).getSymbol();
+  const isForwarding = method !== undefined && (method.flags & ts.SymbolFlags.Method) !== 0;
+  const isOption = field.declarations?.[0].getSourceFile().fileName.endsWith('/plan/options.ts');
+  const help = isOption ? OPTION_ROWS.find(([name]) => name === field.name)?.[1].help : undefined;
+  const read = (symbol: ts.Symbol): string =>
+    ts.displayPartsToString(symbol.getDocumentationComment(checker));
+  return read(field) || (isForwarding ? read(method) : '') || (help === undefined ? '' : toSentences(help));
+}
+
+/** One table row for each field that is not `Internal:`. Unions, arrays, primitives and records have no rows. */
 export function listFields(checker: ts.TypeChecker, type: ts.Type): string[][] {
-  if (type.isUnion() || checker.isTupleType(type)) return [];
+  const isRecord = type.getProperties().every(({ declarations }) => declarations?.[0] === undefined);
+  if (isRecord || type.isUnion() || checker.isTupleType(type)) return [];
   return type.getProperties().flatMap((field) => {
     const declaration = field.declarations?.[0];
     const file = declaration?.getSourceFile().fileName ?? '';
     if (file.includes('/node_modules/') || field.name.startsWith('__@')) return [];
+    const comment = describeField(checker, field);
+    if (comment.startsWith('Internal:')) return [];
     const isOptional = (field.flags & ts.SymbolFlags.Optional) !== 0;
     const written =
       declaration && ts.isPropertySignature(declaration) ? declaration.type?.getText() : undefined;
@@ -31,17 +46,8 @@ export function listFields(checker: ts.TypeChecker, type: ts.Type): string[][] {
         ts.TypeFormatFlags.NoTruncation | ts.TypeFormatFlags.UseAliasDefinedOutsideCurrentScope,
       )
     ).replace(/\/\*.*?\*\/|readonly |^\| /gs, '');
-    const option = file.endsWith('/plan/options.ts')
-      ? OPTION_ROWS.find(([name]) => name === field.name)
-      : undefined;
-    const comment =
-      ts.displayPartsToString(field.getDocumentationComment(checker)) || (option?.[1].help ?? '');
-    return [
-      [
-        `\`${field.name}${isOptional ? '?' : ''}\``,
-        text.includes('`') ? `\`\` ${text} \`\`` : `\`${text}\``,
-        comment,
-      ],
-    ];
+    const short = text.replace(/^(.{99,}) \| \(\1\)\[\]$/, '$1 | […]');
+    const code = short.includes('`') ? `\`\` ${short} \`\`` : `\`${short}\``;
+    return [[`\`${field.name}${isOptional ? '?' : ''}\``, code, comment]];
   });
 }

@@ -31,7 +31,7 @@ const apiPages = makeApiPages(compiled, entryPoints());
 /** What makes the text of each page, by its path. */
 export const PAGES: Readonly<Record<string, () => string>> = {
   'docs/reference/commands.md': () => commandsPage(commandLine),
-  'docs/reference/api.md': () => makeApiOverview([...entryPoints().keys()]),
+  'docs/reference/api.md': () => makeApiOverview(compiled, entryPoints()),
   ...Object.fromEntries([...apiPages].map(([file, text]) => [`docs/reference/api/${file}`, () => text])),
   'docs/reference/workloads.md': () => workloadsPage(compiled, entryPoints()),
 };

@@ -1,17 +1,19 @@
 /** Makes the page of workloads: operations from the exported values, and options from the types of their `with`. */
-import { createRequire } from 'node:module';
 import type ts from 'typescript';
 import type { Workload } from '../../../harness/run/workload.ts';
-import { listExports } from './exports.ts';
+import { listExports, loadValues } from './exports.ts';
 import { formatTable, listFields } from './fields.ts';
-import { wrap } from './wrap.ts';
+import { toSentences, wrap } from './wrap.ts';
 
 const HEAD = `# Workloads
 
 <!-- Written by "npm run tool -- reference" from the workloads. Do not edit. -->
 
 A workload defines the operations that clients send, and the checkers for their history. Your target's client must
-implement each operation. Set options with \`with\`, as in \`listAppend.with({ consistency: 'serializable' })\`.`;
+have a function for each operation. The column *argument* shows the fields that this function gets. The
+[API overview](api.md#choose-a-workload) has complete examples.
+
+To set a workload's options, call its method \`with\`, as in \`listAppend.with({ consistency: 'serializable' })\`.`;
 
 /** The entry points with workloads, and the prefix that keeps their headings distinct. */
 const PREFIXES = new Map([
@@ -23,7 +25,7 @@ export function workloadsPage(program: ts.Program, entries: ReadonlyMap<string, 
   const sections = [...entries]
     .filter(([entry]) => PREFIXES.has(entry))
     .flatMap(([entry, path]) => {
-      const values = createRequire(import.meta.url)(path) as Record<string, Workload | undefined>;
+      const values = loadValues<Workload>(path);
       return listExports(program, path).flatMap(({ name, declaration }) => {
         const workload = values[name];
         if (workload?.operations === undefined) return [];
@@ -31,16 +33,24 @@ export function workloadsPage(program: ts.Program, entries: ReadonlyMap<string, 
         const checkers = workload.checkers.map((checker) => `\`${checker.name}\``).join(', ');
         return [
           `## ${PREFIXES.get(entry)}${workload.name}`,
-          wrap(`\`${name}\` from \`${entry}\`: ${workload.summary}. Checkers: ${checkers || 'none'}.`),
+          wrap(toSentences(`clients ${workload.summary}`)),
+          wrap(`Import \`${name}\` from \`${entry}\`. Checkers: ${checkers || 'none'}.`),
           formatTable(
-            ['operation', 'description'],
-            Object.entries(workload.operations).map(([f, does]) => [`\`${f}\``, does]),
+            ['operation', 'argument', 'description'],
+            Object.entries(workload.operations).map(formatOperation),
           ),
           ...(options.length === 0 ? [] : [formatTable(['option', 'type', 'description'], options)]),
         ];
       });
     });
   return `${[HEAD, ...sections].join('\n\n')}\n`;
+}
+
+/** The description of an operation begins with its argument, if there is one: `{ key } returns the value`. */
+function formatOperation([f, does]: [string, string]): string[] {
+  const marked = does.replaceAll(/\[?\{(?:[^{}]|\{[^{}]*\})*\}(?:, …\])?/g, '`$&`');
+  const [, argument = 'none', rest] = /^(?:(`\{[^`]*`) )?(.*)$/.exec(marked) ?? [];
+  return [`\`${f}\``, argument, toSentences(rest)];
 }
 
 /** The options of all overloads of `with`. Each is optional, because the workload also works without `with`. */

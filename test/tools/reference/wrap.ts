@@ -1,6 +1,15 @@
-/** Keeps the lines of the generated pages as short as those of the written ones. */
+/** Makes the text of the generated pages look like that of the written ones. */
 
 export const COLUMNS = 120;
+
+/** Converts a help text, such as `kills nodes; restarts them`. A first word before a colon is a value, and stays. */
+export function toSentences(text: string): string {
+  const capitalise = (part: string): string => part.replace(/^\w(?!\w*:)/, (letter) => letter.toUpperCase());
+  return `${text
+    .split(/; (?![^(]*\))/)
+    .map(capitalise)
+    .join('. ')}.`;
+}
 
 /** Breaks one paragraph into lines, never inside a code span. All lines but the first begin with `indent`. */
 export function wrap(text: string, indent = ''): string {

@@ -25,6 +25,30 @@ function listDeclaredTypes(): Set<string> {
   return types.difference(parameters);
 }
 
+/** The code of the overview's examples, by their headings. */
+function readExamples(): Map<string, string> {
+  const sections = read('docs/reference/api.md').matchAll(
+    /^### (\w+)\n(?:(?!^#)[^])*?^```ts\n([^]*?)^```$/gm,
+  );
+  return new Map([...sections].map(([, name, code]) => [name, code]));
+}
+
+/** Compiles each text as a module of its own, with the project's settings, which resolve `splitbrain` to the source. */
+function findTypeErrors(modules: Map<string, string>): string[] {
+  const { config } = ts.readConfigFile(join(ROOT, 'tsconfig.json'), ts.sys.readFile);
+  const { options } = ts.parseJsonConfigFileContent(config, ts.sys, ROOT);
+  const locate = (name) => join(ROOT, `example-${name}.ts`);
+  const texts = new Map([...modules].map(([name, code]) => [locate(name), code]));
+  const host = ts.createCompilerHost(options);
+  host.readFile = (path) => texts.get(path) ?? ts.sys.readFile(path);
+  const program = ts.createProgram([...texts.keys()], options, host);
+  return [...modules.keys()].flatMap((name) => {
+    const file = program.getSourceFile(locate(name));
+    const errors = [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)];
+    return errors.map(({ messageText }) => `${name}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`);
+  });
+}
+
 describe('the reference', () => {
   for (const [path, make] of Object.entries(PAGES)) {
     it(`should have ${path} up to date`, () => {
@@ -34,11 +58,11 @@ describe('the reference', () => {
 
   for (const [page, heading, row] of [
     ['api/splitbrain', 'Claim', /`needs\?` \| `Need\[\]` \| \w/],
-    ['api/splitbrain', 'HttpRequest', /`method\?` \| `string` \| Default: GET/],
+    ['api/splitbrain', 'HttpRequest', /`method\?` \| `string` \| The HTTP method/],
     ['api/splitbrain', 'HttpResponse', /`status` \| `number`/],
     ['api/other-types', 'NodeDisk', /`sync` \|/],
     ['api/splitbrain', 'CheckContext', /`logs\??` \|/],
-    ['api/suite', 'SuiteTest', /`timeLimit\?` \| `string.* \| how long/],
+    ['api/suite', 'SuiteTest', /`timeLimit\?` \| `string.* \| How long/],
     ['workloads', 'queue', /`dequeue` \|.*`redeliveryMs` \| `number`/s],
     ['workloads', 'Maelstrom broadcast', /`topology` \| .*"grid"/],
   ] as const)
@@ -58,6 +82,33 @@ describe('the reference', () => {
     assert.ok(named.has('HttpResponse') && ours.has('HttpResponse'));
     const missing = [...named].filter((name) => ours.has(name) && !isDescribed(name));
     assert.deepEqual(missing, []);
+  });
+
+  it('should have a description in every row and for every listed name', () => {
+    const findBare = (page) => page.match(/^\|.*\| +\|$|^- `[^`]*`:?$(?!\n {2})/gm) ?? [];
+    assert.equal(
+      findBare('| `a` | `string` |  |\n| `b` | `string` | A text. |\n- `c`:\n- `d`:\n  Text.').length,
+      2,
+    );
+    const bare = Object.keys(PAGES).flatMap((path) => findBare(read(path)).map((row) => `${path}: ${row}`));
+    assert.deepEqual(bare, [], 'write a doc comment for each, and run "npm run tool -- reference"');
+  });
+
+  it('should have an example that uses each main name', () => {
+    const examples = readExamples();
+    assert.deepEqual(
+      [...examples.keys()],
+      COMMON_NAMES.flatMap(({ names }) => names.map(([name]) => name)),
+    );
+    for (const [name, code] of examples) assert.match(code, new RegExp(`^(?!import).*\\b${name}\\b`, 'm'));
+  });
+
+  it('should have examples without type errors @full', () => {
+    const examples = readExamples();
+    examples.set('misspelt', examples.get('postgres').replace('version:', 'vershun:'));
+    const errors = findTypeErrors(examples);
+    assert.equal(errors.length, 1, errors.join('\n'));
+    assert.match(errors[0], /^misspelt: .*'vershun'/);
   });
 
   it('should have no page of an entry point that is gone', () => {
