@@ -36,7 +36,7 @@ export interface CapFigures {
   readonly majority?: number;
   /** `served` for the clients that a partition left with half of the nodes or fewer. */
   readonly minority?: number;
-  /** How long the slowest client waited after the fault. Null if it was still waiting when the run ended. */
+  /** How long the slowest client waited after the fault. Null if a client was still waiting when the run ended. */
   readonly recoveryMs?: number | null;
 }
 

@@ -86,7 +86,7 @@ export interface ExplorationReport extends ExplorationState {
   readonly pairs?: PairCoverage;
   /** For each failure that `--known-failure` names, the number of runs that had it. */
   readonly known?: Readonly<Record<string, number>>;
-  /** Why a simulated search of a server had no power loss, or no damaged disks. */
+  /** The reasons why a simulated search of a server could not inject power losses or damage disks. */
   readonly leftOut?: readonly string[];
   /** Present if the runs used real clusters. It lists the fault types that were confirmed and unconfirmed. */
   readonly real?: {

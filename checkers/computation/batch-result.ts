@@ -62,8 +62,8 @@ type Found = Omit<Flaw, 'kind'> & {
 };
 
 /**
- * Fails if the result of a batch job differs from that of its sequential reference. The system may forget a job once
- * `jobsKept` others have ended after it.
+ * Fails if the result of a batch job differs from the result of its sequential version. The system may forget a job
+ * once `jobsKept` others have ended after it.
  */
 export function batchResult(jobs: Readonly<Record<string, SequentialJob>>, jobsKept = Infinity): Checker {
   return {

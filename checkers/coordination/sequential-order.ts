@@ -168,7 +168,10 @@ function check(history: History): Verdict {
   });
 }
 
-/** Fails if sequential nodes are numbered out of order or missing from lists. `unknown` if none was created. */
+/**
+ * Fails if ZooKeeper-style sequential nodes are numbered out of order, or are missing from listings. `unknown` if none
+ * was created.
+ */
 export const sequentialOrder: Checker = {
   name: 'sequential-order',
   applies: (history) => history.some(({ f }) => f === 'create'),

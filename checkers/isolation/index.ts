@@ -55,7 +55,7 @@ export interface IsolationResult {
   readonly summary: string;
   /** Why the verdict is `unknown`. Otherwise null. */
   readonly why: string | null;
-  /** The levels that were checked. Empty if the question was about anomalies. */
+  /** The isolation levels that you requested. Empty if you set `anomalies` instead. */
   readonly asked: readonly Level[];
   /** The kind of data that the transactions worked on, such as `list-append`. */
   readonly kind: ObjectKind;
@@ -85,7 +85,7 @@ export async function checkIsolation(
   return judgeTransactions(await recordTransactions(history, options), options);
 }
 
-/** Records the transactions of a history. `judgeTransactions` checks them. */
+/** Extracts the transactions from a history, as the input for `judgeTransactions`. `judgeTransactions` checks them. */
 export async function recordTransactions(
   history: Iterable<Operation> | AsyncIterable<readonly Operation[]>,
   options: ContentOptions = {},

@@ -30,7 +30,7 @@ export type Overlap = readonly [Hold, Hold];
 export interface HoldFindings {
   /** The number of successful `acquire`, `campaign` and `renew` operations. */
   readonly grants: number;
-  /** One overlap for each hold that began during another process's hold. */
+  /** The violations. There is one entry for each hold that began while another process held the lock. */
   readonly overlaps: readonly Overlap[];
 }
 

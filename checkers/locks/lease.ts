@@ -35,7 +35,7 @@ function findExpiry({ invoke }: Call, { ttlNanos, drift }: LeaseTerms): number {
   return invoke.time + ttlNanos * (1 - drift);
 }
 
-/** Finds overlapping holds of different processes, separately for each lock (the operations' key). */
+/** Finds the times at which two processes held the same lease, separately for each key. */
 export function checkLease(history: History, terms: LeaseTerms): HoldFindings {
   for (const entry of history) requireNumber(entry, 'time');
   return findOverlaps(history, (grant) => findExpiry(grant, terms));

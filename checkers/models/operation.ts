@@ -12,6 +12,6 @@ export interface ModelOperation {
   readonly argument: Json;
   /** The value that the client got back. Undefined if the outcome is unknown. */
   readonly result: Json | undefined;
-  /** The part of the object that the operation concerns, if the history names one. */
+  /** The key of the operation, if the history has keys. */
   readonly key?: Json;
 }

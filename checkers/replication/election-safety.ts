@@ -119,7 +119,7 @@ function contested(leaders: readonly TermEvent[], votes: readonly TermEvent[] = 
   };
 }
 
-/** Fails if there were two elections in one term. `unknown` if no node ever led. */
+/** Fails if two leaders were elected in one term. `unknown` if no node ever led. */
 export const electionSafety: Checker = {
   name: 'election-safety',
   prefixClosed: true,

@@ -77,8 +77,8 @@ export const recordAppend: Checker = {
 };
 
 /**
- * Fails if a read returns anything but whole records that clients had begun to append to this
- * file. `unknown` if no read returned any text.
+ * Fails if a read of a file returns anything other than whole records that clients appended. `unknown` if no read
+ * returned any text.
  */
 export const recordIntegrity: Checker = {
   name: 'record-integrity',

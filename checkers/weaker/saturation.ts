@@ -25,7 +25,7 @@ import { ConstraintGraph, type Constraint } from '../common/constraint-graph.ts'
 import { isCompleted, sessionCount, type SequentialProblem } from './sequential-problem.ts';
 import { accessOf, type Access } from './versions.ts';
 
-/** Why one call must come before another. */
+/** The reason why one operation must come before another operation. */
 export type OrderReason = 'session order' | 'reads from' | 'version order';
 
 /** An `OrderReason`, with the read from which the order of two writes follows. */

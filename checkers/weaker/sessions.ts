@@ -70,7 +70,7 @@ export interface SessionConflict {
 export interface SessionResult {
   /** Whether all four guarantees hold together, and every value that was read had been written. */
   readonly valid: Validity;
-  /** Why some key could not be checked. Null if all could. */
+  /** Why some key could not be checked. Null if all keys were checked. */
   readonly why: string | null;
   /** One sentence: what was checked, and the verdict. */
   readonly summary: string;

@@ -23,7 +23,7 @@ export interface Zone {
   readonly lastRead: ClientCall | undefined;
 }
 
-/** A value of a register, with the operations that bound the time in which it was current. */
+/** A value of a register, with the operations that show when that value was current. */
 export interface ZoneEvidence {
   /** The value that was written, or the initial value. */
   readonly value: Json;

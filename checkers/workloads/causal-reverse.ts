@@ -35,7 +35,7 @@ import { blame } from '../common/blame.ts';
 import { judgeWithBlankReads } from './blank-reads.ts';
 
 export interface CausalReverseOptions {
-  /** If true, the order of a list that a read returns is not checked. Default: false. */
+  /** Set to true if a read returns its list in no particular order. Default: false. */
   readonly unordered?: boolean;
 }
 

@@ -17,7 +17,7 @@ export interface NodeAddresses<Port extends string = string> {
    * the `clients` fault, a client gets the addresses of proxies on 127.0.0.1.
    */
   readonly reach: Addresses<Port>;
-  /** Where other nodes reach this node. Redirects contain these addresses. */
+  /** The addresses at which other nodes reach this node. Redirects contain these addresses. */
   readonly advertised: Addresses<Port>;
 }
 

@@ -227,7 +227,7 @@ export interface Cluster extends Partial<Parts> {
   peek?(look: (node: NodeId, status: NodeStatus | undefined) => void): void;
   /** Returns whether the node is running, paused or down. */
   state(node: NodeId): Promise<NodeState>;
-  /** Kills the node immediately, as SIGKILL does, even if it is paused. Its unsynced writes are lost. */
+  /** Kills the node immediately, as SIGKILL does, even if it is paused. A node program loses its unsynced writes. */
   kill(node: NodeId): Promise<void>;
   /**
    * Starts a node that is down, on its old disk, and resolves when the node responds. If you pass one of the cluster's
@@ -255,34 +255,32 @@ export interface Cluster extends Partial<Parts> {
 export interface Parts {
   /** Cuts, heals and disturbs the network links between nodes. */
   readonly links: {
-    /** Drops everything on these links silently. Cutting a cut link changes nothing. */
+    /** Silently drops all traffic on these links. It has no effect on a link that is already cut. */
     cut(links: readonly Link[]): Promise<void>;
     /** Restores these links after a `cut`. */
     heal(links: readonly Link[]): Promise<void>;
     /** Breaks the connections that are open now on these links. */
     reset?(links: readonly Link[]): Promise<void>;
-    /** Makes the receivers forget the connections that are open now, without telling the senders. */
+    /** Makes the receiving nodes forget their open connections on these links, without telling the senders. */
     forget?(links: readonly Link[]): Promise<void>;
-    /** Replaces the disturbances of these links. An empty shape ends them. */
+    /** Sets the delays and other faults of these links. Pass `{}` to end those faults. */
     shape?(links: readonly Link[], shape: LinkShape): Promise<void>;
   };
   /** Makes a node's disk fail, or damages its files. */
   readonly disks: {
-    /** Replaces the disturbances of the node's disk. An empty object ends them. Lost data stays lost. */
+    /** Sets the faults of the node's disk. Pass `{}` to end those faults. Lost data stays lost. */
     break?(node: NodeId, trouble: DiskTrouble): Promise<void>;
-    /**
-     * Flips a durable bit at each place. The node sees it when it reads the file. An empty disk has no bits to flip.
-     */
+    /** Flips one bit in the node's durable files for each of `places`. An empty disk has no bits to flip. */
     flip?(node: NodeId, places: readonly number[]): Promise<readonly FlippedBit[]>;
-    /** Restores the given bits, except those that the node has overwritten since. */
+    /** Restores the given bits, except the bits that the node has overwritten since. */
     unflip?(node: NodeId, bits: readonly FlippedBit[]): Promise<void>;
-    /** Truncates a file at each place. The node should be down. */
+    /** Truncates one of the node's files for each of `places`. The node should be down. */
     truncate?(node: NodeId, places: readonly number[]): Promise<readonly TruncatedFile[]>;
-    /** Exchanges the two blocks at each pair of places. The node should be down. */
+    /** Exchanges two blocks of the node's files for each of `pairs`. The node should be down. */
     swap?(node: NodeId, pairs: readonly (readonly [number, number])[]): Promise<readonly SwappedBlocks[]>;
     /** Copies the durable files of a node, which may be running. */
     save?(node: NodeId): Promise<SavedDisk>;
-    /** Restores a copy. The node must be down. */
+    /** Restores a saved copy of a node's disk. The node must be down. */
     load?(saved: SavedDisk): Promise<void>;
     /** Removes all files of a node that is down. */
     wipe?(node: NodeId): Promise<void>;
@@ -301,10 +299,10 @@ export interface Parts {
   readonly processors: {
     /**
      * Adds `busyMs` milliseconds to each message, timer, request and disk result that the node's program handles. Other
-     * events wait meanwhile. 0 ends it.
+     * events wait meanwhile. Pass 0 to end the fault.
      */
     slow?(node: NodeId, busyMs: number): Promise<void>;
-    /** Limits the node to this share of a CPU. 1 ends the limit. */
+    /** Limits the node to this share of a CPU. Pass 1 to end the limit. */
     throttle?(node: NodeId, share: number): Promise<void>;
   };
   /** Keeps a node from opening more files and connections. */
@@ -314,14 +312,14 @@ export interface Parts {
   };
   /** Makes a node run out of memory. */
   readonly memory: {
-    /** Makes the node use up its memory. Resolves when it has died of that. */
+    /** Makes the node use up its memory. Resolves when the node has crashed. */
     exhaust(node: NodeId): Promise<void>;
   };
   /** Cuts a node's power, so that it can lose unsynced writes. */
   readonly power: {
     /**
-     * Kills the node as a power failure does: a part of its unsynced writes may be on the disk, torn. If more work
-     * follows the kill, `isOff` is called before it.
+     * Kills the node as a power failure does, so its unsynced writes may be lost or only partly written. A runtime that
+     * has more work to do after the kill calls `isOff` as soon as the node is down.
      */
     cut(node: NodeId, isOff?: () => void): Promise<void>;
   };
@@ -332,7 +330,7 @@ export interface Parts {
   };
   /** Crashes a node program at a fail point, or at a moment that the node chooses. */
   readonly crashes: {
-    /** Makes the node crash at this fail point, in this incarnation or a later one. `undefined` disarms it. */
+    /** Makes the node crash at this fail point, even after a restart. Pass `undefined` to cancel the crash. */
     arm(node: NodeId, crash: CrashPoint | undefined): Promise<void>;
     /**
      * Makes the node crash at a moment that it chooses (harness/node/moments.ts), in place of an earlier ambush. Calls

@@ -118,7 +118,7 @@ type PerNode<T, Port extends string> = T | { of(node: Placement<Port>): T }['of'
 export interface Service<Port extends string = string> extends Protocol<Port> {
   /** The Docker image, for `--runtime docker`. */
   readonly image?: Image;
-  /** The program, for `--runtime process`. In a container, it replaces the entry point of the image. */
+  /** The program to run. In a container, it replaces the entry point of the image. */
   readonly command?: string;
   /** The names of the TCP ports, with the clients' port first. Use an object to set their numbers in containers. */
   readonly ports: readonly Port[] | Readonly<Record<Port, number>>;
@@ -136,7 +136,7 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly members?: Members<NoInfer<Port>>;
   /** The settings of a second version of the program. `scenario:rolling-upgrade` restarts the nodes with them. */
   readonly upgrade?: Pick<Service<NoInfer<Port>>, 'image' | 'command' | 'args' | 'env' | 'files'>;
-  /** Containers: the path of the data directory. Default: `/data`. */
+  /** The path of the data directory inside a container. Default: `/data`. */
   readonly data?: string;
   /**
    * Files and directories to mount read-only, as `{ pathInContainer: pathOnThisMachine }`. A local process gets no
@@ -172,7 +172,7 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   findServer?(this: void): ServerProgram;
   /** Internal: splitbrain runs this function in place of the command, in a process that has loaded the target. */
   main?(this: void, place: Place, own: typeof process): Promise<void>;
-  /** Containers: the memory limit in MiB. Default: none. */
+  /** The memory limit of each container, in MiB. Default: no limit. */
   readonly memoryMiB?: number;
   /** The size of the data directory in MiB, in tests that cut the power or fill a container's disk. */
   readonly diskMiB?: number;

@@ -134,7 +134,7 @@ export function repeat(generator: Generator, times?: number): Generator {
 }
 
 /**
- * Changes the function, value and key of every operation with a pure function. Time and thread stay the same.
+ * Changes the name, value and key of every operation with a pure function. Time and thread stay the same.
  *
  * @example map((operation) => ({ ...operation, key: 'x' }), repeat(op('read')))
  */

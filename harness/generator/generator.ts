@@ -20,11 +20,11 @@ export interface GeneratorContext {
   readonly threads: readonly Thread[];
   /** The threads in `threads` that are idle. */
   readonly free: readonly Thread[];
-  /** The process that the thread runs now. */
+  /** Returns the number of the process that currently runs on the thread. */
   processOf(thread: Thread): ProcessId;
   /** Seeded random numbers. They depend only on the seed and the number of operations generated so far. */
   readonly random: Random;
-  /** The seed of `random`: the test's seed and the path to this generator. */
+  /** The seed of `random`, which combines the test's seed with this generator's position among the generators. */
   readonly seed: string;
 }
 

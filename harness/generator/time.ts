@@ -47,9 +47,10 @@ class Stagger extends Wrapper {
 }
 
 /**
- * Spreads operations over time. The gap between two operations is picked at random between 0 and twice the mean, over
- * all threads together. The first operation comes at once. The schedule depends only on the seed: an operation that is
- * late because no thread was idle does not delay the next ones, and the clients catch up.
+ * Spreads operations over time, with random gaps whose mean is `meanMs`. The gap between two operations is picked at
+ * random between 0 and twice the mean, over all threads together. The first operation comes at once. The schedule
+ * depends only on the seed: an operation that is late because no thread was idle does not delay the next ones, and the
+ * clients catch up.
  *
  * @throws UsageError if the mean is not above zero.
  * @example stagger(100, repeat(op('read')))
@@ -122,8 +123,8 @@ export function withDeadline(
 }
 
 /**
- * Stops the generator after this time, counted from the first request for an operation. Operations that are running
- * then may complete.
+ * Stops the generator after `ms`, counted from the moment when it is first asked for an operation. Operations that are
+ * running then may complete.
  *
  * @example timeLimit(30_000, repeat(op('read')))
  */

@@ -7,7 +7,7 @@ import type { Operation } from '../history/operation.ts';
 import type { Generator, GeneratorContext, OperationStep, Step, Thread } from './generator.ts';
 import { isChange, isOperation } from './step.ts';
 
-/** Base class for a combinator around one generator. Subclasses implement `next` and `around`. */
+/** The base class for your own generator that wraps another generator. Subclasses implement `next` and `around`. */
 export abstract class Wrapper implements Generator {
   // Only declared: a field definition would run for every subclass, which V8 cannot make fast.
   declare protected readonly inner: Generator;

@@ -38,7 +38,7 @@ export interface Problem {
   readonly unlisted?: number;
   /** The affected key. Default: the key that all `operations` share. */
   readonly key?: Json;
-  /** The history index of the operation that violates the property: its invocation or its completion. */
+  /** The history index of the operation that violates the property. It may be the invocation or the completion. */
   readonly culprit?: number;
   /** The expected and the actual result of the `culprit` operation, in a few words each. */
   readonly mismatch?: { readonly expected: string; readonly got: string };
@@ -177,8 +177,8 @@ export interface Checker {
   /** The name in results, in claims and on the command line, such as `linearizable`. */
   readonly name: string;
   /**
-   * Whether this history has anything to check. If not, the run skips the checker and reports its claims as not tested.
-   * Without this method, the checker always applies.
+   * Returns whether this history has anything to check. If it returns false, the run skips the checker and reports its
+   * claims as not tested. By default, the checker always applies.
    */
   applies?(history: History, logs?: CheckContext['logs'], watched?: CheckContext['watched']): boolean;
   /** Checks the history and returns the verdict. */
@@ -194,7 +194,7 @@ export interface Checker {
    * that the failure does not need.
    */
   readonly needsNoFinal?: boolean;
-  /** Starts a check that follows the run, so that `--fail-fast` can stop at the first violation. Optional. */
+  /** Starts a check that watches the run, so that `--fail-fast` can stop at the first violation. */
   online?(): Promise<OnlineCheck>;
 }
 

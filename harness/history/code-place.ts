@@ -14,7 +14,7 @@ export interface CodePlace {
   readonly column?: number;
   /** The name of the enclosing function. */
   readonly function?: string;
-  /** The line and a few surrounding lines. Absent if the version of the file that ran could not be read. */
+  /** The line and a few surrounding lines. Absent if splitbrain could not read the version of the file that ran. */
   readonly source?: { readonly firstLine: number; readonly lines: readonly string[] };
 }
 

@@ -14,7 +14,7 @@ export interface Mark {
   readonly from: Moment;
   /** The end of the bar, or `open` if the end is unknown. */
   readonly to?: Moment | 'open';
-  /** A few words: `write 5`, `holds, token 7`, `prepared`. */
+  /** A few words, such as `write 5` or `prepared`. */
   readonly label: string;
   /**
    * The style of the mark. `wrong` marks a part of the violation, and `unsure` an action with an unknown outcome.

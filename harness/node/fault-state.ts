@@ -36,7 +36,7 @@ export type DiskOperation = 'read' | 'write' | 'sync';
 
 /** The faults of a disk. An absent field means no disturbance. */
 export interface DiskTrouble {
-  /** Writes fail with ENOSPC, at the latest when they are synced. */
+  /** If true, a write fails with ENOSPC, at the latest when it is synced. */
   readonly full?: boolean;
   /** The share of operations that fail with EIO. A failed write or sync loses its data, even if later calls succeed. */
   readonly failing?: number;

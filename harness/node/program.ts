@@ -12,7 +12,7 @@ import type { Random } from '../base/random.ts';
 /** A node's name within its cluster: `n1`, `n2`, … */
 export type NodeId = string;
 
-/** Two clocks, both in milliseconds. Use the monotonic one for durations. */
+/** A node's two clocks, both in milliseconds. Use the monotonic one for durations. */
 export interface NodeClock {
   /** Milliseconds since the epoch. May be wrong, and may jump. */
   wall(): number;
@@ -92,7 +92,10 @@ export interface NodeLog {
  */
 export type RequestHandler = (body: JsonObject) => Json | Promise<Json>;
 
-/** The client port. It speaks HTTP and JSON, so `curl -d '{"key":"x"}' http://127.0.0.1:PORT/read` works. */
+/**
+ * The port on which a node program serves its clients. It speaks HTTP and JSON, so
+ * `curl -d '{"key":"x"}' http://127.0.0.1:PORT/read` works.
+ */
 export interface NodeClients {
   /** Sets the request handlers by name. Requests that arrive before this call are rejected. */
   serve(handlers: Readonly<Record<string, RequestHandler>>): void;
@@ -110,7 +113,7 @@ export interface FunctionData {
 export interface FunctionScope {
   /** Counts one unit of work, such as a record. If the function fails, the count shows how far the function got. */
   readonly step: () => void;
-  /** A cache that the node's functions share between calls. It can be empty at any call. */
+  /** A cache that the node's functions share between calls. Any call may find it empty. */
   readonly memory: Map<string, unknown>;
 }
 
@@ -190,7 +193,7 @@ export interface RunningNode {
 }
 
 /**
- * A node program. Its module exports it under the name `node`.
+ * The code that runs on each node, written against `NodeContext`. Its module exports it under the name `node`.
  * @example
  * export const node: NodeProgram = {
  *   start({ id, clients }) {

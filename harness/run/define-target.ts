@@ -31,7 +31,7 @@ export interface OutsideTarget<Connection = unknown, Port extends string = strin
   readonly nodes?: number;
   /** Conditions on the data in the system's databases, by name. They are checked during the run and at its end. */
   readonly invariants?: Readonly<Record<string, DataInvariant>>;
-  /** The properties that the target guarantees. Default: none, so every checker must pass under every fault. */
+  /** The properties that the target guarantees. Without claims, every checker must pass under every fault. */
   readonly claims?: readonly Claim[];
   /**
    * Other versions of the target by name, each with a different system or client. A variant's client functions replace

@@ -24,7 +24,7 @@ export interface WorkloadOptions {
   readonly varies?: boolean | undefined;
 }
 
-/** What the instances of an application do in the background, for a workload that checks it. */
+/** Describes the background work of an application's instances, for a workload that checks that work. */
 export interface Background {
   /** The operations for which the instance responds as soon as its function has started. */
   readonly detached?: readonly string[];

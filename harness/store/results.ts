@@ -163,7 +163,7 @@ export function formatProblem({ title, explanation }: Problem): string {
 
 /** The check that failed a run. */
 export interface Failure {
-  /** Name of the checker that found the failure, or `run-away` for a node that never yields. */
+  /** The name of the checker that found the failure, or `run-away` if a node program never stopped computing. */
   readonly kind: string;
   /** A short description of the failure. */
   readonly summary: string;

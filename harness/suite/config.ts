@@ -10,7 +10,7 @@ type Duration = string;
 
 /** The options of `splitbrain races`. */
 export interface RaceOptions {
-  /** A shell command whose requests are recorded and raced. It runs in the configuration's directory. */
+  /** A shell command that sends requests, which splitbrain records and races. It runs in the configuration's folder. */
   readonly record?: string;
   /** The shell command of tests that run the application themselves. The target can then be `./package.json`. */
   readonly tests?: string;

@@ -11,7 +11,7 @@ export interface LiveState {
   readonly remainingMs: number;
   /** Client operations invoked so far. */
   readonly operations: number;
-  /** Client operations that completed per second, recently. */
+  /** The recent number of completed client operations per second. */
   readonly operationsPerSecond: number;
   /** The part of `operationsPerSecond` that ended in `fail` or `info`. */
   readonly errorsPerSecond: number;

@@ -107,7 +107,7 @@ function transactions(
       ...withoutProgress(stock.with({})),
       ...(Object.keys(keys).length > 0 && pooled(write, keys)),
       name: `txn-${stock.name}`,
-      summary: `run ${stock.name} transactions; the history must satisfy ${levels.join(' and ')}`,
+      summary: `run ${stock.name} transactions; the isolation level must be ${levels.join(' and ')}`,
       requests: {
         txn: ({ value }) => ({
           type: 'txn',

@@ -58,8 +58,8 @@ const lastly: Generator = sequence(
 export const election: Workload = {
   name: 'election',
   summary:
-    'elect leaders among the clients; some leaders keep working after their session expires, while ' +
-    'other clients look up the leader',
+    'campaign to become the leader, or look up the current leader; ' +
+    'some leaders keep working after their session expires',
   operations: {
     campaign:
       '{ key } waits until the client is elected leader; returns { token, untilMs }; `token` is the ' +

@@ -94,7 +94,7 @@ function operation(
 
 export const jobs: Workload = {
   name: 'jobs',
-  summary: 'submit jobs with priorities, delays, schedules and dependencies; unreliable workers run them',
+  summary: 'submit jobs with priorities, delays, recurrences and dependencies; unreliable workers run the jobs',
   operations: {
     submit:
       '{ value: { id, priority, after, delayMs, inMs, recurs, … } } adds a job; returns { moment, submitted }',
@@ -103,9 +103,9 @@ export const jobs: Workload = {
       '{ value: { token, holdMs, extend, end } } takes a job, holds it, then acknowledges, fails or abandons it; ' +
       'returns { moment, job, extended, accepted }',
     drain:
-      'takes and acknowledges jobs until all have ended or time runs out; ' +
+      'takes and acknowledges jobs until all jobs have ended or time runs out; ' +
       'returns the result of the last work operation',
-    audit: 'returns all job and schedule records that the queue still stores: { moment, jobs, schedules }',
+    audit: 'returns the records of all jobs and recurring jobs that the queue still stores: { moment, jobs, schedules }',
   },
   generator: ({ contention, keyLife }) =>
     fromFunction((index, { random }) => operation(index, random, (contention ?? keyLife) !== undefined)),

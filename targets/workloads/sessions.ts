@@ -65,7 +65,7 @@ export const sessions: Workload = {
       "sends a heartbeat; returns { session, untilMs }; fails with 'session-expired' if the session is over",
     close: 'ends the session; returns { session }',
     sleep:
-      '{ value: { ms } } stops heartbeats for `ms` milliseconds, then sends one; ' +
+      '{ value: { ms } } stops heartbeats for `ms` milliseconds, then sends a heartbeat; ' +
       'returns { session, expired, untilMs }; `untilMs` is absent if the session has expired',
     list: '{ key } returns the registered names: [{ name, session }, …]',
   },

@@ -188,7 +188,9 @@ function workloadOf<Name extends string, Declared extends Signatures>(
   const { settleMs = consistency === STRICT ? 0 : SETTLE_MS } = options;
   return defineWorkload({
     name,
-    summary: `run transactions that ${does}; the history must satisfy ${consistency}; no commit may be lost`,
+    summary:
+`run transactions that ${does}; the isolation level must be ${consistency}; ` +
+'no committed write may be lost',
     operations,
     generator: (clients) =>
       onManyKeys(applySettings(clients, options), (group) => ({

@@ -101,6 +101,6 @@ export const trip: Workload = {
 export const tripByEvents: Workload = {
   name: 'trip-by-events',
   summary:
-    'book trips in sagas without an orchestrator: the services coordinate by sending events to each other',
+    'book trips in sagas without an orchestrator; the services coordinate by sending events to each other',
   ...trips(plainTrip, { choreographed: true }),
 };

@@ -81,7 +81,8 @@ const PROGRESS: JsonObject = { name: SEQUENTIAL, data: 'progress', sequential: t
 export const znodes: Workload = {
   name: 'znodes',
   summary:
-    'create, read, update and delete tree nodes (znodes); the history must be linearizable, with increasing sequence numbers',
+    'create, read, update and delete tree nodes (znodes); the history must be linearizable; ' +
+    'sequence numbers must increase',
   operations: {
     create:
       '{ key, value: { name, data, sequential } } creates a node, with a number after its name if ' +
@@ -120,7 +121,7 @@ const nestedUpdates: Generator = fromFunction((data, { random }) => {
 export const nestedZnodes: Workload = {
   name: 'nested-znodes',
   summary:
-    'create, read, update and delete nested tree nodes (znodes); the history must be linearizable, including rejected requests',
+    'create, read, update and delete nested tree nodes (znodes); must be linearizable, including rejected requests',
   operations: nestedNodes.operations,
   generator: (options) => onManyKeys(options, () => ({ updates: nestedUpdates, reads: nestedReads }), SMALL),
   progressGenerator: () =>

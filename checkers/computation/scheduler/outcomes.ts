@@ -113,7 +113,7 @@ function* wrongDeaths(job: Job, byId: Evidence['byId']): Generator<Flaw> {
   }
 }
 
-/** Fails if the queue loses, duplicates or changes an accepted job. */
+/** Fails if the job queue loses, duplicates or changes an accepted job. */
 export const jobsKept = queueChecker({
   name: 'jobs-kept',
   promise: 'The queue must keep each accepted job once, until it has ended for a valid reason.',
@@ -194,7 +194,7 @@ function* wrongEffect(
   }
 }
 
-/** Fails if a completed job does not have the effect of exactly one attempt. */
+/** Fails unless each completed job has the effect of exactly one attempt. */
 export const jobEffects = queueChecker({
   name: 'job-effects',
   promise: 'A job must have the effect of one attempt, and only the worker of that attempt may be told so.',

@@ -78,8 +78,8 @@ export const jobTiming = queueChecker({
 });
 
 /**
- * Fails if the offset between the queue's clock and the history's clock changed. The queue reads its clock within each
- * operation, so each operation bounds that offset.
+ * Fails if the offset between the job queue's clock and the history's clock changed. The queue reads its clock within
+ * each operation, so each operation bounds that offset.
  */
 export const queueClock = queueChecker({
   name: 'queue-clock',

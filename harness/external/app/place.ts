@@ -10,7 +10,7 @@ import { INSTANCE_PORT } from './instance-protocol.ts';
 export interface UsedService {
   /** The URL for a driver, such as `postgres://postgres@127.0.0.1:5432/postgres`. Other services get `http://…`. */
   readonly url: string;
-  /** Like `url`, except that PostgreSQL's begins with `postgresql://`, which SQLAlchemy requires. */
+  /** Like `url`, but for PostgreSQL it begins with `postgresql://`, which SQLAlchemy requires. */
   readonly standardUrl: string;
   /** The host of the service's first node. */
   readonly host: string;

@@ -29,7 +29,7 @@ const GAP_MS = 40;
 
 const operations = {
   enqueue: {
-    does: '{ value } adds a job; the worker that runs the job must call ran(value)',
+    does: '{ value } adds a job; the worker that runs the job must call `ran(value)`',
     value: is.number,
   },
 };

@@ -108,7 +108,7 @@ function createConvergence(options: ConvergenceOptions): Workload {
   const rules = edits === undefined ? convergenceRules(survivesRestart) : ownEditRules;
   const shared = {
     name: 'convergence',
-    summary: 'edit on devices that go offline; all devices must end with the same state',
+    summary: 'edit data on devices that go offline; all devices must end with the same state',
     checkers: [deviceChecker('devices-converge', rules)],
   };
   if (edits === undefined)
@@ -139,7 +139,7 @@ function createPubSub(options: PubSubOptions): TypedWorkload<'pub-sub', typeof O
   const rules = pubSubRules({ delivery, order, survivesRestart });
   return defineWorkload({
     name: 'pub-sub',
-    summary: `publish on devices that go offline; each device must get every message ${delivery.replaceAll('-', ' ')}`,
+    summary: `publish from devices that go offline; each device must get every message ${delivery.replaceAll('-', ' ')}`,
     operations: OF_PUB_SUB,
     ...createParts(rules, numbered('publish'), options),
     checkers: [deviceChecker('pub-sub', rules)],

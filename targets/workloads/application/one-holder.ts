@@ -29,7 +29,7 @@ const GAP_MS = 10;
 
 const operations = {
   lock: {
-    does: '{ key, work } waits for the lock or the leadership, awaits work(lost), and releases the lock',
+    does: '{ key, work } waits for the lock or the leadership, awaits `work(lost)`, and releases the lock',
     value: is.number,
   },
 };

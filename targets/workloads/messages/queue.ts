@@ -26,7 +26,7 @@ const DELIVERED = is.object({ message: is.number, receipt: is.json });
 const PLAIN = {
   enqueue,
   dequeue: {
-    does: '{ key } removes a message from the queue and returns it, or null if none is available',
+    does: '{ key } removes a message from the queue and returns it; returns null if no message is available',
     returns: is.either(is.number, is.null),
   },
 };

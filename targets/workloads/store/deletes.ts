@@ -27,7 +27,7 @@ export const deletes: Workload = {
   ...register,
   name: 'deletes',
   summary:
-    'write, delete and read registers, sending some requests with wrong sequence numbers; the history must be linearizable',
+    'write, delete and read registers, sending some requests with wrong sequence numbers; must be linearizable',
   operations: {
     read: register.operations.read,
     write:

@@ -107,8 +107,10 @@ const HEAD = `# API
 <!-- Written by "npm run tool -- reference" from test/tools/reference/api-overview.ts. Do not edit. -->
 
 Most projects need only the 30 names on this page. Each name has an example, and links to a page with its details.
-The pages of the [entry points](#entry-points) list every export. In the examples, \`'8080'\` and \`'http'\` select a port
-of the node, by its number in the Compose file or by the name that the target gave it.`;
+The pages of the [entry points](#entry-points) list every export.
+
+In the examples, \`'8080'\` selects a node's port by its number in the Compose file, and \`'http'\` selects a port
+by its name.`;
 
 /** Comments leave out the imports of the main names, which would make each example half as long again. */
 function addImports(example: string): string {

@@ -12,6 +12,12 @@ an exported type that uses it. For example, \`NodeContext['disk']\` is the type 
 
 /** What a reader needs to know before the list of an entry point's exports. */
 const INTRODUCTIONS: Readonly<Record<string, string | undefined>> = {
+  splitbrain: `Most of the functions create or combine [generators](../../guides/generators.md), which produce a
+    workload's operations. A generator hands each operation to a *thread*, which is one client or the nemesis. A field
+    whose name ends in \`Ms\` is in milliseconds.`,
+  'splitbrain/checkers': `A description that begins with "Fails if" belongs to a checker, or to a function that creates
+    a checker. Add the checker to the \`checkers\` of a workload or target. The functions whose names begin with
+    \`check\` take a history directly, and return a detailed result.`,
   'splitbrain/maelstrom': `These workloads test programs that speak [Maelstrom's protocol](../../guides/maelstrom.md).
     List them in the \`workloads\` of a target whose \`system\` is \`maelstrom('./your-program')\`.`,
   'splitbrain/mocha': `Call \`verify\` in a test file, where you would call \`it\`. For example,
@@ -38,7 +44,7 @@ export function makeApiPages(program: ts.Program, entries: ReadonlyMap<string, s
   const modules = [...entries].map(([entry, path]) => ({
     file: nameApiPage(entry),
     title: entry,
-    lead: `This page lists the exports of \`${entry}\`. The [API overview](../api.md) has examples.`,
+    lead: `Import these names from \`${entry}\`. The [API overview](../api.md) has the most common names.`,
     names: listExports(program, path).map((each) => ({
       ...each,
       summary: summarise(entry, path, each.name),

@@ -19,8 +19,8 @@ function describeField(checker: ts.TypeChecker, field: ts.Symbol): string {
   const isForwarding = method !== undefined && (method.flags & ts.SymbolFlags.Method) !== 0;
   const isOption = field.declarations?.[0].getSourceFile().fileName.endsWith('/plan/options.ts');
   const help = isOption ? OPTION_ROWS.find(([name]) => name === field.name)?.[1].help : undefined;
-  const read = (symbol: ts.Symbol): string =>
-    ts.displayPartsToString(symbol.getDocumentationComment(checker));
+  // A field of an intersection has one comment for each of its declarations.
+  const read = (symbol: ts.Symbol): string => symbol.getDocumentationComment(checker).at(0)?.text ?? '';
   return read(field) || (isForwarding ? read(method) : '') || (help === undefined ? '' : toSentences(help));
 }
 

@@ -2,9 +2,9 @@
 
 export const COLUMNS = 120;
 
-/** Converts a help text, such as `kills nodes; restarts them`. A first word before a colon is a value, and stays. */
+/** Converts a help text, such as `kills nodes; restarts them`. */
 export function toSentences(text: string): string {
-  const capitalise = (part: string): string => part.replace(/^\w(?!\w*:)/, (letter) => letter.toUpperCase());
+  const capitalise = (part: string): string => part.replace(/^\w/, (letter) => letter.toUpperCase());
   return `${text
     .split(/; (?![^(]*\))/)
     .map(capitalise)
