@@ -25,10 +25,7 @@ import type { Json } from '../../harness/base/json.ts';
 import type { Monitor } from '../linearizable/monitors/monitor.ts';
 import type { ModelOperation } from './operation.ts';
 
-/**
- * The hints with which a model lets the search skip states that cannot occur in one history. The search uses it for
- * pruning.
- */
+/** The hints with which a model lets the search skip states that cannot occur in one history. */
 export interface Foresight<State> {
   /** Returns false for a state that cannot occur in any valid order of the history. If unsure, return true. */
   admits(state: State): boolean;

@@ -47,10 +47,9 @@ class Stagger extends Wrapper {
 }
 
 /**
- * Spreads operations over time, with random gaps whose mean is `meanMs`. The gap between two operations is picked at
- * random between 0 and twice the mean, over all threads together. The first operation comes at once. The schedule
- * depends only on the seed: an operation that is late because no thread was idle does not delay the next ones, and the
- * clients catch up.
+ * Spreads operations over time, `meanMs` apart on average. The gap between two operations is picked at random between 0
+ * and twice the mean, over all threads together. The first operation comes at once. The schedule depends only on the
+ * seed: an operation that is late because no thread was idle does not delay the next ones, and the clients catch up.
  *
  * @throws UsageError if the mean is not above zero.
  * @example stagger(100, repeat(op('read')))

@@ -92,10 +92,7 @@ export interface NodeLog {
  */
 export type RequestHandler = (body: JsonObject) => Json | Promise<Json>;
 
-/**
- * The port on which a node program serves its clients. It speaks HTTP and JSON, so
- * `curl -d '{"key":"x"}' http://127.0.0.1:PORT/read` works.
- */
+/** A node's port for clients. It speaks HTTP and JSON, so `curl -d '{"key":"x"}' http://127.0.0.1:PORT/read` works. */
 export interface NodeClients {
   /** Sets the request handlers by name. Requests that arrive before this call are rejected. */
   serve(handlers: Readonly<Record<string, RequestHandler>>): void;

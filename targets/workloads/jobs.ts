@@ -94,7 +94,8 @@ function operation(
 
 export const jobs: Workload = {
   name: 'jobs',
-  summary: 'submit jobs with priorities, delays, recurrences and dependencies; unreliable workers run the jobs',
+  summary:
+    'submit jobs with priorities, delays, recurrences and dependencies; unreliable workers run the jobs',
   operations: {
     submit:
       '{ value: { id, priority, after, delayMs, inMs, recurs, … } } adds a job; returns { moment, submitted }',
@@ -105,7 +106,8 @@ export const jobs: Workload = {
     drain:
       'takes and acknowledges jobs until all jobs have ended or time runs out; ' +
       'returns the result of the last work operation',
-    audit: 'returns the records of all jobs and recurring jobs that the queue still stores: { moment, jobs, schedules }',
+    audit:
+      'returns the records of all jobs and recurring jobs that the queue still stores: { moment, jobs, schedules }',
   },
   generator: ({ contention, keyLife }) =>
     fromFunction((index, { random }) => operation(index, random, (contention ?? keyLife) !== undefined)),

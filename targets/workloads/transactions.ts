@@ -189,8 +189,8 @@ function workloadOf<Name extends string, Declared extends Signatures>(
   return defineWorkload({
     name,
     summary:
-`run transactions that ${does}; the isolation level must be ${consistency}; ` +
-'no committed write may be lost',
+      `run transactions that ${does}; the isolation level must be ${consistency}; ` +
+      'no committed write may be lost',
     operations,
     generator: (clients) =>
       onManyKeys(applySettings(clients, options), (group) => ({

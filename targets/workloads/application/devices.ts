@@ -139,7 +139,7 @@ function createPubSub(options: PubSubOptions): TypedWorkload<'pub-sub', typeof O
   const rules = pubSubRules({ delivery, order, survivesRestart });
   return defineWorkload({
     name: 'pub-sub',
-    summary: `publish from devices that go offline; each device must get every message ${delivery.replaceAll('-', ' ')}`,
+    summary: `publish on devices that go offline; each device must get every message ${delivery.replaceAll('-', ' ')}`,
     operations: OF_PUB_SUB,
     ...createParts(rules, numbered('publish'), options),
     checkers: [deviceChecker('pub-sub', rules)],

@@ -5,10 +5,8 @@ export const COLUMNS = 120;
 /** Converts a help text, such as `kills nodes; restarts them`. */
 export function toSentences(text: string): string {
   const capitalise = (part: string): string => part.replace(/^\w/, (letter) => letter.toUpperCase());
-  return `${text
-    .split(/; (?![^(]*\))/)
-    .map(capitalise)
-    .join('. ')}.`;
+  const parts = text.replace(/\.$/, '').split(/; (?![^(]*\))/);
+  return `${parts.map(capitalise).join('. ')}.`;
 }
 
 /** Breaks one paragraph into lines, never inside a code span. All lines but the first begin with `indent`. */
