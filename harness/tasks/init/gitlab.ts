@@ -22,8 +22,8 @@ export function gitlab(project: string, manager: PackageManager, preparation: Pr
       },
     ],
     steps: [
-      ['Push. In the merge request settings of your GitLab project, turn on "Pipelines must succeed".'],
-      ['Add a nightly pipeline schedule in GitLab. Scheduled pipelines run the longer profile "night".'],
+      ['Push. In the merge request settings of your GitLab project, enable "Pipelines must succeed".'],
+      ['Add a scheduled pipeline for each night in GitLab. It runs the longer profile "night".'],
     ],
   };
 }
