@@ -4,8 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
+import { ensureUserImage } from '../../../../harness/external/pods/image.ts';
+import { findEngine } from '../../../../harness/platform/docker/engine.ts';
 import { requireDocker } from '../../../integration/docker/engine.ts';
 import { ROOT, colourless, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { follow, sectionsOf } from '../../../support/e2e/page-steps.ts';
@@ -58,6 +60,13 @@ async function succeed(cwd, line) {
   return stdout;
 }
 
+/** The page's Compose file names images of a registry. Its variables let a local image stand in for them. */
+async function provideComposeImages(project) {
+  const watch = { progress: () => undefined, signal: new AbortController().signal };
+  const image = await ensureUserImage(findEngine(), { debian: ['redis-server'] }, watch);
+  writeFileSync(join(project, '.env'), `NODE_IMAGE=${image}\nREDIS_IMAGE=${image}\n`);
+}
+
 describe('the task pages', () => {
   const scratch = temporaryDirectory();
   const installed = join(scratch.path, 'installed');
@@ -83,6 +92,7 @@ describe('the task pages', () => {
       requirePrograms(this, ...programs.filter((program) => program !== 'docker'));
       const project = join(scratch.path, page);
       cpSync(installed, project, { recursive: true, verbatimSymlinks: true });
+      if (page === 'compose-on-github-actions') await provideComposeImages(project);
       await follow(sectionsOf(`docs/tasks/${page}.md`).flat(), project, (line) => runInShell(project, line));
     });
   }
