@@ -142,7 +142,8 @@ function describeSkipped(outcomes: readonly InvariantOutcome[], made: number): s
   const checks = plural(count + made, 'check');
   return all
     .slice(0, 1)
-    .map(({ why }) => `Invariants could not read the data in ${count} of ${checks}: ${why}.`);
+    .map(({ why }) => why.replace(/\.$/, ''))
+    .map((why) => `Invariants could not read the data in ${count} of ${checks}: ${why}.`);
 }
 
 /** Fails if an invariant on the data of an application was violated. `unknown` if one was not tested. */

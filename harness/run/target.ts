@@ -1,6 +1,6 @@
 /**
- * The contract of a target: the system under test, with its client, workloads (workload.ts), claims (claim.ts) and broken
- * variants. Users write a target with define-target.ts, and docs/guides/node-programs.md describes each part.
+ * The contract of a target: the system under test, with its client, workloads (workload.ts), claims (claim.ts) and
+ * broken variants. Users write a target with define-target.ts, and docs/guides/node-programs.md describes each part.
  */
 import type { JsonObject } from '../base/json.ts';
 import type { ClientFactory } from '../client/client.ts';
