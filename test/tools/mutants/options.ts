@@ -28,7 +28,7 @@ Examples:
   npm run tool -- mutants --target raft --only stale-vote,correct   these rows, on both runtimes
   npm run tool -- mutants --missing                                 only variants without a row
   npm run tool -- mutants --runtime sim --quick                     one search for each variant; writes nothing
-  npm run tool -- mutants --catalogue --set second                  the mutants that the search has not seen
+  npm run tool -- mutants --catalogue                               the mutants that the search has not seen
   npm run tool -- mutants --catalogue raft --prove                  those in raft, with a longer search for each miss
   npm run tool -- mutants --yardstick --checkout ../old             the baseline: the search of another checkout
   npm run tool -- mutants --yardstick quorum --correct 40 --quick   40 runs of one correct server
