@@ -8,6 +8,7 @@ import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { ensureUserImage } from '../../../../harness/external/pods/image.ts';
 import { findEngine } from '../../../../harness/platform/docker/engine.ts';
+import { STAND_INS, buildStandIn } from '../../../fixtures/external/stand-in-images.ts';
 import { requireDocker } from '../../../integration/docker/engine.ts';
 import { ROOT, colourless, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { follow, sectionsOf } from '../../../support/e2e/page-steps.ts';
@@ -39,13 +40,14 @@ const NEEDS = {
 /** npm adds the folders of this checkout's packages to PATH, and a user's shell has none of them. */
 const PATH = process.env.PATH.split(delimiter).filter((path) => !path.includes('node_modules'));
 
-function runInShell(cwd, line) {
+function runInShell(cwd, line, variables = {}) {
   // Other tests run with variables that a reader does not have, such as SPLITBRAIN_NO_SHRINK.
   const inherited = Object.entries(colourless()).filter(([name]) => !name.startsWith('SPLITBRAIN_'));
   const env = {
     ...Object.fromEntries(inherited),
     PATH: [dirname(process.execPath), ...PATH].join(delimiter),
     npm_config_prefer_offline: 'true',
+    ...variables,
   };
   return new Promise((resolve) => {
     execFile('bash', ['-c', line], { cwd, env }, (error, stdout, stderr) => {
@@ -93,7 +95,12 @@ describe('the task pages', () => {
       const project = join(scratch.path, page);
       cpSync(installed, project, { recursive: true, verbatimSymlinks: true });
       if (page === 'compose-on-github-actions') await provideComposeImages(project);
-      await follow(sectionsOf(`docs/tasks/${page}.md`).flat(), project, (line) => runInShell(project, line));
+      // The page names the official image, and no registry may answer here.
+      const variables =
+        page === 'testcontainers' ? await buildStandIn('postgres:15').then(() => STAND_INS) : {};
+      await follow(sectionsOf(`docs/tasks/${page}.md`).flat(), project, (line) =>
+        runInShell(project, line, variables),
+      );
     });
   }
 });
