@@ -73,7 +73,7 @@ export { app } from './external/app/app.ts';
 export type { InstancePlace, UsedService } from './external/app/place.ts';
 export type { ReceivedRequest } from './external/databases/http/received.ts';
 export { httpMock } from './external/app/http-mock.ts';
-export type { ContainerBuilder, TestcontainerOptions } from './external/app/testcontainer.ts';
+export type { ContainerBuilder, TestcontainerOptions } from './external/app/start-testcontainer.ts';
 export { testcontainer } from './external/app/testcontainer.ts';
 export type { Credentials } from './external/databases/credentials.ts';
 export type { MysqlOptions } from './external/databases/mysql/service.ts';

@@ -161,7 +161,8 @@ function findRolesProblem(roles: Readonly<Record<string, z.infer<typeof ROLE>>>)
   const runsInDocker = all.every(({ image, start }) => (image ?? start) !== undefined);
   if (runsInDocker || canRunAsProcesses(all)) return undefined;
   return all.some(({ container }) => container !== undefined)
-    ? `testcontainer(…) works only beside local processes; give the application a \`command\`, or ${REPLACE_TESTCONTAINER}`
+    ? 'testcontainer(…) works only beside local processes; ' +
+        `give the application a \`command\`, or ${REPLACE_TESTCONTAINER}`
     : 'expected an image for every role, or a command for every role';
 }
 

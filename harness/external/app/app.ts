@@ -226,7 +226,8 @@ function toRole(name: string, system: System | undefined): Role {
     throw new UsageError(`app: uses.${name}: this name is taken; choose another one`);
   if (system?.kind !== 'service')
     throw new UsageError(
-      `app: uses.${name}: expected postgres(), mysql(), redis(), httpMock(…), testcontainer(() => …), or a service(…) without roles`,
+      `app: uses.${name}: expected postgres(), mysql(), redis(), httpMock(…), testcontainer(() => …), ` +
+        'or a service(…) without roles',
     );
   const { kind: _kind, protocol = 'bytes', ...service } = system;
   return { ...service, protocol };

@@ -1,8 +1,44 @@
-/** Starts the container of a `testcontainer` with the user's copy of testcontainers, and asks it for its login. */
+/**
+ * Starts the container of a `testcontainer`, and asks it for its login. The user's copy of testcontainers may have any
+ * version, so the types here name only the few public methods that are used.
+ */
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Credentials } from '../databases/credentials.ts';
-import type { ContainerBuilder, Testcontainer } from './testcontainer.ts';
+import type { Wire } from '../databases/wire.ts';
+
+/**
+ * A container of testcontainers that has not been started.
+ *
+ * @example
+ * const builder: ContainerBuilder = new GenericContainer('memcached:1.6').withExposedPorts(11211);
+ */
+export interface ContainerBuilder {
+  /** splitbrain adds the labels by which it removes the container. */
+  withLabels(labels: Record<string, string>): unknown;
+  /** splitbrain calls it once. */
+  start(): Promise<{ getId(): string; stop(): Promise<unknown> }>;
+}
+
+/**
+ * Options of `testcontainer`.
+ *
+ * @example
+ * const options: TestcontainerOptions = { protocol: 'postgres', login: { password: 'secret' } };
+ */
+export interface TestcontainerOptions {
+  /** `postgres`, `mysql` or `redis` for such a database, `http`, or `bytes` for any other service. Default: `bytes`. */
+  readonly protocol?: Wire;
+  /** The port inside the container that the application uses. Default: the only exposed port. */
+  readonly port?: number;
+  /** The login of a database in a `GenericContainer`. Modules such as `PostgreSqlContainer` tell it themselves. */
+  readonly login?: Credentials;
+}
+
+/** Internal. */
+export interface Testcontainer extends TestcontainerOptions {
+  create(this: void): ContainerBuilder | Promise<ContainerBuilder>;
+}
 
 type Started = Awaited<ReturnType<ContainerBuilder['start']>>;
 
@@ -20,7 +56,8 @@ export async function startTestcontainer(
     const made = Object(await create()) as Partial<ContainerBuilder & Started>;
     made.withLabels?.(labels);
     // A container that the function has started has no labels, so nothing else would remove it.
-    return made.start?.() ?? void (await made.stop?.());
+    await made.stop?.();
+    return made.start?.();
   }).catch((error: unknown) => {
     throw new UsageError(
       `${field}: testcontainers could not start the container: ${messageOf(error).trim()}\n` +

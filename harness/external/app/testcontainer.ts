@@ -1,12 +1,7 @@
-/**
- * `testcontainer`: a service whose container the user builds with testcontainers. The user's copy of that package may
- * have any version, so these types name only the few public methods that are used. processes/testcontainer-node.ts
- * starts the container.
- */
+/** `testcontainer`: a service whose container the user builds. processes/testcontainer-node.ts runs it. */
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { findCallingScript, pathOf } from '../../base/stack.ts';
-import type { Credentials } from '../databases/credentials.ts';
 import { lookForDriverFrom } from '../databases/mysql/client.ts';
 import { mysql } from '../databases/mysql/service.ts';
 import { assertOptions } from '../databases/options.ts';
@@ -15,39 +10,7 @@ import { redis } from '../databases/redis/service.ts';
 import type { Wire } from '../databases/wire.ts';
 import { WIRE, only } from '../shape.ts';
 import type { Service, System } from '../system.ts';
-
-/**
- * A container of testcontainers that has not been started.
- *
- * @example
- * const builder: ContainerBuilder = new GenericContainer('memcached:1.6').withExposedPorts(11211);
- */
-export interface ContainerBuilder {
-  /** splitbrain adds the labels by which it removes the container. */
-  withLabels(labels: Record<string, string>): unknown;
-  /** splitbrain calls it once. */
-  start(): Promise<{ getId(): string; stop(): Promise<unknown> }>;
-}
-
-/**
- * Options of `testcontainer`.
- *
- * @example
- * const options: TestcontainerOptions = { protocol: 'postgres', login: { password: 'secret' } };
- */
-export interface TestcontainerOptions {
-  /** `postgres`, `mysql` or `redis` for such a database, `http`, or `bytes` for any other service. Default: `bytes`. */
-  readonly protocol?: Wire;
-  /** The port inside the container that the application uses. Default: the only exposed port. */
-  readonly port?: number;
-  /** The login of a database in a `GenericContainer`. Modules such as `PostgreSqlContainer` tell it themselves. */
-  readonly login?: Credentials;
-}
-
-/** Internal. */
-export interface Testcontainer extends TestcontainerOptions {
-  create(this: void): ContainerBuilder | Promise<ContainerBuilder>;
-}
+import type { ContainerBuilder, TestcontainerOptions } from './start-testcontainer.ts';
 
 const TEXT = z.string();
 const LOGIN = only({ user: TEXT, password: TEXT, database: TEXT, rootPassword: TEXT }).partial();

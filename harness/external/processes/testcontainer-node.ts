@@ -14,8 +14,7 @@ import { ifMissing } from '../../platform/docker/engine.ts';
 import { labelsFor } from '../../platform/docker/labels.ts';
 import type { EngineRun } from '../../platform/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
-import { readCredentials, startTestcontainer } from '../app/start-testcontainer.ts';
-import type { Testcontainer } from '../app/testcontainer.ts';
+import { type Testcontainer, readCredentials, startTestcontainer } from '../app/start-testcontainer.ts';
 import { CREDENTIALS } from '../databases/credentials.ts';
 import { withRedis } from '../databases/redis/client.ts';
 import type { Site } from '../deployment.ts';
@@ -150,5 +149,6 @@ async function findVolatility(
     () => '',
   );
   if (!info.includes('aof_enabled:0')) return undefined;
-  return "and without `appendonly` Redis loses writes in a kill; add .withCommand(['redis-server', '--appendonly', 'yes'])";
+  const remedy = "add .withCommand(['redis-server', '--appendonly', 'yes'])";
+  return `and without \`appendonly\` Redis loses writes in a kill; ${remedy}`;
 }
