@@ -107,7 +107,10 @@ export function whyNotLoaded(error: unknown): string {
   const message = describeThrown(error);
   const name = / does not provide an export named '(\w+)'/.exec(message)?.[1];
   const place = error instanceof Error ? userPlaceIn(error.stack ?? '') : undefined;
-  const hint = name === undefined ? undefined : `if it is a type, write "type ${name}" in the import`;
+  const hint =
+    name === 'default'
+      ? 'import its exports by name, or write "import * as"'
+      : name && `if it is a type, write "type ${name}" in the import`;
   return [message, hint, place && readTsconfig(place.file).problem].filter(Boolean).join('; ');
 }
 

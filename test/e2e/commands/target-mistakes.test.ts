@@ -80,6 +80,11 @@ const MISTAKES: readonly (readonly [string, readonly [string, string], RegExp])[
     ['import { Refusal', "import { Json } from 'splitbrain'; String(Json); import { Refusal"],
     /does not provide an export named 'Json' \(at .*:1\); if it is a type, write "type Json"/,
   ],
+  [
+    'a default import of a module without a default export',
+    ['import { Refusal', "import harness from 'splitbrain'; String(harness); import { Refusal"],
+    /does not provide an export named 'default' \(at .*:1\); import its exports by name, or write "import \* as"/,
+  ],
 ];
 
 describe("mistakes in a user's target", () => {
