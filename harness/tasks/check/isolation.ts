@@ -119,7 +119,7 @@ function formatReason({ title, example: { explanation, cycle, transactions } }: 
   const reasons =
     cycle.length === 0
       ? explanation.split(/; |\. (?=But )/)
-      : cycle.map(({ from, to, why }) => `${from} before ${to}: ${why}`);
+      : cycle.map(({ from, to, type, why }) => `${from} before ${to} (${type}): ${why}`);
   const rows = transactions.map(({ name, process, invoked, returned, text }) => [
     name,
     String(process),

@@ -112,7 +112,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     ],
     ...[edn, text, log, json].flatMap((write): readonly Case[] => [
       [write(...GOOD), '', 0],
-      [write(...SKEW), '', 1, /T1 before T2: T1 read x without the 1 that T2 appended/],
+      [write(...SKEW), '', 1, /T1 before T2 \(rw\): T1 read x without the 1 that T2 appended/],
     ]),
     [`[${edn(...SKEW)}]`, '', 1],
     [gzipSync(edn(...SKEW)), '', 1],
@@ -193,7 +193,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       /G1a:\n {4}T1 read 1 from x, which T2 appended, but/,
     ],
     [edn(...crashed('[[:append :x 1]]'), ...READ), '', 0],
-    [edn(...APPEND, ...STALE), '', 1, /T2 before T1: T2 had returned before T1 was invoked/],
+    [edn(...APPEND, ...STALE), '', 1, /T2 before T1 \(realtime\): T2 had returned before T1 was invoked/],
     [edn(...APPEND, ...STALE), '--consistency serializable', 0],
     [edn(...missing('ok')), '--consistency causal', 1],
     [edn(...missing('info')), '--consistency causal', 0],
