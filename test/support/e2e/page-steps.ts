@@ -2,7 +2,8 @@
  * Reads the steps that a page of the manual tells its reader to take, and takes them. Tests and pictures follow the
  * page itself, so the page cannot drift from the product. The language of a fenced block says what it is:
  *
- * - `ts`, `python`, `yaml` and other languages: a file to save. Its first line is a comment like `// shop.ts: …`.
+ * - `ts`, `python`, `yaml` and other languages: a file to save. Its first line is a comment like `// shop.ts: …`. If
+ *   the language has no comments, the file's name follows the language on the fence: `json history.jsonl`.
  * - `diff`: an edit. Its first line is `--- <file>`.
  * - `sh`: commands. Each must exit with 0, unless it ends in `# exits with <code>`.
  * - `text`: consecutive lines that the command before it prints. `…` stands for a part of a line that varies.
@@ -27,8 +28,8 @@ export function sectionsOf(page: string): Step[][] {
   return markdown
     .split(/^## /m)
     .map((section) =>
-      [...section.matchAll(/^```(\w*)\n(.*?)^```$/gms)].flatMap(([, language, text]) =>
-        stepsIn(language, text),
+      [...section.matchAll(/^```(\w*) ?(\S*)\n(.*?)^```$/gms)].flatMap(([, language, name, text]) =>
+        name === '' ? stepsIn(language, text) : [{ kind: 'file' as const, name, text }],
       ),
     );
 }

@@ -18,9 +18,9 @@ import { requirePrograms } from '../../../support/programs.ts';
 const NEEDS = {
   'typescript-server': ['docker'],
 
-  'python-races': [],
+  'python-races': ['python3'],
 
-  'go-server': [],
+  'go-server': ['go', 'docker'],
 
   'compose-on-github-actions': ['docker'],
 
@@ -47,6 +47,10 @@ function runInShell(cwd, line, variables = {}) {
     ...Object.fromEntries(inherited),
     PATH: [dirname(process.execPath), ...PATH].join(delimiter),
     npm_config_prefer_offline: 'true',
+    // Where pip's packages come from a local index, its default of five retries waits 8 s for each package.
+    PIP_RETRIES: '1',
+    // Without a compiler, npm leaves out the optional add-ons of ssh2, which take most of an installation's time.
+    ...(line.includes('npm install') && { CC: 'false', CXX: 'false' }),
     ...variables,
   };
   return new Promise((resolve) => {
@@ -79,8 +83,7 @@ describe('the task pages', () => {
     if (process.env.SPLITBRAIN_ARCHIVE === undefined)
       await succeed(ROOT, `npm pack --pack-destination '${scratch.path}'`);
     const archive = process.env.SPLITBRAIN_ARCHIVE ?? `'${scratch.path}'/*.tgz`;
-    // Without a compiler, npm leaves out the optional add-ons of ssh2, which take most of the installation's time.
-    await succeed(installed, `npm init --yes && CC=false CXX=false npm install --save-dev ${archive}`);
+    await succeed(installed, `npm init --yes && npm install --save-dev ${archive}`);
   });
 
   it('should all be followed here', () => {
