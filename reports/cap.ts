@@ -69,7 +69,7 @@ export interface CapCell extends CapFigures {
   readonly runs: readonly CapRun[];
   /** The first violation, or the reason why claims are unknown or not tested. */
   readonly finding?: string;
-  /** The command that repeats the run behind `finding`. */
+  /** The command that repeats the run in which `finding` occurred. */
   readonly repeat?: string;
 }
 

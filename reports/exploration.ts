@@ -74,9 +74,9 @@ export interface ExplorationReport extends ExplorationState {
   readonly assertions?: readonly AssertionCount[];
   /** The required `sometimes` assertions that were never true. */
   readonly unmet?: readonly AssertionCount[];
-  /** What the runs did not test although a pass requires it, with the remedy. */
+  /** Present if the search cannot pass because it left something untested. It names the gap and the remedy. */
   readonly missing?: string;
-  /** A violation that occurred outside the search's own runs. It prevents a pass. */
+  /** Describes a violation in a short run that tested whether a cluster can be reused. It prevents a pass. */
   readonly doubt?: string;
   /** Remarks from the runs that did not change a verdict. */
   readonly notes?: readonly string[];
@@ -109,15 +109,15 @@ export interface ExplorationReport extends ExplorationState {
   readonly unknownReasons: readonly string[];
   /** The unknown runs, grouped by reason. The most frequent reason comes first. */
   readonly notJudged: readonly (SomeRuns & { readonly reason: string })[];
-  /** The workloads and fault types that had many runs, but only unknown verdicts. */
+  /** The workloads and fault types whose runs were all unknown, although the search tried them many times. */
   readonly untested: readonly string[];
   /** The items of `untested`, each with the number and the first seeds of its runs. */
   readonly neverJudged: readonly (SomeRuns & { readonly part: string })[];
   /** The command that repeats an unknown run. */
   readonly repeat?: string;
   /**
-   * The command to run next. It continues an interrupted search, gives more time to a search without runs, or replays
-   * the run in `kept`.
+   * The command to run next. After an interruption, it continues the search. If the search made no runs, it gives the
+   * search more time. Otherwise it replays the run in `kept`.
    */
   readonly goOn?: string;
   /** The report or directory of an unknown run. A simulated run is stored only if it was the search's only run. */

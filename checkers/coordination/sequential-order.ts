@@ -168,7 +168,7 @@ function check(history: History): Verdict {
   });
 }
 
-/** Fails if sequential znodes are numbered out of order, or are missing from lists. `unknown` if none was created. */
+/** Fails if sequential znodes are numbered out of order, or if `children` omits one. `unknown` if none was created. */
 export const sequentialOrder: Checker = {
   name: 'sequential-order',
   applies: (history) => history.some(({ f }) => f === 'create'),

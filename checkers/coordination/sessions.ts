@@ -321,8 +321,8 @@ function check(history: History, goneWithinMs: number): Verdict {
 }
 
 /**
- * Checks the lifetimes of sessions. Fails if a session or a node registered in it ended too early or lived on too long.
- * `unknown` if no node was registered or no client listed nodes.
+ * Fails if a session, or an ephemeral node of that session, ended too early or lasted too long. `unknown` if no node
+ * was registered or no client listed nodes.
  *
  * @param goneWithinMs the longest duration of a session, plus the time that a new leader may take to end it
  */

@@ -302,8 +302,8 @@ function check(history: History, bounds: WatchBounds): Verdict {
 }
 
 /**
- * Checks watch notifications. Fails if a client missed a change, or was not notified of the first one. `unknown`
- * if no client was ever notified.
+ * Fails if a watching client missed a change, or was not notified of the first change. `unknown` if no client was ever
+ * notified.
  */
 export function watches(bounds: WatchBounds): Checker {
   return { name: 'watches', check: (history) => check(history, bounds) };

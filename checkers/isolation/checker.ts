@@ -18,8 +18,8 @@ const FUNCTIONS = ['txn', 'init'];
 
 export interface IsolationCheckerOptions extends IsolationOptions {
   /**
-   * What the levels in `consistency` imply about the order of a register's values, which saves the checker a search.
-   * Weaker levels do not imply that order, so the summary of a failure does not mention weaker levels.
+   * Assumptions about the order of a register's values that follow from the levels in `consistency`. They make the
+   * check faster. They need not hold at weaker levels, so the summary of a failure then omits weaker levels.
    */
   readonly implied?: Assumptions;
   /** A sentence that the checker adds to the summary of a failure, such as a hint on what to change. */

@@ -25,7 +25,7 @@ export interface TransactionEvidence {
   readonly returned: number | null;
   /** `ok`: the transaction committed. `fail`: it aborted. `info`: its outcome is unknown. */
   readonly outcome: 'ok' | 'fail' | 'info';
-  /** The transaction's steps, as in `r x → [1,2], append x 3`. Of a long transaction, only the relevant steps. */
+  /** The transaction's steps, as in `r x → [1,2], append x 3`. Long transactions show only the relevant steps. */
   readonly text: string;
 }
 

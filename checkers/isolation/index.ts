@@ -37,13 +37,17 @@ export interface IsolationOptions {
   readonly init?: Json;
   /** What you know about the order of a register's values, in addition to what the reads show. */
   readonly assume?: Assumptions;
-  /** Set to false if the history's order says nothing about real time. Each level then includes session order. */
+  /**
+   * Set to false if the history's order says nothing about real time. Every isolation level then also requires that
+   * each client's transactions take effect in the order in which the client ran them.
+   */
   readonly isTimed?: boolean;
   /** The time after which the verdict is `unknown`. Default: 60,000. */
   readonly timeoutMs?: number;
   /**
-   * The extra time for checking the levels that `consistency` does not name. Those levels may stay `unknown`. Set 0 to
-   * check a weak level in far less time and memory. Default: 5 s, plus 1 s for every 4,000 steps.
+   * The extra time for checking the levels that `consistency` does not name. If this time runs out, those levels are
+   * `unknown`. With 0, the check of a weak level needs far less time and memory. Default: 5 s, plus 1 s for every 4,000
+   * reads and writes.
    */
   readonly othersMs?: number;
 }

@@ -50,7 +50,10 @@ export interface LinearizableOptions {
    * splits the history if the model has `perKey`. Default: true.
    */
   readonly split?: boolean;
-  /** The default, `auto`, uses a `Monitor` of the model if possible. Otherwise several searches take turns. */
+  /**
+   * The algorithm for the check. The default, `auto`, first tries the model's fast algorithms (`monitors`). If they
+   * cannot decide, it alternates between several general search algorithms.
+   */
   readonly algorithm?: Algorithm;
   /** Memory limit for the search of one key, in bytes. Default 1 GiB. */
   readonly memoryBytes?: number;
@@ -59,8 +62,8 @@ export interface LinearizableOptions {
   /** Set to false to get only the verdict, without an explanation of a failure. Default: true. */
   readonly explain?: boolean;
   /**
-   * The minimum effort for explaining a failing key, in milliseconds of a typical CPU. The checker converts this time
-   * to a number of steps, so the explanation is the same on every machine. Default: 100.
+   * Roughly how many milliseconds the checker may always spend on explaining a failing key. The checker converts this
+   * time to a fixed number of steps, so the explanation is the same on every machine. Default: 100.
    */
   readonly explainMs?: number;
   /** The optimizations of the search to disable, in order to test the checker itself. Default: none. */

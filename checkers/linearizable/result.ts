@@ -26,7 +26,7 @@ export interface OperationEvidence {
   readonly returned: number | null;
 }
 
-/** An operation that real time would allow as the next step, but that the model rejects. */
+/** An operation that could come next according to its timing, but whose result the model rejects. */
 export interface StuckEvidence extends OperationEvidence {
   /** Why the model rejects the operation at this point. */
   readonly why: string;
@@ -87,7 +87,7 @@ export interface KeyResult {
   readonly diagnosis?: Diagnosis;
   /** The start and end of the failure, in nanoseconds since the start of the test. Null if there is no failure. */
   readonly window: readonly [number, number] | null;
-  /** The number of configurations that the search tried. Each is a set of applied operations with a state. */
+  /** The effort of the search: how many combinations of applied operations and resulting state it tried. */
   readonly configurations: number;
 }
 

@@ -162,8 +162,8 @@ function check(history: History, withinMs: number): Verdict {
 }
 
 /**
- * Checks that locks are released. Fails if clients kept trying after the faults and got no lock for longer than
- * `withinMs`. It does not apply if no client tried after the faults.
+ * Fails if clients kept asking for a lock after the faults, but did not get it within `withinMs`. It does not apply if
+ * no client tried after the faults.
  *
  * @param withinMs the longest lease, plus the time that an acquire may take
  */

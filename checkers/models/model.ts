@@ -30,8 +30,8 @@ export interface Foresight<State> {
   /** Returns false for a state that cannot occur in any valid order of the history. If unsure, return true. */
   admits(state: State): boolean;
   /**
-   * Returns a representative state that allows the history's operations in the same orders as the given state. The
-   * search then treats both states as one. Default: every state represents itself.
+   * Maps equivalent states to the same state, so that the search visits only one of them. Two states are equivalent if
+   * they allow the same orders of the history's operations. Default: the given state.
    */
   standIn?(state: State): State;
 }
@@ -66,8 +66,8 @@ export interface CellAccess {
  */
 export interface AdditiveAccess {
   /**
-   * The amounts that an update adds, in the shape of the state. You may omit numbers that stay the same. The checker
-   * assumes that an update with an unknown outcome may have added nothing.
+   * The amounts that an update adds, in the same form as the state, such as `{ a: -5, b: 5 }` for a transfer. You may
+   * omit numbers that stay the same. The checker assumes that an update with an unknown outcome may have added nothing.
    */
   readonly adds?: Json | undefined;
   /** The update is rejected if it would make a number lower than this limit. Default: no limit. */
@@ -91,7 +91,10 @@ export interface Model<State = unknown> {
    * several next states are possible, return `oneOf([…])`.
    */
   step(state: State, operation: ModelOperation): State | Choice<State> | undefined;
-  /** Returns an identifier that is equal exactly for equal states. Default: the state as canonical JSON. */
+  /**
+   * Returns an identifier of the state. Equal states must get the same identifier, and different states must get
+   * different identifiers. Default: the state as canonical JSON.
+   */
   key?(state: State): string | number;
   /**
    * Returns true if the operation, with this result, changes no state at all, like a read. An `add` is not pure, even
@@ -111,14 +114,15 @@ export interface Model<State = unknown> {
   commutes?(a: ModelOperation, b: ModelOperation): boolean;
   /**
    * Returns the values that the operation touches, such as the element of an `enqueue`, or undefined for all values.
-   * This shortens the explanation of a failure. Define it only if a valid history stays valid when all operations on
-   * one value are removed. Default: every operation touches all values.
+   * This shortens the explanation of a failure. To shorten it, the checker removes all operations on a value. So define
+   * this function only if that removal can never make a valid history invalid. Default: every operation touches all
+   * values.
    */
   concerns?(operation: ModelOperation): readonly Json[] | undefined;
   /**
-   * A smaller model for a single key. Define it if every operation has a key, and the keys are independent. The checker
-   * derives each key's initial state from the initial state of the whole object. Default: each key is a separate object
-   * of this model, and starts with `init`.
+   * Returns a smaller model for a single key. Define this function if every operation has a key, and the keys are
+   * independent. `init` is the initial state of the whole object, from which the key's initial state follows. Default:
+   * each key is a separate object of this model, and starts with `init`.
    */
   perKey?(key: Json, init: Json | undefined): Model;
   /** Fast algorithms for this kind of object, which the checker tries before its general search. Default: none. */

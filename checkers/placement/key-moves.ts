@@ -43,7 +43,7 @@ export type Locator = (logs: CheckContext['logs']) => KeyPlaces | undefined;
 
 export type Damage = Pick<Problem, 'key' | 'kind'>;
 
-/** Wraps a checker so that its report shows how keys moved. Each problem needs a key, a kind and a lanes figure. */
+/** Adds a failing key's owners over time to a checker's report. Problems need a key, a kind and a lanes figure. */
 export function withKeyLives(checker: Checker, locate: Locator): Checker {
   return {
     ...checker,

@@ -148,8 +148,8 @@ function namesIn(value: Json): readonly string[] {
 }
 
 /**
- * Checks a load balancer. Fails if a backend got more than its bound, got a request while it was not up, or left
- * with requests in progress. `unknown` if no balancer logged a request.
+ * Fails if a backend of a load balancer got more than its bound, got a request while it was not up, or left with
+ * requests in progress. `unknown` if no balancer logged a request.
  *
  * @example loadBalance({ epsilon: 0.25 })
  */

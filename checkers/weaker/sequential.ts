@@ -63,7 +63,7 @@ export interface SequentialResult {
   readonly crashed: number;
   /** Counts the completed operations whose results could have shown a violation. */
   readonly examined: Examined;
-  /** After a failure: a key whose operations alone are enough to fail. Null if the checker found no such key. */
+  /** After a failure: a key that fails even when it is checked alone. Null if the checker found no such key. */
   readonly key: Json;
   /** After a failure: a cycle in which each operation must come before the next. Empty if none was found. */
   readonly cycle: readonly OrderConstraint[];
@@ -73,7 +73,7 @@ export interface SequentialResult {
   readonly order: readonly number[];
   /** If `order` is incomplete: the next operation of each client. */
   readonly stuck: readonly OperationEvidence[];
-  /** The number of configurations that the search tried. Each is a position for every client, with a state. */
+  /** The effort of the search: how many combinations of applied operations and resulting state it tried. */
   readonly configurations: number;
 }
 

@@ -34,7 +34,7 @@ export interface KeyTwoAtomicity {
   readonly valid: Validity;
   /** Why the verdict is `unknown`. Otherwise null. */
   readonly why: string | null;
-  /** After a failure: a few values whose reads no order of the writes can explain. */
+  /** After a failure: a few values that conflict. No order of the writes can explain the reads of these values. */
   readonly conflict: readonly ZoneEvidence[];
   /** Reads of values that no client had begun to write. */
   readonly garbage: readonly OperationEvidence[];

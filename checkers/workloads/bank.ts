@@ -211,7 +211,7 @@ function judge(calls: readonly Call[], { total: given, negativeBalances = false 
   );
 }
 
-/** Fails if a read shows a different total, or a negative balance. `unknown` if no read succeeded. */
+/** Fails if a read shows balances with a wrong total, or a negative balance. `unknown` if no read succeeded. */
 export function bank(options: BankOptions = {}): WorkloadChecker & Named<'bank'> {
   return perKey({
     name: 'bank',

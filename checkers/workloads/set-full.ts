@@ -44,8 +44,8 @@ export function addsIn(calls: readonly Call[]): readonly Call[] {
 
 export interface SetFullOptions {
   /**
-   * For how many nanoseconds reads may miss an element that was added, provided that a later read shows it. Set 0 for a
-   * linearizable set. Default: no limit.
+   * How long reads may miss an element after it was added, in nanoseconds. A later read must still show the element.
+   * Set 0 for a linearizable set. Default: no limit.
    */
   readonly maxStalenessNs?: number;
 }
@@ -189,7 +189,10 @@ export function judgeSet(
   );
 }
 
-/** Fails if elements are lost, missing, duplicated or unexpected. `unknown` if no read tests an element. */
+/**
+ * Fails if a final read of a set lacks an added element, or if any read has a duplicate or an unexpected element.
+ * `unknown` if no read tests an element.
+ */
 export function setFull(options: SetFullOptions = {}): WorkloadChecker {
   const judge = (calls: readonly Call[]): Verdict => {
     const [adds, reads] = [addsIn(calls), answered(calls, 'read')];

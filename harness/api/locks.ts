@@ -32,7 +32,7 @@ const DIRECTORY_BYTES_MAX = KEY_BYTES_MAX - 100;
 export interface LockSettings {
   /** The name of the built-in lock target that runs at `addresses`. */
   readonly service: keyof typeof SERVICES;
-  /** The addresses of all nodes, including the resource node. */
+  /** The addresses of all nodes of the lock target, including the node with the resource that the lock protects. */
   readonly addresses: Addresses;
   /** How long the lock stays taken after its holder has died, from 500 to 60,000. Default: 10,000. */
   readonly ttlMs?: number;

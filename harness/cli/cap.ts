@@ -25,9 +25,9 @@ Examples:
   splitbrain cap raft --nemesis partition:leader      the same partition in each run: the leader alone
   splitbrain cap ./my-target.ts --seed 7 --runs 10    your node program, repeatable, with less noise in the numbers
 
-Each run has three phases of five seconds: before a fault, during the fault, and after it. If the fault type can select
-nodes, the fault affects the largest minority, such as two nodes out of five. A partition also cuts off the clients of
-these nodes. The table has these columns:
+Each run has three phases of five seconds: before a fault, during the fault, and after it. If a fault can be aimed at
+nodes, it affects the largest minority of the nodes, such as two nodes out of five. A partition also cuts off the
+clients of these nodes. The table has these columns:
 
   served     requests that succeeded during the fault, as a percentage of those that succeeded before it
   minority   the same percentage, for clients whose side of a partition has at most half of the nodes

@@ -107,7 +107,7 @@ const GROUPS: Readonly<Record<string, Record<string, Entry>>> = {
       load: async () => (await import('../../targets/dfs/command/command.ts')).dfsCommand(),
     },
     job: {
-      description: 'run, watch or cancel a batch job on mapreduce or dataflow',
+      description: 'run, watch or cancel a job on a built-in batch engine',
       load: async () => (await import('../../targets/batch/command/command.ts')).jobCommand(),
     },
   },

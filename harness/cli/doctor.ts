@@ -72,7 +72,7 @@ export function doctorCommand(): Command {
         "install the databases that a suite's targets use (default: splitbrain.config.ts)",
       ).conflicts('fix'),
     )
-    .option('--docker', 'with --install: also do what --fix does, if a test of the suite uses containers')
+    .option('--docker', 'with --install: also set up Docker as --fix does, if the suite uses containers')
     .option('--json', 'print the results of the checks as JSON')
     .addHelpText('after', HELP)
     .action(runDoctor);

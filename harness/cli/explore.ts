@@ -31,8 +31,8 @@ Examples:
   splitbrain explore ./my-target.ts --coverage        also names the code that no run has reached
 
 Each run picks at random every setting that you leave open: the faults with their frequency and length, the workload,
-the number of clients, their rate, and the behaviour of the network and the disks. The number of nodes is either the
-target's default or 3.
+the number of clients, their rate, and the behaviour of the network and the disks. A run has the target's default
+number of nodes. If that number is above 3, some runs have only 3 nodes.
 
 The target's claims decide how often a fault type is picked. If only some claims cover a fault type, the search picks
 that type rarely. If no claim covers a fault type, the search skips that type, unless you name it in --nemesis or pass
@@ -40,8 +40,8 @@ that type rarely. If no claim covers a fault type, the search skips that type, u
 
 Each failure gets a run directory, as in "splitbrain test". The search shrinks the failure, and saves the smallest
 failing run as repro.json, which "splitbrain replay" repeats. It also writes a mocha test that fails until the bug is
-fixed. Shrinking takes at most a minute for each failure. The total time for shrinking equals --budget, but is at least
-10s. Without --budget, the total is 60s.
+fixed. Shrinking takes at most a minute for each failure. The total time for shrinking all failures is as long as
+--budget, but at least 10s. Without --budget, that total is 60s.
 
 With --keep-going, the search ends with a list of findings. Two failures are separate findings if they fail different
 checks, occur at different places in the code, or need different kinds of fault. To learn which faults a failure needs,
@@ -49,7 +49,7 @@ the search reruns the failure, using at most a third of --budget. Later runs mos
 of an application crashes, splitbrain restarts the instance and continues the run.
 
 To search past a finding that you already know, pass its name to --known-failure. A name can end with faults, as in
-"linearizable: stale read under kill". Such a name excuses only the runs that had those faults.
+"linearizable: stale read under kill". The search then tolerates the failure only in runs that had those faults.
 
 The search stops a run that is still going a few seconds after --budget has ended. It also stops a run that takes more
 than a third of --budget and more than 30s. A run that was stopped early never passes.
@@ -60,8 +60,8 @@ continues the search.
 
 By default, servers and applications are searched on real clusters, one run at a time. Node programs are searched on
 real clusters only with --runtime docker or --runtime process. On real clusters, the search tries the workloads and
-fault types in turn, and stores every run. Shrinking gets the rest of --budget, but at least 30s. To pass, such a search
-needs, for each workload, a passing run with a confirmed fault.
+fault types in turn, and stores every run. Shrinking gets the rest of --budget, but at least 30s. A search on real
+clusters passes only if each workload had a passing run with a confirmed fault.
 
 The verdict of a search is unknown in any of these cases:
   - More than half of the runs were unknown.
@@ -87,7 +87,7 @@ export function exploreCommand(): Command {
     .option('--keep-going', 'continue searching after a failure, and list all distinct findings')
     .option(
       '--seeds <range>',
-      'first and last seed to run, such as 100..199; a single number is the same as --runs',
+      'first and last seed to run, such as 100..199; --seeds 50 is the same as --runs 50',
     )
     .option(
       '--known-failure <name>',

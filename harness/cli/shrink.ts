@@ -20,8 +20,8 @@ still fails. Ctrl-C stops it, and keeps the smallest failing run so far.
 The result is the file repro.json, which "splitbrain replay" repeats. If you pass a run directory, the file is written
 there, and the run's report is updated. If you pass a repro.json, the result is written to the directory of that file.
 
-In the simulator, the command also writes a mocha test that fails until the bug is fixed. It names the faults that the
-failure needs, and the event after which nearly all reruns fail.
+In the simulator, the command also writes a mocha test that fails until the bug is fixed. The output names the faults
+that the failure needs. It also names the point of no return: the event after which nearly all reruns fail.
 
 A server or an application is shrunk on the runtime on which it failed. A node program is shrunk in the simulator,
 unless you choose another runtime with --runtime. If a node program failed on a real cluster and does not fail in the

@@ -30,16 +30,16 @@ export type Completion =
 export interface ClientContext {
   /** The process number under which this client's operations appear in the history. */
   readonly process: number;
-  /** A unique name for this client in this run. A process that moves to another node opens a new client. */
+  /** A unique name for this client in this run. A client process gets a new name when it moves to another node. */
   readonly session: string;
   /** The node that this process prefers. Processes are spread over all nodes. */
   readonly node: NodeId;
   /** The current members of the cluster. They can change during a test, so read this property for each request. */
   readonly nodes: readonly NodeId[];
   /**
-   * The members that the client can reach, for requests that any node can serve. Normally these are all members. If the
-   * client is located next to a node, a partition leaves only the members on that node's side. The list changes during
-   * a test, so read it for each request. The harness always sets it.
+   * The members that the client can reach, for requests that any node can serve. Normally these are all members. In
+   * some runs, partitions also affect clients. The list then has only the members on the client's side. The list
+   * changes during a test, so read it for each request. The harness always sets it.
    */
   readonly near?: readonly NodeId[];
   /** A seeded random number generator. Use it instead of `Math.random`. */
@@ -63,7 +63,7 @@ export interface ClientContext {
 }
 
 /**
- * The client of one process. It performs one operation at a time, and none after an `info`.
+ * Performs the operations of one client process. It performs one operation at a time, and none after an `info`.
  *
  * @example
  *   const client: ClientFactory = (context) => ({
@@ -78,7 +78,7 @@ export interface Client {
   invoke(invocation: Invocation, timeoutMs: number): Promise<Completion>;
 }
 
-/** Opens a client for a process. */
+/** A function that creates the `Client` for one client process. */
 export type ClientFactory = (context: ClientContext) => Client;
 
 /** Converts a `Reply` into an outcome: `ok` for a response, `fail` for a rejection, and `info` for a lost request. */

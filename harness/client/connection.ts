@@ -7,7 +7,10 @@ import type { ClientContext } from './client.ts';
 import { callNode } from '../cluster/call.ts';
 import type { NodeId } from '../node/program.ts';
 
-/** The addresses of a cluster's nodes, such as `http://127.0.0.1:41001`, by name or as a list that begins with `n1`. */
+/**
+ * The addresses of a cluster's nodes, such as `http://127.0.0.1:41001`, as an object by node name or as a list. In a
+ * list, the first address belongs to `n1`.
+ */
 export type Addresses = Readonly<Record<NodeId, string>> | readonly string[];
 
 /** What a client needs to reach these nodes. It opens no connection yet, and idle ones do not keep a program alive. */

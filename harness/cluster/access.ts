@@ -13,11 +13,11 @@ export type Addresses<Port extends string = string> = Readonly<Record<Port, stri
 
 export interface NodeAddresses<Port extends string = string> {
   /**
-   * The addresses that clients connect to, by port name. Partitions between nodes do not affect these addresses. Under
-   * the `clients` fault, a client gets the addresses of proxies on 127.0.0.1.
+   * The addresses that clients connect to, by port name. Partitions between nodes do not affect these addresses. If the
+   * run uses the fault type `clients`, they are the addresses of proxies on 127.0.0.1.
    */
   readonly reach: Addresses<Port>;
-  /** The addresses at which other nodes reach this node. Redirects contain these addresses. */
+  /** The addresses at which other nodes reach this node. Use them to recognise the node in a redirect. */
   readonly advertised: Addresses<Port>;
 }
 
@@ -131,7 +131,7 @@ export interface Access<Port extends string = string> extends NodeAccess<Port> {
   readonly timeoutMs: number;
   /** Returns the user with this name, who keeps cookies and headers for the whole run: `user('ann').post('/cart')`. */
   readonly user: (name: Json) => UserSession;
-  /** Returns the same users as `user`. Prefer `user`, because the first call of `session` can restart your function. */
+  /** An older name for `user`. Prefer `user`, because the first call of `session` can make your function run twice. */
   readonly session: (name: Json) => UserSession;
   /** An initially empty object that `setup` and all operations of a run share, for example to pass ids. */
   readonly state: Record<string, Untyped>;

@@ -199,7 +199,7 @@ export interface Cluster extends Partial<Parts> {
   readonly hasBadNetwork?: boolean;
   /** Notes for the run's reports, one sentence each. */
   readonly notes?: readonly string[];
-  /** The runtime's abilities that do not work for this system, each with the reason and the remedy. */
+  /** The faults that the runtime supports, but cannot inject into this system. Each has a reason or a remedy. */
   readonly lacks?: Lacks | undefined;
   /** Internal: present if sockets and timers are simulated only for work that is passed to this function. */
   readonly enter?: (<T>(work: () => Promise<T>) => Promise<T>) | undefined;
@@ -210,8 +210,8 @@ export interface Cluster extends Partial<Parts> {
   /** Starts all nodes. Resolves when every node responds on its client port. */
   start(): Promise<void>;
   /**
-   * Waits until all nodes accept client requests, which may be later than their health check passes. If a node does not
-   * become ready, returns a message about that node.
+   * Waits until all nodes accept client requests. A node may pass its health check before it accepts requests. If a
+   * node does not become ready, returns a message about that node.
    */
   awaitReady?(signal: AbortSignal): Promise<string | undefined>;
   /** Address of the node's client port, for display: `http://127.0.0.1:41001`. */
@@ -270,11 +270,14 @@ export interface Parts {
   readonly disks: {
     /** Sets the faults of the node's disk. Pass `{}` to end those faults. Lost data stays lost. */
     break?(node: NodeId, trouble: DiskTrouble): Promise<void>;
-    /** Flips one bit in the node's durable files for each of `places`. An empty disk has no bits to flip. */
+    /**
+     * Flips one bit for each of `places`. A place is a relative position in the node's durable data, from 0 up to 1. An
+     * empty disk has no bits to flip.
+     */
     flip?(node: NodeId, places: readonly number[]): Promise<readonly FlippedBit[]>;
     /** Restores the given bits, except the bits that the node has overwritten since. */
     unflip?(node: NodeId, bits: readonly FlippedBit[]): Promise<void>;
-    /** Truncates one of the node's files for each of `places`. The node should be down. */
+    /** Truncates one file for each of `places`, which are positions as in `flip`. The node should be down. */
     truncate?(node: NodeId, places: readonly number[]): Promise<readonly TruncatedFile[]>;
     /** Exchanges two blocks of the node's files for each of `pairs`. The node should be down. */
     swap?(node: NodeId, pairs: readonly (readonly [number, number])[]): Promise<readonly SwappedBlocks[]>;
@@ -318,8 +321,8 @@ export interface Parts {
   /** Cuts a node's power, so that it can lose unsynced writes. */
   readonly power: {
     /**
-     * Kills the node as a power failure does, so its unsynced writes may be lost or only partly written. A runtime that
-     * has more work to do after the kill calls `isOff` as soon as the node is down.
+     * Kills the node as a power failure does, so its unsynced writes may be lost or only partly written. Some runtimes
+     * need more time after the kill. They call `isOff` as soon as the node is down.
      */
     cut(node: NodeId, isOff?: () => void): Promise<void>;
   };
@@ -328,7 +331,7 @@ export interface Parts {
     /** Asks the node to exit, as SIGTERM does, and kills it after `graceMs`. Resolves when it is down. */
     terminate(node: NodeId, graceMs: number): Promise<void>;
   };
-  /** Crashes a node program at a fail point, or at a moment that the node chooses. */
+  /** Crashes a node program at a call of `failPoint`, or at a random event such as a send or a disk write. */
   readonly crashes: {
     /** Makes the node crash at this fail point, even after a restart. Pass `undefined` to cancel the crash. */
     arm(node: NodeId, crash: CrashPoint | undefined): Promise<void>;

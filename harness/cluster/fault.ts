@@ -189,15 +189,16 @@ export interface FaultFamily {
   readonly needs: readonly Ability[] | Readonly<Partial<Record<string, readonly Ability[]>>>;
   /** Optional abilities that the fault type uses. A runtime that has these abilities prepares them before the run. */
   readonly uses?: readonly Ability[];
-  /** A feature that the target must have. With `calls`, its clients must send all requests with `call`. */
+  /** A feature that the target must have. `calls` means that clients send only through `ClientContext.call`. */
   readonly asks?: 'membership' | 'calls' | 'maintenance';
   /** The kinds that need at least two nodes. You need not list the kinds that need network links. */
   readonly withPeers?: readonly string[];
   /** Default number of spare nodes. */
   readonly spares?: number;
   /**
-   * The duration of each kind that is a sequence of steps. Other faults would disturb the sequence, so a search also
-   * runs these kinds alone. With `Infinity`, one fault lasts for the whole run.
+   * Some kinds are a sequence of steps, such as a rolling restart. This field has the duration of each of these kinds.
+   * Other faults would disturb the sequence, so a search also runs these kinds alone. With `Infinity`, one fault lasts
+   * for the whole run.
    */
   readonly takesMs?: Readonly<Record<string, number>>;
   /**

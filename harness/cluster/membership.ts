@@ -23,13 +23,19 @@ export interface MembershipChange {
   readonly change: 'add' | 'remove';
   /** The node to add or remove. */
   readonly node: NodeId;
-  /** With `add`: a member that the target may remove in the same step. Otherwise the nemesis sends a `remove` later. */
+  /**
+   * With `add`: the member that the new node replaces. The target may remove that member in the same step. If the
+   * member stays, the nemesis sends a `remove` for it later.
+   */
   readonly inPlaceOf?: NodeId;
 }
 
 /** Reads and changes the members of a target. */
 export interface Membership {
-  /** The members that never leave, because they decide on changes in place of an elected leader. Default: none. */
+  /**
+   * For a system without an elected leader: the members that decide who joins and who leaves. The nemesis never removes
+   * these members. Default: none.
+   */
   readonly permanent?: readonly NodeId[];
   /** Asks a node for the current members. Returns undefined if the node does not report them. */
   view(cluster: FullCluster, node: NodeId): Promise<MembershipView | undefined>;

@@ -38,7 +38,10 @@ export interface Protocol<Port extends string = string> {
   readonly readyTimeoutMs?: number;
   /** Runs once when all nodes are ready, for example to create tables. It gets the first node that clients use. */
   setup?(this: void, node: Access<Port>): unknown;
-  /** Returns whether the node is the leader. A leader may return its term instead of true. The highest term wins. */
+  /**
+   * Returns whether the node is the leader. A leader may return its term instead of true. If several nodes return a
+   * term, the node with the highest term counts as the leader.
+   */
   leads?(this: void, node: Access<Port>): boolean | number | Promise<boolean | number>;
   /** Returns the program's own time, in milliseconds since the epoch. Clock faults are confirmed with this function. */
   clock?(this: void, node: Access<Port>): number | Promise<number>;
@@ -120,16 +123,19 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly image?: Image;
   /** The program to run. In a container, it replaces the entry point of the image. */
   readonly command?: string;
-  /** The names of the TCP ports, with the clients' port first. Use an object to set their numbers in containers. */
+  /**
+   * The names of the TCP ports, with the clients' port first, as in `['client', 'peer']`. To choose the port numbers
+   * inside containers, write an object, as in `{ client: 2379, peer: 2380 }`.
+   */
   readonly ports: readonly Port[] | Readonly<Record<Port, number>>;
   /** The program's command-line arguments. Default: the arguments of the image. */
   readonly args?: PerNode<readonly (string | number)[], NoInfer<Port>>;
   /** The program's environment variables. */
   readonly env?: PerNode<Readonly<Record<string, string | number>>, NoInfer<Port>>;
   /**
-   * File contents by path, which splitbrain writes once before the first start. A relative path starts at `config`. For
-   * a local process, an absolute path must be inside `config` or `data`. The program may change these files. They are
-   * not stored with a run.
+   * Files to write before a node first starts, as `{ path: content }`. A relative path is inside the node's directory
+   * `config` (see `Placement`). For a local process, an absolute path must be inside `config` or `data`. The program
+   * may change these files. They are not stored with a run.
    */
   readonly files?: PerNode<Readonly<Record<string, string | Uint8Array>>, NoInfer<Port>>;
   /** Functions that add and remove nodes, for the fault type `membership`. */
@@ -155,9 +161,9 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   /** The number of nodes. Default: 1 for a role, and otherwise the target's `nodes`. */
   readonly count?: number;
   /**
-   * Marks the service as a database, and names the protocol of its first port. Use `postgres`, `mysql`, `redis` or
-   * `http`, or `bytes` for any other protocol. Other roles then connect through a proxy that injects the `statements`
-   * faults.
+   * Marks the service as a database, and names the protocol of its first port. The values are `postgres`, `mysql`,
+   * `redis`, `http` and `bytes`. Use `bytes` for any other protocol. The nodes of other roles connect to a database
+   * through a proxy, which injects the faults of the type `statements`.
    */
   readonly protocol?: Wire;
   /** Internal: finds the program on this machine. Throws a UsageError that says how to install it. */
@@ -177,9 +183,9 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   /** The size of the data directory in MiB, in tests that cut the power or fill a container's disk. */
   readonly diskMiB?: number;
   /**
-   * How local processes address each other. With `shared` (default), all nodes know a peer by the same address, and the
-   * operating system identifies the sender of a connection. With `per-peer`, each node gets a different address for the
-   * same peer. Use `per-peer` only if nodes never compare or forward addresses.
+   * How local processes address each other. With `shared` (default), all nodes know a peer by the same address. To cut
+   * a link, splitbrain then asks the operating system which node opened a connection. With `per-peer`, each node gets a
+   * different address for the same peer. Use `per-peer` only if nodes never compare or forward addresses.
    */
   readonly addresses?: 'shared' | 'per-peer';
 }
@@ -215,7 +221,10 @@ export interface Roles {
 export interface Compose extends Protocol {
   /** The services that get faults, and so count as nodes. Default: all services that keep running. */
   readonly strike?: readonly string[];
-  /** The services that clients call. Default: the services with the first port in `ports`, or else with any port. */
+  /**
+   * The services that clients call. Default: the services that have the first port in `ports`. Without `ports`, the
+   * default is all services that have a port.
+   */
   readonly clients?: readonly string[];
   /** Names for ports inside the containers. You can also refer to a port of the file by number, as in `'8080'`. */
   readonly ports?: Readonly<Record<string, number>>;
@@ -239,7 +248,10 @@ export interface Means<Subject> {
 export interface Running<Port extends string = string> extends Omit<Protocol<Port>, 'clock'> {
   /** The addresses of each node, by its name. */
   readonly nodes: Readonly<Record<NodeId, Addresses<Port>>>;
-  /** Your functions that inject and heal faults. No other faults are injected. `ready` confirms kills and pauses. */
+  /**
+   * Your functions that inject and heal faults. splitbrain injects no other faults. It confirms a kill or a pause by
+   * checking that the node fails `ready`.
+   */
   readonly faults?: {
     readonly kill?: Means<Access<Port>>;
     readonly pause?: Means<Access<Port>>;
@@ -311,6 +323,7 @@ export function service<Port extends string>(options: Service<Port> | Roles): Sy
 /**
  * Defines a system whose nodes are the services of a Compose file. The `docker compose` plugin is not needed.
  * @example
+ * // Clients call the services in `clients`. Faults are injected into the services in `strike`.
  * const system = compose('compose.yaml', { ports: { http: 8080 }, clients: ['api'], strike: ['api', 'db'] });
  */
 export function compose(file: string, options: Compose = {}): System {

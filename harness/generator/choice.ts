@@ -110,8 +110,8 @@ class Any implements Generator {
 }
 
 /**
- * Takes the next operation of whichever generator is ready first. If several are ready at the same time, picks one at
- * random.
+ * Runs several generators at once, and always takes the operation that is due first. If several are ready at the same
+ * time, picks one at random.
  *
  * @example any(delay(1_000, repeat(op('compact'))), stagger(100, repeat(op('read'))))
  */

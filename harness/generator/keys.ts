@@ -52,9 +52,9 @@ export function onKey(key: Json, generator: Generator): Generator {
 export type KeySource = readonly Json[] | ((index: number) => Json | undefined);
 
 /**
- * Divides the threads into groups of `threadsPerKey`. Each group works on its own key, with the generator that
- * `generatorFor` returns for it, and moves on to the next key when that generator has no more operations. If the
- * threads do not divide evenly, the last group is smaller. The nemesis counts as a thread, so use this within
+ * Works on several keys at once, with a group of `threadsPerKey` threads for each key. Each group uses the generator
+ * that `generatorFor` returns for its key, and moves on to the next key when that generator has no more operations. If
+ * the threads do not divide evenly, the last group is smaller. The nemesis counts as a thread, so use this within
  * `clients`.
  *
  * @throws UsageError if `threadsPerKey` is not an integer of at least 1.

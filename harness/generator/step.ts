@@ -61,7 +61,8 @@ export interface Settled {
 }
 
 /**
- * Returns a generator's next step, applying any `ChangeStep`s first. Use it instead of calling `next` directly.
+ * Returns the first step of a generator that is not a `ChangeStep`. Use this function instead of calling `next`
+ * directly.
  *
  * @throws HarnessError if the generator changes for ever.
  */

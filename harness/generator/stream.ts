@@ -36,8 +36,8 @@ class Stream extends Wrapper {
 }
 
 /**
- * Gives a generator its own random numbers. They depend only on the test's seed, the label, and the number of
- * operations taken from this generator.
+ * Gives a generator a separate stream of random numbers, which other generators do not affect. The numbers depend only
+ * on the test's seed, the label, and the number of operations taken from this generator.
  *
  * @example stream('writes', repeat(op('write', (random) => random.int(5))))
  */

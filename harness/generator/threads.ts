@@ -103,9 +103,9 @@ class ProcessLimit extends Wrapper {
 }
 
 /**
- * Allows at most this many client processes. Every process that could have received an operation counts. So a test
- * does not end with a trickle of operations from the last threads that never crashed
- * (jepsen.generator/process-limit).
+ * Stops the generator before more than `processes` client processes have been used. Every process that could have
+ * received an operation counts. So a test does not end with a trickle of operations from the last threads that never
+ * crashed (jepsen.generator/process-limit).
  *
  * @throws UsageError if the limit is not an integer of at least 0.
  * @example processLimit(20, repeat(op('read')))

@@ -28,8 +28,8 @@ export interface Problem {
   /** The category in reports, such as `stale read`. Default: the title without its numbers and values. */
   readonly kind?: string;
   /**
-   * Separates unrelated bugs of the same `kind`. Use an error message or a code location, without values that vary. A
-   * known failure must match this field too.
+   * A text that tells unrelated bugs of the same `kind` apart, such as an error message or a code location. Leave out
+   * values that vary between runs. The text becomes part of the failure's name, which `--known-failure` takes.
    */
   readonly origin?: string;
   /** Set by splitbrain if the node returned the right value, crashed, and then returned the wrong one. */
@@ -51,11 +51,14 @@ export interface Problem {
   readonly nodes?: readonly string[];
   /** Diagrams of the evidence, most important first. Default: a timeline of up to five of `operations`. */
   readonly figures?: readonly Figure[];
-  /** For an application: values that identify the problem. Reports show the workers' statements with these values. */
+  /**
+   * For an application: values that identify the problem, such as the id of a wrong row. Reports show the workers'
+   * statements that contain these values.
+   */
   readonly clues?: readonly string[];
   /** Set by splitbrain for an application: the statements that `operations` sent to the databases. */
   readonly statements?: Figure;
-  /** Set by splitbrain for an application: a few sentences on what the statements add to `operations`. */
+  /** Set by splitbrain for an application: a few sentences that explain the `statements`. */
   readonly remark?: string;
   /** For a linearizability violation: the data for the report's diagram of the attempted order. */
   readonly linearization?: Linearization;
@@ -67,7 +70,7 @@ export interface Problem {
   readonly place?: CodePlace;
 }
 
-/** Counts the operations of one name that a checker skipped. */
+/** How often a checker skipped one kind of operation, such as `ping`. */
 export interface LeftOut {
   /** The name of the skipped operations. */
   readonly f: string;
@@ -88,8 +91,9 @@ export interface Examined {
   /** What the user can do if nothing was checked, or if skipped operations matter. One or two sentences. */
   readonly remedy?: string;
   /**
-   * A message that says which acknowledged writes were never read back, and how to fix that. If you set it, a run with
-   * final operations cannot pass. The search or suite entry of that run cannot pass either.
+   * A message that says which acknowledged writes were never read back, and how to fix that. If you set it, the run
+   * cannot pass, unless the run has no final operations. A search or a suite's test that contains the run cannot pass
+   * either.
    */
   readonly unread?: string;
   /** For each of the target's invariants: true if it was tested, or else the reason why it was not tested. */
@@ -104,7 +108,10 @@ export interface Verdict {
   readonly summary: string;
   /** The violations and other findings to show in the report. */
   readonly problems: readonly Problem[];
-  /** How much evidence a pass rests on. With too little, a pass becomes `unknown`. If omitted, a pass stands. */
+  /**
+   * How much the checker examined. splitbrain changes a pass to `unknown` if the checker examined too little. If you
+   * omit this field, a pass stays a pass.
+   */
   readonly examined?: Examined;
   /** Remarks on a pass, of one or two sentences each. The summaries of runs, searches and suites show them. */
   readonly notes?: readonly string[];
@@ -139,7 +146,7 @@ export interface CheckContext {
   readonly isExternal?: boolean | undefined;
   /** The nodes whose role serves no clients. */
   readonly nodesWithoutClients?: readonly string[] | undefined;
-  /** The share of calls that may end in an error without a fault, as the target's `allowedErrors` sets it. */
+  /** The share of calls that may end in an error while no fault is active. This is the target's `allowedErrors`. */
   readonly allowedErrors?: AllowedErrors | undefined;
   /** The time limit in milliseconds. A checker should stop before this time is up, and return `unknown`. */
   readonly timeoutMs: number;

@@ -4,8 +4,8 @@
  */
 export interface Habits {
   /**
-   * The time at which mixes, bursts, slowness, patience and impatience end, so that the system can recover. They also
-   * end when the clients stop.
+   * The time at which `mixMs`, `bursts`, the delays of `crowd`, `patienceMs` and `impatience` stop applying, so that
+   * the system can recover. They also end when the clients stop.
    */
   readonly untilMs: number;
   /** A multiplier for the number of clients per key, lock or account. */

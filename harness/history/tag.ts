@@ -4,7 +4,7 @@
  * refuse that.
  */
 
-/** Attaches a name and a type to another type for compile-time checks. It does not exist at run time. */
+/** A marker with which `defineTarget` checks the names of operations and checkers. It does not exist at run time. */
 export type Tag<Name extends string, Content = never> = { readonly [Each in Name as `is ${Each}`]?: Content };
 
 /** The names in the tags of a type, or `string` if it has none. */

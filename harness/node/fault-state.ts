@@ -50,7 +50,7 @@ export interface DiskTrouble {
 export interface CrashPoint {
   /** The name that the program passes to `failPoint`. */
   readonly name: string;
-  /** The node crashes when it reaches the fail point for this time. 1 means the first time. */
+  /** Which call of the fail point crashes the node. 1 means the first call. */
   readonly passes: number;
 }
 
@@ -73,7 +73,7 @@ const MOMENT_CLASSES = ['answer', 'send', 'disk', 'compaction', 'point', 'role',
 /** A kind of moment at which a node can crash, such as `send` for a message or `disk` for a disk operation. */
 export type MomentClass = (typeof MOMENT_CLASSES)[number];
 
-/** A crash at a moment that the node chooses. It applies to the present life, or with `start` to the next. */
+/** A crash at a random moment, such as a send. It applies to the present life, or with `start` to the next. */
 export interface Ambush {
   /** The kinds of moment from which the node chooses. */
   readonly on: readonly MomentClass[];
@@ -81,7 +81,7 @@ export interface Ambush {
   readonly meanMs: number;
   /** The node crashes this many moments after the chosen moment. Moments of every kind count. */
   readonly later: number;
-  /** Moments that the node must not choose, in the words with which a crashing node reports them. */
+  /** Moments that the node must not choose. Each text is the description that a node reports when it crashes there. */
   readonly except?: readonly string[];
   /** Whether the crash acts like a power failure, which can leave writes half done. */
   readonly torn: boolean;

@@ -32,8 +32,8 @@ export type MessageHandler = (from: NodeId, message: Json, bytes?: Uint8Array) =
 /** Messages between nodes. Messages can be lost, duplicated and reordered. */
 export interface NodeNetwork {
   /**
-   * Sends a message without waiting. A copy of `bytes` travels with the message, and the two may have 16 MiB together.
-   * Throws if the node is unknown. If the node is unreachable, the message is lost.
+   * Sends a message without waiting. A copy of `bytes` travels with the message. The size of `message` plus `bytes` may
+   * be at most 16 MiB. Throws if the node is unknown. If the node is unreachable, the message is lost.
    */
   send(to: NodeId, message: Json, bytes?: Uint8Array): void;
   /** Sets the node's only handler for incoming messages. Messages that arrive before this call are lost. */
@@ -135,7 +135,7 @@ export type FunctionOutcome =
 export interface NodeFunctions {
   /**
    * Runs a function, and never throws. The deadline counts CPU time, so a pause or a busy machine cannot cause a
-   * timeout. A call with the deadline `Infinity` is cheaper, because no thread has to watch it.
+   * timeout. With the deadline `Infinity`, a call is cheaper, because splitbrain need not monitor its CPU time.
    */
   run(name: string, input: FunctionData, deadlineMs: number): Promise<FunctionOutcome>;
 }
@@ -146,7 +146,7 @@ export interface NodeContext {
   readonly id: NodeId;
   /** All other nodes of the cluster. */
   readonly peers: readonly NodeId[];
-  /** The nodes that are not members at first, possibly including this node. Empty without the target's `membership`. */
+  /** The nodes that are not members at first, possibly including this node. Empty if the target has no `membership`. */
   readonly spares: readonly NodeId[];
   /** The wall clock and the monotonic clock. Use them instead of `Date.now` and `performance.now`. */
   readonly clock: NodeClock;

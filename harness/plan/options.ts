@@ -61,7 +61,7 @@ export const RUN_OPTIONS = {
     helpIn: {
       explore:
         'where the nodes run: sim, docker or process (default: sim for a node program, otherwise as in test)',
-      cap: 'where the nodes run: sim, process or docker; the last two measure only one target at a time (default: sim)',
+      cap: 'where the nodes run: sim, process or docker. Only sim takes several targets (default: sim)',
       races: 'where the application runs: process or docker (default: process if possible)',
     },
   },
@@ -112,7 +112,7 @@ export const RUN_OPTIONS = {
     group: 'Fault',
     type: types.count(0, LIMITS.nodes),
     commands: ['test'],
-    help: 'number of nodes that can join later (default: as many as the faults need)',
+    help: 'number of extra nodes that membership faults can add to the cluster (default: as many as the faults need)',
     fixesFaults: true,
   },
   concurrency: {
@@ -134,7 +134,7 @@ export const RUN_OPTIONS = {
     default: TIME_LIMITS.test,
     defaultIn: { explore: TIME_LIMITS.simulated, real: TIME_LIMITS.real, property: '5s' },
     defaultHelpIn: {
-      test: `${TIME_LIMITS.test}, or longer for a workload with devices`,
+      test: `${TIME_LIMITS.test}, or longer for the workloads convergence and pub-sub`,
       explore:
         `${TIME_LIMITS.simulated} for a simulated node program or server; ` +
         `up to ${TIME_LIMITS.test} for an application; otherwise up to ${TIME_LIMITS.real}`,
@@ -210,7 +210,7 @@ export const RUN_OPTIONS = {
     help: 'first simulate the test twice. If the two runs differ, print the first difference and exit with 254',
     isPassive: true,
   },
-  /** The seed of the first run. Later runs derive their seeds from it. A suite's default depends on the commit. */
+  /** The seed of the first run. Later runs derive their seeds from it. In a suite, the commit sets the default. */
   seed: {
     type: types.SEED,
     commands: ['test', 'cap'],

@@ -27,7 +27,7 @@ export interface OutsideTarget<Connection = unknown, Port extends string = strin
   extends OutsideParts<Connection, Port>, Pick<DefinedTarget, OfBothKinds | 'requests' | 'ignore'> {
   /** A one-sentence description of the target. */
   readonly summary?: string;
-  /** The number of nodes. Default: 3. It does not apply to roles, a Compose file or a running cluster. */
+  /** The number of nodes. Default: 3. A system with `roles`, a Compose file and a running cluster ignore it. */
   readonly nodes?: number;
   /** Conditions on the data in the system's databases, by name. They are checked during the run and at its end. */
   readonly invariants?: Readonly<Record<string, DataInvariant>>;

@@ -44,9 +44,15 @@ export interface DefinedTarget {
   readonly system?: System;
   /** Default number of nodes. */
   readonly nodes: number;
-  /** The minimum number of nodes. Default: 1. */
+  /**
+   * The minimum number of nodes. Default: 1. A search on real clusters also crashes a cluster of this size, but only if
+   * you set the field. So to let the search try a single node, write `nodesMin: 1`.
+   */
   readonly nodesMin?: number;
-  /** Returns how many nodes may be unavailable under a claim of progress. Default: the largest minority. */
+  /**
+   * Returns how many nodes the system can lose and still complete operations. The liveness check (`--progress-limit`)
+   * takes that many nodes away. Default: the largest minority, such as 2 of 5.
+   */
   readonly mayMiss?: (nodes: number) => number;
   /**
    * Set to true if the claims require messages to arrive on time. Simulated searches then drop and delay messages only
@@ -54,13 +60,13 @@ export interface DefinedTarget {
    */
   readonly needsTimelyMessages?: boolean;
   /**
-   * Set to true if the system never replaces a leader. Tests and searches then skip the faults that wait for a
-   * failover, and the sequences of faults that aim at leaders.
+   * Set to true if the system never replaces a leader. Tests and searches then do not try to force a failover. They
+   * also skip the sequences of faults that aim at leaders.
    */
   readonly hasNoElections?: boolean;
   /**
-   * The default of `--nemesis`. Choose faults that put the target's main claim to the test, and under which that claim
-   * holds. Default: partitions, kills and pauses.
+   * The default of `--nemesis`. Choose faults that could break the target's main claim if the system had a bug. The
+   * claim's `under` must cover these faults. Default: partitions, kills and pauses.
    */
   readonly nemesis?: string;
   /** Passed to every node as `NodeContext.options`. */
@@ -79,8 +85,8 @@ export interface DefinedTarget {
   /** Conditions that must hold at every moment, by name. A run fails as soon as a condition is seen to be false. */
   readonly invariants?: Readonly<Record<string, Invariant>>;
   /**
-   * The share of an operation's calls that may end in an error without a fault, from 0 to 1. Give one number, or a
-   * number for each operation. Default: 0.1, or 0.5 for a node program.
+   * The share of an operation's calls that may end in an error while no fault is active, from 0 to 1. Give one number,
+   * or a number for each operation. Default: 0.1, or 0.5 for a node program.
    */
   readonly allowedErrors?: AllowedErrors;
   /**

@@ -14,23 +14,26 @@ export interface WorkloadOptions {
   /** The planned duration of the workload. The run can take longer if clients stall. */
   readonly timeLimitMs?: number | undefined;
   /**
-   * A multiplier for the number of clients per key, lock or account, which a search sets. Cap the resulting number at
-   * what your checkers can handle. Default: 1.
+   * A multiplier for the number of clients per key, lock or account. A search varies it between runs. Limit the
+   * resulting number of clients to what your checkers can handle. Default: 1.
    */
   readonly contention?: number | undefined;
-  /** A multiplier for the number of operations per key, which a search sets. Default: 1. */
+  /** A multiplier for the number of operations per key. A search varies it between runs. Default: 1. */
   readonly keyLife?: number | undefined;
-  /** True for an external system. Such a system gets few runs, so the generator should vary its data within a run. */
+  /**
+   * True if the generator should vary its data within one run. splitbrain sets it for an external system, because a
+   * search has time for only a few runs there.
+   */
   readonly varies?: boolean | undefined;
 }
 
 /** Describes the background work of an application's instances, for a workload that checks that work. */
 export interface Background {
-  /** The operations for which the instance responds as soon as its function has started. */
+  /** The operations that run in the background. The instance responds without waiting for them to end. */
   readonly detached?: readonly string[];
   /**
-   * The events that each instance must report again after a fault, in order to count as recovered. Each value is the
-   * message for a missing event, as in `{ ran: 'ran no job' }`.
+   * The events that show that an instance has recovered. Each instance must report each event again after a fault. Map
+   * each event's name to the message for its absence, as in `{ ran: 'ran no job' }`.
    */
   readonly recurring?: Readonly<Record<string, string>>;
   /** Counts the work that must be done before the run ends. The run waits as long as the count keeps falling. */
@@ -42,7 +45,7 @@ export interface Background {
     /** Whether the run goes on for `patienceMs` after the work is done, because some of it may yet come again. */
     mayRecur?(history: History): boolean;
   };
-  /** Present if the instances are devices that sync. The default faults then take devices offline. */
+  /** Present if each instance is a device that syncs data, such as a phone. The default faults take devices offline. */
   readonly devices?: {
     /** The operation that returns a device's state. Its value is null, and in the final read the device's name. */
     readonly read: string;
@@ -85,20 +88,20 @@ export interface Workload {
   /** The time limit for all final operations together. Raise it if they wait for a backlog. Default: 15 s. */
   readonly finalLimitMs?: number;
   /**
-   * Returns the operations that prove progress. The harness retries each operation on any client until it succeeds.
-   * Begin with a write, and add reads after it if you like. Omit operations that a correct system may reject for a long
-   * time. Use `delay` to limit the retries on a cluster that is stuck.
+   * Returns the operations that must succeed in the liveness check (`--progress-limit`). The harness retries each
+   * operation on any client until it succeeds. Begin with a write, and add reads after it if you like. Omit operations
+   * that a correct system may reject for a long time. Use `delay` to limit the retries on a cluster that is stuck.
    */
   progressGenerator?(options: WorkloadOptions): Generator;
   /**
    * The operations that a healthy system may reject for a long time, such as a `create` of a name that is taken. You
-   * need not list `cas` and `dequeue`. If any other operation stops succeeding, the nemesis waits for it to succeed
-   * again. A run in which such an operation rarely succeeds does not pass.
+   * need not list `cas` and `dequeue`. If an unlisted operation stops succeeding, the nemesis waits until it succeeds
+   * again. If an unlisted operation rarely succeeds, the run does not pass.
    */
   readonly mayFail?: readonly string[];
   /** Present if the workload checks the background work of an application. */
   readonly background?: Background;
-  /** Ranges that replace the ranges in `Target.searchOptions`, for a workload that needs different limits. */
+  /** The option values that a search may pick under this workload. They override the target's `searchOptions`. */
   readonly searchOptions?: OptionRanges;
   /** The checkers that run on this workload's history. */
   readonly checkers: readonly Checker[];

@@ -56,7 +56,7 @@ const settings = z.strictObject({
   syncMs: distribution.default({ uniform: [0.1, 2] }),
   /** Time until a node's program begins. */
   bootMs: distribution.default({ uniform: [5, 50] }),
-  /** How late timers fire on an idle node. Keep it above 0, so that time passes for a program that only sets timers. */
+  /** How late timers fire on an idle node. With 0, time may stand still for a program that only sets timers. */
   timerLatenessMs: distribution.default({ uniform: [0.01, 0.2] }),
   /** Extra delays for single messages. Each entry delays the `nth` message from `from` to `to`, counted from 0. */
   delays: z.array(z.strictObject({ from: z.string(), to: z.string(), nth: z.int().min(0), ms })).default([]),

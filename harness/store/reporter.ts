@@ -32,7 +32,7 @@ export interface RunRepro {
   readonly fails?: { readonly times: number; readonly of: number };
 }
 
-/** The load that repeats a failure on real clusters. */
+/** The settings of a run that reproduces a failure on real clusters. */
 export interface Recipe {
   /** The name of the workload. */
   readonly workload: string;

@@ -53,11 +53,11 @@ export interface RunFields extends RunKindSettings {
   readonly stallMs?: number;
   /** How long clients may stall in total before the run is extended. Default: 0. */
   readonly toleratedMs?: number;
-  /** How often the run may be extended by half its time limit, if too few operations succeeded. Default: 0. */
+  /** If too few operations succeed, the run gets 50% of its time limit extra, at most this many times. Default: 0. */
   readonly overtimes?: number;
   /** Whether the nemesis injects faults of other types while a probe confirms a fault. By default, it waits. */
   readonly probesAside?: boolean;
-  /** Whether the run tracks a server's leader, and keeps clients on both sides of a fault. Older runs lack it. */
+  /** Whether the run tracks a server's leader, and keeps clients on both sides of a fault. Absent in old runs. */
   readonly followsLeader?: boolean;
   /** The names of the suite's known failures. If this field is present, the run does not stop at a violation. */
   readonly known?: readonly string[];
@@ -69,17 +69,20 @@ export interface RunFields extends RunKindSettings {
   readonly eventLimit?: number;
   /** With `all`, every claim is checked, even under faults that the claim excludes. */
   readonly claims?: 'all';
-  /** Whether each client is located next to a node, so that a cut link between nodes also loses its requests. */
+  /** Whether partitions also affect clients. Each client then reaches only the nodes that its own node reaches. */
   readonly localClients?: boolean;
   /** Values that replace some of the target's `options`. The names are as in `Target.searchOptions`. */
   readonly options?: JsonObject;
-  /** The share of the program's `rarely` calls that may return true. Default: 0. */
+  /** The share of the program's `rarely` points that are enabled. Only an enabled point can return true. Default: 0. */
   readonly rarePaths?: number;
   /** Unusual behaviours of the clients, such as bursts of requests. Default: none. */
   readonly habits?: Habits;
-  /** The faults that an application's statements meet while its instances start. Default: none. */
+  /** The faults to inject into an application's statements while its instances start. Default: none. */
   readonly startTrouble?: StartTrouble;
-  /** Set by shrinking. If the first reads of devices differ, the run waits for all of `settleMs` without polling. */
+  /**
+   * Set by shrinking, to get fewer reads. If the devices disagree at first, the run waits for the whole `settleMs`, and
+   * then reads them only once more.
+   */
   readonly pollsOnce?: boolean;
 }
 
@@ -236,7 +239,7 @@ export interface FaultRecord {
   readonly family: string;
   /** The kind within that type, such as `halves`. */
   readonly kind: string;
-  /** The nodes at which the fault was aimed, such as `leader`. Absent if the type has no aim, and in older runs. */
+  /** Where the fault was aimed, such as `leader`. Absent in old runs, or if the type cannot be aimed. */
   readonly aim?: string;
   /** The fault in words, such as "n1 n2 | n3 n4 n5 cut both ways". */
   readonly description: string;
@@ -248,9 +251,9 @@ export interface FaultRecord {
   readonly way?: Way;
   /** The event that the fault waited for, in words. Absent if the fault began at a fixed time. */
   readonly trigger?: string;
-  /** For a fault that was held until an event: how the wait ended. */
+  /** Present if the fault stayed active until an event, such as a failover. It says how that wait ended. */
   readonly hold?: Hold;
-  /** The errors that the fault is expected to cause in its nodes, as parts of log entries. */
+  /** The errors that the fault is expected to cause in its nodes. Each text is a substring of a log entry. */
   readonly errors?: readonly string[];
   /** The sides of a partition: groups of nodes that could not reach each other. */
   readonly sides?: readonly (readonly string[])[];

@@ -44,7 +44,10 @@ export function describeKindField(field: string, value: unknown): string | undef
 export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, 'nemesis'> {
   /** The entry's name in reports, in JUnit and in the file of durations. Default: a name made from its options. */
   readonly name?: string;
-  /** The number of runs. Default: 20 in the simulator, or else 1. With `expect`, at most 200 or 10 by default. */
+  /**
+   * The number of runs. Default: 20 in the simulator, and 1 on other runtimes. With `expect: 'caught'`, the defaults
+   * are 200 and 10, and the runs stop at the first failure.
+   */
   readonly runs?: number;
   /** Another name for `runs`. */
   readonly testCount?: number;
@@ -65,7 +68,7 @@ export interface EntryOptions<Nemesis = unknown> extends Omit<SuiteRunOptions, '
   readonly requireSometimes?: boolean | readonly string[];
   /** Real time for shrinking a simulated failure. Default: 20s. */
   readonly shrink?: Duration | boolean;
-  /** Makes the entry a search for races. Default: enabled only if the target has `requests` and no workloads. */
+  /** Makes the entry a search for races. This is the default for a target that has `requests` and no workloads. */
   readonly races?: true | RaceOptions;
 }
 
@@ -84,9 +87,9 @@ export interface KnownFailure {
   /** The variant in which the failure occurs. */
   readonly variant?: string;
   /**
-   * The failure's name from the summary, such as `linearizable: stale read`, or a list of names. If a name has a
-   * message in brackets, that message may end with the wildcard `*`. If a name ends with faults, such as `under kill`,
-   * it matches only the runs that had those faults.
+   * The failure's name from the summary, such as `linearizable: stale read`, or a list of names. Some names include a
+   * message in brackets. To match any ending, you can replace the end of that message with `*`. If a name ends with
+   * faults, such as `under kill`, it matches only the runs that had those faults.
    */
   readonly failure: Each<string>;
   /** Why the failure is accepted, such as the URL of its issue. */
@@ -101,7 +104,7 @@ export interface Profile {
   readonly budget?: Duration;
   /** With `tree` (default), the seeds depend on the commit's files. With `fresh`, they are random, and recorded. */
   readonly seeds?: 'tree' | 'fresh';
-  /** Multiplies the number of runs of every entry that must pass. A scale below 1 also lowers `minRuns`. */
+  /** Multiplies the `runs` of every entry without `expect: 'caught'`. A scale below 1 also lowers `minRuns`. */
   readonly scale?: number;
   /** Whether simulated searches continue after a failure, like `explore --keep-going`, even with `failFast`. */
   readonly keepGoing?: boolean;

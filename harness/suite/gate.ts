@@ -73,7 +73,7 @@ export interface GateFinding extends Telling, RunKindMark {
   readonly variant?: string | undefined;
   /** The checker and the kind of problem, such as `linearizable: stale read`. A detail in brackets may follow. */
   readonly failure: string;
-  /** `failure` with the faults that it needs, for use in `knownFailures`. Only searches with `keepGoing` set it. */
+  /** The name for `knownFailures`, such as `linearizable: stale read under kill`. Present only with `keepGoing`. */
   readonly name?: string;
   /** The faults that the failure needs, and whether reruns have confirmed that. */
   readonly faults?: Pick<Sightings, 'needs' | 'triggers' | 'isProved'>;
@@ -128,7 +128,7 @@ export interface Gate {
   readonly notes: readonly string[];
   /** The claims that no entry tested, although the suite has entries for their target and variant. */
   readonly untested?: readonly string[] | undefined;
-  /** The `notes` about assertions that no run reached. */
+  /** Remarks about assertions that no run reached. They are also in `notes`. */
   readonly unreached?: readonly string[] | undefined;
   /** A summary of the number of runs, their total time, and the runs that did not fit into the budget. */
   readonly effort: string;
@@ -136,6 +136,6 @@ export interface Gate {
   readonly origin: string;
   /** The profile that `--profile` selected. */
   readonly profile?: string | undefined;
-  /** The suite's seed. The list has several seeds only if the shards picked fresh seeds. */
+  /** The suite's seed. With `seeds: 'fresh'`, each shard may have picked a different seed. */
   readonly seeds: readonly string[];
 }

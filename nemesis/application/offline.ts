@@ -62,7 +62,7 @@ const STATES: Readonly<Record<string, string>> = {
 
 export const offline = defineFamily({
   name: 'offline',
-  summary: 'takes a device, which is an instance of an application, off the network for 100 to 130 s',
+  summary: 'takes an instance of an application off the network for 100 to 130 s, like a phone',
   kinds: {
     silent: 'cuts the device off in silence; connections that neither end gives up go on afterwards',
     reset: 'cuts the device off in silence, and then breaks its connections, as a new address does',

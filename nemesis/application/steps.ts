@@ -93,7 +93,7 @@ function onceAtStep(inner: Fault, node: NodeId, application: Application): Fault
 
 export const steps = defineFamily({
   name: 'steps',
-  summary: "injects faults where an application's code awaits step()",
+  summary: 'injects faults at the places that an application marks with `await step()`',
   kinds: {
     wait: 'makes steps take up to 300 ms',
     reset: "breaks the instance's connections during a step, and lets its drivers reconnect",

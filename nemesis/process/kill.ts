@@ -11,7 +11,7 @@ export const kill: FaultFamily = {
     name: 'kill',
     summary:
       'kills nodes as SIGKILL does, and restarts them later; ' +
-      'node programs lose unsynced writes, but external systems keep them, so use the power fault to test that loss',
+      'node programs lose unsynced writes, but external systems keep them, unless you use the fault type power',
     needs: ['kill'],
     word: 'killed',
     by: 'kill',

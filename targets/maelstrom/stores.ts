@@ -60,11 +60,14 @@ const OPTIONS = z.strictObject({
       `expected one of these isolation levels, or a list of them: ${isolationLevels.join(', ')}`,
     )
     .default('strict-serializable'),
-  /** The number of keys in use at a time. Default: 10 if `maxTxnLength` or `maxWritesPerKey` is set. */
+  /**
+   * The number of keys in use at a time. If you set this option, `maxTxnLength` or `maxWritesPerKey`, clients generate
+   * transactions as Maelstrom does. The default is then 10.
+   */
   keyCount: COUNT.optional(),
-  /** The maximum number of steps in a transaction. Default: 4 if `keyCount` or `maxWritesPerKey` is set. */
+  /** The maximum number of steps in a transaction. With Maelstrom's transactions (see `keyCount`), the default is 4. */
   maxTxnLength: COUNT.optional(),
-  /** The number of writes before clients switch to a new key. Default: 16 if `keyCount` or `maxTxnLength` is set. */
+  /** The number of writes to each key. With Maelstrom's transactions (see `keyCount`), the default is 16. */
   maxWritesPerKey: COUNT.optional(),
 });
 

@@ -19,9 +19,12 @@ export type NewSaga = {
   readonly id: string;
   /** The steps, and the order in which they run. */
   readonly plan: Plan<Omit<Step, 'at'> & { readonly at?: string }>;
-  /** Set to true to keep other sagas away from this saga's items until it has ended. Default: false. */
+  /** Set to true to lock each `item` of this saga's steps against other sagas until this saga ends. Default: false. */
   readonly isolated?: boolean;
-  /** A ticket from `ticket()`. Store it with the ID if you may retry this saga much later. Default: a new ticket. */
+  /**
+   * A ticket from `SagaClient.ticket()`, with which the node rejects a late duplicate of the saga. If you may retry
+   * this saga much later, store the ticket together with `id`. Default: a new ticket.
+   */
   readonly ticket?: string;
 };
 
@@ -41,7 +44,7 @@ export interface SagaClient {
 }
 
 /**
- * Creates a client for the saga orchestrator at the first of these addresses.
+ * Creates a client for a saga orchestrator, which must be the first node in `addresses`.
  *
  * @example await connectSagas(addresses).run({ id: 'order 7', plan: { step: 'charge', input: 30 } })
  */

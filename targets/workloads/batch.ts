@@ -74,7 +74,7 @@ export const batch: Workload = {
     submit: '{ key, value: { name, lines, parameters, … } } stores the input lines, and starts the job',
     result:
       '{ key } waits for the end of the job; returns { state, parts, counters } or { state, parts, error }',
-    drain: 'waits for all jobs to finish; after 5 s, it succeeds as soon as the oldest job makes progress',
+    drain: 'waits for all jobs to finish; after 5 s, it also succeeds if the oldest job makes progress',
   },
   generator: () =>
     delay(

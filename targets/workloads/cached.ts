@@ -59,8 +59,8 @@ const readInTheEnd = (keys: readonly Json[]): Generator =>
 /** The options of `cached.with()`. */
 export interface CachedOptions {
   /**
-   * Whether a read may return null although the key has a value. Set to false if reads fall back to a store. That store
-   * must then lose no write. Default: true.
+   * Whether a read may return null although the key has a value. Set to false if a cache miss reads from a database
+   * instead. That database must then lose no write. Default: true.
    */
   readonly mayMiss?: boolean;
 }

@@ -63,11 +63,11 @@ export const election: Workload = {
   operations: {
     campaign:
       '{ key } waits until the client is elected leader; returns { token, untilMs }; `token` is the ' +
-      'fencing token; the leadership lasts for `untilMs` from the request',
+      'fencing token; the leadership lasts for `untilMs` ms after its request',
     renew: "{ key } extends the client's leadership; returns { token, untilMs }",
     resign: "{ key } gives up the client's leadership",
     update:
-      '{ key, value: { think } } reads the resource, waits for `think` lease lengths, and ' +
+      '{ key, value: { think } } reads the resource, waits `think` times the lease time, and ' +
       'writes; returns { id, token, base, version }',
     leader: '{ key } returns { leader, token }, both null if there is no leader',
     read: '{ key } returns the resource: { value, version, effects }',

@@ -105,7 +105,7 @@ export const jobs: Workload = {
       'returns { moment, job, extended, accepted }',
     drain:
       'takes and acknowledges jobs until all jobs have ended or time runs out; ' +
-      'returns the result of the last work operation',
+      'repeats `work` for this, and returns its last result',
     audit:
       'returns the records of all jobs and recurring jobs that the queue still stores: { moment, jobs, schedules }',
   },

@@ -63,11 +63,11 @@ export const lock: Workload = {
   operations: {
     acquire:
       '{ key } acquires the lock; returns { token, untilMs }; `token` is the fencing token; the ' +
-      'client holds the lock for `untilMs` from the request',
+      'client holds the lock for `untilMs` ms after its request',
     renew: '{ key } extends the lease of the lock; returns { token, untilMs }',
     release: '{ key } releases the lock',
     update:
-      '{ key, value: { think } } reads the resource, waits for `think` lease lengths, and ' +
+      '{ key, value: { think } } reads the resource, waits `think` times the lease time, and ' +
       'writes; returns { id, token, base, version }',
     read: '{ key } returns the resource: { value, version, effects }',
   },

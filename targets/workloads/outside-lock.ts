@@ -40,7 +40,7 @@ const holding = sequence(
 const operations = {
   acquire: { does: '{ key } acquires the lock; returns { token, untilMs }' },
   update: {
-    does: '{ key, value: { think } } reads the resource, waits for `think` lease lengths, and writes',
+    does: '{ key, value: { think } } reads the resource, waits `think` times the lease time, and writes',
     value: is.object({ think: is.number }),
   },
   release: {

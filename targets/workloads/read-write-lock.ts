@@ -53,12 +53,12 @@ export const readWriteLock: Workload = {
   operations: {
     acquire:
       '{ key, value: { mode: "read" | "write" } } acquires the lock; returns { token, untilMs, mode }; ' +
-      '`token` is the fencing token; the client holds the lock for `untilMs` from the request',
+      '`token` is the fencing token; the client holds the lock for `untilMs` ms after its request',
     renew: '{ key } extends the lease of the lock; returns the same fields as acquire',
     release: '{ key } releases the lock',
     update:
-      '{ key, value: { think } } under a write lock, reads the resource, waits for `think` lease ' +
-      'lengths, and writes; returns { id, token, base, version }',
+      '{ key, value: { think } } under a write lock, reads the resource, waits `think` times the lease ' +
+      'time, and writes; returns { id, token, base, version }',
     examine:
       '{ key, value: { think } } under a read lock, reads the resource, waits, and reads it again; ' +
       'returns both versions, { before, after }',

@@ -24,7 +24,7 @@ export const records: Workload = {
     'append records to files and read the files; no record may be lost, moved, partly written or corrupted',
   operations: {
     append:
-      '{ key, value } appends a line of ASCII text, possibly more than once; returns { record, offset }',
+      '{ key, value } appends a line of ASCII text, which may be stored twice or more; returns { record, offset }',
     read: '{ key } returns the content of the file, which is initially empty',
   },
   generator: (options) =>

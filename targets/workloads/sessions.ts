@@ -59,7 +59,7 @@ export const sessions: Workload = {
   operations: {
     register:
       "{ key, value: { name } } creates an ephemeral node in the client's session; returns { session, " +
-      'zxid, untilMs }; the session lasts for at least `untilMs` from the request; fails if ' +
+      'zxid, untilMs }; the session lasts for at least `untilMs` ms after the request; fails if ' +
       'the name is taken',
     touch:
       "sends a heartbeat; returns { session, untilMs }; fails with 'session-expired' if the session is over",

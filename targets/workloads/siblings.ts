@@ -31,7 +31,7 @@ export const siblings: Workload = {
     'read and write keys that keep concurrent values (siblings); no value may be lost, and replicas must converge',
   operations: {
     read: '{ key } returns the list of all concurrent values',
-    write: '{ key, value } replaces the values that the client has read, and returns the replaced values',
+    write: '{ key, value } replaces the siblings that the client has read with `value`, and returns them',
     copies:
       '{ key } waits until all replicas of the key are equal, and returns them by node; ' +
       'fails with { copies } if they still differ; changes no data',

@@ -95,9 +95,15 @@ export interface TransactionOptions extends KeySettings {
    * `strict-serializable`, otherwise 1,000.
    */
   readonly settleMs?: number;
-  /** The most steps that an updating transaction has, from 1 to 100. Default: 4, or 2 to 8 for an external system. */
+  /**
+   * The maximum number of steps in a transaction that writes, from 1 to 100. Default: 4. For an external system, the
+   * default varies from 2 to 8.
+   */
   readonly maxSteps?: number;
-  /** The share of reads among those steps, from 0 to 0.9. Default: 0.5, or 0.25 to 0.75 for an external system. */
+  /**
+   * The share of reads among the steps of a transaction that writes, from 0 to 0.9. Default: 0.5. For an external
+   * system, the default varies from 0.25 to 0.75.
+   */
   readonly readShare?: number;
 }
 

@@ -70,11 +70,11 @@ const attempts = (generator: Generator): Generator => untilOk(delay(ATTEMPT_GAP_
 export const transfer: Workload = {
   name: 'transfer',
   summary:
-    'transfer money between services in sagas with semantic locks; every read must show the same total',
+    'transfer money between services in sagas that lock their accounts; every read must show the same total',
   operations: {
     transfer:
       '{ key, value: { id, isolated, plan } } transfers money in a saga; fails if the saga was compensated (undone)',
-    read: '{ key, value: { id, isolated, plan } } returns the balance of the key at each company',
+    read: '{ key, value: { id, isolated, plan } } returns the balance of each account of this key',
     audit: AUDIT,
   },
   generator: (options) =>

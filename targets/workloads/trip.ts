@@ -23,7 +23,7 @@ const TRAVELLERS = 5;
 export const audit: Generator = retried(repeat(op('audit')));
 
 export const AUDIT =
-  'waits until no saga is running; returns the ledger and the amounts of each service: ' +
+  'waits until no saga is running; returns the ledger entries and the item amounts of each service: ' +
   '{ service: { entries, items } }';
 
 type Day = number | string;

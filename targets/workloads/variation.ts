@@ -16,7 +16,7 @@ import { requireOptions } from './messages/common.ts';
 
 /** How a workload uses its keys. With an external system, a setting that you omit varies within each run. */
 export interface KeySettings {
-  /** A multiplier for the number of clients per key, from 0.1 to 10. Built-in workloads allow at most 8 per key. */
+  /** Multiplies the number of clients per key, by 0.1 to 10. Built-in workloads put at most 8 clients on a key. */
   readonly contention?: number | undefined;
   /** A multiplier for the number of operations per key, from 0.1 to 10. */
   readonly keyLife?: number | undefined;
@@ -91,7 +91,7 @@ export function varyByPhase(recipe: Recipe): Generator {
 // This is no method of `register` and its like, because users keep those in one list with workloads of their own, and
 // the compiler would then require the method of each.
 /**
- * Returns a copy of the workload whose generator always gets these settings. Throws a UsageError if one is invalid.
+ * Returns a copy of the workload with a fixed `contention` or `keyLife`. Throws a UsageError if a setting is invalid.
  *
  * @example withKeys(register, { keyLife: 0.1, contention: 2 })
  */

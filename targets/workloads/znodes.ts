@@ -85,11 +85,11 @@ export const znodes: Workload = {
     'sequence numbers must increase',
   operations: {
     create:
-      '{ key, value: { name, data, sequential } } creates a node, with a number after its name if ' +
-      'sequential is true; returns { name, zxid }; fails if the node exists',
+      '{ key, value: { name, data, sequential } } creates a node; if `sequential` is true, a number is ' +
+      'appended to the name; returns { name, zxid }; fails if the node exists',
     set:
-      '{ key, value: { name, data, version } } changes the data if the node has this version, or any if ' +
-      'it is null; returns { version, zxid }',
+      '{ key, value: { name, data, version } } changes the data if the node has this version, or if ' +
+      '`version` is null; returns { version, zxid }',
     get: '{ key, value: { name } } returns { data, version, zxid }, or null if the node does not exist',
     delete:
       '{ key, value: { name, version } } deletes the node if it has this version, or if `version` is null; ' +

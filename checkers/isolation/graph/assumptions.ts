@@ -24,7 +24,7 @@ export interface Assumptions {
   readonly sequentialKeys?: boolean;
   /** True if each key is linearizable, so that no transaction misses a version that was complete before it began. */
   readonly linearizableKeys?: boolean;
-  /** The order in which transactions took effect. Number them from 1 by invocation. You may leave some out. */
+  /** The order in which some or all transactions took effect, such as `[1, 3, 2]`. 1 is the first to be invoked. */
   readonly transactionOrder?: readonly number[];
 }
 

@@ -27,7 +27,7 @@ export interface Diagnosis {
   readonly predicate: string;
   /** The result that the culprit should have had, and its actual result. */
   readonly mismatch?: { readonly expected: string; readonly got: string };
-  /** The state that the culprit should have seen, in words. It held from the end of the operation `since`. */
+  /** The state that the culprit should have seen, in `words`. The state began when the operation `since` ended. */
   readonly inForce?: { readonly since: number; readonly words: string };
   /** The number of further updates that ran between the operations in `shown` and may have changed the state. */
   readonly hidden?: number;

@@ -68,7 +68,7 @@ no value is written twice. The model staleness also prints how stale the reads w
 
 Isolation levels for --consistency, from the weakest to the strongest:
 ${fold(`  ${isolationLevels.join(', ')}`, 118)}
-These levels apply to transactions that append to lists or write registers. splitbrain detects such a history by itself.
+These levels apply to transactions that append to lists or write registers. splitbrain recognises these transactions.
 Without --consistency, it checks strict-serializable, and also names the strongest level that holds.
 
 Checkers for workloads, for --checker:
@@ -148,7 +148,7 @@ export function checkCommand(): Command {
     .addOption(
       new Option(
         '--order <by>',
-        'order the history by position in the file or by timestamp (default: check both orders if they conflict)',
+        'order the history by position in the file or by timestamp (default: check both if they differ)',
       ).choices(['file', 'time']),
     )
     .option('--format <name>', `format of the files: ${names} (default: recognised by content)`)
@@ -182,7 +182,7 @@ export function checkCommand(): Command {
     )
     .option(
       '--wfr-keys',
-      'assume that when a transaction reads a register and then writes it, the write follows the value that was read',
+      'if a transaction reads a register and then writes it, assume that its value is newer than the value read',
     )
     .option('--sequential-keys', 'assume that no client reads an older value of a key after a newer one')
     .option('--linearizable-keys', 'assume that each register by itself is linearizable')

@@ -103,7 +103,7 @@ export function addFlags(command: Command, topologies: readonly string[]): Comma
     .option('-n, --node <name>', 'add a node with this name; repeatable', collect)
     .option('--nodes-file <file>', 'file with additional node names, one per line')
     .optionsGroup('Network options:')
-    .option('--latency <ms>', 'mean delay of messages among nodes and services', '0')
+    .option('--latency <ms>', 'mean message delay, also for services such as lin-kv', '0')
     .addOption(
       choice(
         '--latency-dist <name>',

@@ -40,8 +40,8 @@ Examples:
 
 Two concurrent requests must leave the same data as if they had run one after the other, in either order. To test that,
 splitbrain holds one request just before a write, runs the second request, and then lets the first request continue. It
-repeats this for each write, and also for the background jobs that the requests start. Unless the requests run inside
-your tests, splitbrain also breaks connections, loses replies and kills processes.
+repeats this for each write, and also for the background jobs that the requests start. splitbrain also breaks
+connections, loses replies and kills processes. It omits these faults when it races the requests inside your tests.
 
 Exit codes: 0 pass, 1 fail, 2 unknown, 254 bad usage or configuration, 255 splitbrain itself failed.`;
 
@@ -71,7 +71,7 @@ export function racesCommand(): Command {
     .option(
       '--only <requests>',
       "try only this pair, such as pay,cancel or 'POST /orders/:id/pay,DELETE /orders/:id'. " +
-        'If you name a single request, test only that request, under faults and beside its jobs; repeatable',
+        'A single request is tested under faults, and raced against its own background jobs; repeatable',
       collect,
     )
     .option('--strict', 'fail on warnings too')
@@ -79,8 +79,8 @@ export function racesCommand(): Command {
     .optionsGroup('Database options:')
     .option(
       '--database <url>',
-      'start the database on the port in this URL. Use it if your tests connect to a hard-coded address through a ' +
-        'native driver',
+      'start the database on the port in this URL. Use it if your tests give a hard-coded address to a native ' +
+        'driver, whose connections splitbrain cannot redirect',
     )
     .addHelpText('after', EXAMPLES)
     .action(async (_first: unknown, options: RacesOptions, command: Command) => {

@@ -152,7 +152,7 @@ export function mergeCommand(): Command {
     .argument('<directory...>', 'results directories of the shards, or directories that contain them')
     .option(
       '--commit <ref>',
-      'commit that the shards must have tested (default: the current commit, if run in the same project)',
+      'commit that the shards must have tested (default: HEAD, if you run merge in the tested project)',
     )
     .option('--out <directory>', 'directory to write results to', 'store')
     .option('--json', 'print one JSON object instead of a summary')

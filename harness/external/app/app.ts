@@ -53,7 +53,7 @@ type PerInstance<T, Names extends string> = T | ((instance: InstancePlace<Names>
 /** Environment variables by name. */
 type Variables = Readonly<Record<string, string | number>>;
 
-/** A further program of an application, such as a migration. It inherits `env`, `files`, `user` and `volumes`. */
+/** An application's helper program, such as a migration. It inherits `env`, `files`, `user` and `volumes`. */
 export interface AppProgram<Names extends string = string> {
   /** The program. Default: the application's `command`, or the entry point of the image. */
   readonly command?: string;
@@ -105,12 +105,15 @@ export interface App<Names extends string = string> extends Pick<
   readonly args?: PerInstance<readonly (string | number)[], NoInfer<Names>>;
   /** The environment variables of each instance and worker, and of `migrate`. */
   readonly env?: PerInstance<Variables, NoInfer<Names>>;
-  /** File contents by path, written before the first start. Relative paths start at `config`. */
+  /**
+   * Files to write before an instance first starts, as `{ path: content }`. A relative path is inside the directory
+   * `config`, which `args` and `env` get in their argument.
+   */
   readonly files?: PerInstance<Readonly<Record<string, string | Uint8Array>>, NoInfer<Names>>;
   /**
    * Prepares the databases before the instances start. Give a shell command, a program, or a function that gets the
-   * services' addresses. It runs once and without faults. Every run of a splitbrain command begins with the resulting
-   * data.
+   * services' addresses. The migration runs once, without faults. If splitbrain makes several runs, each run begins
+   * with the migrated data.
    */
   readonly migrate?:
     | string

@@ -8,7 +8,7 @@ import { INSTANCE_PORT } from './instance-protocol.ts';
 
 /** The address at which an instance reaches a service in `uses`. */
 export interface UsedService {
-  /** The URL for a driver, such as `postgres://postgres@127.0.0.1:5432/postgres`. Other services get `http://…`. */
+  /** The URL for a driver, such as `postgres://…`. If the service is not a database, the URL is `http://…`. */
   readonly url: string;
   /** Like `url`, but for PostgreSQL it begins with `postgresql://`, which SQLAlchemy requires. */
   readonly standardUrl: string;
@@ -16,7 +16,7 @@ export interface UsedService {
   readonly host: string;
   /** The first port of the service's first node. */
   readonly port: number;
-  /** `host:port` of each node, for a service with a `count`. */
+  /** The address of each node as `host:port`. Use this list if the service has several nodes. */
   readonly addresses: readonly string[];
 }
 

@@ -14,9 +14,9 @@ import type { Wire } from '../databases/wire.ts';
  * const builder: ContainerBuilder = new GenericContainer('memcached:1.6').withExposedPorts(11211);
  */
 export interface ContainerBuilder {
-  /** splitbrain adds the labels by which it removes the container. */
+  /** Adds labels to the container. splitbrain uses its labels to find and remove the container later. */
   withLabels(labels: Record<string, string>): unknown;
-  /** splitbrain calls it once. */
+  /** Starts the container. splitbrain calls this method, so do not call it yourself. */
   start(): Promise<{ getId(): string; stop(): Promise<unknown> }>;
 }
 
@@ -27,11 +27,11 @@ export interface ContainerBuilder {
  * const options: TestcontainerOptions = { protocol: 'postgres', login: { password: 'secret' } };
  */
 export interface TestcontainerOptions {
-  /** `postgres`, `mysql` or `redis` for such a database, `http`, or `bytes` for any other service. Default: `bytes`. */
+  /** The service's protocol: `postgres`, `mysql`, `redis` or `http`. The default, `bytes`, suits any other service. */
   readonly protocol?: Wire;
   /** The port inside the container that the application uses. Default: the only exposed port. */
   readonly port?: number;
-  /** The login of a database in a `GenericContainer`. Modules such as `PostgreSqlContainer` tell it themselves. */
+  /** The login of a database in a `GenericContainer`. A module such as `PostgreSqlContainer` needs no `login`. */
   readonly login?: Credentials;
 }
 

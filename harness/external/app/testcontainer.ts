@@ -21,12 +21,9 @@ const SERVERS: Partial<Record<Wire, () => System>> = { postgres, mysql, redis };
  * without starting it. splitbrain starts the container, injects faults into it, and removes it.
  *
  * @example
- * app({
- *   uses: { db: testcontainer(() => new PostgreSqlContainer('postgres:17'), { protocol: 'postgres' }) },
- *   command: 'npm',
- *   args: ['start'],
- *   env: ({ db, port }) => ({ DATABASE_URL: db.url, PORT: port }),
- * });
+ * import { GenericContainer } from 'testcontainers';
+ * const cache = testcontainer(() => new GenericContainer('redis:7').withExposedPorts(6379), { protocol: 'redis' });
+ * const system = app({ uses: { cache }, image: 'shop', env: ({ cache }) => ({ REDIS_URL: cache.url }) });
  */
 export function testcontainer(
   create: () => ContainerBuilder | Promise<ContainerBuilder>,

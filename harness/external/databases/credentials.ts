@@ -16,7 +16,7 @@ export interface Credentials {
   readonly password?: string | undefined;
   /** The database that `url` names, and that invariants read. Default: `postgres` for PostgreSQL, `app` for MySQL. */
   readonly database?: string | undefined;
-  /** MySQL: with it, splitbrain's own connections log in as `root`. The application still gets `user`. */
+  /** The password of MySQL's `root`. If you set it, splitbrain logs in as `root`. The application still uses `user`. */
   readonly rootPassword?: string | undefined;
 }
 

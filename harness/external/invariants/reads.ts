@@ -12,11 +12,14 @@ import { type UsedService, describeService } from '../app/place.ts';
 import type { ReceivedRequest } from '../databases/http/received.ts';
 import { type Reader, Unreachable } from '../databases/reader.ts';
 
-/** A database as an invariant's function gets it. Faults between instances and databases do not affect it. */
+/** Lets an invariant's function read one database. Faults between instances and databases do not affect it. */
 export interface Database extends UsedService {
   /** PostgreSQL and MySQL: runs a read-only query and returns its rows. All queries of one check see one snapshot. */
   readonly query: <Row = Record<string, Json>>(sql: string, values?: readonly unknown[]) => Promise<Row[]>;
-  /** Redis: sends a command and returns its reply. A violation counts only if all replies show the same moment. */
+  /**
+   * Redis: sends a command and returns its reply. Redis has no snapshots, so splitbrain ignores a violation if the data
+   * changed between the commands of one check.
+   */
   readonly command: <Reply = Json>(name: string, ...words: readonly (string | number)[]) => Promise<Reply>;
   /** `httpMock`: returns the requests that the mock has received so far, the oldest first. */
   readonly received: <Body = Record<string, Json>>() => Promise<ReceivedRequest<Body>[]>;

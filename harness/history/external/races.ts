@@ -25,13 +25,16 @@ export interface RaceSettings {
   readonly migrate?: string;
   /** With `tests`: the PostgreSQL URL that is written in the tests' code. */
   readonly database?: string;
-  /** Limits the search to these pairs of requests. A list with one name selects that request's faults and jobs. */
+  /**
+   * Limits the search to these pairs of requests. If a list has only one name, the search tests that request under
+   * faults, and races it against its own background jobs.
+   */
   readonly only?: readonly (readonly string[])[];
   /** Limits the search to one of `count` parts of the pairs. `index` begins at 1. */
   readonly part?: { readonly index: number; readonly count: number };
   /** Whether warnings fail the run. */
   readonly strict?: boolean;
-  /** In a replay: the tables or columns of the findings. The replay passes only if its requests change them. */
+  /** The tables or columns that a replay's requests must change. Otherwise the replay cannot pass. */
   readonly mustChange?: readonly string[];
 }
 

@@ -27,7 +27,7 @@ export interface RunKindSettings {
 
 /** The fields by which journals, verdicts of suites and lists of runs tell it. */
 export interface RunKindMark {
-  /** Present if a search for races found the failure. `seed` then names the part of the pairs, such as `2/3`. */
+  /** Present if a search for races found the failure. `seed` then names the search's shard, such as `2/3`. */
   readonly isRaces?: true;
 }
 

@@ -12,11 +12,11 @@ import type { History, Operation } from '../operation.ts';
 /** The name of the checker, and of the entry. The value is a `StartFailure`. */
 export const STARTUP = 'startup';
 
-/** The faults that an application's statements meet while its instances start for the first time. */
+/** The faults that splitbrain injects into an application's statements while its instances start for the first time. */
 export interface StartTrouble {
   /** The longest delay of a statement. */
   readonly delayMs?: number;
-  /** When connections break, as a kind of the fault type `statements`. An instance that then exits is restarted. */
+  /** The kind of `statements` fault that breaks connections. If an instance then exits, splitbrain restarts it. */
   readonly breaks?: 'reply' | 'transaction' | 'commit';
 }
 

@@ -30,9 +30,9 @@ export interface ScheduledFault {
   readonly end: number;
   /** An event for which the fault waits, beginning at `start`. After the event, the fault lasts for `end - start`. */
   readonly trigger?: Trigger;
-  /** An event until which the fault is held. The times of `end` and of all later faults count from that event. */
+  /** Keeps the fault active until this event, such as a failover. `end` and all later faults count from the event. */
   readonly until?: Until;
-  /** For the kind `leader`: the position of the member that gets the fault if no node is seen to lead. */
+  /** For the kind `leader`: which member gets the fault if no leader is found, as an index into the members. */
   readonly standIn?: number;
   /**
    * Set to true to keep the fault's duration if the nemesis injects it late. Later faults of the same type then move

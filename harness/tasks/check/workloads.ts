@@ -57,12 +57,12 @@ function maelstromProperty(
 
 export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
   set: workloadProperty(
-    'every final read shows each added element once, and no other',
+    'every final read shows each added element once, and shows no other element',
     ['--nil-reads'],
     async () => (await import('../../../checkers/workloads/set.ts')).set,
   ),
   'set-full': workloadProperty(
-    'like set, and no earlier read has duplicates or unknown elements, or exceeds --max-staleness',
+    'like set, but also checks earlier reads for duplicates, unknown elements and --max-staleness',
     ['--max-staleness', '--nil-reads'],
     async ({ maxStalenessNs }) => {
       const { setFull } = await import('../../../checkers/workloads/set-full.ts');
@@ -103,7 +103,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     return longFork(defined({ group }));
   }),
   'causal-reverse': workloadProperty(
-    'a read that shows a write also shows, before it, all writes that finished before that write began',
+    'if write A ended before write B began, every read that shows B shows A before B',
     ['--nil-reads', '--unordered'],
     async ({ unordered = false }) => {
       const { causalReverse } = await import('../../../checkers/workloads/causal-reverse.ts');
@@ -121,13 +121,10 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     ),
     needsClients: true,
   },
-  broadcast: maelstromProperty(
-    'after the final pause, every read shows each acknowledged message',
-    'recordedSet',
-  ),
+  broadcast: maelstromProperty('the final reads show every acknowledged message', 'recordedSet'),
   'g-set': maelstromProperty('grow-only set: the final reads show every acknowledged element', 'recordedSet'),
   'g-counter': maelstromProperty(
-    'after the final pause, every read returns the sum of the additions',
+    'grow-only counter: the final reads return the sum of the additions',
     'recordedCounter',
   ),
   'pn-counter': maelstromProperty(
@@ -136,7 +133,7 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
   ),
   echo: maelstromProperty('each request gets its own text back in the response', 'recordedEcho'),
   durability: workloadProperty(
-    'the last read of each key shows what was acknowledged; also for transactions that append or write',
+    'the last read of each key shows the acknowledged writes, including the writes of transactions',
     ['--nil-reads', '--siblings'],
     async ({ siblings = false }) => {
       const { durability } = await import('../../../checkers/durability/checker.ts');

@@ -35,8 +35,8 @@ function runCommand(): Command {
     .description('upload text files, run a job over their lines, and write its result')
     .argument(
       '<name>',
-      'job to run: word-count, inverted-index, sort, page-rank, join, k-means, fingerprint, reachable, or ' +
-        'an export of --module',
+      'job to run: word-count, inverted-index, sort, page-rank, join, k-means, fingerprint, reachable, frequent, ' +
+        'or an export of --module',
     )
     .argument('<input...>', 'text files, in UTF-8 or UTF-16')
     .addOption(
@@ -47,7 +47,7 @@ function runCommand(): Command {
     .option('--module <file>', 'module that exports your own job definitions')
     .option('--output <file>', 'file for the result (default: standard output)')
     .option('--set <name=value>', 'a parameter of the job, as JSON or text; repeatable', collect)
-    .option('--partitions <number>', 'number of tasks after a shuffle (default: set by the engine)')
+    .option('--partitions <number>', 'number of reduce tasks in each stage (default: set by the engine)')
     .option(
       '--deadline <duration>',
       "CPU time limit for the job's functions in one task (default: set by the engine)",
@@ -84,7 +84,7 @@ async function cancel(id: string, { at }: { readonly at: string }): Promise<void
 
 function watchCommand(): Command {
   return new Command('watch')
-    .description('follow the jobs of a running cluster: stages, tasks, attempts, and which worker committed')
+    .description('follow the stages, tasks and attempts of the jobs on a running cluster')
     .requiredOption('--at <address>', "address of the cluster's master node (n1)")
     .addHelpText('after', WATCH_EXAMPLES)
     .action(({ at }: { readonly at: string }) => watchJobs(at));

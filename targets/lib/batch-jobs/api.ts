@@ -21,7 +21,7 @@ export type DataFile = {
   readonly chunks?: readonly { readonly length: number; readonly servers: readonly NodeId[] }[];
 };
 
-/** A sum that tasks add to. Each record counts once, however often its partition is computed. */
+/** A counter to which the tasks of a job can add. Each record counts once, however often its partition is computed. */
 export interface Accumulator {
   /** Adds to the sum. Call it only in a function that runs in a task, such as `map`. */
   add(amount?: number): void;
@@ -160,7 +160,7 @@ export interface Flow extends JobContext {
   readonly input: Dataset<string>;
   /**
    * Makes a read-only copy of the value for use in tasks. The copy is not sent with each task. Instead, each worker
-   * replays the driver, and builds the value once for all its tasks of an action.
+   * computes the value by rerunning the driver function. The worker does this once for each action, such as `collect`.
    */
   readonly broadcast: <T extends Json>(value: T) => { readonly value: T };
 }

@@ -10,9 +10,9 @@ export interface BackgroundJobsOptions {
   /** With `at-least-once` (default), every accepted job must run. With `exactly-once`, no job may run twice either. */
   readonly delivery?: 'at-least-once' | 'exactly-once';
   /**
-   * How long the queue may take to rerun a job whose worker has died, in milliseconds. At the end, the run waits this
-   * long after the queue's last progress. With `exactly-once`, it waits even if every job has run, to catch duplicates.
-   * Default: 90,000.
+   * How long the queue may take to rerun a job whose worker has died, in milliseconds. At the end of a run, splitbrain
+   * waits for missing jobs until none has run for this long. With `exactly-once`, it waits even if every job has run,
+   * to catch duplicates. Default: 90,000.
    */
   readonly redeliveryMs?: number;
   /**
@@ -73,7 +73,7 @@ function createWorkload(
  *   uses: { broker: redis() },
  *   start({ broker, ran }) {
  *     const client = new Redis(broker.url);
- *     // This worker loses a job if it is killed between the pop and `ran`, which the workload reports.
+ *     // If this worker is killed between `rpop` and `ran`, the job is lost. The workload reports that loss.
  *     setInterval(() => client.rpop('jobs').then((job) => job && ran(Number(job)), console.error), 10);
  *     return { enqueue: async ({ value }) => void (await client.lpush('jobs', Number(value))) };
  *   },

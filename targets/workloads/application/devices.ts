@@ -17,7 +17,8 @@ import { randomOperations, requireArbitraries } from './random-operations.ts';
 export interface DeviceOptions {
   /**
    * Set to true if a device loses nothing when it restarts. By default, a device may lose its own writes that no other
-   * device has seen yet. In `pubSub`, it may also miss the messages that are sent while it is down.
+   * device has seen yet. In the workload `pubSub`, the default also lets a device miss the messages that are sent while
+   * the device is down.
    */
   readonly survivesRestart?: boolean;
   /** Set to true if a server loses nothing when it restarts. The default faults then include restarts of servers. */

@@ -15,7 +15,7 @@ export interface OneHolderOptions {
   readonly noticeMs?: number;
   /**
    * Set to true if a holder that cannot reach its database gives up the lock before its lease ends. By default, the
-   * checker treats such a holder like a paused holder, which may overlap with the next holder.
+   * checker lets that holder overlap with the next holder, as it lets a paused holder overlap.
    */
   readonly strict?: boolean;
 }
@@ -29,7 +29,9 @@ const GAP_MS = 10;
 
 const operations = {
   lock: {
-    does: '{ key, work } waits for the lock or the leadership, awaits `work(lost)`, and releases the lock',
+    does:
+      '{ key, work } waits for the lock or the leadership, awaits `work(signal)`, and releases the lock; ' +
+      'abort the signal if the lock is lost',
     value: is.number,
   },
 };

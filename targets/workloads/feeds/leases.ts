@@ -24,13 +24,13 @@ import { retried } from '../keys.ts';
 import { RETRY_MS } from '../messages/common.ts';
 import { requireFunctions } from './require-functions.ts';
 
-/** Your functions for the lease `call.key`. Any client may get the `lease` that another client was granted. */
+/** Your functions that grant, renew and check a lease. Any client may get the `lease` of another client. */
 export interface LeaseProtocol<Lease, Connection = unknown> {
   /** The time to live that `grant` and `renew` ask for, in milliseconds. About 2,000 works best. */
   readonly ttlMs: number;
-  /** How much longer an abandoned lease may last on a healthy cluster, in milliseconds. Default: 15,000. */
+  /** How many milliseconds an abandoned lease may outlast `ttlMs` on a healthy cluster. Default: 15,000. */
   readonly graceMs?: number;
-  /** Creates the lease, and returns whatever the other functions need. */
+  /** Creates the lease with the name `call.key`, and returns whatever the other functions need. */
   grant(this: void, call: Call<unknown, Connection>): Promise<Lease>;
   /** Renews the lease, and returns whether the renewal succeeded. */
   renew(this: void, call: Call<unknown, Connection>, lease: Lease): Promise<boolean>;

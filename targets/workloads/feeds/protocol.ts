@@ -29,8 +29,8 @@ export interface FeedProtocol<Connection = unknown> {
   /** Deletes `key`, and returns the position of that change, or null if nothing changed. */
   delete?(this: void, call: FeedCall<unknown, Connection>): Promise<number | null>;
   /**
-   * Yields the changes at position `from` and later. Return if the system ends the subscription, for example after a
-   * compaction. `signal` aborts when the subscriber leaves.
+   * Yields the changes at position `from` and later. End the iteration if the system ends the subscription, for example
+   * after a compaction. `signal` aborts when the subscriber leaves.
    */
   subscribe(
     this: void,
@@ -38,6 +38,6 @@ export interface FeedProtocol<Connection = unknown> {
   ): AsyncIterable<FeedEvent>;
   /** Discards the changes before `position`. */
   compact?(this: void, call: FeedCall<unknown, Connection> & { readonly position: number }): Promise<unknown>;
-  /** Set to true if `subscribe` can open several subscriptions on one connection. `subscribers` says how many. */
+  /** Set to true if `subscribe` can open several subscriptions on one connection, as many as `call.subscribers`. */
   readonly multiplexed?: boolean;
 }

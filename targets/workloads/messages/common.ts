@@ -59,7 +59,7 @@ export function requireOptions(
 
 /** The options of `stream.with()`, which `queue` and `idempotent` also accept. */
 export interface SettleOptions {
-  /** How many milliseconds the system may take to catch up for the final reads. At most 600,000. Default: 1,000. */
+  /** How long the system may take until the final reads show all writes, in ms. At most 600,000. Default: 1,000. */
   readonly settleMs?: number;
 }
 

@@ -26,8 +26,8 @@ import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 /** The options of `idempotent.with()`. */
 export interface IdempotentOptions extends SettleOptions {
   /**
-   * When a client sends a request again. With `after-unknown`, it retries only until the request succeeds. With
-   * `always` (default), it also sends two copies at the same time, and repeats requests that have succeeded.
+   * Selects which requests a client repeats. With `after-unknown`, the client retries only until the request succeeds.
+   * With `always` (default), it also sends two copies at the same time, and repeats requests that have succeeded.
    */
   readonly repeat?: 'always' | 'after-unknown';
 }

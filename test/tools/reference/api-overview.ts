@@ -32,6 +32,7 @@ export const COMMON_NAMES: readonly Group[] = [
       ['mysql', 'applications.md#mysql-and-mariadb', 'starts a MySQL or MariaDB server.'],
       ['redis', 'applications.md#database-versions-and-settings', 'starts a Redis server.'],
       ['httpMock', 'applications.md#mocks', 'replaces an HTTP service, and records its requests.'],
+      ['testcontainer', '../tasks/testcontainers.md', 'starts a service from a testcontainers container.'],
       ['parameters', '../guides/run-tests.md#parameters', 'declares settings that `--param` can change.'],
     ],
   },
@@ -106,7 +107,7 @@ const HEAD = `# API
 
 <!-- Written by "npm run tool -- reference" from test/tools/reference/api-overview.ts. Do not edit. -->
 
-Most projects need only the 30 names on this page. Each name has an example, and links to a page with its details.
+Most projects need only the 31 names on this page. Each name has an example, and links to a page with its details.
 The pages of the [entry points](#entry-points) list every export.
 
 In the examples, \`'8080'\` selects a node's port by its number in the Compose file, and \`'http'\` selects a port

@@ -13,7 +13,15 @@ A workload defines the operations that clients send, and the checkers for their 
 have a function for each operation. The column *argument* shows the fields that this function gets. The
 [API overview](api.md#choose-a-workload) has complete examples.
 
-To set a workload's options, call its method \`with\`, as in \`listAppend.with({ consistency: 'serializable' })\`.`;
+To set a workload's options, call its method \`with\`, as in \`listAppend.with({ consistency: 'serializable' })\`.
+
+Several workloads share these terms:
+
+- A *device* is an instance of an application that keeps its own copy of the data, such as an app on a phone.
+- The *resource* is the data that a lock or a leader guards. An update adds its \`id\` to the resource's \`value\`.
+  \`base\` is the version that the update read, and \`version\` is the version that it wrote. \`effects\` lists all
+  updates that the resource has accepted.
+- The *final reads* run at the end of a run, after all faults are healed.`;
 
 /** The entry points with workloads, and the prefix that keeps their headings distinct. */
 const PREFIXES = new Map([

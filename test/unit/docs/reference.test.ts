@@ -119,8 +119,8 @@ describe('the reference', () => {
     );
   });
 
-  it('should begin with 30 names, each under an entry point that exports it', () => {
-    assert.equal(COMMON_NAMES.flatMap(({ names }) => names).length, 30);
+  it('should begin with 31 names, each under an entry point that exports it', () => {
+    assert.equal(COMMON_NAMES.flatMap(({ names }) => names).length, 31);
     for (const { entry, names } of COMMON_NAMES) {
       const exported = listExports(compiled, entryPoints().get(entry)).map(({ name }) => name);
       assert.deepEqual(

@@ -24,7 +24,7 @@ import { SETUP, findSetupFile } from '../setup-file.ts';
 export interface PostgresOptions extends DatabaseOptions {
   /**
    * SQL that runs once on the empty database, before the application starts. You can also give the path or URL of an
-   * SQL file. A relative path starts at the calling file. The output of `pg_dump` works in both forms.
+   * SQL file. A relative path starts at the file that calls `postgres`. The SQL may be the output of `pg_dump`.
    */
   readonly setup?: string | URL;
   /** How text is sorted, such as `'sv_SE.utf8'` or `'C'`. Default: the image's locale, or else `'en_US.utf8'`. */
