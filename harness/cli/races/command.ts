@@ -71,7 +71,7 @@ export function racesCommand(): Command {
     .option(
       '--only <requests>',
       "try only this pair, such as pay,cancel or 'POST /orders/:id/pay,DELETE /orders/:id'. " +
-        'A single request is tested under faults, and raced against its own background jobs; repeatable',
+        'If you name only one request, test it under faults and race it against its own jobs; repeatable',
       collect,
     )
     .option('--strict', 'fail on warnings too')
