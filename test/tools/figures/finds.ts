@@ -57,11 +57,11 @@ async function tabulateMutants(): Promise<string> {
   const rows = [
     ['mutants found', formatShare(all, isFound)],
     [
-      'finds that only an assertion made',
+      'found mutants that only an assertion caught',
       formatShare(all.filter(isFound), ({ search }) => isOnlyAsserted(search)),
     ],
     [
-      'misses that a narrower search found',
+      'missed mutants that the narrower search then found',
       formatShare(missed, ({ witness }) => witness?.verdict === 'found'),
     ],
   ];
@@ -75,9 +75,9 @@ function tabulateVariants(): string {
   const correct = runsOf({ tries: all.flatMap(({ variant, tries }) => (variant === CORRECT ? tries : [])) });
   const rows = [
     ['variants found', formatShare(broken, (row) => foundIn(row) > 0)],
-    ['median time to a find', `${Math.round(medianOf(finds.map(({ seconds }) => seconds)))} s`],
-    ['runs of correct targets that failed', `${correct.failed} of ${correct.runs}`],
-    ['runs of correct targets that were unknown', `${correct.notJudged} of ${correct.runs}`],
+    ['median time to find a variant', `${Math.round(medianOf(finds.map(({ seconds }) => seconds)))} s`],
+    ['runs of correct primitives that failed', `${correct.failed} of ${correct.runs}`],
+    ['runs of correct primitives with the verdict unknown', `${correct.notJudged} of ${correct.runs}`],
   ];
   return `${formatTable(['result', 'in the simulator'], rows)}\n\n${describeVersions(all)}`;
 }

@@ -37,26 +37,30 @@ export const SPEED_TABLES: Tables = {
   'speed-versions': () => describeVersions(BENCH_RESULTS.read()),
   simulator: defineTable(
     'system',
-    { 'simulated in one second': ({ values }) => `${round(values.speed)} s` },
+    { 'simulated time per real second': ({ values }) => `${round(values.speed)} s` },
     ['five Raft nodes under faults, with 100 requests a second', 'simulator', /five Raft nodes/],
     ['three nodes of antietcd, an unmodified Node server, nearly idle', 'idle-cluster', /second run/],
   ),
   requests: defineTable(
     'one request',
     { 'CPU time': ({ ms, operations }) => `${round(ms / operations)} ms` },
-    ['Express and six statements in PostgreSQL, on processes', 'applications-speed', /: process$/],
+    [
+      'a request to Express that runs six PostgreSQL statements, in local processes',
+      'applications-speed',
+      /: process$/,
+    ],
     ['the same request in the simulator', 'applications-speed', /: sim$/],
   ),
   races: defineTable(
     'search',
     { time },
-    ['all pairs of 17 requests of Better Auth, and faults', 'races-better-auth', /^17 requests/],
+    ['a whole search of the library Better Auth, with 17 requests', 'races-better-auth', /^17 requests/],
     ['the time until that search reports its first finding', 'races-better-auth', /first finding/],
     ['one trial on a table of ten rows', 'races-large-table', /small table/],
     ['one trial on a table of a million rows', 'races-large-table', /million rows/],
   ),
   faults: defineTable(
-    'in containers',
+    'fault',
     { '90th percentile': time },
     ['partitioning five nodes', 'faults', /applied, docker/],
     ['killing and restarting a node', 'faults', /started again, docker/],
@@ -67,11 +71,11 @@ export const SPEED_TABLES: Tables = {
     ['linearizability: 100,000 operations on 1,000 keys', 'linearizable-files', / 100,000$/],
     ['linearizability: a million operations', 'linearizable-files', / 1,000,000$/],
     [
-      'linearizability: 2,000 operations of a bank, of which 20% timed out',
+      'linearizability: 2,000 operations on bank accounts, with 20% of them timing out',
       'linearizable-timeouts',
       /^bank, 20%.* 2,000 x 10, valid: command/,
     ],
-    ['isolation, on one core: 100,000 transactions on lists', 'isolation', /list-append, 100,000$/],
+    ['isolation, on one core: 100,000 list-append transactions', 'isolation', /list-append, 100,000$/],
     ['isolation, on one core: a million transactions', 'isolation', /list-append, 1,000,000$/],
     ['causal consistency: five million transactions', 'isolation-weak', /^causal, 5,000,000/],
   ),
@@ -84,7 +88,7 @@ export const SPEED_TABLES: Tables = {
       .sort((a, b) => a - b);
     const seconds = (ms: number): string => `${round(ms / 1000)} s`;
     return formatTable(
-      ['shrunk to that size', 'median CPU time', 'longest', 'benchmark'],
+      ['failures that reached this size', 'median CPU time', 'longest CPU time', 'benchmark'],
       [
         [
           `${times.length} of ${failures.length}`,

@@ -24,7 +24,7 @@ async function tabulateYardstick(): Promise<string> {
     [['baseline', ...releases].join(', '), baseline],
   ] as const;
   const finds = formatTable(
-    ['search', 'bugs that were known in development', 'bugs that were written afterwards'],
+    ['search', 'found among the bugs used for tuning', 'found among the new bugs'],
     searches.map(([label, findings]) => [label, formatFinds(known, findings), formatFinds(unseen, findings)]),
   );
   const correct = formatTable(

@@ -2,9 +2,17 @@
 export const REPORTS: Readonly<Record<string, readonly [title: string, symptom: string, url?: string]>> = {
   mysql: ['MySQL (Jepsen)', 'reads are not repeatable'],
   mariadb: ['MariaDB (Jepsen)', 'reads are not repeatable'],
-  'etcd-14370': ['etcd 14370', 'a lone node loses a write', 'https://github.com/etcd-io/etcd/issues/14370'],
+  'etcd-14370': [
+    'etcd 14370',
+    'a single-node cluster loses a write',
+    'https://github.com/etcd-io/etcd/issues/14370',
+  ],
   postgres: ['PostgreSQL (Jepsen)', 'write skew under SERIALIZABLE'],
-  'etcd-18089': ['etcd 18089', 'a watch drops a delete', 'https://github.com/etcd-io/etcd/issues/18089'],
+  'etcd-18089': [
+    'etcd 18089',
+    'a watch misses a delete event',
+    'https://github.com/etcd-io/etcd/issues/18089',
+  ],
   'etcd-17529': ['etcd 17529', 'a watch loses events', 'https://github.com/etcd-io/etcd/issues/17529'],
   'nats-7564': [
     'NATS 7564',
@@ -21,12 +29,16 @@ export const REPORTS: Readonly<Record<string, readonly [title: string, symptom: 
     'flipped bits destroy messages',
     'https://github.com/nats-io/nats-server/issues/7549',
   ],
-  'etcd-15271': ['etcd 15271', 'a watch goes back in time', 'https://github.com/etcd-io/etcd/issues/15271'],
+  'etcd-15271': [
+    'etcd 15271',
+    'a watch jumps back to older events',
+    'https://github.com/etcd-io/etcd/issues/15271',
+  ],
   'etcd-17780': ['etcd 17780', 'the revision decreases', 'https://github.com/etcd-io/etcd/issues/17780'],
   'etcd-20418': ['etcd 20418', 'a stale read', 'https://github.com/etcd-io/etcd/issues/20418'],
   'etcd-19179': [
     'etcd 19179',
-    'a crash in compaction drops a delete',
+    'a watch misses a delete event after a crash during compaction',
     'https://github.com/etcd-io/etcd/issues/19179',
   ],
   'nats-7556': [
@@ -36,7 +48,7 @@ export const REPORTS: Readonly<Record<string, readonly [title: string, symptom: 
   ],
   'rate-limit-redis': [
     'rate-limit-redis 144',
-    'NOSCRIPT for ever after a restart',
+    'after Redis restarts, requests keep failing with NOSCRIPT',
     'https://github.com/express-rate-limit/rate-limit-redis/issues/144',
   ],
   'node-redis-replies': [
@@ -46,27 +58,39 @@ export const REPORTS: Readonly<Record<string, readonly [title: string, symptom: 
   ],
   'node-redis-watch': [
     'node-redis 2682',
-    'a reconnect forgets WATCH',
+    'a WATCH is lost when the client reconnects',
     'https://github.com/redis/node-redis/pull/2682',
   ],
-  ioredis: ['ioredis 1084', 'wrong replies after a cut MULTI', 'https://github.com/redis/ioredis/pull/1084'],
+  ioredis: [
+    'ioredis 1084',
+    'commands get wrong replies after a disconnect during MULTI',
+    'https://github.com/redis/ioredis/pull/1084',
+  ],
   'postgres-js': [
     'postgres.js 1155',
     'an uncaught TypeError after a disconnect',
     'https://github.com/porsager/postgres/pull/1155',
   ],
-  knex: ['knex 3847', 'a failed `commit()` resolves', 'https://github.com/knex/knex/issues/3847'],
+  knex: [
+    'knex 3847',
+    '`commit()` reports success although it failed',
+    'https://github.com/knex/knex/issues/3847',
+  ],
   'knex-migrations': [
     'knex 4694',
-    'two rows for the migration lock',
+    'the table for the migration lock gets two rows',
     'https://github.com/knex/knex/pull/4694',
   ],
   'mikro-orm': [
     'MikroORM 1703',
-    'the version is not incremented',
+    'the version column is not incremented',
     'https://github.com/mikro-orm/mikro-orm/issues/1703',
   ],
-  drizzle: ['Drizzle 6023', 'the pool leaks', 'https://github.com/drizzle-team/drizzle-orm/issues/6023'],
+  drizzle: [
+    'Drizzle 6023',
+    'the pool leaks connections',
+    'https://github.com/drizzle-team/drizzle-orm/issues/6023',
+  ],
   bullmq: [
     'BullMQ 4585',
     'a worker never resumes after an outage',
@@ -74,12 +98,12 @@ export const REPORTS: Readonly<Record<string, readonly [title: string, symptom: 
   ],
   'graphile-worker': [
     'graphile-worker 621',
-    'jobs of a named queue overlap',
+    'two jobs of one named queue run at the same time',
     'https://github.com/graphile/worker/issues/621',
   ],
   dbos: [
     'DBOS Transact 1252',
-    'workflows are orphaned',
+    'some workflows never finish',
     'https://github.com/dbos-inc/dbos-transact-ts/pull/1252',
   ],
   bentocache: ['bentocache 72', 'a stale local cache', 'https://github.com/Julien-R44/bentocache/issues/72'],
@@ -91,17 +115,17 @@ export const REPORTS: Readonly<Record<string, readonly [title: string, symptom: 
   etcd3: ['etcd3 176', 'two leaders after a candidate dies', 'https://github.com/microsoft/etcd3/issues/176'],
   'redis-semaphore': [
     'redis-semaphore 175',
-    'a holder is never told of its loss',
+    'a client is not told that it has lost its lock',
     'https://github.com/swarthy/redis-semaphore/issues/175',
   ],
   redlock: [
     'node-redlock 296',
-    'a lock has expired when it is granted',
+    'a client gets a lock that has already expired',
     'https://github.com/mike-marcacci/node-redlock/issues/296',
   ],
   sequelize: [
     'sequelize 14535',
-    'an open transaction returns to the pool',
+    'a connection returns to the pool with an open transaction',
     'https://github.com/sequelize/sequelize/pull/14535',
   ],
   'pg-boss': [
@@ -111,7 +135,7 @@ export const REPORTS: Readonly<Record<string, readonly [title: string, symptom: 
   ],
   'pg-pool': [
     'pg-pool 111',
-    'callers hang after failed connects',
+    'callers hang after failed connection attempts',
     'https://github.com/brianc/node-pg-pool/pull/111',
   ],
   sharedb: ['ShareDB 327', 'an edit during a reconnect is lost', 'https://github.com/share/sharedb/pull/327'],
