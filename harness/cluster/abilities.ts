@@ -52,8 +52,10 @@ type Row = Ways & { readonly traits?: readonly Trait[] };
 
 const SIMULATED = native('the simulator itself');
 const IN_SIMULATOR: Ways = { sim: SIMULATED, externalSim: SIMULATED };
-const BY_PACKET_AGENT = emulated("IP packets pass through an agent next to the sender's container");
-const BY_PROXY_WITHOUT_NETEM = emulated('a proxy next to the sender, if the kernel has no netem');
+const BY_PACKET_AGENT = emulated("a helper container disturbs the sender's IP packets");
+const BY_PROXY_WITHOUT_NETEM = emulated(
+  'a proxy next to the sender delays messages; a kernel with netem does this natively',
+);
 
 const inRealPrograms = (way: Way): Ways => ({ docker: way, process: way });
 const inRealSystems = (way: Way): Ways => ({ externalDocker: way, externalProcess: way });
@@ -82,7 +84,7 @@ const TABLE = {
     process: native('SIGKILL'),
     externalDocker: native('docker kill -s KILL, docker start'),
     externalProcess: native('SIGKILL to every process of the node'),
-    maelstrom: native('SIGKILL; init and topology are sent again'),
+    maelstrom: native('SIGKILL; the restarted node gets the messages init and topology again'),
     kubernetes: native('the pod is deleted, with a grace period of 1 s'),
     running: native("the target's faults.kill"),
     ...IN_SIMULATOR,
@@ -108,7 +110,7 @@ const TABLE = {
   },
   memory: {
     traits: ['fatal', 'damaging'],
-    docker: native("the kernel's out-of-memory killer, at the limit of the container"),
+    docker: native("the node exceeds its container's memory limit, and the kernel kills it"),
     process: emulated('the node allocates memory up to a limit, then kills itself with SIGKILL'),
     sim: SIMULATED,
     externalDocker: native(
@@ -133,25 +135,25 @@ const TABLE = {
   },
   cut: {
     ...byLinkProxy('stops forwarding data'),
-    docker: native('iptables in the container, at both ends'),
-    externalDocker: native('iptables in the pod of the receiver'),
+    docker: native('iptables drops the packets in the containers at both ends of the link'),
+    externalDocker: native("iptables drops the packets in the receiver's network namespace"),
     externalProcess: emulated('the proxies stop forwarding data on the link'),
     maelstrom: emulated('the harness drops all messages of the link'),
-    kubernetes: native('iptables, from an ephemeral container'),
+    kubernetes: native('an ephemeral container adds iptables rules to the pod'),
     running: native("the target's faults.partition"),
   },
   reset: {
     traits: ['link'],
-    docker: native('ss --kill in the container of the sender, or a TCP reset by its iptables'),
+    docker: native("ss --kill closes the sender's sockets, or iptables sends a TCP reset"),
     process: native("the link's proxy sends a TCP reset"),
-    externalDocker: native('ss --kill in the pod, or a TCP reset by its iptables'),
-    externalProcess: native('RST from the proxies'),
+    externalDocker: native('ss --kill closes the sockets, or iptables sends a TCP reset'),
+    externalProcess: native('the proxies send a TCP reset'),
     ...IN_SIMULATOR,
   },
   /** Connections that one end forgets and the other end keeps. */
   'half-open': {
     ...byLinkProxy("closes the receiver's side and discards the sender's data"),
-    docker: native('as a reset, in the container of the receiver, whose RST iptables drops'),
+    docker: native("the receiver's socket is closed, and iptables keeps the TCP reset from the sender"),
   },
   // The next eight rows are the fields of `LinkShape`.
   delay: {
@@ -165,7 +167,7 @@ const TABLE = {
     ...byLinkProxy('limits bandwidth with a token bucket'),
     docker: BY_PROXY_WITHOUT_NETEM,
     externalDocker: BY_PACKET_AGENT,
-    externalProcess: emulated('a token bucket in the proxies'),
+    externalProcess: emulated('the proxies limit bandwidth with a token bucket'),
   },
   loss: {
     ...byLinkProxy('drops messages'),
@@ -197,16 +199,14 @@ const TABLE = {
   },
   steps: {
     traits: ['application'],
-    ...inStartedSystems(emulated('the instance waits in step() for the harness')),
+    ...inStartedSystems(emulated('splitbrain holds the instance in its call of step()')),
   },
   /** Wrong wall clocks. Monotonic clocks stay correct. */
   clock: {
     traits: ['damaging'],
-    docker: native(
-      'libfaketime; the node itself adds drift and strobe, as libfaketime would also distort timers',
-    ),
+    docker: native('libfaketime makes the clock jump, and the node itself imitates drift and strobe'),
     process: emulated('the node changes the wall-clock time that its program sees'),
-    externalDocker: native('libfaketime, if it works with the program'),
+    externalDocker: native('libfaketime changes the time that the program sees'),
     ...IN_SIMULATOR,
   },
   // A real disk that is full, fails or is slow needs a prepared host, so node programs emulate the next three rows.
@@ -245,7 +245,7 @@ const TABLE = {
   },
   /** Less CPU time than a node needs. */
   cpu: {
-    docker: native('docker update: a CPU quota for the container'),
+    docker: native('docker update sets a CPU quota'),
     process: emulated('SIGSTOP and SIGCONT in rapid alternation'),
     sim: emulated('each event takes extra simulated time, as on a slow CPU'),
     externalDocker: native('docker update sets a CPU quota'),
@@ -261,9 +261,9 @@ const TABLE = {
     docker: native('the container restarts with a different version of the node program'),
     process: native('the node restarts with a different version of the program'),
     sim: SIMULATED,
-    ...inStartedSystems(native('a restart with the settings in `upgrade`')),
+    ...inStartedSystems(native("the node restarts with the target's `upgrade` settings")),
   },
-  maintenance: inAllSystems(native("the target's own functions")),
+  maintenance: inAllSystems(native("splitbrain calls the target's `maintenance` functions")),
   /** Nodes that start later, and disks that can be wiped. */
   spares: {
     traits: ['reshaping'],

@@ -1,7 +1,7 @@
 /** The table of faults as Markdown, for one target or for the manual, and its place in a file. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { messageOf, UsageError } from '../../base/errors.ts';
-import { formatList } from '../../base/words.ts';
+import { capitalized, formatList } from '../../base/words.ts';
 import { type Ability, type Platform, getAbilities, listAbilities } from '../../cluster/abilities.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import {
@@ -103,10 +103,13 @@ function formatTable(
   return [head, `|${'---|'.repeat(runtimes.length + 2)}`, ...lines].join('\n');
 }
 
+const KINDS_TITLE =
+  'The rows of these fault types name no kinds. Select a kind with a colon, as in `kill:leader`.';
+
 function listKinds(rows: readonly FaultRow[]): string[] {
   const wholeFamilies = groupByNeeds(rows).filter((group) => isWholeFamily(group, rows));
   const kinds = wholeFamilies.map((group) => [group[0].family, joinKinds(group)] as const);
-  return titledList('Kinds of the fault types that have a single row:', kinds);
+  return titledList(KINDS_TITLE, kinds);
 }
 
 /** Lists the mechanisms of faults, grouped by the runtimes that share them and by native or emulated. */
@@ -118,7 +121,7 @@ function listMechanisms(runtimes: readonly RuntimeAbilities[], rows: readonly Fa
   const mechanisms = groupBy(provided, ({ ability, means, how }) => [ability, means, how]).map((group) => {
     const [{ ability, means, how }] = group;
     const names = formatList(group.map(({ name }) => `**${name}**`));
-    return { title: `Mechanisms of ${names}, ${means}:`, entry: [ability, how] as const };
+    return { title: `${capitalized(means)} on ${names}:`, entry: [ability, how] as const };
   });
   return groupBy(mechanisms, ({ title }) => title).flatMap((group) => {
     const entries = group.map(({ entry }) => entry);

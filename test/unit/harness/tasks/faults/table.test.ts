@@ -42,14 +42,14 @@ describe('table of faults', () => {
     const [, ...lists] = formatFaultsMarkdown(faultRows([kill, restartStorm, packets], three), three).split(
       '\n\n',
     );
-    assert.equal(lists[0], 'Kinds of the fault types that have a single row:');
+    assert.match(lists[0], /^The rows of these fault types name no kinds/);
     assert.match(lists[1], /^- `kill`, `restart-storm`: one, minority, [^`]* as n1-n3$/);
     assert.deepEqual(lists.slice(2), [
-      'Mechanisms of **real** and **twin**, native:',
+      'Native on **real** and **twin**:',
       '- `kill`: SIGKILL',
-      'Mechanisms of **real**, emulated:',
+      'Emulated on **real**:',
       '- `loss`: a proxy',
-      'Mechanisms of **poor**, native:',
+      'Native on **poor**:',
       '- `kill`: unplugged',
     ]);
   });
