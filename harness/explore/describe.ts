@@ -1,5 +1,6 @@
-/** A scenario as text: its settings, and a table of what clients and nemesis do, in order. */
+/** A scenario as text: its settings, and a table of what clients and nemesis plan to do, in order. */
 import { isJsonObject, type Json } from '../base/json.ts';
+import { NANOS_PER_MS } from '../base/time.ts';
 import { plural } from '../base/words.ts';
 import { varietyOf } from '../history/variety.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
@@ -7,6 +8,8 @@ import type { ScheduledOperation } from '../run/operations.ts';
 import { describeTrigger } from '../run/faults/triggers.ts';
 import { isPath } from '../run/load-target.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
+import { narrowToHeld } from '../store/fault-record.ts';
+import type { FaultRecord } from '../store/results.ts';
 
 const ROWS_MAX = 40;
 const PARAMETERS_MAX = 100;
@@ -39,6 +42,20 @@ export function describeScenario(scenario: Scenario): string {
   ].join('\n');
 }
 
+/**
+ * When the faults of a run really held. The nemesis probes a fault before it heals it, and the probe of a silent node
+ * waits for its timeout. So a fault whose planned length is 0 can last for seconds.
+ */
+export function describeActualFaults(faults: readonly FaultRecord[]): string[] {
+  const rows = faults.slice(0, ROWS_MAX).map((fault) => {
+    const { start, end, description } = narrowToHeld(fault);
+    const until = end === undefined ? 'the end of the run' : timeOf(end / NANOS_PER_MS);
+    return line(timeOf(start / NANOS_PER_MS), 'nemesis', `${cut(description)}, until ${until}`);
+  });
+  if (faults.length > ROWS_MAX) rows.push(line('', '', `… and ${faults.length - ROWS_MAX} more`));
+  return rows.length === 0 ? [] : ['The actual times of the faults:', ...rows];
+}
+
 /** `raft, variant early-ack: workload kv, 3 nodes, 1 client, seed 7`. */
 function headOf({ target, variant, param, workload, nodes, concurrency, seed }: Scenario): string {
   const name = isPath(target) ? (target.split(/[/\\]/).at(-1) ?? target) : target;
@@ -58,14 +75,16 @@ function ofOperation({ at, thread, f, value, key }: ScheduledOperation): Row {
   return { at, who: `client ${thread}`, what: `${f}${argument}${place}` };
 }
 
-function ofFault({ start, end, plan, trigger }: ScheduledFault): Row {
+function ofFault({ start, end, plan, trigger, until }: ScheduledFault): Row {
   const parameters = wordsOf(plan.parameters);
   const where = parameters === '' ? '' : ` (${cut(parameters)})`;
-  const how =
-    trigger === undefined
-      ? `until ${timeOf(end)}`
-      : `from then on ${describeTrigger(trigger)}, for ${timeOf(end - start)}`;
-  return { at: start, who: 'nemesis', what: `${plan.family} ${plan.kind}${where}, ${how}` };
+  const hasFixedEnd = trigger === undefined && until === undefined;
+  const how = [
+    trigger && `from then on ${describeTrigger(trigger)}`,
+    until && `held until the event ${until.event}`,
+    hasFixedEnd ? `planned until ${timeOf(end)}` : `then planned for ${timeOf(end - start)}`,
+  ].filter((part) => part !== undefined);
+  return { at: start, who: 'nemesis', what: `${plan.family} ${plan.kind}${where}, ${how.join(', ')}` };
 }
 
 /** Lists of nodes and links in short form, other parameters by name. */

@@ -1,7 +1,7 @@
 /** The sentences that `splitbrain shrink` prints. All functions are pure, so tests cover each sentence. */
 import { defined } from '../../base/json.ts';
 import { formatCount, plural, printable, printableLines } from '../../base/words.ts';
-import { describeScenario } from '../../explore/describe.ts';
+import { describeActualFaults, describeScenario } from '../../explore/describe.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { ShrinkProgress } from '../../explore/shrink/search.ts';
 import { countPerformed } from '../../explore/shrink/size.ts';
@@ -24,6 +24,8 @@ import { fromHere, quoted } from '../../base/shell.ts';
 
 const STILL_LARGE =
   'Shrinking found nothing smaller. The failure may need this much, or a run with another seed may shrink further.';
+const PLANNED_TIMES =
+  'These times are planned. A client waits for its previous operation, and a fault ends only after its probe.';
 
 export function formatShrinkProgress(
   state: ShrinkProgress | undefined,
@@ -75,6 +77,8 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
     printableLines(`${failure.kind}: ${failure.summary}`),
     '',
     printableLines(describeScenario(shrunk.scenario)),
+    PLANNED_TIMES,
+    ...describeActualFaults(shrunk.diagnosis?.faults ?? []).map(printable),
     '',
     ...(shrunk.diagnosis === undefined || runtime !== undefined ? [] : formatDiagnosis(shrunk.diagnosis)),
     runtime === undefined

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { describeScenario } from '../../../../harness/explore/describe.ts';
+import { describeActualFaults, describeScenario } from '../../../../harness/explore/describe.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { madeUp } from './scenarios.ts';
 
@@ -41,9 +41,9 @@ describe('describeScenario', () => {
       [
         'mine.ts, variant hasty: workload register, 3 nodes, 1 client, seed 7',
         '    0.000 s  client 0   cas [1,2], key "a"',
-        '    0.100 s  nemesis    kill one (n2), until 1.300 s',
-        '    0.200 s  nemesis    partition one-way (n1>n2), until 0.300 s',
-        '    0.250 s  nemesis    slow-link one (delayMs 400, nodes n1 n3), until 0.300 s',
+        '    0.100 s  nemesis    kill one (n2), planned until 1.300 s',
+        '    0.200 s  nemesis    partition one-way (n1>n2), planned until 0.300 s',
+        '    0.250 s  nemesis    slow-link one (delayMs 400, nodes n1 n3), planned until 0.300 s',
         '    0.350 s  client 0   read, key "a"',
         "       then  clients    the workload's final operations",
       ].join('\n'),
@@ -81,9 +81,28 @@ describe('describeScenario', () => {
     assert.match(describeScenario(generated), /with no rate limit/);
   });
 
+  it('should not give a fixed end to a fault that waits for an event', () => {
+    const faults = [{ ...SMALL.faults[0], start: 100, end: 300, until: { event: 'failover' } }];
+    assert.match(
+      describeScenario({ ...SMALL, faults }),
+      /until the event failover, then planned for 0\.200 s/,
+    );
+  });
+
   it('should fit on a screen', () => {
     const lines = describeScenario(madeUp('1')).split('\n');
     assert.ok(lines.length < 50);
     assert.match(lines.at(-2) ?? '', /… and \d+ more$/);
+  });
+});
+
+describe('describeActualFaults', () => {
+  it('should tell when each fault held, and nothing without faults', () => {
+    const paused = { description: 'n1 paused', start: 2e6, heldUntil: 3002e6, end: 3010e6 };
+    assert.deepEqual(describeActualFaults([paused, { description: 'n2 killed', start: 4e9 }]).slice(1), [
+      '    0.002 s  nemesis    n1 paused, until 3.002 s',
+      '    4.000 s  nemesis    n2 killed, until the end of the run',
+    ]);
+    assert.deepEqual(describeActualFaults([]), []);
   });
 });
