@@ -16,7 +16,7 @@ import {
   withoutReply,
 } from '../framing.ts';
 import { addValues, label, readCommandTag, toFramed } from '../sql-statement.ts';
-import { Messages, readValues } from './messages.ts';
+import { Messages, readIntegers, readValues } from './messages.ts';
 import { type Sql, readMessage } from './sql.ts';
 import { PostgresWrites } from './writes.ts';
 
@@ -35,6 +35,8 @@ interface Request {
   readonly type: string;
   /** Present if the request is a statement. */
   readonly sql: Sql | undefined;
+  /** For the Describe of a prepared statement: its parameter types, which the response completes. */
+  readonly described: number[] | undefined;
   outcome?: Outcome;
   checksum?: number | undefined;
 }
@@ -46,6 +48,11 @@ export class PostgresFraming implements Framing {
   readonly #server = new Messages(true);
   readonly #writes: PostgresWrites;
   readonly #prepared = new Map<string, Sql>();
+  /**
+   * The OIDs of each statement's parameters, by `S` and its name, as in Describe and Close. Some drivers name the types
+   * in Parse, and others ask the server.
+   */
+  readonly #types = new Map<string, number[]>();
   readonly #portals = new Map<string, Sql>();
   /** The last Parse since the last Sync, and whether an Execute has come since then. */
   #parsed: Sql | undefined;
@@ -73,7 +80,8 @@ export class PostgresFraming implements Framing {
         continue;
       }
       const sql = this.#readRequest(type, body);
-      if (/^[PBCDEQFSc]$/.test(type)) this.#requests.push({ type, sql });
+      const described = type === 'D' ? this.#types.get(body.toString().slice(0, -1)) : undefined;
+      if (/^[PBCDEQFSc]$/.test(type)) this.#requests.push({ type, sql, described });
       if (sql !== undefined) statements.push(sql);
     }
     return statements.map((sql) => ({ ...toFramed(sql), source: sql.source, database: this.#database }));
@@ -95,10 +103,16 @@ export class PostgresFraming implements Framing {
       this.#awaitsEncryption = ENCRYPTION_REQUESTS.includes(body.readInt32BE(0));
       this.#client.hasTypes = !this.#awaitsEncryption;
       this.#database = readDatabase(body);
-    } else if (type === 'P') this.#prepared.set(first, (this.#parsed = readMessage(body, 1)));
-    else if (type === 'C') (first.startsWith('S') ? this.#prepared : this.#portals).delete(first.slice(1));
-    else if (type === 'B') this.#portals.set(first, bind(this.#prepared.get(second) ?? byName(second), body));
-    else if (type === 'E') {
+    } else if (type === 'P') {
+      this.#prepared.set(first, (this.#parsed = readMessage(body, 1)));
+      this.#types.set(`S${first}`, readIntegers(body, skipTwoStrings(body), 4));
+    } else if (type === 'C') {
+      (first.startsWith('S') ? this.#prepared : this.#portals).delete(first.slice(1));
+      this.#types.delete(first);
+    } else if (type === 'B') {
+      const sql = this.#prepared.get(second) ?? byName(second);
+      this.#portals.set(first, bind(sql, body, this.#types.get(`S${second}`)));
+    } else if (type === 'E') {
       this.#hasExecuted = true;
       return this.#portals.get(first) ?? byName(first);
     } else if (AWAITS_READY.includes(type)) {
@@ -120,6 +134,7 @@ export class PostgresFraming implements Framing {
     if (type === 'K') this.backend = body.readInt32BE(0);
     if (request === undefined) return [];
     if (type === 'D' && body.readInt16BE(0) > 0) this.#firstRow ??= readValues(body, 0).slice(0, 4);
+    else if (type === 't') request.described?.splice(0, Infinity, ...readIntegers(body, 0, 4));
     else if (type === 'G') this.#beginCopy();
     else if (type === 'E') this.#isCopying = false;
     const outcome = type === 'E' ? this.#readError(body) : this.#readTag(type, body);
@@ -212,10 +227,18 @@ function byName(name: string): Sql {
   };
 }
 
+/** The position after the two strings that begin a Parse or a Bind, or the end of a body that was cut before. */
+function skipTwoStrings(body: Buffer): number {
+  return body.indexOf(0, body.indexOf(0) + 1) + 1 || body.length;
+}
+
 /** The statement with the values of this Bind message: `SELECT $1 -- 5`. */
-function bind(sql: Sql, message: Buffer): Sql {
-  const formatsAt = message.indexOf(0, message.indexOf(0) + 1) + 1;
-  const values = readValues(message, formatsAt + 2 + 2 * message.readInt16BE(formatsAt));
+function bind(sql: Sql, message: Buffer, types: readonly number[] = []): Sql {
+  const formatsAt = skipTwoStrings(message);
+  const formats = readIntegers(message, formatsAt, 2);
+  // A single format applies to all values.
+  const binaryTypes = types.map((oid, at) => (formats[formats.length === 1 ? 0 : at] === 1 ? oid : 0));
+  const values = readValues(message, formatsAt + 2 + 2 * formats.length, binaryTypes);
   const { names } = sql;
   return addValues(sql, values, names && ((at) => names.get(`$${at + 1}`)));
 }

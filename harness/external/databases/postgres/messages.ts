@@ -58,13 +58,43 @@ export class Messages {
   }
 }
 
-/** Reads a count and that many values with their lengths, as far as the body was kept. */
-export function readValues(body: Buffer, start: number): string[] {
+/** By OID: the length of a binary value, and its text. The binary form of a string is its text already. */
+const BINARY_TYPES: Readonly<Partial<Record<number, readonly [number, (bytes: Buffer) => unknown]>>> = {
+  16: [1, (bool) => bool[0] !== 0],
+  20: [8, (int8) => int8.readBigInt64BE()],
+  21: [2, (int2) => int2.readInt16BE()],
+  23: [4, (int4) => int4.readInt32BE()],
+  700: [4, (float4) => shortenFloat4(float4.readFloatBE())],
+  701: [8, (float8) => float8.readDoubleBE()],
+  2950: [16, (uuid) => uuid.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')],
+};
+
+/** 1.1 instead of 1.100000023841858. */
+function shortenFloat4(value: number): number {
+  const short = Number(value.toPrecision(7));
+  return Math.fround(short) === value ? short : value;
+}
+
+/** Reads a count and that many integers of this size, as far as the body was kept. */
+export function readIntegers(body: Buffer, start: number, size: number): number[] {
+  const count = start + 2 <= body.length ? body.readUInt16BE(start) : 0;
+  const length = Math.min(count, Math.floor((body.length - start - 2) / size));
+  return Array.from({ length }, (_, at) => body.readUIntBE(start + 2 + at * size, size));
+}
+
+/**
+ * Reads a count and that many values with their lengths, as far as the body was kept.
+ *
+ * @param binaryTypes the OID of each value that is in binary format
+ */
+export function readValues(body: Buffer, start: number, binaryTypes: readonly number[] = []): string[] {
   const values: string[] = [];
   const count = start + 2 <= body.length ? body.readUInt16BE(start) : 0;
   for (let at = start + 2; values.length < count && at + 4 <= body.length;) {
     const length = body.readInt32BE(at);
-    values.push(length < 0 ? 'null' : showValue(body.subarray(at + 4, at + 4 + length)));
+    const bytes = body.subarray(at + 4, at + 4 + length);
+    const [size, decode] = BINARY_TYPES[binaryTypes[values.length]] ?? [];
+    values.push(length < 0 ? 'null' : bytes.length === size ? String(decode?.(bytes)) : showValue(bytes));
     at += 4 + Math.max(0, length);
   }
   return values;

@@ -78,6 +78,54 @@ describe("the framing of PostgreSQL's protocol", () => {
     ]);
   });
 
+  describe('with binary parameters', () => {
+    const list = (size, numbers) => int(numbers.length, 2) + numbers.map((each) => int(each, size)).join('');
+    const parse = (sql, oids) => message('P', `\0${sql}\0${list(4, oids)}`);
+    const execute = (formats, ...hex) => {
+      const bytes = hex.map((each) => Buffer.from(each, 'hex').toString('latin1'));
+      const bind = message('B', `\0\0${list(2, formats)}${values(...bytes)}\0\0`);
+      return bind + message('E', '\0\0\0\0\0') + message('S');
+    };
+    const show = (sql, oids, ...bound) =>
+      converse(new PostgresFraming(), [
+        ...LOGIN,
+        [parse(sql, oids) + execute(...bound), BOUND + done('SELECT 0', 'I')],
+      ])[0].replace(/.* -- (.*) → .*/, '$1');
+
+    it('should decode the common types, and no value of another type or length', () => {
+      const cases = [
+        [16, '01', 'true'],
+        [21, 'fffe', '-2'],
+        [23, '41424344', '1094861636'],
+        [20, '7fffffffffffffff', '9223372036854775807'],
+        [700, '3f8ccccd', '1.1'],
+        [701, '3ff8000000000000', '1.5'],
+        [2950, '000102030405060708090a0b0c0d0e0f', '00010203-0405-0607-0809-0a0b0c0d0e0f'],
+        [25, '746561', 'tea'],
+        [17, '0001', '(binary)'],
+        [23, '0001', '(binary)'],
+      ];
+      for (const [oid, hex, text] of cases) assert.equal(show('SELECT $1', [oid], [1], hex), text);
+    });
+
+    it('should follow the format of each value, and hide secrets', () => {
+      assert.equal(show('SELECT $1, $2', [21, 21], [0, 1], '3132', '3132'), '12, 12594');
+      assert.equal(show('SELECT $1, $2', [21, 21], [1], '0001', '0002'), '1, 2');
+      assert.equal(show('SELECT $1', [21], [], '3132'), '12');
+      assert.equal(show('SELECT 1 FROM u WHERE password = $1', [23], [1], '0001e240'), '***');
+    });
+
+    it("should take the types from the server's description", () => {
+      const description = message('1') + message('t', list(4, [23])) + message('n') + message('Z', 'I');
+      const lines = converse(new PostgresFraming(), [
+        ...LOGIN,
+        [parse('SELECT $1', []) + message('D', 'S\0') + message('S'), description],
+        [execute([1], '00000007'), message('2') + done('SELECT 0', 'I')],
+      ]);
+      assert.equal(lines.at(-1), 'SELECT $1 -- 7 → SELECT 0');
+    });
+  });
+
   it('should keep no password of a login, a statement, a value or a row', () => {
     const turns = [
       ...LOGIN,
