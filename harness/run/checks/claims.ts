@@ -3,6 +3,8 @@
  * tested only if its checker ran, some operation succeeded, and everything that the claim needs has happened.
  */
 import { describeThrown } from '../../base/mistake.ts';
+import { ASSERTIONS } from '../../history/assertions.ts';
+import { INVARIANTS } from '../../history/external/background.ts';
 import { isClient } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import { PROGRESS } from '../../history/progress.ts';
@@ -13,6 +15,9 @@ import type { Target } from '../target.ts';
 import type { Workload } from '../workload.ts';
 
 export const NONE_SUCCEEDED = 'no client operation succeeded';
+export const NO_DATABASE =
+  `the check "${INVARIANTS}" reads only databases. To rely on a node program's invariants, name the checker ` +
+  `"${ASSERTIONS}" in the claim, and write { ...randomOperations(…), checkers: [] }`;
 
 /** Whether the claim is untested for that reason. Results store the reason only as its words. */
 export const lacksSuccess = ({ why }: ClaimResult): boolean => why === NONE_SUCCEEDED;
@@ -21,7 +26,7 @@ const describeOtherFailure = (checker: string): string => `the check "${checker}
 
 export interface ClaimsRequest extends Happenings {
   readonly plan: Pick<TestPlan, 'nemesis' | 'claims' | 'workload' | 'progressLimitMs'>;
-  readonly target: Pick<Target, 'claims' | 'workloads' | 'checkers'>;
+  readonly target: Pick<Target, 'system' | 'claims' | 'workloads' | 'checkers'>;
 }
 
 /**
@@ -93,7 +98,10 @@ function unmetNeed({ needs = [] }: Claim, run: Happenings): string | undefined {
   return need && (need.remedy === undefined ? need.unmet : `${need.unmet}; ${need.remedy}`);
 }
 
-function whyUnchecked(checker: string, { plan, target }: ClaimsRequest): string {
+function whyUnchecked(checker: string, { plan, target, checks }: ClaimsRequest): string {
+  if (checker === INVARIANTS && target.system === undefined) return NO_DATABASE;
+  if (checker === ASSERTIONS && checks.some((check) => check.checker === INVARIANTS))
+    return `the check "${ASSERTIONS}" had no data to check; for invariants on a database, name "${INVARIANTS}"`;
   if (checker === PROGRESS)
     return (plan.progressLimitMs ?? 0) > 0
       ? 'the run never had a phase with a fault-free majority'

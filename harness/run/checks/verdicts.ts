@@ -18,12 +18,13 @@ import { type CheckContext, type Problem, type Validity, worst } from '../../his
 import { countOutcomes, type History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
+import { INVARIANTS } from '../../history/external/background.ts';
 import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
 import { findCut } from '../../history/time-up.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { rankCheck } from '../../store/headline.ts';
 import { collectCheckers } from './checkers.ts';
-import { type ClaimsRequest, NONE_SUCCEEDED, judgeClaims, lacksSuccess } from './claims.ts';
+import { type ClaimsRequest, NO_DATABASE, NONE_SUCCEEDED, judgeClaims, lacksSuccess } from './claims.ts';
 import { hasOnlyKnown } from './known-failures.ts';
 import { listNotes } from './notes.ts';
 import {
@@ -218,7 +219,7 @@ export function buildResults(
  * @param targetCheckers the names of the checks of the target and its workload
  */
 function explainNothingTested(
-  { plan, checks }: Evidence,
+  { plan, checks, target }: Evidence,
   claims: readonly ClaimResult[],
   targetCheckers: readonly string[],
 ): string | undefined {
@@ -235,6 +236,8 @@ function explainNothingTested(
     const made = `the target makes ${hasClaim ? 'no such claim' : 'none'} under the faults ${plan.nemesis}`;
     return `${none}, because ${made} (--claims all checks them anyway)`;
   }
+  const lacksDatabase = target.system === undefined && targetCheckers.includes(INVARIANTS);
+  if (lacksDatabase && ran.length === 0) return `${none}: ${NO_DATABASE}`;
   const untested = claims.find(({ why }) => why !== undefined);
   if (untested === undefined) return `${none}, because none of them applies to this history`;
   return `${none}; "${untested.property}": ${untested.why}`;

@@ -196,6 +196,28 @@ describe('verdicts', () => {
       );
     });
 
+    it('should name the remedy if a target relies on the checker of the other kind of invariants', () => {
+      const run = (claimed: string, names: string[], ran: string, system?: object) =>
+        judged({
+          plan: { workload: 'random' },
+          target: {
+            system,
+            claims: [claim(claimed, 'any')],
+            workloads: [{ name: 'random', checkers: names.map((name) => ({ name })) }],
+          },
+          checks: [check(ran, true)],
+        });
+      for (const claimed of ['invariants', 'assertions']) {
+        const { valid, doubts } = run(claimed, ['invariants'], 'assertions');
+        assert.equal(valid, 'unknown');
+        assert.match(doubts[0], /reads only databases.*"assertions".*checkers: \[\]/);
+      }
+      assert.equal(run('assertions', [], 'assertions').valid, true);
+      assert.equal(run('assertions', [], 'stats').valid, 'unknown');
+      assert.match(run('assertions', ['invariants'], 'invariants', {}).doubts[0], /name "invariants"/);
+      assert.equal(run('invariants', ['invariants'], 'invariants', {}).valid, true);
+    });
+
     it('should test a claim only if all that it needs has happened', () => {
       const killed = { unmet: 'no node died', remedy: 'add kills', isMet: ({ faults }) => faults.length > 0 };
       const claims = [{ ...claim('b', 'any'), needs: [{ unmet: '', isMet: () => true }, killed] }];
