@@ -76,7 +76,7 @@ export class Probes {
 
   async #status(node: NodeId, timeoutMs: number): Promise<JsonObject> {
     if (this.#cluster.nodes.every((each) => this.#findFunction('leads', each) === undefined)) {
-      this.notes = [NO_LEADS];
+      if (this.#cluster.nodes.length > 1) this.notes = [NO_LEADS];
       return {};
     }
     const leads = await this.#parts.access.ask(this.#findFunction('leads', node), node, timeoutMs);
