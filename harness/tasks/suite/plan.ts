@@ -100,7 +100,7 @@ export async function planSuite(source: SuiteSource, selection: Selection): Prom
   const durations = loadDurations(source, selection);
   const candidates = [...listRegressions(source), ...listTests(source, profile, settings)];
   const revision = revisionAt(home);
-  const seeds = chooseSeed(selection, settings, revision, candidates);
+  const seeds = chooseSeed(selection.seed ?? findSharedSeed(source), settings, revision, candidates);
   const { keepGoing = false } = settings;
   // In a search that keeps going, a run depends on the findings before it, so its seed alone does not repeat it.
   const only =
@@ -232,8 +232,14 @@ function explainEmptySelection(candidates: readonly Candidate[], profile: string
   return 'no test matches the filters, so nothing would be tested; --list without filters shows all tests';
 }
 
+/** If all tests set the same seed, as in a call of `verify`, no run would use a seed that the suite has chosen. */
+function findSharedSeed({ config: { tests } }: SuiteSource): string | undefined {
+  const seeds = new Set(tests.map(({ seed }) => seed?.toString()));
+  return seeds.size === 1 ? [...seeds][0] : undefined;
+}
+
 function chooseSeed(
-  { seed }: Selection,
+  seed: string | undefined,
   { seeds }: Profile,
   { tree, checkout }: Revision,
   candidates: readonly Candidate[],

@@ -141,6 +141,13 @@ describe('the plan of a suite', () => {
     assert.equal((await seeded({}, { seed: one.seed })).first, one.first);
   });
 
+  it('should name the seed that all tests set as the given one', async () => {
+    const { header } = await plan({ tests: [{ ...RAFT, seed: 7 }] });
+    assert.deepEqual([header.seed, header.seedFrom], ['7', 'given']);
+    const tests = [{ ...RAFT, seed: 7, name: 'seeded' }, RAFT];
+    assert.notEqual((await plan({ tests })).header.seedFrom, 'given');
+  });
+
   it('should repeat exactly the seeds that are selected', async () => {
     const only = new Map([['raft on sim', ['41', '7']]]);
     const [{ runs, seedAt }] = (await plan({ tests: [RAFT] }, { only })).entries;
