@@ -7,7 +7,7 @@
  */
 import type { NodeId } from '../node/program.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
-import { createClientCuts, type ClientCuts } from './client-cuts.ts';
+import { createClientCuts, type ClientCuts } from './links/client-cuts.ts';
 import { linkName, type Cluster, type Link } from './cluster.ts';
 import { applyConditions, isSlowed, type Condition } from './condition.ts';
 import { withEveryPart, type FullCluster } from './full-cluster.ts';

@@ -57,7 +57,7 @@ import type { Workload } from './workload.ts';
 import { checkHere } from './testbed.ts';
 import type { TraceWriter } from './trace-writer.ts';
 import { formatSchedule } from './faults/schedule-file.ts';
-import { collectWithDisks } from './stored-disks.ts';
+import { collectWithDisks } from '../store/stored-disks.ts';
 import { buildResults } from './checks/verdicts.ts';
 import { releaseMemory } from '../base/threads/memory.ts';
 import { defined } from '../base/json.ts';

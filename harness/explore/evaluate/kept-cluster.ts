@@ -20,7 +20,7 @@ import { OutputLog } from '../../external/output-log.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type Target, findSystem } from '../../run/target.ts';
-import { collectWithDisks } from '../../run/stored-disks.ts';
+import { collectWithDisks } from '../../store/stored-disks.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { type Snapshot, takeSnapshot } from './snapshot.ts';
 

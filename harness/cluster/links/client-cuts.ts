@@ -3,10 +3,10 @@
  * still reach each other. A client may also be located beside a node, as in a data centre: a partition then cuts it off
  * as well.
  */
-import type { JsonObject } from '../base/json.ts';
-import type { NodeId } from '../node/program.ts';
-import { NANOS_PER_MS } from '../base/time.ts';
-import type { Cluster, Link, Reply } from './cluster.ts';
+import type { JsonObject } from '../../base/json.ts';
+import type { NodeId } from '../../node/program.ts';
+import { NANOS_PER_MS } from '../../base/time.ts';
+import type { Cluster, Link, Reply } from '../cluster.ts';
 
 /** Tracks the nodes that clients cannot reach. Probes still reach them. A cut is identified by its array object. */
 export interface ClientCuts {

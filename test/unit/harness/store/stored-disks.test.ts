@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { collectWithDisks } from '../../../../harness/run/stored-disks.ts';
+import { collectWithDisks } from '../../../../harness/store/stored-disks.ts';
 
 const APPLICATION = { application: { databases: ['db'] } };
 
