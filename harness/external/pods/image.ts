@@ -144,7 +144,7 @@ async function fromDockerfile(
       build(engine, what, context.pack(), { ...options, version: BUILDKIT }, watch).catch(
         (error: unknown) => {
           if (!lacksBuildKit(error)) throw error;
-          watch.progress(`Docker has no BuildKit (${error.reason}); using its classic builder`);
+          watch.progress('Docker has no BuildKit; using its classic builder');
           return build(engine, what, context.pack(), options, watch);
         },
       ),
@@ -163,7 +163,7 @@ async function fromDockerfile(
 }
 
 /** A build with BuildKit begins by opening a session. Podman, for one, has no such request. */
-function lacksBuildKit(error: unknown): error is EngineError {
+function lacksBuildKit(error: unknown): boolean {
   return [400, 404, 501].some((status) => isRefusal(error, status));
 }
 

@@ -6,7 +6,8 @@
  * with the kills and pauses of the nemesis. A restart does not excuse the crash before it.
  */
 import { once } from 'node:events';
-import { PassThrough, type Readable } from 'node:stream';
+import { type Duplex, PassThrough, type Readable } from 'node:stream';
+import { promisify } from 'node:util';
 import type Docker from 'dockerode';
 import type { NodeState } from '../../cluster/cluster.ts';
 import type { Container } from '../../platform/docker/container.ts';
@@ -207,7 +208,12 @@ async function follow(
   tty: boolean,
   logs: boolean,
 ): Promise<{ drained: Promise<unknown> }> {
-  const stream = await container.attach({ hijack: true, stream: true, logs, stdout: true, stderr: true });
+  // dockerode's `attach` repeats its options in the body, which Podman passes on as the program's input.
+  const { modem } = container as { modem: Docker['modem'] };
+  const path = `/containers/${container.id}/attach?`;
+  const options = { stream: true, logs, stdout: true, stderr: true };
+  const request = { method: 'POST', path, options, hijack: true, file: Buffer.alloc(0), statusCodes: {} };
+  const stream = (await promisify(modem.dial.bind(modem))(request)) as Duplex;
   letIdle(stream);
   const outputs = tty ? [terminalOf(stream)] : outputsOf(container, stream);
   for (const output of outputs) log.follow(output);
