@@ -153,7 +153,9 @@ const TABLE = {
   /** Connections that one end forgets and the other end keeps. */
   'half-open': {
     ...byLinkProxy("closes the receiver's side and discards the sender's data"),
-    docker: native("the receiver's socket is closed, and iptables keeps the TCP reset from the sender"),
+    docker: native(
+      "the receiver's socket is closed, and iptables drops the TCP reset that would tell the sender",
+    ),
   },
   // The next eight rows are the fields of `LinkShape`.
   delay: {

@@ -230,8 +230,8 @@ export const partition = defineFamily<Parameters>({
   },
   explicit: {
     form:
-      'groups such as n1-n2/n3-n4-n5, one-way cuts such as n1>n2-n3/n4>n1, a node selector such as minority, or ' +
-      `${MUTED_LEADER}, which blocks only what the leader sends`,
+      'groups such as n1-n2/n3-n4-n5, one-way cuts such as n1>n2-n3/n4>n1, a node selector such as minority; ' +
+      `or the kind ${MUTED_LEADER}, which blocks only what the leader sends`,
     problem: explicitProblem,
   },
   favourites: FAVOURITES,

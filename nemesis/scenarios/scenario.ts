@@ -33,7 +33,7 @@ export const scenario = defineFamily({
     'runs a predefined sequence of faults, such as a rolling restart, a rolling upgrade or a data centre outage',
   kinds: mapValues(SCENARIOS, ({ summary }) => summary),
   explicit: {
-    form: 'rolling-upgrade=VARIANT to upgrade to a variant of the target',
+    form: 'rolling-upgrade=VARIANT (upgrades to that variant of the target)',
     problem: (text) =>
       UPGRADE_TO.test(text)
         ? undefined

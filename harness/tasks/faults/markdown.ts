@@ -95,7 +95,7 @@ function formatTable(
       const [{ family, needs, ways }] = group;
       return formatLine([
         isWholeFamily(group, rows) ? family : `${family}: ${joinKinds(group)}`,
-        needs.join(', ') || 'only the harness',
+        needs.join(', ') || 'nothing',
         ...runtimes.map(({ name }) => formatMeans(ways[name])),
       ]);
     });
