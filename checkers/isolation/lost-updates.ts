@@ -71,7 +71,8 @@ function forEachLost(
       const version = user[key] === by ? latest[key] : NONE;
       user[key] = by;
       latest[key] = WRITTEN;
-      if (version < 0) continue;
+      // A read of the transaction's own later write is another anomaly, and the write does not replace that version.
+      if (version < 0 || versions.writer[version] === by) continue;
       if (replaced[version] === NONE) replaced[version] = by;
       else report({ key, version, writers: [replaced[version], by] });
     }

@@ -24,6 +24,8 @@ const MEASURES = [
   // The records that a batch job should have written.
   /\blacks (?:"[^"]*"(?:, )?)+/g,
 ];
+/** The count before a sum, as in "4 operations added 7". Removing the sum would leave the bare number. */
+const ADDERS = /\b\d[\d,]* (?=operations? (?:may have )?added)/g;
 /** Sums that a checker has computed. */
 const SUM_VERBS = 'add up to|total (?:at|of)|leave|operations? (?:may have )?added|counter was';
 const SUMS = new RegExp(`\\b(?:${SUM_VERBS})(?: (?:at least|at most|between|and|to|or|-?[\\d.]*\\d))+`, 'gi');
@@ -133,7 +135,7 @@ export class Citations {
     for (const client of [...text.matchAll(CLIENT)].flatMap(([, ...numbers]) => numbers.filter(Boolean)))
       if (!(cited.length > 0 ? cited : this.#calls).some(({ invoke }) => String(invoke.process) === client))
         yield `client ${client} has no part in "${text}"`;
-    const rest = [CLIENT, INDEX, SUMS, ...MEASURES].reduce(
+    const rest = [CLIENT, INDEX, ADDERS, SUMS, ...MEASURES].reduce(
       (left, pattern) => left.replaceAll(pattern, ''),
       text,
     );

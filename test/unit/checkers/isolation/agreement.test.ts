@@ -7,7 +7,8 @@ import { checkIsolation } from '../../../../checkers/isolation/index.ts';
 import { levels, strongerThan, weakestOf } from '../../../../checkers/isolation/levels.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { compare, oneLevel, withAssumptions } from './agreement.ts';
-import { ANOMALIES } from './anomalies.ts';
+import { history as createHistory } from '../histories.ts';
+import { ANOMALIES, append, read, run } from './anomalies.ts';
 import { bruteForce } from '../../../support/isolation/brute-force.ts';
 import { randomPredicates } from './random-predicates.ts';
 import { randomTransactions } from './random-transactions.ts';
@@ -40,6 +41,20 @@ describe('checkIsolation', () => {
       assert.deepEqual(await failing(right), []);
     });
   }
+
+  it("should not count a read of the transaction's own later append towards a lost update", async () => {
+    const listNames = async (first, second) => {
+      const { anomalies } = await checkIsolation(
+        createHistory(
+          ...run(0, [read('x', first), append('x', 1), append('x', 2)]),
+          ...run(1, [read('x', second), append('x', 3)]),
+        ),
+      );
+      return anomalies.map(({ name }) => name);
+    };
+    assert.deepEqual(await listNames([1], [1, 2]), ['future-read']);
+    assert.ok((await listNames([], [])).includes('lost-update'));
+  });
 
   for (const generate of [randomTransactions, randomPredicates]) {
     it(`should agree with brute force, and give true proofs: ${generate.name}`, async () => {
