@@ -44,7 +44,11 @@ const DEFINITION_MAX = 100;
 export const nameApiPage = (entry: string): string => `${entry.split('/').at(-1)}.md`;
 
 /** Returns the pages by their file names. `entries` has the source file of each entry point. */
-export function makeApiPages(program: ts.Program, entries: ReadonlyMap<string, string>): Map<string, string> {
+export function makeApiPages(
+  program: ts.Program,
+  entries: ReadonlyMap<string, string>,
+  load: (path: string) => Record<string, SelfDescribing | undefined> = loadValues,
+): Map<string, string> {
   const checker = program.getTypeChecker();
   const modules = [...entries].map(([entry, path]) => ({
     file: nameApiPage(entry),
@@ -52,7 +56,7 @@ export function makeApiPages(program: ts.Program, entries: ReadonlyMap<string, s
     lead: `Import these names from \`${entry}\`. The [API overview](../api.md) has the most common names.`,
     names: listExports(program, path).map((each) => ({
       ...each,
-      summary: summarise(entry, path, each.name),
+      summary: summarise(entry, load(path)[each.name]),
     })),
   }));
   const exported = modules.flatMap(({ names }) => names);
@@ -73,8 +77,13 @@ export function makeApiPages(program: ts.Program, entries: ReadonlyMap<string, s
 }
 
 /** Workloads and fault types describe themselves for `splitbrain list`, so they need no comment. */
-function summarise(entry: string, path: string, name: string): string | undefined {
-  const value = loadValues<{ name?: string; summary?: string; generator?: unknown }>(path)[name];
+interface SelfDescribing {
+  readonly name?: string;
+  readonly summary?: string;
+  readonly generator?: unknown;
+}
+
+function summarise(entry: string, value: SelfDescribing | undefined): string | undefined {
   if (value?.summary === undefined) return undefined;
   if (value.generator === undefined) return toSentences(value.summary);
   const anchor = `${entry.endsWith('/maelstrom') ? 'maelstrom-' : ''}${value.name}`;

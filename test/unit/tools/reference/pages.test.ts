@@ -43,7 +43,7 @@ describe('the page of the API', () => {
   function pageOf(files: Record<string, string>): string {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
     const entry = join(directory, Object.keys(files)[0]);
-    return makeApiPages(compile([entry]), new Map([['tool', entry]])).get('tool.md');
+    return makeApiPages(compile([entry]), new Map([['tool', entry]]), () => ({})).get('tool.md');
   }
 
   it('should follow every form of export to its declaration', () => {
