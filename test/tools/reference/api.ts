@@ -153,7 +153,8 @@ function groups(exports: readonly Export[]): string[] {
   return KINDS.flatMap((kind) => {
     const items = exports
       .filter(({ declaration }) => kindOf(declaration) === kind)
-      .map((each) => `\`${signature(each)}\`: ${each.summary ?? firstSentence(each.declaration)}`);
+      .map((each) => [`\`${signature(each)}\``, each.summary ?? firstSentence(each.declaration)])
+      .map((parts) => parts.filter(Boolean).join(': '));
     return items.length === 0 ? [] : [`## ${kind}`, items.map((item) => wrap(`- ${item}`, '  ')).join('\n')];
   });
 }
