@@ -24,8 +24,8 @@ runtime = "runc"`;
 
 const SET_UP = `
 for folder in etc var/lib; do
-  mkdir -p upper/$folder work/$folder
-  mount -t overlay overlay -o lowerdir=/$folder,upperdir=$PWD/upper/$folder,workdir=$PWD/work/$folder /$folder
+  mkdir -p upper/$folder scratch/$folder
+  mount -t overlay overlay -o lowerdir=/$folder,upperdir=$PWD/upper/$folder,workdir=$PWD/scratch/$folder /$folder
 done
 mkdir -p storage /var/lib/containers splitbrain bin root
 mount --bind storage /var/lib/containers
