@@ -10,7 +10,7 @@ import { INSTANCE_PORT } from './instance-protocol.ts';
 export interface UsedService {
   /** The URL for a driver, such as `postgres://…`. If the service is not a database, the URL is `http://…`. */
   readonly url: string;
-  /** Like `url`, but for PostgreSQL it begins with `postgresql://`, which SQLAlchemy requires. */
+  /** The service's URL with the full name of its scheme. SQLAlchemy needs `postgresql://`, not `postgres://`. */
   readonly standardUrl: string;
   /** The host of the service's first node. */
   readonly host: string;
