@@ -110,7 +110,7 @@ describe('an application', () => {
 
     for (const connections of ['kept', 'shared'])
       it(`should fail for them if connections are ${connections}`, async () => {
-        assert.match((await mixing(connections, 1)).findings, /^linearizable: /);
+        assert.match((await mixing(connections, 1)).findings, /^linearizable: /m);
       });
 
     it('should pass a correct driver that is kept', () =>

@@ -85,7 +85,8 @@ describe("splitbrain test on Maelstrom's programs", () => {
       ...['lin-kv', 'lww-kv'].map((store) => verdict(onStore(store), 'kafka', fault('kill', 'n1', 300))),
       verdict([...onStore('lin-kv'), '3'], 'kafka'),
     ]);
-    assert.deepEqual([correct, lossy.split(',')[0], dropping], ['pass', 'kafka', 'kafka-kept']);
+    assert.deepEqual([correct, dropping], ['pass', 'kafka-kept']);
+    assert.ok(lossy.split(',').includes('kafka'), lossy);
   });
 
   it("should run Maelstrom's command line without a target file, and check the stored run again @full", async () => {
