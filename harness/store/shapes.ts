@@ -97,6 +97,7 @@ const racesShape = z.strictObject({
   tests: z.string().min(1).exactOptional(),
   migrate: z.string().min(1).exactOptional(),
   database: z.string().exactOptional(),
+  allow: z.array(z.string()).exactOptional(),
   only: z.array(z.array(z.string()).min(1).max(2)).min(1).exactOptional(),
   part: z
     .strictObject({ index: z.int().min(1), count: z.int().min(1) })

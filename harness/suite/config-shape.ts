@@ -67,6 +67,7 @@ const RACE_OPTIONS = only(
     tests: kind("the command of the tests, such as 'npm test'", isText),
     migrate: kind("a command, such as 'npm run migrate'", isText),
     database: kind("an address, such as 'postgres://shop@localhost:5432/shop_test'", isText),
+    allow: each("an address on loopback, such as 'localhost:1025'", isText),
     strict: single(FLAG),
     budget: single(DURATION),
   }),

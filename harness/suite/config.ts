@@ -18,6 +18,8 @@ export interface RaceOptions {
   readonly migrate?: string;
   /** With `tests`: the URL that is written in the tests' code, such as `postgres://shop@localhost:5432/shop_test`. */
   readonly database?: string;
+  /** With `tests`: the test services on loopback that copies of requests may reach, such as `localhost:1025`. */
+  readonly allow?: string | readonly string[];
   /** Whether warnings fail the entry. */
   readonly strict?: boolean;
   /** The real time that the search may take in each shard. The suite's `budget` also limits the search. */

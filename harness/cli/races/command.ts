@@ -21,6 +21,7 @@ interface RacesOptions extends TestOptions {
   readonly tests?: string;
   readonly migrate?: string;
   readonly database?: string;
+  readonly allow?: readonly string[];
   readonly only?: readonly string[];
   readonly shard?: string;
   readonly strict?: boolean;
@@ -58,6 +59,12 @@ export function racesCommand(): Command {
       'race the requests inside the tests that this command runs; you can also put the command after --',
     )
     .option('--migrate <command>', 'shell command that creates the tables before your tests run')
+    .option(
+      '--allow <address>',
+      "let the copies of your tests' requests reach this test service, such as a mail sink at localhost:1025. " +
+        'Give a port on loopback or the path of a socket; repeatable',
+      collect,
+    )
     .option(
       '--record [command]',
       'race the requests that this shell command sends to $SPLITBRAIN_URL. ' +
@@ -121,7 +128,7 @@ function parseArguments(
 }
 
 function parseSettings(options: RacesOptions): RaceSettings {
-  const { budget, record, tests, migrate, database, only, shard, strict } = options;
+  const { budget, record, tests, migrate, database, allow, only, shard, strict } = options;
   for (const [flag, command, example] of [
     ['--record', record, 'npm run test:e2e'],
     ['--tests', tests, 'npm test'],
@@ -132,7 +139,7 @@ function parseSettings(options: RacesOptions): RaceSettings {
   const part = shard === undefined ? undefined : parseShard(shard);
   return {
     budgetMs: duration('--budget', budget),
-    ...defined({ record, tests, migrate, database, only: only?.map(parsePair), part, strict }),
+    ...defined({ record, tests, migrate, database, allow, only: only?.map(parsePair), part, strict }),
   };
 }
 

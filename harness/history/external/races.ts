@@ -25,6 +25,8 @@ export interface RaceSettings {
   readonly migrate?: string;
   /** With `tests`: the PostgreSQL URL that is written in the tests' code. */
   readonly database?: string;
+  /** With `tests`: the test services on loopback that copies of requests may reach, such as `localhost:1025`. */
+  readonly allow?: readonly string[];
   /**
    * Limits the search to these pairs of requests. If a list has only one name, the search tests that request under
    * faults, and races it against its own background jobs.

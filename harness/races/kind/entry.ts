@@ -86,7 +86,7 @@ function refuseOtherFields(test: SuiteTest): void {
 }
 
 function toSettings(
-  { record, tests, migrate, database, strict, budget = DEFAULT_RACES_BUDGET }: RaceOptions,
+  { record, tests, migrate, database, allow, strict, budget = DEFAULT_RACES_BUDGET }: RaceOptions,
   home: string,
 ): RaceSettings {
   // The way is relative, so that it also holds in a checkout of the base commit, and in a regression.
@@ -96,5 +96,6 @@ function toSettings(
   return {
     budgetMs: duration('--budget', budget),
     ...defined({ record: move(record), tests: move(tests), migrate, database, strict }),
+    ...(allow !== undefined && { allow: [allow].flat() }),
   };
 }

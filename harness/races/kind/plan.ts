@@ -22,6 +22,7 @@ import { findTestbed } from '../../stock/testbed.ts';
 import { type RunOptions, formatCommand } from '../../plan/options.ts';
 import { type Subject, createPlan } from '../../plan/plan.ts';
 import type { PlannedTest } from '../../plan/test.ts';
+import { parseAllowed } from '../sources/in-tests/allow.ts';
 import { createRaceDriver } from './drive.ts';
 
 type Flags = Pick<RunOptions, 'runtime' | 'variant'> & { readonly json?: boolean | undefined };
@@ -104,7 +105,7 @@ export function planRaces(
 
 /** The options of `splitbrain races` that give these settings. */
 export function toRaceFlags(races: RaceSettings): Record<string, string | string[] | boolean | undefined> {
-  const { record, tests, migrate, database, only, part, strict, budgetMs } = races;
+  const { record, tests, migrate, database, allow, only, part, strict, budgetMs } = races;
   const budget = budgetMs % 1000 === 0 ? `${budgetMs / 1000}s` : `${Math.ceil(budgetMs)}ms`;
   const shard = part && `${part.index}/${part.count}`;
   return {
@@ -115,6 +116,7 @@ export function toRaceFlags(races: RaceSettings): Record<string, string | string
     record,
     migrate,
     database,
+    allow: allow?.slice(),
     tests,
   };
 }
@@ -131,7 +133,7 @@ export function assertReplayable({ target }: Testbed, scenario: Scenario, flags:
 export function assertCanRace(
   target: Target,
   { runtime = 'process', variant, json }: Flags,
-  { record, tests, migrate, database }: RaceSettings,
+  { record, tests, migrate, database, allow }: RaceSettings,
 ): void {
   const obstacle = findObstacle(findSystem(target, variant));
   if (obstacle !== undefined) throw new UsageError(`${target.name}: ${obstacle}`);
@@ -149,12 +151,17 @@ export function assertCanRace(
       );
     if (runtime !== 'process')
       throw new UsageError('--runtime: tests run as local processes; omit this option');
+    for (const address of allow ?? []) parseAllowed(address);
     return;
   }
   if (migrate !== undefined)
     throw new UsageError("--migrate: it needs --tests; otherwise set migrate in the target's app(…)");
   if (database !== undefined)
     throw new UsageError("--database: it needs --tests; otherwise pass db.url in the target's env");
+  if (allow !== undefined)
+    throw new UsageError(
+      '--allow: it needs --tests; only the requests inside tests are kept from other services',
+    );
   assertHasProgram(target, variant);
   const hasRequests = (target.requests ?? record) !== undefined;
   if (!hasRequests)

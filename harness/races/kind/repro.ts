@@ -102,7 +102,9 @@ export function assertKeepable(scenario: Scenario): void {
 }
 
 export function suggestEntry({ scenario }: KeptRepro): Partial<SuiteTest> {
-  const { record, tests, migrate, database } = readRaceSettings(scenario);
+  const { record, tests, migrate, database, allow } = readRaceSettings(scenario);
   assert(record !== true, 'such a run cannot be kept');
-  return { races: (record ?? tests) === undefined ? true : defined({ record, tests, migrate, database }) };
+  return {
+    races: (record ?? tests) === undefined ? true : defined({ record, tests, migrate, database, allow }),
+  };
 }

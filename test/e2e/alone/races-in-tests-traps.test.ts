@@ -43,8 +43,8 @@ describe('races inside difficult tests', () => {
     project.remove();
   });
 
-  async function search(command, code, env = {}) {
-    const found = await searchRaces('./package.json', ['--', command], { cwd: project.path, env });
+  async function search(command, code, env = {}, flags = []) {
+    const found = await searchRaces('./package.json', [...flags, '--', command], { cwd: project.path, env });
     assert.equal(found.code, code, found.output);
     return { ...found, doubted: found.doubts.map(({ sentence }) => sentence).join('\n') };
   }
@@ -141,6 +141,25 @@ describe('races inside difficult tests', () => {
       assert.equal(received.filter((url) => url === `/${way}`).length, runs, `${way} in ${received}`);
       assert.match(doubted, new RegExp(`^POST /by_${way} was not raced: .* which copies may not do`, 'm'));
     }
+    assert.match(doubted, new RegExp(`by_fetch .* add --allow 127.0.0.1:${ports.OUTSIDE_PORT} if`));
+    assert.match(doubted, new RegExp(`by_datagram .* add --allow 127.0.0.1:${ports.OUTSIDE_UDP_PORT} if`));
+    assert.doesNotMatch(doubted, /by_program .* --allow/);
+  });
+
+  it('should let copies reach the allowed services, and no other @full', async () => {
+    const flags = [ports.OUTSIDE_PORT, ports.OUTSIDE_UDP_PORT].map((port) => `--allow=localhost:${port}`);
+    const { doubts } = await search('node traps.js outside', 2, ports, flags);
+    assert.deepEqual(doubts.map(({ requests }) => requests[0]).sort(), [
+      'POST /by_program',
+      'POST /by_session',
+    ]);
+    assert.ok(received.includes('/charge'));
+  });
+
+  it('should redirect a database driver at an allowed address', async () => {
+    const command = `DATABASE_URL=postgres://ann@localhost:$OUTSIDE_PORT/shop node traps.js plain`;
+    await search(command, 0, ports, [`--allow=localhost:${ports.OUTSIDE_PORT}`]);
+    assert.deepEqual(received, []);
   });
 
   it('should send no copies beside a connection that Node has not made, as that of a native driver', async () => {

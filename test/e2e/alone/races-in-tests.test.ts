@@ -134,7 +134,7 @@ describe('races inside tests', () => {
     }
     const tests = 'node --test pay.test.js';
     assert.match(
-      await run(['races', ...MIGRATE, '--', ...tests.split(' ')], 1),
+      await run(['races', ...MIGRATE, '--allow=./mail.sock', '--', ...tests.split(' ')], 1),
       /Test: pay\.test\.js > payments/,
     );
     assert.match(read('store/latest/report.html'), /pays &lt;once&gt;/);
@@ -145,6 +145,7 @@ describe('races inside tests', () => {
 
     const write = (text) => writeFileSync(join(project.path, 'splitbrain.config.ts'), text);
     const [suggested] = /export default .*/.exec(kept);
+    assert.match(suggested, /allow.*mail\.sock/);
     write(suggested);
     await run(['suite'], 1);
     await run(['suite'], 0, LOCK);

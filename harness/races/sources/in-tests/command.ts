@@ -44,7 +44,8 @@ interface NativeConnection {
   readonly port: number;
 }
 
-interface CommandOptions extends InstanceSettings, Pick<Settings, 'files' | 'timeoutMsMin' | 'tracer'> {
+interface CommandOptions
+  extends InstanceSettings, Pick<Settings, 'allowed' | 'files' | 'timeoutMsMin' | 'tracer'> {
   readonly command: string;
   readonly outputFile: string;
   readonly signal: AbortSignal;
@@ -86,6 +87,7 @@ export class TestCommand {
       secret: this.#secret,
       ownPorts: this.#ownPorts,
       routes,
+      allowed: options.allowed,
       lateMsMax: PATIENT_MS,
       files,
       timeoutMsMin,

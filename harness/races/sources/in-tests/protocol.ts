@@ -9,6 +9,7 @@ import { createInterface } from 'node:readline';
 import { tryParseJson } from '../../../base/attempt.ts';
 import type { HttpResponse } from '../../../cluster/access.ts';
 import type { TracerSettings } from '../../../external/origins/client.ts';
+import type { Destination } from '../../../external/project/destination.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
 import type { Routes } from '../../../external/project/routes.ts';
 import type { SentRequest } from '../record/exchange.ts';
@@ -27,6 +28,8 @@ export interface Settings {
   /** Where the harness and its services listen, on loopback. */
   readonly ownPorts: readonly number[];
   readonly routes: Routes;
+  /** The test services that copies may reach. */
+  readonly allowed: readonly Destination[];
   /** A timer that a request sets for longer is not a part of its work. */
   readonly lateMsMax: number;
   /** The test files to run. Default: every file. */
@@ -93,7 +96,7 @@ export interface HarnessCalls {
 
 export interface ProcessCalls {
   serve(id: number): Promise<Served>;
-  /** Sends the request again, or `other` in its place. `obstacle`: what the copy was not allowed to do. */
+  /** Sends the request again, or `other` in its place. `obstacle`: what the guard has refused, with a remedy. */
   copy(
     id: number,
     other?: Head & Pick<Served, 'body'>,

@@ -16,6 +16,7 @@ import { BODY_MIB_MAX, type Exchange } from '../record/exchange.ts';
 import { Recorder, type Segment } from '../record/recorder.ts';
 import { isUnfinishedWrite } from '../record/requests.ts';
 import type { AppSession } from '../../execution/app-session.ts';
+import { parseAllowed } from './allow.ts';
 import { TestCommand, type TestProcess } from './command.ts';
 import { type Sample, takeSample } from './derived/sample.ts';
 import { Pace } from './pace.ts';
@@ -147,6 +148,7 @@ export class TestRun {
         command,
         outputFile,
         files,
+        allowed: (search.options.settings.allow ?? []).map(parseAllowed),
         timeoutMsMin: pauses?.size ? TIMEOUT_MS.paused : TIMEOUT_MS.recorded,
         tracer: tracesOrigins ? system.tracer.settings : undefined,
         signal: AbortSignal.any([limit, this.#ended.signal]),
@@ -244,7 +246,7 @@ export class TestRun {
       findObstacle: () => obstacle,
       async resend(other) {
         const copy = await from('copy', id, other && { ...other, body: other.body.toString('base64') });
-        obstacle = copy.obstacle && `it ${copy.obstacle}, which copies may not do; mock that in the test`;
+        obstacle = copy.obstacle;
         if (obstacle !== undefined) throw new Error(obstacle);
         return copy.response;
       },

@@ -1,7 +1,8 @@
 /**
- * Keeps copies of requests from reaching anything but splitbrain's services and the servers that the tests have started
- * themselves. Another port on loopback may be a tunnel or a real mail server. The guard holds in all processes during a
- * race, and afterwards for whatever a copy has left to do. It lies below all clients, so mocks such as nock still work.
+ * Keeps copies of requests from reaching anything but splitbrain's services, the servers that the tests have started
+ * themselves, and those that the user allows. Another port on loopback may be a tunnel or a real mail server. The guard
+ * holds in all processes during a race, and afterwards for whatever a copy has left to do. It lies below all clients,
+ * so mocks such as nock still work.
  */
 import childProcess from 'node:child_process';
 import dgram from 'node:dgram';
@@ -9,6 +10,9 @@ import http2 from 'node:http2';
 import { syncBuiltinESMExports } from 'node:module';
 import { Server, Socket } from 'node:net';
 import { constants } from 'node:os';
+import { attempt } from '../../../../base/attempt.ts';
+import { quoted } from '../../../../base/shell.ts';
+import { isAllowed, suggestAllowed } from '../allow.ts';
 import { type Settings, addEvent, isRacing, listEvents } from '../protocol.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 import {
@@ -18,6 +22,7 @@ import {
   isLocal,
   readDestination,
 } from '../../../../external/project/destination.ts';
+import { tests } from '../../../../external/project/foreign.ts';
 import { refuseConnection } from '../../../../external/project/redirect.ts';
 import type { IsOwn } from '../../../../external/project/routes.ts';
 import { findCopy } from './context.ts';
@@ -31,14 +36,12 @@ type OnDial = (to: Destination) => void;
 type Refuse<What> = (what: What) => Error | undefined;
 
 /** Returns a function that tells the servers which splitbrain or the tests have started. */
-export function installGuard({ directory, ownPorts }: Settings, onDial: OnDial): IsOwn {
+export function installGuard({ directory, ownPorts, allowed }: Settings, onDial: OnDial): IsOwn {
   const isActive = (): boolean => findCopy() !== undefined || isRacing(directory);
-  const refuseAction = (action: string): Error | undefined => {
-    if (!isActive()) return undefined;
-    const copy = findCopy();
-    if (copy !== undefined) copy.obstacle ??= action;
-    const error = new Error(`splitbrain has stopped a copy of a request that ${action}`);
-    return Object.assign(error, { code: 'ECONNREFUSED' });
+  const refuseUnlessAllowed = (to: Destination, action: string): Error | undefined => {
+    const { env } = tests.global.process;
+    if (!isActive() || isAllowed(to, allowed, env)) return undefined;
+    return stopCopy(`${action} ${formatDestination(to)}`, suggestAllowed(to, env));
   };
   const listening = new Set<string>();
   const isServerOfTests = (to: Destination): boolean => {
@@ -48,8 +51,8 @@ export function installGuard({ directory, ownPorts }: Settings, onDial: OnDial):
     return listening.has(to.endpoint);
   };
   const refuse = (to: Destination): Error | undefined => {
-    const isAllowed = isAmong(to, ownPorts) || !isActive() || isServerOfTests(to);
-    return isAllowed ? undefined : refuseAction(`calls ${formatDestination(to)}`);
+    const isFree = isAmong(to, ownPorts) || !isActive() || isServerOfTests(to);
+    return isFree ? undefined : refuseUnlessAllowed(to, 'calls');
   };
 
   const endpoints = new WeakMap<Server, string>();
@@ -74,11 +77,22 @@ export function installGuard({ directory, ownPorts }: Settings, onDial: OnDial):
     return result;
   });
   guardSockets(refuse, onDial);
-  guardOtherWays(refuse, refuseAction);
+  guardOtherWays(refuse, (to) => refuseUnlessAllowed(to, 'sends a UDP datagram to'));
   // A script may have listened only to find a free port, for a database in a container.
   const count = (name: 'listens' | 'closes', { endpoint }: Destination): number =>
     listEvents(directory, name).filter((other) => other === endpoint).length;
   return (to) => isAmong(to, ownPorts) || (isLocal(to) && count('listens', to) > count('closes', to));
+}
+
+/** @param address the value of `--allow` that would permit the action */
+function stopCopy(action: string, address?: string): Error {
+  const copy = findCopy();
+  const orAllow =
+    address === undefined ? '' : `, or add --allow ${quoted(address)} if that is a test service`;
+  if (copy !== undefined)
+    copy.obstacle ??= `it ${action}, which copies may not do; mock that in the test${orAllow}`;
+  const error = new Error(`splitbrain has stopped a copy of a request that ${action}`);
+  return Object.assign(error, { code: 'ECONNREFUSED' });
 }
 
 function guardSockets(refuse: Refuse<Destination>, onDial: OnDial): void {
@@ -135,7 +149,7 @@ function guardHandles(refuse: Refuse<Destination>): ReadonlySet<string> | undefi
   return reached;
 }
 
-function guardOtherWays(refuse: Refuse<Destination>, refuseAction: Refuse<string>): void {
+function guardOtherWays(refuse: Refuse<Destination>, refuseDatagram: Refuse<Destination>): void {
   const guard = (owner: object, name: string, check: Refuse<unknown[]>): unknown =>
     wrapMethod(owner, name, (_, args, proceed) => {
       const error = check(args);
@@ -156,15 +170,18 @@ function guardOtherWays(refuse: Refuse<Destination>, refuseAction: Refuse<string
     });
     return session;
   });
-  wrapMethod(dgram.Socket.prototype, 'send', (_, args, send) => {
-    const error = refuseAction('sends a UDP datagram');
+  wrapMethod(dgram.Socket.prototype, 'send', (socket, args, send) => {
+    const peer = attempt(() => socket.remoteAddress());
+    // An offset and a length may come before the port.
+    const place = peer ? [peer.port, peer.address] : args.slice(typeof args[2] === 'number' ? 3 : 1);
+    const error = refuseDatagram(readDestination(place));
     if (error === undefined) return send();
     const done = args.at(-1);
     if (typeof done === 'function') setImmediate(done as (failure: Error) => void, error);
     return undefined;
   });
   // Another program, such as curl, has no guard. But the test runner may start its next worker during a race.
-  const refuseProgram = (): Error | undefined => findCopy() && refuseAction('starts another program');
+  const refuseProgram = (): Error | undefined => findCopy() && stopCopy('starts another program');
   guard(childProcess.ChildProcess.prototype, 'spawn', refuseProgram);
   for (const name of ['spawnSync', 'execSync', 'execFileSync']) guard(childProcess, name, refuseProgram);
   syncBuiltinESMExports();

@@ -54,6 +54,16 @@ describe('the plan of a search for races', () => {
     );
   });
 
+  it('should store the allowed services and repeat them in its command, but only for tests', () => {
+    const allow = ['localhost:1025', './mail.sock'];
+    const races = { ...SEARCH, tests: 'npm test', allow };
+    const { createScenario, command } = planRaces(subject(shop()), {}, races);
+    assert.deepEqual(parseScenario(createScenario('1'), 'test.json').races, races);
+    assert.match(command(), / --allow localhost:1025 --allow \.\/mail\.sock --tests /);
+    assert.throws(() => assertCanRace(shop(), {}, { ...SEARCH, allow }), /--allow: it needs --tests/);
+    assert.throws(() => assertCanRace(shop(), {}, { ...races, allow: ['mail:25'] }), /not on loopback/);
+  });
+
   it('should need each database for a pass, unless it tries only some requests', () => {
     assert.deepEqual(planRaces(subject(shop()), {}, SEARCH).requirements, ['service db']);
     assert.deepEqual(planRaces(subject(shop()), {}, { ...SEARCH, only: [['pay']] }).requirements, []);
