@@ -3,7 +3,6 @@
  * Redis to splitbrain's server, whatever address it names. The choice is made before the connection: a host such as
  * `db` has no address, a client of MySQL waits for the server, and the user's own database must not even be dialled.
  */
-import childProcess from 'node:child_process';
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
@@ -12,6 +11,7 @@ import type { Database } from './databases.ts';
 import { type Destination, formatDestination, readDestination } from './destination.ts';
 import { type Foreign, tests, watchForLogin } from './foreign.ts';
 import { pretendTls } from './pretend-tls.ts';
+import { redirectChildren } from './programs/children.ts';
 import { DEFAULT_PORTS, type IsOwn, KINDS, type Routes, parseUrl, redirectUrls } from './routes.ts';
 
 const DRIVERS = {
@@ -106,30 +106,11 @@ function findCaller(): string {
  * or an argument, which a script may have set after splitbrain.
  */
 function redirectNativeCode(redirect: (text: string) => string): void {
-  function inArgument(value: unknown): unknown {
-    if (typeof value === 'string') return redirect(value);
-    if (Array.isArray(value)) return value.map(inArgument);
-    const { env } = Object(value) as { env?: object };
-    return env ? { ...(value as object), env: redirectValues(env, redirect) } : value;
-  }
-  const inProcess = (): void => {
+  redirectChildren(redirect);
+  wrapMethod(process, 'dlopen', (_, [addOn], load) => {
     for (const env of new Set([process.env, tests.global.process.env]))
       for (const [name, value] of Object.entries(redirectValues(env, redirect)))
         if (env[name] !== value) env[name] = value as string;
-  };
-  wrapMethod(childProcess.ChildProcess.prototype, 'spawn', (_, [options], spawn) => {
-    const { args, envPairs } = options as Record<string, unknown>;
-    Object.assign(options as object, { args: inArgument(args), envPairs: inArgument(envPairs) });
-    return spawn();
-  });
-  for (const name of ['spawnSync', 'execSync', 'execFileSync'])
-    wrapMethod(childProcess, name, (_, args, run) => {
-      inProcess();
-      args.splice(0, args.length, ...args.map(inArgument));
-      return run();
-    });
-  wrapMethod(process, 'dlopen', (_, [addOn], load) => {
-    inProcess();
     load();
     redirectPrisma(Object((addOn as { exports?: unknown }).exports) as object, redirect);
   });

@@ -73,7 +73,7 @@ export function redirectUrls(
     const url = parseUrl(found);
     const port = url && servers[url.kind];
     if (url === undefined || port === undefined) return found;
-    const isLiteral = /^[\w.:%-]*$/.test(url.to.host) && /^\d+$/.test(url.to.endpoint);
+    const isLiteral = /^[\w.:,%-]*$/.test(url.to.host) && /^\d+$/.test(url.to.endpoint);
     return isLiteral && !isOwn(url.to) ? formatUrl(url, port) : found;
   });
 }

@@ -1,41 +1,29 @@
 /**
  * Small scripts at the front of PATH, for what a shell script of the project does between two Node processes. It may
- * replace NODE_OPTIONS, and it may give a host and a port to a client such as `dropdb`, or start containers.
+ * replace NODE_OPTIONS, and it may give an address to a client such as `dropdb`, or start containers.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { moduleBeside } from '../../base/module-url.ts';
 import { quoted } from '../../base/shell.ts';
 import { findOnPath } from '../../platform/executable.ts';
 import { suggestRemedy } from './foreign.ts';
+import { ALL_WRAPPERS, type LaunchSettings, SETTINGS_FILE, linkWrappers } from './programs/launch.ts';
+import { MYSQL_CLIENTS } from './programs/mysql.ts';
+import { POSTGRES_CLIENTS } from './programs/postgres.ts';
+import { REDIS_CLIENTS } from './programs/redis.ts';
 import { KINDS, type Routes } from './routes.ts';
 
-/** `redirect` changes the arguments. Of two options with one name, the clients take the later. */
-const CLIENTS = {
-  postgres: {
-    programs: ['psql', 'createdb', 'dropdb', 'createuser', 'dropuser', 'pg_isready', 'pg_dump', 'pg_restore'],
-    redirect: (port: number) => `set -- "$@" --host=127.0.0.1 --port=${port}`,
-  },
-  mysql: {
-    programs: ['mysql', 'mysqladmin', 'mysqldump', 'mariadb', 'mariadb-admin', 'mariadb-dump'],
-    redirect: (port: number) => `set -- "$@" --protocol=tcp --host=127.0.0.1 --port=${port}`,
-  },
-  redis: {
-    programs: ['redis-cli'],
-    // The options end where the command begins.
-    redirect: (port: number) => `
-      isAddress=
-      for word; do
-        shift
-        case $isAddress$word in -[hpsu]) isAddress=yes ;; *) [ "$isAddress" ] || set -- "$@" "$word"; isAddress= ;; esac
-      done
-      set -- -h 127.0.0.1 -p ${port} "$@"`,
-  },
-};
-
+const MAIN = fileURLToPath(moduleBeside(import.meta.url, './programs/wrapper-main'));
+const CLIENTS = { postgres: Object.keys(POSTGRES_CLIENTS), mysql: MYSQL_CLIENTS, redis: REDIS_CLIENTS };
+/** In a script of Yarn, `yarn` starts Node by its full path. */
+const NODE_PROGRAMS = ['node', 'yarn'];
 const CONTAINER_TOOLS = ['docker', 'docker-compose', 'podman', 'podman-compose'];
 
 /**
- * @param option of Node, which loads splitbrain's script
+ * @param directory must lie beside splitbrain's script
+ * @param option of Node, which loads that script
  * @param env the variables that splitbrain sets for the command
  */
 export function writeWrappers(
@@ -46,31 +34,54 @@ export function writeWrappers(
   env: NodeJS.ProcessEnv,
 ): void {
   const write = (name: string, preparation: string): void => {
-    const program = findOnPath(name, path);
-    if (program === undefined) return;
-    const script = `#!/bin/sh\n${preparation}\nexec ${quoted(program)} "$@"\n`;
-    writeFileSync(join(directory, name), script, { mode: 0o755 });
+    const lines = [
+      '#!/bin/sh',
+      findProgram(name, directory, path),
+      preparation,
+      'exec "$splitbrain_program" "$@"',
+    ];
+    writeFileSync(join(directory, ALL_WRAPPERS, name), `${lines.join('\n')}\n`, { mode: 0o755 });
   };
-  mkdirSync(directory);
+  mkdirSync(join(directory, ALL_WRAPPERS), { recursive: true });
+  const settingsFile = join(dirname(directory), SETTINGS_FILE);
+  writeFileSync(
+    settingsFile,
+    JSON.stringify({ wrappers: directory, option, routes } satisfies LaunchSettings),
+  );
+  const rewrite = (kind: string): string => {
+    const command = [process.execPath, '--no-warnings', MAIN, settingsFile, kind].map(quoted).join(' ');
+    const call = `NODE_OPTIONS= ${command} "$splitbrain_program" "$NODE_OPTIONS" "$@" </dev/null`;
+    return `splitbrain_changes=$(${call}) || exit\neval "$splitbrain_changes"`;
+  };
   const addOption = `export NODE_OPTIONS=${quoted(option)}" $NODE_OPTIONS"`;
-  write('node', `case $NODE_OPTIONS in *${quoted(option)}*) ;; *) ${addOption} ;; esac`);
+  for (const name of NODE_PROGRAMS)
+    write(name, `case $NODE_OPTIONS in *${quoted(option)}*) ;; *) ${addOption} ;; esac`);
+  write('env', rewrite('env'));
   for (const name of CONTAINER_TOOLS) write(name, restoreAddresses(env, routes));
   for (const kind of KINDS) {
-    const port = routes.servers[kind];
-    const { programs, redirect } = CLIENTS[kind];
-    if (port === undefined) {
-      // The script may be about to drop a database of the user's own server.
-      const error = `Error: ${suggestRemedy({ cause: 'no server', kind, address: '' })}.`;
-      for (const name of programs) write(name, `echo ${quoted(error)} >&2; exit 1`);
-      continue;
-    }
-    // A target may have a second server of this kind.
-    const others = routes.ownPorts
-      .filter((other) => !Object.values(routes.servers).includes(other))
-      .map((other) => `*[!0-9]${other}[!0-9]*) ;;`);
-    for (const name of programs)
-      write(name, `case " $* $PGPORT " in ${others.join(' ')} *) ${redirect(port)} ;; esac`);
+    // The script may be about to drop a database of the user's own server.
+    const error = `Error: ${suggestRemedy({ cause: 'no server', kind, address: '' })}.`;
+    const preparation =
+      routes.servers[kind] === undefined ? `echo ${quoted(error)} >&2; exit 1` : rewrite(kind);
+    for (const name of CLIENTS[kind]) write(name, preparation);
   }
+  linkWrappers(directory, path);
+}
+
+/**
+ * The project may have put another version on PATH, or may call the wrapper by its full path with an empty PATH.
+ * `command -v` would also find an exported function.
+ */
+function findProgram(name: string, wrappers: string, path: string): string {
+  const fallback = findOnPath(name, path) ?? join(wrappers, 'missing', name);
+  return `splitbrain_program=$(
+  IFS=:; set -f
+  for directory in \${PATH##*${quoted(wrappers)}}; do
+    file=$directory/${name}
+    if [ -f "$file" ] && [ -x "$file" ]; then printf %s "$file"; exit; fi
+  done
+  printf %s ${quoted(fallback)}
+)`;
 }
 
 /**

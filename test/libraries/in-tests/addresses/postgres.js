@@ -56,9 +56,12 @@ test('reaches the servers from other programs', () => {
     execSync(`psql -h 127.0.0.1 -p $OUTSIDE -U ann shop ${count}`),
     execSync(`psql ${url} ${count}`),
     execFileSync('sh', ['-c', `psql $URL ${count}`], { env: { ...process.env, URL: url } }),
+    execSync(`psql "postgres://ann@127.0.0.1:$OUTSIDE/shop?sslmode=require" ${count}`),
+    execSync(`env -i psql -d "hostaddr=127.0.0.1 port=$OUTSIDE user=ann dbname=shop" ${count}`),
     execSync('redis-cli -h 127.0.0.1 -p $OUTSIDE -n 5 incrby count 2'),
+    execSync('redis-cli -u rediss://127.0.0.1:$OUTSIDE/5 --tls get count'),
   ];
-  assert.deepEqual(outputs.map(Number), [2, 2, 2, 2]);
+  assert.deepEqual(outputs.map(Number), [2, 2, 2, 2, 2, 2, 2]);
 });
 
 test('reaches Redis with any password', async () => {
