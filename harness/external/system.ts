@@ -174,6 +174,8 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
   readonly notes?: ReadonlySet<string>;
   /** Internal: fills the data directory of a local process before its first start. */
   prepareData?(this: void, env: NodeJS.ProcessEnv, user?: { uid: number; gid: number }): void;
+  /** Internal: changes how a local process is started, once its command has been found. */
+  enclose?(this: void, start: ProcessStart, config: string): ProcessStart;
   /** Internal: finds the database server that the simulator runs. Throws like `locate`. */
   findServer?(this: void): ServerProgram;
   /** Internal: splitbrain runs this function in place of the command, in a process that has loaded the target. */
@@ -188,6 +190,14 @@ export interface Service<Port extends string = string> extends Protocol<Port> {
    * different address for the same peer. Use `per-peer` only if nodes never compare or forward addresses.
    */
   readonly addresses?: 'shared' | 'per-peer';
+}
+
+/** Internal: how a local process is started. */
+export interface ProcessStart {
+  readonly command: string;
+  readonly args: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  readonly user?: { readonly uid: number; readonly gid: number } | undefined;
 }
 
 /** A group of nodes with the same settings. One node is named like its role, `db`, and several are `db-1`, `db-2`. */

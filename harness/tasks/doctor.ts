@@ -6,6 +6,7 @@ import { diagnoseDocker, type Finding } from '../programs/docker/diagnose.ts';
 import { tryLoopDisk } from '../platform/process/loop-disk.ts';
 import { postgres } from '../external/databases/postgres/service.ts';
 import { redis } from '../external/databases/redis/service.ts';
+import { findBarrierObstacle } from '../external/project/barrier/barrier.ts';
 import { findTurnsObstacle } from '../external/simulated/servers/library.ts';
 import type { Service } from '../external/system.ts';
 import { findStraceObstacle } from '../external/strace/abilities.ts';
@@ -23,7 +24,11 @@ export const NODE_FINDING = 'Node';
 
 /** Examines everything that runs need. Never rejects. */
 export async function diagnose(): Promise<Finding[]> {
-  const [disk, docker] = await Promise.all([diagnoseDisk([process.cwd(), tmpdir()]), diagnoseDocker()]);
+  const [disk, docker, barrier] = await Promise.all([
+    diagnoseDisk([process.cwd(), tmpdir()]),
+    diagnoseDocker(),
+    diagnoseBarrier(),
+  ]);
   // Unlike the machine's free memory, this respects the limit of a container in which the harness runs.
   const memory = diagnoseMemory(process.availableMemory());
   const simulator = await diagnoseSimulator();
@@ -34,6 +39,7 @@ export async function diagnose(): Promise<Finding[]> {
     ...docker,
     diagnoseLoopDevices(),
     diagnoseStrace(),
+    barrier,
     simulator,
     diagnoseSimulatedServers(simulator),
   ];
@@ -81,6 +87,13 @@ function diagnoseStrace(): Finding {
   return diagnoseFeature('strace', findStraceObstacle(), {
     works: 'system calls can be delayed',
     cost: 'external systems that run as processes get no disk or crash-point faults, and power holds back no syncs',
+  });
+}
+
+async function diagnoseBarrier(): Promise<Finding> {
+  return diagnoseFeature('Barrier', await findBarrierObstacle(), {
+    works: "races keeps a project's commands from your own PostgreSQL, MySQL and Redis",
+    cost: 'under races, a native driver or a script can reach your own databases; races warns, and asks in a terminal',
   });
 }
 

@@ -5,7 +5,7 @@
 import type { Link } from '../../cluster/cluster.ts';
 import { listProcesses, type ProcessEntry } from '../../platform/process-table.ts';
 import type { NodeId } from '../../node/program.ts';
-import { socketsOf } from './socket-table.ts';
+import { socketsOf } from '../../platform/process/socket-table.ts';
 
 export interface Census {
   /** The holder of each connection, by `connectionName`. A client has no node. */

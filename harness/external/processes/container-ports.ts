@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { LOOPBACK } from '../../cluster/ports.ts';
 import { type DockerEngine, EngineError } from '../../platform/docker/engine.ts';
 import { execIn } from '../../platform/docker/exec.ts';
-import { LISTENING, LOOPBACK_IN_PROC, parsePort } from './socket-table.ts';
+import { LISTENING, LOOPBACK_IN_PROC, parsePort } from '../../platform/process/socket-table.ts';
 
 /** Time for Docker's proxy to close a connection that leads nowhere. */
 const CLOSE_MS = 500;

@@ -17,7 +17,7 @@ import type { NodeId } from '../../node/program.ts';
 import type { Site } from '../deployment.ts';
 import { type Launch, inheritVariables } from '../launch.ts';
 import type { Service } from '../system.ts';
-import { socketsOf } from './socket-table.ts';
+import { socketsOf } from '../../platform/process/socket-table.ts';
 
 /** Time that a node waits for a port that another program holds. */
 const PORT_MS_MAX = 5000;
@@ -32,6 +32,7 @@ export interface Program {
   readonly user: LocalUser | undefined;
   readonly stopSignal: NodeJS.Signals | undefined;
   readonly prepareData: Service['prepareData'];
+  readonly enclose?: Service['enclose'];
 }
 
 export class ServiceNode extends LocalNode {
@@ -81,7 +82,7 @@ export class ServiceNode extends LocalNode {
     if (this.#site.stopped.aborted)
       throw new HarnessError(`${this.id} cannot start: its cluster was stopped`);
     const log = this.#site.log(this.id);
-    const { user } = this.#program;
+    const { command, cwd, user, enclose } = this.#program;
     // At each start, because disk faults replace files.
     if (user !== undefined)
       for (const directory of [this.config, this.disk.path]) {
@@ -94,11 +95,11 @@ export class ServiceNode extends LocalNode {
       ...this.#launch?.env,
     };
     if (this.process === undefined) this.#program.prepareData?.(env, user);
+    const start = { command, args: this.#launch?.args ?? [], env, user };
     const incarnation = new NodeProcess({
-      ...this.#program,
+      ...(enclose?.(start, this.config) ?? start),
       node: this.id,
-      args: this.#launch?.args ?? [],
-      env,
+      cwd,
       stdio: ['ignore', 'pipe', 'pipe'],
       marks: this.#marks,
     });

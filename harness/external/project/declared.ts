@@ -14,6 +14,8 @@ import { type Variable, findExampleFile, parseVariables } from './variables.ts';
 
 export interface DeclaredServer extends ServerImage {
   readonly file: string;
+  /** The first port that the service publishes. */
+  readonly port?: string | undefined;
   /** The role and the database that the image creates at its first start. */
   readonly user: string | undefined;
   readonly database: string | undefined;
@@ -123,11 +125,13 @@ function readService(
     const { source, target } = readFields(volume);
     return typeof volume === 'string' ? read(volume).split(':') : [read(source), read(target)];
   });
+  const ports = [service['ports']].flat().at(0);
   const isPostgres = image.kind === 'postgres';
   const user = isPostgres ? (find(/^POSTGRES(?:QL)?_USER(?:NAME)?$/) ?? 'postgres') : undefined;
   return {
     ...image,
     file,
+    port: read(readFields(ports)['published']) || /(\d+):\d+(?:\/tcp)?$/.exec(read(ports))?.[1],
     user,
     database: find(isPostgres ? /^POSTGRES(?:QL)?_(?:DB|DATABASE)$/ : /^(?:MYSQL|MARIADB)_DATABASE$/) ?? user,
     scripts: listScripts(mounts, locate),

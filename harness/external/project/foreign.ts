@@ -1,16 +1,20 @@
-/** A connection to a database that redirect.ts cannot lead to splitbrain's servers, and its remedy. */
+/** A connection to a database that cannot be led to splitbrain's servers, and its remedy. */
 import type { Socket } from 'node:net';
 import { attempt } from '../../base/attempt.ts';
 import { quoted } from '../../base/shell.ts';
 import { wrapMethod } from '../origins/wrap-method.ts';
 import type { Database } from './databases.ts';
 import { type Destination, formatDestination } from './destination.ts';
-import { type IsOwn, KINDS, TITLES, parseUrl } from './routes.ts';
+import { HANDSHAKE_BYTES_MAX, recognizeHandshake } from './recognize.ts';
+import { type IsOwn, TITLES, parseUrl } from './routes.ts';
 
 export type Foreign =
   | {
-      /** A connection is `unrecognized` if only its first bytes have shown a database. */
-      readonly cause: 'no server' | 'unrecognized';
+      /**
+       * A connection is `unrecognized` if only its first bytes have shown a database, and `unsupported` if it speaks a
+       * protocol that splitbrain's server does not.
+       */
+      readonly cause: 'no server' | 'unrecognized' | 'unsupported';
       readonly kind: Database;
       readonly address: string;
     }
@@ -20,14 +24,6 @@ export type Foreign =
       /** The names of the variables whose values lead there. */
       readonly variables: readonly string[];
     };
-
-/** The first bytes of a client, in hexadecimal: a login or a request for TLS, and any command. */
-const LOGINS = {
-  postgres: /^0000.{4}(?:0003000.|04d2162f)/,
-  mysql: /^.{4}0001.{18}0{38}/,
-  redis: /^2a(?:3\d)+0d0a24/,
-};
-const LOGIN_BYTES = 32;
 
 /** Jest gives each test file its own globals, with a copy of the variables. */
 export const tests = { global: globalThis };
@@ -46,8 +42,8 @@ export function watchForLogin(
       if (hasWritten) return write();
       hasWritten = true;
       const chunk = Array.isArray(data) ? (data[0] as { chunk: unknown }).chunk : data;
-      const first = attempt(() => Buffer.from((chunk as string).slice(0, LOGIN_BYTES)).toString('hex')) ?? '';
-      const kind = KINDS.find((candidate) => LOGINS[candidate].test(first));
+      const first = attempt(() => Buffer.from((chunk as string).slice(0, HANDSHAKE_BYTES_MAX)));
+      const kind = first && recognizeHandshake('client', first)?.kind;
       if (kind === undefined || isOwn(to)) return write();
       onFound({ cause: 'unrecognized', kind, address: formatDestination(to) });
       return socket.destroy(new Error(`splitbrain has not started this ${TITLES[kind]}`));
@@ -74,6 +70,11 @@ export function suggestRemedy(foreign: Foreign, given: readonly string[] = [], c
   const line = `${kind.toUpperCase()}_URL=${kind}://${address}`;
   if (cause === 'unrecognized')
     return `Its driver and its port are unknown to splitbrain. Add ${line} to .env.test, and it is redirected`;
+  if (cause === 'unsupported')
+    return (
+      "splitbrain's servers speak neither TLS nor MySQL's X protocol. Let the client use a plain connection, " +
+      `as with the address in ${kind === 'redis' ? 'REDIS_URL' : 'DATABASE_URL'}`
+    );
   const target = `a target that has ${kind}() in \`uses\``;
   return `splitbrain has started no ${TITLES[kind]}. ${
     kind === 'redis'

@@ -15,6 +15,7 @@ import { launchOf } from '../launch.ts';
 import { bundlePreload } from '../origins/tracer.ts';
 import { listPorts } from '../roles.ts';
 import type { Placement, Role, System } from '../system.ts';
+import { prepareBarrier } from './barrier/barrier.ts';
 import { findFixedValue } from './databases.ts';
 import { MANIFEST } from './folders.ts';
 import { type Login, assertUnused, parseLogin } from './login.ts';
@@ -150,8 +151,13 @@ export async function bundleRedirect(main: string): Promise<string> {
 async function redirectMigration(migration: Role): Promise<Role> {
   const script = await bundleRedirect(PRELOAD.main);
   const toOption = (config: string): string => `--require ${JSON.stringify(join(config, PRELOAD.file))}`;
+  const enclose = await prepareBarrier();
   return {
     ...migration,
+    enclose(start, directory) {
+      const routes = JSON.parse(String(start.env[ROUTES_VARIABLE])) as Routes;
+      return enclose(start, { directory, routes, endsAtForeign: true });
+    },
     env(node) {
       const { NODE_OPTIONS: given = '', ...env } = { ...process.env, ...launchOf(migration, node).env };
       return {

@@ -126,7 +126,21 @@ async function driveRaces(
     await Promise.allSettled(freshWork);
   }
   record(SERVICES, (await findServiceUse(cluster.system?.application)) ?? {});
-  return { ...createEmptyOutcome(startedMs), notes: cluster.notes ?? [] };
+  return {
+    ...createEmptyOutcome(startedMs),
+    notes: [...(cluster.notes ?? []), ...(await noteMissingBarrier(settings))],
+  };
+}
+
+/** In CI, nobody reads the warning before the run. */
+async function noteMissingBarrier({ tests, record }: RaceSettings): Promise<string[]> {
+  if (typeof (tests ?? record) !== 'string') return [];
+  const { findBarrierObstacle } = await import('../../external/project/barrier/barrier.ts');
+  const obstacle = await findBarrierObstacle();
+  if (obstacle === undefined) return [];
+  return [
+    `The project's commands ran without the barrier, and may have reached your own databases: ${obstacle}.`,
+  ];
 }
 
 /** An interruption cannot wait for a long statement, or for the target's code. Stopping the cluster ends those. */

@@ -55,6 +55,18 @@ export async function resolveRaceRuntime(
   return runtimeOfSystem(adapted, targetModule, 'process', flags.variant ?? '');
 }
 
+/** Call before a run that may start a command of the project. Throws a UsageError if the user declines. */
+export async function confirmCommands(
+  { modules }: Testbed,
+  run: RunKindSettings,
+  mayAsk?: boolean,
+): Promise<void> {
+  const { tests, record } = readRaceSettings(run);
+  if (typeof (tests ?? record) !== 'string') return;
+  const { confirmWithoutBarrier } = await import('../../external/project/barrier/consent.ts');
+  await confirmWithoutBarrier(dirname(fileURLToPath(modules.targetModule)), mayAsk);
+}
+
 /**
  * The run is made like that of a test, by `runOnce`. Stored plans need a workload and a seed, which are both `races`.
  * Throws a UsageError that names the flag.

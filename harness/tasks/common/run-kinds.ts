@@ -8,7 +8,12 @@ import type { Runtime } from '../../cluster/cluster.ts';
 import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
 import type { KeptFinding } from '../../history/findings/finding.ts';
 import { createRaceDriver } from '../../races/kind/drive.ts';
-import { type ReplayFlags, assertReplayable, resolveRaceRuntime } from '../../races/kind/plan.ts';
+import {
+  type ReplayFlags,
+  assertReplayable,
+  confirmCommands,
+  resolveRaceRuntime,
+} from '../../races/kind/plan.ts';
 import { assertKeepable, narrowToFindings, requireChanges, suggestEntry } from '../../races/kind/repro.ts';
 import { limitTime, narrowForBase, needsTurns, readFailure } from '../../races/kind/suite.ts';
 import type { KeptRepro, Repro } from '../../run/repro/repro.ts';
@@ -30,6 +35,8 @@ interface RunKind {
   /** Present if `shrink` refuses such runs. */
   readonly whyNotShrunk?: string;
   assertReplayable?(testbed: Testbed, scenario: Scenario, flags: ReplayFlags): void;
+  /** Warns the user before a run that could do harm, and asks for consent unless `mayAsk` is false. */
+  confirm?(testbed: Testbed, scenario: Scenario, mayAsk?: boolean): Promise<void>;
   assertKeepable?(scenario: Scenario): void;
   /** The repro that repeats only these findings. */
   readonly narrow?: (run: Pick<Repro, 'scenario' | 'runtime'>, findings: readonly KeptFinding[]) => KeptRepro;
@@ -62,6 +69,7 @@ const RUN_KINDS = {
       'shrink has nothing to remove from a run of races, whose findings have at most two requests; ' +
       'use splitbrain replay or splitbrain keep',
     assertReplayable,
+    confirm: confirmCommands,
     assertKeepable,
     narrow: narrowToFindings,
     requireTested: requireChanges,

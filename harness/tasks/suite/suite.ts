@@ -8,7 +8,7 @@ import { parseShard } from '../../suite/shards.ts';
 import { withWatch } from '../common/cluster-steps.ts';
 import { prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { terminalObserver } from '../common/terminal.ts';
-import { type Selection, type SuitePlan, type SuiteSource, planSuite } from './plan.ts';
+import { type Selection, type SuitePlan, type SuiteSource, confirmEntries, planSuite } from './plan.ts';
 import { type ShardContext, Simulators, runShard } from './run.ts';
 import { type WrittenVerdict, clearVerdict, readLastFailed, writeVerdict } from './verdict.ts';
 
@@ -71,10 +71,11 @@ export async function prepareSuite(given: string | undefined, options: SuiteOpti
   return { ...(await planSuite(source, selection)), base, jobs };
 }
 
-export function runSuite(
+export async function runSuite(
   { base, jobs, ...plan }: PreparedSuite,
   options: SuiteOptions,
 ): Promise<WrittenVerdict> {
+  await confirmEntries(plan);
   const store = prepareOutDirectory(options.out);
   clearVerdict(store, options.lastFailed);
   const simulators = new Simulators(jobs);

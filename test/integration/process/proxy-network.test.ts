@@ -5,7 +5,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { isPortFree, listenOnLoopback, reservePort } from '../../../harness/cluster/ports.ts';
 import { takeCensus } from '../../../harness/external/processes/census.ts';
 import { ProxyNetwork } from '../../../harness/external/processes/network.ts';
-import { socketsByLsof, socketsOf } from '../../../harness/external/processes/socket-table.ts';
+import { socketsByLsof, socketsOf } from '../../../harness/platform/process/socket-table.ts';
 import { requirePrograms } from '../../support/programs.ts';
 import { drainLoopback, until } from '../../support/until.ts';
 

@@ -10,8 +10,9 @@ import { sleep } from '../../../base/time.ts';
 import type { InstanceSettings } from '../../../cluster/access.ts';
 import { listenOnLoopback } from '../../../cluster/ports.ts';
 import { PRELOAD_FILE } from '../../../external/origins/frames.ts';
+import { prepareBarrier, readReports } from '../../../external/project/barrier/barrier.ts';
 import { bundleRedirect } from '../../../external/project/tests-system.ts';
-import { socketsOf } from '../../../external/processes/socket-table.ts';
+import { socketsOf } from '../../../platform/process/socket-table.ts';
 import type { Foreign } from '../../../external/project/foreign.ts';
 import { ROUTES_VARIABLE, type Routes, redirectUrls } from '../../../external/project/routes.ts';
 import { writeWrappers } from '../../../external/project/wrappers.ts';
@@ -101,6 +102,11 @@ export class TestCommand {
     writeWrappers(wrappers, listSearchPath(path), option, routes, env);
     const PATH = [wrappers, listSearchPath(path)].join(delimiter);
     const NODE_OPTIONS = `${option} ${given}`.trim();
+    const enclose = await prepareBarrier();
+    const barrier = {
+      directory: this.#directory,
+      routes: { ...routes, ownPorts: [...routes.ownPorts, ...this.#ownPorts] },
+    };
     // Drivers retry a refused connection for minutes.
     const stop = new AbortController();
     const watch = setInterval(() => this.#foreign && stop.abort(), FOREIGN_POLL_MS);
@@ -110,6 +116,7 @@ export class TestCommand {
       variables,
       outputFile,
       AbortSignal.any([signal, stop.signal]),
+      { enclose: (start) => enclose(start, barrier) },
     );
     void this.#watchNative(stop.signal);
     return running.finally(() => {
@@ -161,11 +168,14 @@ export class TestCommand {
     const listening = new Set(listEvents(this.#directory, 'listens').map(Number));
     const dialled = listEvents(this.#directory, 'dials').map(Number);
     const known = new Set([...this.#ownPorts, ...listening, ...dialled]);
-    const outgoing = sockets.filter(({ port }) => !listening.has(port));
+    const { serverPorts } = readReports(this.#directory);
+    const unknown = sockets.flatMap(({ pid, port, peerPort }) => {
+      if (peerPort === undefined || listening.has(port) || known.has(peerPort)) return [];
+      const serverPort = serverPorts.get(peerPort) ?? peerPort;
+      return known.has(serverPort) ? [] : { pid, port: serverPort };
+    });
     return [...this.#pids].flatMap(([from, pid]) =>
-      outgoing
-        .filter((socket) => socket.pid === pid)
-        .flatMap(({ peerPort: port }) => (port === undefined || known.has(port) ? [] : { from, port })),
+      unknown.filter((socket) => socket.pid === pid).map(({ port }) => ({ from, port })),
     );
   }
 
@@ -175,7 +185,9 @@ export class TestCommand {
   }
 
   get #foreign(): Foreign | undefined {
-    return listEvents(this.#directory, 'foreign').at(0) ?? this.#native;
+    return (
+      listEvents(this.#directory, 'foreign').at(0) ?? readReports(this.#directory).foreign ?? this.#native
+    );
   }
 
   #accept(socket: Socket, { createCalls }: CommandOptions): void {

@@ -7,7 +7,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { tryReadFile } from '../../../base/attempt.ts';
 import { UsageError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/shell.ts';
-import { removeDockerSteps } from '../../../external/project/docker-steps.ts';
+import { removeDockerSteps } from './docker-steps.ts';
 import { listDependencies, listFolders, tryReadManifest } from '../../../external/project/folders.ts';
 import type { RaceSettings } from '../../../history/external/races.ts';
 import type { RunResult } from './run.ts';

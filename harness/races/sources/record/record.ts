@@ -1,10 +1,16 @@
 /** One run of the command of `--record`, or one session of a person with a browser, in front of the proxy. */
+import { randomUUID } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
 import { UsageError } from '../../../base/errors.ts';
 import { formatList, plural } from '../../../base/words.ts';
-import type { SystemAccess } from '../../../cluster/access.ts';
+import { type SystemAccess, hostAndPort } from '../../../cluster/access.ts';
 import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
 import { describeService } from '../../../external/app/place.ts';
+import { prepareBarrier, readReports } from '../../../external/project/barrier/barrier.ts';
+import { type Foreign, describeForeign } from '../../../external/project/foreign.ts';
+import type { ProcessStart } from '../../../external/system.ts';
 import type { Group } from '../../../platform/process/group.ts';
+import { RunMarks } from '../../../platform/process/marks.ts';
 import { BODY_MIB_MAX, type Exchange } from './exchange.ts';
 import { RecordingProxy } from './proxy.ts';
 import type { Recorder } from './recorder.ts';
@@ -79,11 +85,15 @@ async function sendRequests(
     await waitForPerson(signal);
   } else {
     say(`recording with SPLITBRAIN_URL=${url}; the command's output goes to ${file}`);
-    const env = { ...system.describeInstance?.(new URL(url).host).env };
+    const { env = {}, ports = [] } = system.describeInstance?.(new URL(url).host) ?? {};
     // These three may be meant for a container.
     const { PATH: _path, HOME: _home, NODE_OPTIONS: _options, ...shared } = env;
     const variables = { ...shared, ...listServiceUrls(system), BASE_URL: url, SPLITBRAIN_URL: url };
-    exit = await runSender(command, variables, file, signal, onStart);
+    const [ending, foreign] = await behindBarrier(system, [...ports, Number(new URL(url).port)], (enclose) =>
+      runSender(command, variables, file, signal, { onStart, enclose }),
+    );
+    if (foreign !== undefined) return [explainForeign(foreign, system)];
+    exit = ending;
   }
   if (options.signal.aborted) return ['The recording was stopped early, so later requests are missing.'];
   if (couldNotRun(exit, recorder.requests))
@@ -92,6 +102,34 @@ async function sendRequests(
   return [
     `The recorded command ${describeExit(exit)}, so requests may be missing. Its output is in ${file}.`,
   ];
+}
+
+/** The command gets the target's databases by their own addresses, so the barrier redirects nothing. */
+async function behindBarrier<T>(
+  system: SystemAccess,
+  ports: readonly number[],
+  run: (enclose: (start: ProcessStart) => ProcessStart) => Promise<T>,
+): Promise<[result: T, refused: Foreign | undefined]> {
+  const databases = (system.databases?.() ?? []).map(({ address }) => hostAndPort(address));
+  const hosts = await Promise.all(databases.map(({ host }) => lookup(host, { all: true })));
+  const ownHosts = hosts.flat().map(({ address }) => address);
+  const routes = { servers: {}, kinds: {}, ownPorts: [...ports, ...databases.map(({ port }) => port)] };
+  const enclose = await prepareBarrier();
+  const marks = new RunMarks(`record-${randomUUID()}`);
+  try {
+    const directory = marks.privateDirectory();
+    const result = await run((start) => enclose(start, { directory, routes, ownHosts }));
+    return [result, readReports(directory).foreign];
+  } finally {
+    marks.remove();
+  }
+}
+
+function explainForeign(foreign: Foreign, system: SystemAccess): string {
+  return (
+    `The recorded command connects to ${describeForeign(foreign)}, which splitbrain has not started, so that ` +
+    `connection was refused. Let the command take its address from ${formatList(Object.keys(listServiceUrls(system)))}.`
+  );
 }
 
 /** For tests that fill or reset a database themselves: `SPLITBRAIN_DB_URL` for the service `db`. */

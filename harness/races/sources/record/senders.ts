@@ -6,6 +6,7 @@ import { delimiter, resolve, sep } from 'node:path';
 import { createInterface } from 'node:readline';
 import { UsageError } from '../../../base/errors.ts';
 import { settledWithin } from '../../../base/settle.ts';
+import type { ProcessStart } from '../../../external/system.ts';
 import { markOf } from '../../../platform/owner.ts';
 import {
   type Group,
@@ -51,21 +52,29 @@ export async function whilePaused(group: Group | undefined, work: () => Promise<
   }
 }
 
+interface SenderHooks {
+  readonly onStart?: (group: Group) => void;
+  /** Changes how the shell is started. */
+  readonly enclose?: ((start: ProcessStart) => ProcessStart) | undefined;
+}
+
 /** Returns the exit code, or the name of the signal. Nothing that the command has started outlives it. */
 export async function runSender(
   command: string,
   variables: Readonly<Record<string, string>>,
   outputFile: string,
   signal: AbortSignal,
-  onStart?: (group: Group) => void,
+  { onStart, enclose }: SenderHooks = {},
 ): Promise<number | string> {
   const output = openSync(outputFile, 'w');
   // Playwright starts its browser in a process group of its own, which only the tag finds.
   const { tag, descriptor } = newTag();
-  const child = spawn(command, {
-    shell: true,
+  const env = { ...process.env, PATH: listSearchPath(), ...variables, [TAG_VARIABLE]: tag };
+  const shell = { command: '/bin/sh', args: ['-c', command], env };
+  const start = enclose?.(shell) ?? shell;
+  const child = spawn(start.command, start.args, {
     detached: true,
-    env: { ...process.env, PATH: listSearchPath(), ...variables, [TAG_VARIABLE]: tag },
+    env: start.env,
     stdio: ['ignore', output, output, descriptor],
   });
   closeSync(output);

@@ -1,16 +1,10 @@
 /** A real PostgreSQL server for the tests of its log of changes. Each case begins with an empty schema. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync } from 'node:fs';
 import pg from 'pg';
-import { choosePort } from '../../../../harness/cluster/ports.ts';
-import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
 import { openPostgresLog } from '../../../../harness/external/databases/postgres/log/server.ts';
-import { findLocalUser } from '../../../../harness/platform/process/user.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { startPostgres } from '../../../support/e2e/postgres.ts';
 import { requirePrograms } from '../../../support/programs.ts';
-import { until } from '../../../support/until.ts';
 
 /** Call it in a `describe`. `app` runs statements as the application, and returns the last one's values. */
 export function usePostgresLog(settings = {}) {
@@ -64,17 +58,7 @@ export function usePostgresLog(settings = {}) {
 
   before(async function () {
     requirePrograms(this, 'pg_createcluster');
-    chmodSync(directory.path, 0o777);
-    port = await choosePort();
-    const reach = { db: `127.0.0.1:${port}` };
-    const system = postgres({ settings: { fsync: 'off', autovacuum: 'off', ...settings } });
-    const { args, user } = system.locate();
-    const node = { listen: reach, data: directory.path };
-    const env = { PATH: process.env.PATH, ...system.env(node) };
-    const server = spawn('sh', args(node), { ...findLocalUser(user), env, cwd: '/', stdio: 'ignore' });
-    const exit = once(server, 'exit');
-    stop = () => server.kill('SIGINT') && exit;
-    await until(() => system.ready({ reach, timeoutMs: 60_000 }).catch(() => false));
+    ({ port, stop } = await startPostgres(directory.path, settings));
   });
   beforeEach(async () => {
     // A session that has dropped TimescaleDB may be unable to create it again.

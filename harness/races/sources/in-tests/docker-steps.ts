@@ -2,7 +2,7 @@
  * Takes the steps that start containers out of a test command, such as the first half of `docker compose up -d &&
  * vitest`. It follows the scripts of package.json. The result is only suggested to the user, and never run.
  */
-import { quoted } from '../../base/shell.ts';
+import { quoted } from '../../../base/shell.ts';
 
 type Scripts = Readonly<Partial<Record<string, string>>>;
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { removeDockerSteps } from '../../../../../harness/external/project/docker-steps.ts';
+import { removeDockerSteps } from '../../../../../../harness/races/sources/in-tests/docker-steps.ts';
 
 const UP = 'docker compose up -d';
 

@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { attempt, tryReadFile } from '../../base/attempt.ts';
-import { HAS_PROC } from '../../platform/process-table.ts';
+import { HAS_PROC } from '../process-table.ts';
 
 export interface HeldSocket {
   readonly pid: number;
