@@ -4,6 +4,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import http2 from 'node:http2';
+import { join } from 'node:path';
 import { quoted } from '../../../harness/base/shell.ts';
 import { listenOnLoopback, reservePort } from '../../../harness/cluster/ports.ts';
 import { listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
@@ -156,10 +157,19 @@ describe('races inside difficult tests', () => {
     assert.ok(received.includes('/charge'));
   });
 
-  it('should redirect a database driver at an allowed address', async () => {
-    const command = `DATABASE_URL=postgres://ann@localhost:$OUTSIDE_PORT/shop node traps.js plain`;
-    await search(command, 0, ports, [`--allow=localhost:${ports.OUTSIDE_PORT}`]);
-    assert.deepEqual(received, []);
+  it('should pass with an allowed port and socket, and still redirect a database driver there', async () => {
+    const sink = createServer(({ url }, response) => response.end(String(received.push(url))));
+    servers.push(sink);
+    await once(sink.listen(join(project.path, 'sms.sock')), 'listening');
+    const command = 'DATABASE_URL= PGPORT=$OUTSIDE_PORT node traps.js mail sms';
+    await search(command, 0, ports, [`--allow=localhost:${ports.OUTSIDE_PORT}`, '--allow=./sms.sock']);
+    assert.deepEqual([...new Set(received)], ['/mail', '/sms']);
+  });
+
+  it('should name direct calls as a cause if the tests only change data @full', async () => {
+    const { doubted } = await search('node traps.js unserved', 2);
+    assert.match(doubted, /but they changed data\. Handlers that tests call directly are not supported/);
+    assert.doesNotMatch(doubted, /NODE_OPTIONS/);
   });
 
   it('should send no copies beside a connection that Node has not made, as that of a native driver', async () => {

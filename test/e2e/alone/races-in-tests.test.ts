@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { listPairs, searchRaces } from '../../fixtures/external/races/search.ts';
-import { splitbrain } from '../../support/e2e/cli.ts';
+import { ROOT, splitbrain } from '../../support/e2e/cli.ts';
 import { RUNNERS, copyProject } from '../../support/e2e/in-tests.ts';
 import { OTHER_NODES, requireLibraries } from '../../support/libraries.ts';
 import { requirePrograms } from '../../support/programs.ts';
@@ -38,6 +38,7 @@ describe('races inside tests', () => {
       [],
     );
     assert.doesNotMatch(fixed.output, /tests again/);
+    assert.doesNotMatch(fixed.notes.join(), /wrote to files/);
     assert.equal(fixed.notes.filter((note) => /mutex inside/.test(note)).length, 1);
   }
 
@@ -57,6 +58,60 @@ describe('races inside tests', () => {
 
     it('should pass with a gap lock, as the user of --database @full', () =>
       assertPasses(['--database=mysql://ann@localhost/box-office', ...flags], pairs));
+  });
+
+  describe('with copies that write to files', () => {
+    const findNote = ({ notes }) => notes.filter((note) => note.startsWith('Copies ')).join(' ');
+    beforeEach(() => void (project = copyProject('effects')));
+
+    it('should name each file with its route and its count, and no other file', async () => {
+      const found = await search(['--', 'node files.js write read']);
+      assert.equal(found.code, 0, found.output);
+      const note = findNote(found);
+      assert.deepEqual([...note.matchAll(/`(.*?)`/g)].map(([, file]) => file).sort(), [
+        ...['add-on.sqlite', 'brief-add-on.sqlite', 'brief-built-in.sqlite', 'built-in.sqlite', 'callback'],
+        ...['descriptor', 'handle', 'inbox', 'promise', 'renamed', 'stream', 'sync', 'uploads'],
+      ]);
+      assert.deepEqual([...new Set(note.match(/POST \S+/g))], ['POST /write']);
+      assert.ok(note.includes(`\`sync\` (${read('sync').length - 1} times)`), note);
+    });
+
+    it('should have no note if the copies only seem to write @full', async () => {
+      const found = await search(['--', 'node files.js read']);
+      assert.deepEqual([found.code, findNote(found)], [0, ''], found.output);
+    });
+
+    it('should also print the note beside a failure @full', async () => {
+      const { code, output } = await search(['--', 'node files.js write'], { RACY: '1' });
+      assert.equal(code, 1, output);
+      assert.match(output, /Copies wrote to files[^]*`sync`/);
+    });
+  });
+
+  describe('with handlers that tests call directly', () => {
+    const commands = {
+      'node:test': 'node --test handlers.test.cjs',
+      'jest @full': `${RUNNERS.jest} --testRegex handlers`,
+      'vitest @full': RUNNERS.vitest,
+    };
+    beforeEach(() => void (project = copyProject('effects')));
+
+    for (const [runner, command] of Object.entries(commands))
+      it(`should name only the handler that writes, although another route passes: ${runner}`, async () => {
+        const found = await search(['--', command]);
+        assert.equal(found.code, 2, found.output);
+        assert.deepEqual(listPairs(found, 'passed'), ['POST /restock,POST /restock']);
+        assert.equal(found.doubts.length, 1, found.output);
+        assert.match(found.doubts[0].sentence, /^POST \/api\/buy was not raced: .* not supported/);
+      });
+
+    it("should find the handler's race with the helper from the manual", async () => {
+      const manual = readFileSync(join(ROOT, 'docs/reference/races-in-tests.md'), 'utf8');
+      writeFileSync(join(project.path, 'serve.mjs'), /\/\/ serve\.mjs[^]*?(?=```)/.exec(manual)[0]);
+      const found = await search(['--', commands['node:test']], { SERVE: '1' });
+      assert.deepEqual([found.code, found.doubts], [1, []], found.output);
+      assert.ok(listPairs(found, 'failed').includes('POST /api/buy,POST /api/buy'));
+    });
   });
 
   const others = Object.entries(OTHER_NODES).map(([version, node]) => [

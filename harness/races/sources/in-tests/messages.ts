@@ -4,6 +4,7 @@ import { plural } from '../../../base/words.ts';
 import { describeForeign, suggestRemedy } from '../../../external/project/foreign.ts';
 import type { RaceSettings } from '../../../history/external/races.ts';
 import { describeExit } from '../record/senders.ts';
+import { SERVE_HANDLER } from './direct-calls.ts';
 import { findFirstError, takeLastLines } from './first-error.ts';
 import { explainSkippedTasks } from './monorepo.ts';
 import type { RunResult } from './run.ts';
@@ -15,8 +16,13 @@ const NOT_LOADED =
   "No Node process of the tests has loaded splitbrain's script. Let their command keep NODE_OPTIONS, or use " +
   '--record for tests in another language or in a container';
 const NO_REQUEST =
-  "No request reached a server of node:http, Hono's app.request, or the inject of Fastify or hapi in the tests. " +
+  "No request reached a server of node:http, Hono's app.request, or the inject of Fastify or hapi in the tests";
+const WITHOUT_WRITES =
+  `${NO_REQUEST}. ` +
   'Name a command that runs API tests, and keeps NODE_OPTIONS. For tests of a separate server, use --record';
+const WITH_WRITES =
+  `${NO_REQUEST}, but they changed data. Handlers that tests call directly are not supported; ` +
+  `${SERVE_HANDLER}. For tests of a separate server, use --record`;
 
 /** @param hasPairs whether any pair was raced. At a limit, even a request that the test had refused can be. */
 export function explainRun(
@@ -43,7 +49,10 @@ export function explainRun(
   }
   const skipped = explainSkippedTasks(output, result.loadedTasks);
   if (skipped.length > 0 || hasPairs) return skipped;
-  return wasLoaded ? recorder.explainEmpty(NO_REQUEST) : [NOT_LOADED];
+  if (!wasLoaded) return [NOT_LOADED];
+  return result.hasDirectCalls
+    ? []
+    : recorder.explainEmpty(result.hasOtherWrites ? WITH_WRITES : WITHOUT_WRITES);
 }
 
 /** A sentence with a space after it, or nothing if the tests have printed nothing. */

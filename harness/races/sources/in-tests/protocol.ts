@@ -71,6 +71,7 @@ export function listEvents<Name extends keyof Events>(directory: string, name: N
 export const isRacing = (directory: string): boolean => existsSync(join(directory, RACING_FILE));
 
 export type Head = Omit<SentRequest, 'body'>;
+export type RequestLine = Pick<Head, 'method' | 'path'>;
 
 export interface Served {
   /** In Base64. */
@@ -92,6 +93,12 @@ export interface HarnessCalls {
   enterFile(file: string): Promise<void>;
   /** Resolves when the requests of the test have been raced. */
   endTest(title: string, hasFailed: boolean): Promise<void>;
+  /** The project's code has built a `Request`, which it may pass to a handler. */
+  buildRequest(request: RequestLine, atMs: number): void;
+  /** `fetch` has sent a request, perhaps one that was built. */
+  sendRequest(request: RequestLine): void;
+  /** Called once for each copy and each file to which it has written. */
+  noteWrite(route: string, file: string): void;
 }
 
 export interface ProcessCalls {
@@ -99,11 +106,12 @@ export interface ProcessCalls {
   /** Sends the request again, or `other` in its place. `obstacle`: what the guard has refused, with a remedy. */
   copy(
     id: number,
+    route: string,
     other?: Head & Pick<Served, 'body'>,
   ): Promise<{ readonly response: HttpResponse; readonly obstacle?: string | undefined }>;
   beginRace(): Promise<void>;
   /** No earlier request will be copied any more. */
-  endSegment(): void;
+  endSegment(): Promise<void>;
   findVariables(port: number): string[];
 }
 

@@ -19,8 +19,9 @@ import type { AppSession } from '../../execution/app-session.ts';
 import { parseAllowed } from './allow.ts';
 import { TestCommand, type TestProcess } from './command.ts';
 import { type Sample, takeSample } from './derived/sample.ts';
+import { DIRECT_CALL, DirectCalls, nameRequest } from './direct-calls.ts';
 import { Pace } from './pace.ts';
-import type { Head } from './protocol.ts';
+import type { HarnessCalls, Head, RequestLine } from './protocol.ts';
 import { TestStatements } from './statements.ts';
 
 /** Recorded requests are slower, and in a pause a whole race takes place inside the test. */
@@ -34,6 +35,8 @@ const REASONS = {
   unfinished: `it streamed, kept other requests waiting, or had a body above ${BODY_MIB_MAX} MiB`,
   outsideTest: 'no test ended after it, and another run of the tests did not send it again',
 };
+
+const formatLine = ({ method, path }: RequestLine): string => `${method} ${path}`;
 
 export interface Race {
   readonly state: Pick<StartingState, 'start'>;
@@ -71,12 +74,14 @@ interface RunOptions extends Task {
   /** The titles of the tests in which segments have ended, by their `end`. All runs share them. */
   readonly titles: Map<string, string>;
   readonly onRequest: (sample: Sample) => void;
+  readonly onFileWrite: HarnessCalls['noteWrite'];
 }
 
 /** What a run notes while the tests go on. */
 interface Progress {
   hasEndedTest: boolean;
   hasRaced: boolean;
+  hasDirectCalls: boolean;
   readonly failedTests: string[];
 }
 
@@ -92,6 +97,8 @@ export interface RunResult extends Readonly<Progress> {
   readonly loadedTasks: readonly string[];
   /** The first error of the database about a table that is missing. */
   readonly missingTable: string | undefined;
+  /** Whether the tests have written outside the recorded requests. */
+  readonly hasOtherWrites: boolean;
 }
 
 export class TestRun {
@@ -103,11 +110,19 @@ export class TestRun {
   readonly #ended = new AbortController();
   /** The ends of the segments of the present test. */
   readonly #ends: string[] = [];
-  readonly #progress: Progress = { hasEndedTest: false, hasRaced: false, failedTests: [] };
+  readonly #progress: Progress = {
+    hasEndedTest: false,
+    hasRaced: false,
+    hasDirectCalls: false,
+    failedTests: [],
+  };
   readonly #statements: TestStatements;
   /** The requests since the last race. */
   readonly #samples: Sample[] = [];
   readonly #pace: Pace;
+  readonly #directCalls = new DirectCalls();
+  /** The names of the recorded requests, by `formatLine`. */
+  readonly #names = new Map<string, string>();
   #error: Error | undefined;
   #waiting = 0;
   #serving: TestProcess | undefined;
@@ -152,18 +167,9 @@ export class TestRun {
         timeoutMsMin: pauses?.size ? TIMEOUT_MS.paused : TIMEOUT_MS.recorded,
         tracer: tracesOrigins ? system.tracer.settings : undefined,
         signal: AbortSignal.any([limit, this.#ended.signal]),
-        createCalls: (from) => ({
-          // While one process serves a request, a request to another process is a call of a stub.
-          request: async (id, head, file) => {
-            if ((this.#serving ?? from) !== from) return;
-            if (file) void this.#inTurn(() => this.#enterFile(file));
-            await this.#inTurn(() => this.#record(from, id, head));
-          },
-          enterFile: (file) => this.#inTurn(() => this.#enterFile(file)),
-          endTest: (...args) => this.#inTurn(() => this.#endTest(...args)),
-        }),
+        createCalls: (from) => this.#createCalls(from),
       });
-      await this.#inTurn(() => this.#statements.take());
+      await this.#inTurn(() => this.#noteDirectCalls());
       if (this.#error !== undefined) throw this.#error;
       limit.throwIfAborted();
       this.#recorder.lose(REASONS.outsideTest);
@@ -178,6 +184,7 @@ export class TestRun {
         loadedTasks: this.#command.loadedTasks,
         ...this.#progress,
         missingTable: this.#statements.missingTable,
+        hasOtherWrites: this.#statements.wroteMs > 0,
       };
     } finally {
       this.#ended.abort();
@@ -188,6 +195,23 @@ export class TestRun {
       const { application } = this.#session;
       for (const database of application.databases) await application.setReachable(database, false);
     }
+  }
+
+  #createCalls(from: TestProcess): Omit<HarnessCalls, 'greet'> {
+    return {
+      // While one process serves a request, a request to another process is a call of a stub.
+      request: async (id, head, file) => {
+        this.#directCalls.noteSent(head);
+        if ((this.#serving ?? from) !== from) return;
+        if (file) void this.#inTurn(() => this.#enterFile(file));
+        await this.#inTurn(() => this.#record(from, id, head));
+      },
+      enterFile: (file) => this.#inTurn(() => this.#enterFile(file)),
+      endTest: (...args) => this.#inTurn(() => this.#endTest(...args)),
+      buildRequest: (...args) => this.#directCalls.noteBuilt(...args),
+      sendRequest: (request) => this.#directCalls.noteSent(request),
+      noteWrite: this.#options.onFileWrite,
+    };
   }
 
   /** An error ends the run. Work that `isAwaited` makes a slow request lose its turn. */
@@ -218,6 +242,7 @@ export class TestRun {
     const isLogged = await this.#statements.isCommitted();
     const request = await recorder.record(() => this.#serve(from, id, head), isLogged);
     const { name, outcome, mayWrite, tables } = request;
+    this.#names.set(formatLine(head), name);
     const isUncommitted = isLogged ? this.#statements.hasOpenWrites && tables.length === 0 : mayWrite;
     if (outcome === 'ok' && isUncommitted) coverage?.noteUnraced(name, REASONS.transaction);
     if (isUnfinishedWrite(request)) coverage?.noteUnraced(name, REASONS.unfinished);
@@ -244,8 +269,10 @@ export class TestRun {
       response: served?.response,
       lateMs: await this.#statements.awaitTimers(head, served?.lateMs ?? 0),
       findObstacle: () => obstacle,
-      async resend(other) {
-        const copy = await from('copy', id, other && { ...other, body: other.body.toString('base64') });
+      resend: async (other) => {
+        const route = this.#names.get(formatLine(other ?? head)) ?? nameRequest(other ?? head);
+        const encoded = other && { ...other, body: other.body.toString('base64') };
+        const copy = await from('copy', id, route, encoded);
         obstacle = copy.obstacle;
         if (obstacle !== undefined) throw new Error(obstacle);
         return copy.response;
@@ -265,8 +292,17 @@ export class TestRun {
   async #endTest(title: string, hasFailed: boolean): Promise<void> {
     if (hasFailed) this.#progress.failedTests.push(title);
     this.#progress.hasEndedTest = true;
+    await this.#noteDirectCalls();
     if (this.#recorder.requests > this.#requestsBefore) await this.#race(title);
     for (const end of this.#ends.splice(0)) this.#options.titles.set(end, title);
+  }
+
+  async #noteDirectCalls(): Promise<void> {
+    await this.#statements.take();
+    for (const route of this.#directCalls.takeRoutes(this.#statements.wroteMs)) {
+      this.#progress.hasDirectCalls = true;
+      this.#options.coverage?.noteUnraced(route, DIRECT_CALL);
+    }
   }
 
   async #race(title: string): Promise<void> {

@@ -30,6 +30,7 @@ import { explainRun, listNotes } from './messages.ts';
 import { type EndedTest, type Race, type RunResult, type Task, TestRun } from './run.ts';
 import { UnendedSearch } from './unended.ts';
 import { explainServers } from './server-failures.ts';
+import { WrittenFiles } from './written-files.ts';
 
 /** Of the whole command, while it fails after copies were sent. */
 const RUNS_MAX = 4;
@@ -53,6 +54,7 @@ class TestsSearch {
   /** For each request that looks as if it writes: whether it has. */
   readonly #hasWritten = new Map<string, boolean>();
   readonly #pauses = new Set<string>();
+  readonly #files = new WrittenFiles();
   /** How the servers differ from the project's own, which may be why tests fail. */
   readonly #serverNotes: readonly string[];
   #runs = 0;
@@ -72,7 +74,11 @@ class TestsSearch {
     const { tally } = search;
     for (const note of this.#serverNotes) search.options.say(note);
     const racing = this.#raceTests(session).finally(() => this.#coverage.report());
-    await search.confirmAfter(racing, () => this.#confirm());
+    try {
+      await search.confirmAfter(racing, () => this.#confirm());
+    } finally {
+      for (const note of this.#files.listNotes()) tally.note(note);
+    }
     if (tally.isEmpty && tally.isUnknown) return;
     this.#derived.report();
     noteQueued(tally);
@@ -201,6 +207,7 @@ class TestsSearch {
       command: this.#command,
       titles: this.#titles,
       onRequest: this.#learn.bind(this),
+      onFileWrite: this.#files.add.bind(this.#files),
     };
     const options = { ...task, ...shared, coverage, outputFile };
     this.#derived.memory.forgetFile();

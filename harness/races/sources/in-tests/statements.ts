@@ -3,7 +3,7 @@ import { sleep } from '../../../base/time.ts';
 import { toRoute } from '../../../external/databases/route.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { AppSession } from '../../execution/app-session.ts';
-import type { SentStatement } from '../../observation/statement.ts';
+import { type SentStatement, isWrite } from '../../observation/statement.ts';
 import type { Head } from './protocol.ts';
 
 /** The silence after which the work of a request is over. A test waits meanwhile, and its timeout runs. */
@@ -15,6 +15,8 @@ export class TestStatements {
   missingTable: string | undefined;
   /** Those of the last request. */
   ofRequest: readonly SentStatement[] = [];
+  /** When the latest write came from outside the recorded requests. 0 if none has. */
+  wroteMs = 0;
   readonly #session: AppSession;
   readonly #idleTimers = new Set<string>();
 
@@ -26,9 +28,12 @@ export class TestStatements {
   async take(): Promise<void> {
     const { traffic, log } = this.#session;
     await traffic.poll();
-    for (const { service, traits, text, isOpen, reply } of traffic.statements) {
+    for (const statement of traffic.statements) {
+      const { service, id, atMs, traits, text, isOpen, reply } = statement;
       if (isOpen && traits.changesDatabase === true) await log.sql.get(service)?.release?.(text);
       this.missingTable ??= reply.missingTable;
+      if (isWrite(statement) && !this.ofRequest.some((other) => other.id === id && other.service === service))
+        this.wroteMs = Math.max(this.wroteMs, atMs);
     }
     traffic.clear();
   }

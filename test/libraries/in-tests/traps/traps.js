@@ -111,6 +111,14 @@ const TRAPS = {
     return send('one_shot', ({ add }) => answers.pop() && add());
   },
   schema: () => send('schema', () => pool.query('CREATE TABLE tenant (id int)')),
+  mail: () => send('mail', ({ add }) => fetch(`http://localhost:${OUTSIDE_PORT}/mail`).then(() => add())),
+  sms: () =>
+    send('sms', async ({ add }) => {
+      const [response] = await once(get({ socketPath: 'sms.sock', path: '/sms' }), 'response');
+      response.resume();
+      await add();
+    }),
+  unserved: () => pool.query('CREATE TABLE unserved (id int); INSERT INTO unserved VALUES (1)'),
   async outside() {
     const socket = connect(OUTSIDE_PORT, '127.0.0.1')
       .on('error', () => undefined)

@@ -4,6 +4,7 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 
 export interface Copy {
+  readonly route: string;
   /** The first thing that the guard has refused it, with a remedy. */
   obstacle?: string;
   /** Ends the copy with an error that the application has not caught. */

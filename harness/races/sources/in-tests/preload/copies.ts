@@ -10,6 +10,7 @@ import type { SentRequest } from '../../record/exchange.ts';
 import type { ProcessCalls } from '../protocol.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 import { type Call, type Copy, findCopy, runInContext } from './context.ts';
+import type { FileWrites } from './file-writes.ts';
 import { MockedCalls } from './mocked-calls.ts';
 import { connectTo, createOwnServer, request } from './own-network.ts';
 
@@ -30,6 +31,11 @@ export class Copies {
   readonly #originals = new Map<number, Original>();
   readonly #running = new Set<Copy>();
   readonly #stops: (() => void)[] = [];
+  readonly #files: FileWrites;
+
+  constructor(files: FileWrites) {
+    this.#files = files;
+  }
 
   keep(id: number, original: Original): void {
     this.#originals.set(id, original);
@@ -37,6 +43,7 @@ export class Copies {
 
   async begin(): Promise<void> {
     if (this.#stops.length > 0) return;
+    this.#files.begin();
     // An error that a race causes must neither end the process, nor fail a test.
     const stopCatching = wrapMethod(process, 'emit', (_, [event, error], emit) => {
       if (event !== 'uncaughtException' && event !== 'unhandledRejection') return emit();
@@ -48,12 +55,13 @@ export class Copies {
     await this.mocks.listen();
   }
 
-  release(): void {
+  release(): Promise<void> {
     this.#originals.clear();
     for (const stop of this.#stops.splice(0)) stop();
+    return this.#files.end();
   }
 
-  async send(...[id, other]: Parameters<ProcessCalls['copy']>): ReturnType<ProcessCalls['copy']> {
+  async send(...[id, route, other]: Parameters<ProcessCalls['copy']>): ReturnType<ProcessCalls['copy']> {
     const original = this.#originals.get(id);
     if (original === undefined) throw new Error('the request was not kept');
     const { handle, calls } = original;
@@ -61,6 +69,7 @@ export class Copies {
     let end: (response: HttpResponse) => void;
     const ended = new Promise<HttpResponse>((resolve) => (end = resolve));
     const copy: Copy = {
+      route,
       fail: (error) => end({ status: 500, headers: {}, text: `uncaught ${String(error)}` }),
     };
     const server = createOwnServer((incoming, outgoing) => {
@@ -70,6 +79,7 @@ export class Copies {
     await once(server, 'listening');
     const socket = connectTo(server);
     this.#running.add(copy);
+    this.#files.enter(copy);
     try {
       const response = await Promise.race([ended, exchange(sent, socket)]);
       return { response, obstacle: copy.obstacle };
@@ -77,6 +87,7 @@ export class Copies {
       this.#running.delete(copy);
       socket.destroy();
       server.close();
+      await this.#files.leave(copy);
     }
   }
 }

@@ -12,7 +12,9 @@ import {
   addEvent,
   openChannel,
 } from '../protocol.ts';
+import { watchBuiltRequests } from './built-requests.ts';
 import { Copies } from './copies.ts';
+import { FileWrites } from './file-writes.ts';
 import { installGuard } from './guard.ts';
 import { watchHapi } from './hapi.ts';
 import { watchHono } from './hono.ts';
@@ -23,10 +25,11 @@ import { Servers } from './servers.ts';
 
 declare const SETTINGS: Settings;
 
-const copies = new Copies();
+const copies = new Copies(new FileWrites(SETTINGS.directory, (...args) => call('noteWrite', ...args)));
 const turns = new Turns(SETTINGS.directory);
 const isOwn = installGuard(SETTINGS, (to) => {
-  if (isAmong(to, SETTINGS.ownPorts)) turns.takeForFile();
+  // Without a hook, this is the first sign of a test file.
+  if (isAmong(to, SETTINGS.ownPorts) && turns.takeForFile() !== undefined) watchRequestClass();
   const { dialled } = copies.mocks;
   if (!dialled.has(formatDestination(to))) addEvent(SETTINGS.directory, 'dials', to.endpoint);
   dialled.add(formatDestination(to));
@@ -52,6 +55,10 @@ async function call<Name extends keyof HarnessCalls>(
 const servers = new Servers(SETTINGS, copies, (id, head) => call('request', id, head, turns.takeForFile()));
 watchHono(servers, SETTINGS);
 watchHapi(servers);
+const watchRequestClass = watchBuiltRequests(servers, {
+  buildRequest: (...args) => void call('buildRequest', ...args),
+  sendRequest: (request) => void call('sendRequest', request),
+});
 const calls: ProcessCalls = {
   serve: (id) => servers.serve(id),
   copy: (...args) => copies.send(...args),
@@ -64,7 +71,10 @@ const calls: ProcessCalls = {
 };
 
 hookRunners(SETTINGS, turns, {
-  enterFile: (file) => call('enterFile', file),
+  enterFile(file) {
+    watchRequestClass();
+    return call('enterFile', file);
+  },
   endTest: (...args) => call('endTest', ...args),
 });
 addEvent(SETTINGS.directory, 'loaded', true);
