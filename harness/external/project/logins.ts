@@ -3,7 +3,7 @@
  * login until its role and its database exist (stand-ins.ts). PostgreSQL trusts every client. For MySQL and Redis, the
  * login is rewritten.
  */
-import { CAPABILITY, Fields } from '../databases/mysql/packets.ts';
+import { MysqlLogins } from '../databases/mysql/logins.ts';
 import type { LoginFilter } from '../statements/connection.ts';
 import type { Role } from '../system.ts';
 import type { Database, SqlDatabase } from './databases.ts';
@@ -15,12 +15,6 @@ type OnLogin = (account: Account) => void;
 
 const NOTHING = Buffer.alloc(0);
 const POSTGRES_VERSION = 3;
-/** Where the user's name begins in MySQL's login. A request for TLS ends here. */
-const USER_OFFSET = 32;
-const HEADER_BYTES = 4;
-const HEAD = { ok: 0x00, changePlugin: 0xfe };
-const CACHING_PLUGIN = 'caching_sha2_password';
-const PASSWORD_IS_CACHED = Buffer.of(1, 3);
 /** AUTH, or the option of HELLO, with a password and perhaps a user. */
 const REDIS_LOGIN = /(?:\*[23]|(HELLO\r\n\$1\r\n\d))\r\n\$4\r\nAUTH\r\n(?:\$\d+\r\n.*\r\n){1,2}/i;
 
@@ -44,7 +38,7 @@ function createSqlFilter(kind: SqlDatabase, standIns: StandIns, main: Account | 
     isNew = true;
   };
   return {
-    rewrite: kind === 'mysql' ? rewriteMysql(onLogin) : readPostgres(onLogin),
+    rewrite: kind === 'mysql' ? new MysqlLogins(onLogin).rewrite : readPostgres(onLogin),
     prepare(bytes, statements) {
       if (account === undefined) return undefined;
       if (!isNew) return standIns.prepareFor(bytes.toString(), statements, account);
@@ -71,65 +65,6 @@ function readPostgres(onLogin: OnLogin): Rewrite {
     onLogin({ user, name: find('database') || user });
     return bytes;
   };
-}
-
-/**
- * Empties the password, also in the response to a change of the plugin. Every plugin then accepts the login at once.
- * A request for TLS (pretend-tls.ts) is dropped, so the client's numbers of packets are ahead of the server's.
- */
-function rewriteMysql(onLogin: OnLogin): Rewrite {
-  let unread: Buffer = NOTHING;
-  let stage: 'greeted' | 'named' | 'done' = 'greeted';
-  let dropped = 0;
-  let hasPassword = false;
-  let isCaching = false;
-  function rewritePacket(body: Buffer, sequence: number): Buffer {
-    hasPassword = body.length > 1;
-    if (stage === 'named') return toPacket(NOTHING, sequence - dropped);
-    if (body.length <= USER_OFFSET) {
-      dropped++;
-      return NOTHING;
-    }
-    stage = 'named';
-    const capabilities = body.readUInt32LE();
-    const fields = new Fields(body, USER_OFFSET);
-    const user = fields.name() ?? '';
-    hasPassword = fields.string().length > 1;
-    const rest = fields.bytes();
-    isCaching = rest.includes(CACHING_PLUGIN);
-    onLogin({ user, name: capabilities & CAPABILITY.database ? new Fields(rest, 0).name() : undefined });
-    const login = Buffer.concat([body.subarray(0, USER_OFFSET), Buffer.from(`${user}\0\0`), rest]);
-    login.writeUInt16LE(body.readUInt16LE() & ~CAPABILITY.tls);
-    return toPacket(login, sequence - dropped);
-  }
-  function rewriteResponse(packet: Buffer): Buffer {
-    const sequence = packet[3] + dropped;
-    const body = packet.subarray(HEADER_BYTES);
-    if (body[0] === HEAD.changePlugin) isCaching = body.includes(CACHING_PLUGIN);
-    if (body[0] === HEAD.ok) stage = 'done';
-    // A client of this plugin expects a verdict on its password before the OK.
-    const awaitsVerdict = stage === 'done' && isCaching && hasPassword;
-    if (!awaitsVerdict) return toPacket(body, sequence);
-    return Buffer.concat([toPacket(PASSWORD_IS_CACHED, sequence), toPacket(body, sequence + 1)]);
-  }
-  return (way, bytes) => {
-    if (stage === 'done') return bytes;
-    if (way === 'back') return stage === 'greeted' ? bytes : rewriteResponse(bytes);
-    unread = Buffer.concat([unread, bytes]);
-    const packets: Buffer[] = [];
-    while (unread.length >= HEADER_BYTES && unread.length >= HEADER_BYTES + unread.readUIntLE(0, 3)) {
-      const end = HEADER_BYTES + unread.readUIntLE(0, 3);
-      packets.push(rewritePacket(unread.subarray(HEADER_BYTES, end), unread[3]));
-      unread = unread.subarray(end);
-    }
-    return Buffer.concat(packets);
-  };
-}
-
-function toPacket(body: Buffer, sequence: number): Buffer {
-  const header = Buffer.from([0, 0, 0, sequence]);
-  header.writeUIntLE(body.length, 0, 3);
-  return Buffer.concat([header, body]);
 }
 
 /** The user `default` has no password, and so accepts any. Drivers log in with their first bytes. */

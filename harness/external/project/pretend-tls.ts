@@ -11,8 +11,10 @@ import type { Database } from './databases.ts';
 const SSL_REQUEST = Buffer.from('0000000804d2162f', 'hex');
 /** From the end of the server's version to its capabilities: a zero, the id, a part of the salt, and a zero. */
 const CAPABILITIES_OFFSET = 14;
-/** What drivers ask a secure socket. They do not check the certificate of a session that they have seen before. */
-const TRUSTED = { authorized: true, isSessionReused: () => true, getPeerCertificate: () => ({}) };
+/** It is valid for any host. */
+const CERTIFICATE = {};
+/** What drivers ask a secure socket. Some do not check the certificate of a session that they have seen before. */
+const TRUSTED = { authorized: true, isSessionReused: () => true, getPeerCertificate: () => CERTIFICATE };
 // Tests may fake their timers.
 const { setImmediate } = globalThis;
 
@@ -26,7 +28,7 @@ const OFFERS: Partial<Record<Database, (socket: Socket) => void>> = {
       return (done as () => unknown)();
     });
   },
-  // The driver's request for TLS is dropped by the proxy (logins.ts).
+  // The driver's request for TLS is dropped by the proxy (mysql/logins.ts).
   mysql(socket) {
     const restore = wrapMethod(socket, 'push', (_, [greeting], push) => {
       restore();
@@ -63,6 +65,18 @@ export function pretendTls(
     const onSecure = args.at(-1);
     if (typeof onSecure === 'function') socket.once('secureConnect', onSecure as () => void);
     return Object.assign(socket, TRUSTED);
+  });
+  wrapMethod(tls, 'checkServerIdentity', (_, [, certificate], check) =>
+    certificate === CERTIFICATE ? undefined : check(),
+  );
+  // The package `mysql` does the steps of `tls.connect` itself.
+  tls.TLSSocket = new Proxy(tls.TLSSocket, {
+    construct(TLSSocket, args: [Socket], newTarget) {
+      const [socket] = args;
+      if (!sockets.has(socket)) return Reflect.construct(TLSSocket, args, newTarget) as object;
+      const _start = (): unknown => setImmediate(() => socket.emit('secure'));
+      return Object.assign(socket, TRUSTED, { _start, ssl: { verifyError: () => null } });
+    },
   });
   return (socket, kind) => {
     sockets.add(socket);

@@ -195,11 +195,8 @@ const ACTIONS: Record<SqlDatabase, Record<Sort, Actions>> = {
             await client.query('CREATE USER ?', [name]);
             await client.query('GRANT ALL ON *.* TO ? WITH GRANT OPTION', [name]);
           }
-          // The package `mysql` knows only this plugin. MySQL 8.4 lacks it, and in MariaDB it is the default.
-          for (const { host } of isNew ? [{ host: '%' }] : accounts)
-            await client
-              .query("ALTER USER ?@? IDENTIFIED WITH mysql_native_password BY ''", [name, host])
-              .catch(() => client.query("ALTER USER ?@? IDENTIFIED BY ''", [name, host]));
+          for (const { host } of accounts)
+            await client.query("ALTER USER ?@? IDENTIFIED BY ''", [name, host]);
           return isNew;
         }),
       dropIfUnused: (address, name) =>

@@ -6,14 +6,14 @@ import { showValue } from '../framing.ts';
 export const PROTOCOL_VERSION = 10;
 // prettier-ignore
 export const CAPABILITY = {
-  database: 1 << 3, compress: 1 << 5, protocol41: 1 << 9, tls: 1 << 11, deprecateEof: 1 << 24, zstd: 1 << 26,
-  attributes: 1 << 27,
+  database: 1 << 3, compress: 1 << 5, protocol41: 1 << 9, tls: 1 << 11, plugins: 1 << 19, deprecateEof: 1 << 24,
+  zstd: 1 << 26, attributes: 1 << 27,
 };
 /** Bytes of a packet that are read. The rest is only counted. */
 export const KEPT_BYTES = 32_768;
 /** A packet of this length goes on in the next one. */
 export const FULL_BYTES = 0xff_ff_ff;
-const HEADER_BYTES = 4;
+export const HEADER_BYTES = 4;
 const NULL = 0xfb;
 /** The number of bytes that follow each prefix of a length-encoded integer. */
 const NUMBER_BYTES: Readonly<Partial<Record<number, number>>> = { 0xfc: 2, 0xfd: 3, 0xfe: 8 };

@@ -4,7 +4,7 @@ import { Fields, KEPT_BYTES, type Packet, hasBit } from './packets.ts';
 import { type Sql, readCut, readWhole } from './sql.ts';
 
 // prettier-ignore
-const COMMAND = {
+export const COMMAND = {
   quit: 0x01, use: 0x02, query: 0x03, fieldList: 0x04, statistics: 0x09, ping: 0x0e, changeUser: 0x11, dump: 0x12,
   prepare: 0x16, execute: 0x17, longData: 0x18, close: 0x19, fetch: 0x1c, dumpGtid: 0x1e, reset: 0x1f, bulk: 0xfa,
 };

@@ -2,11 +2,16 @@
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { after, test } from 'node:test';
+import { promisify } from 'node:util';
+import mariadb from 'mariadb';
+import oldDriver from 'mysql';
 import mysql from 'mysql2/promise';
 import request from 'supertest';
 
 const web = { user: 'web', password: 'secret', database: 'shop' };
-const pool = mysql.createPool({ socketPath: '/nowhere', ...web });
+const pool = mysql.createPool({ socketPath: '/nowhere', ...web, user: 'ann' });
+// The race is seen only if the proxy still reads the statements after this.
+pool.on('connection', (connection) => connection.changeUser(web));
 after(() => pool.end());
 const open = (options) => mysql.createConnection({ host: 'db', port: process.env.OUTSIDE, ...options });
 
@@ -18,6 +23,38 @@ async function run(options, ...statements) {
     await connection.end();
   }
 }
+
+/** Each gives `changeUser`, `end`, and `query`, which returns the rows. */
+const DRIVERS = {
+  mariadb: (options) => mariadb.createConnection({ ...options, ssl: Boolean(options.ssl) }),
+  mysql(options) {
+    const connection = oldDriver.createConnection(options);
+    const bind = (name) => [name, promisify(connection[name].bind(connection))];
+    return Object.fromEntries(['changeUser', 'end', 'query'].map(bind));
+  },
+  async mysql2(options) {
+    const connection = await mysql.createConnection(options);
+    const query = async (text) => (await connection.query(text))[0];
+    return { changeUser: (login) => connection.changeUser(login), end: () => connection.end(), query };
+  },
+};
+
+for (const [name, connect] of Object.entries(DRIVERS))
+  for (const ssl of [undefined, { rejectUnauthorized: true }])
+    test(`logs in and changes the user with ${name}${ssl ? ' and TLS' : ''}`, async (t) => {
+      const connection = await connect({ host: 'db', ...web, user: 'ann', ssl });
+      t.after(() => connection.end());
+      const [{ version }] = await connection.query('SELECT version() AS version');
+      // This driver refuses to change the user on MySQL.
+      if (name === 'mariadb' && !version.includes('MariaDB')) return;
+      await connection.query(`CREATE USER IF NOT EXISTS made_${name} IDENTIFIED BY 'other'`);
+      await connection.query(`GRANT SELECT ON *.* TO made_${name}`);
+      for (const user of [`new_${name}`, `made_${name}`]) {
+        await connection.changeUser({ user, password: 'other', database: user });
+        const [{ login }] = await connection.query("SELECT concat(current_user(), ' ', database()) AS login");
+        assert.equal(login, `${user}@% ${user}`);
+      }
+    });
 
 test('likes, as a user with few rights', async () => {
   await run(web);

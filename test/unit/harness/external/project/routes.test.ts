@@ -54,18 +54,4 @@ describe('a login', () => {
         encode(expected),
       );
     });
-
-  it('should reach MySQL without its password, in however many parts it comes', () => {
-    const toPacket = (sequence, body) =>
-      Buffer.from(`${String.fromCharCode(body.length, 0, 0, sequence)}${body}`);
-    const toLogin = (password) => toPacket(1, `\b${'\0'.repeat(31)}ann\0${password}shop\0`);
-    const { rewrite } = createFilter('mysql');
-    const parts = [...toLogin('\u0003abc')].map((byte) => rewrite('forth', Buffer.of(byte)));
-    assert.deepEqual(Buffer.concat(parts), toLogin('\0'));
-    rewrite('back', Buffer.concat([Buffer.of(22, 0, 0, 2, 0xfe), Buffer.from('caching_sha2_password')]));
-    assert.deepEqual(rewrite('forth', toPacket(3, 'abc')), toPacket(3, ''));
-    const verdictAndOk = [toPacket(4, '\u0001\u0003'), toPacket(5, '\0')];
-    assert.deepEqual(rewrite('back', toPacket(4, '\0')), Buffer.concat(verdictAndOk));
-    assert.deepEqual(rewrite('forth', toPacket(0, 'query')), toPacket(0, 'query'));
-  });
 });

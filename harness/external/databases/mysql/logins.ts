@@ -1,0 +1,140 @@
+/**
+ * Rewrites the logins of one connection, the first and each COM_CHANGE_USER, for accounts that have no password. It
+ * empties the password, also in the response to a change of the plugin. Every plugin then accepts the login at once.
+ *
+ * The package `mysql` knows no plugins, which to the server means mysql_native_password. MySQL 8.4 has that one turned
+ * off, and MySQL 9 lacks it. So such a client's login gets the name of the server's default plugin.
+ */
+import { CAPABILITY, Fields, HEADER_BYTES } from './packets.ts';
+import { COMMAND } from './requests.ts';
+
+const NOTHING = Buffer.alloc(0);
+/** Where the user's name begins in the first login. A request for TLS ends here. */
+const USER_OFFSET = 32;
+const LAST_SEQUENCE = 255;
+const HEAD = { ok: 0x00, changePlugin: 0xfe };
+const CACHING_PLUGIN = 'caching_sha2_password';
+const PASSWORD_IS_CACHED = Buffer.of(1, 3);
+/** The salt does not matter, because the response is emptied. */
+const CHANGE_TO_NATIVE = Buffer.from(`\u00FEmysql_native_password\0${'.'.repeat(20)}\0`, 'latin1');
+
+/** Gets the user, and the name of the database. */
+type OnLogin = (account: { user: string; name: string | undefined }) => void;
+
+export class MysqlLogins {
+  readonly #onLogin: OnLogin;
+  #defaultPlugin: string | undefined;
+  /** The client's, from its first login on. */
+  #capabilities: number | undefined;
+  /** Until the client's next command. */
+  #isLoggingIn = true;
+  /** A request for TLS (pretend-tls.ts) is dropped, so the client's numbers of packets are ahead of the server's. */
+  #dropped = 0;
+  #hasPassword = false;
+  #isCaching = false;
+  #unread: Buffer = NOTHING;
+  /** Of a packet that passes unchanged, and so is not collected. */
+  #passingBytes = 0;
+  /** The numbers of a file's packets wrap around to 0, which otherwise begins a command. */
+  #wrapsAround = false;
+
+  constructor(onLogin: OnLogin) {
+    this.#onLogin = onLogin;
+  }
+
+  readonly rewrite = (way: 'forth' | 'back', bytes: Buffer): Buffer =>
+    way === 'back' ? this.#rewriteResponse(bytes) : this.#rewriteRequests(bytes);
+
+  get #knowsPlugins(): boolean {
+    return ((this.#capabilities ?? 0) & CAPABILITY.plugins) !== 0;
+  }
+
+  #rewriteRequests(bytes: Buffer): Buffer {
+    let unread = this.#unread.length === 0 ? bytes : Buffer.concat([this.#unread, bytes]);
+    const parts: Buffer[] = [];
+    for (;;) {
+      parts.push(unread.subarray(0, this.#passingBytes));
+      const passed = Math.min(this.#passingBytes, unread.length);
+      this.#passingBytes -= passed;
+      unread = unread.subarray(passed);
+      if (unread.length < HEADER_BYTES) break;
+      const end = HEADER_BYTES + unread.readUIntLE(0, 3);
+      const isCommand = unread[3] === 0 && !this.#wrapsAround;
+      if (isCommand && unread.length === HEADER_BYTES && end > HEADER_BYTES) break;
+      if (isCommand) {
+        this.#isLoggingIn = unread[HEADER_BYTES] === COMMAND.changeUser;
+        this.#dropped = 0;
+      }
+      if (this.#isLoggingIn) {
+        if (unread.length < end) break;
+        parts.push(this.#rewritePacket(unread.subarray(HEADER_BYTES, end), unread[3]));
+        unread = unread.subarray(end);
+      } else {
+        this.#wrapsAround = unread[3] === LAST_SEQUENCE && end > HEADER_BYTES;
+        this.#passingBytes = end;
+      }
+    }
+    this.#unread = unread;
+    return Buffer.concat(parts);
+  }
+
+  #rewritePacket(body: Buffer, sequence: number): Buffer {
+    if (sequence === 0) return toPacket(this.#rewriteLogin(body, 1, true), 0);
+    if (this.#capabilities !== undefined) {
+      this.#hasPassword = body.length > 1;
+      return toPacket(NOTHING, sequence - this.#dropped);
+    }
+    if (body.length <= USER_OFFSET) {
+      this.#dropped++;
+      return NOTHING;
+    }
+    const capabilities = body.readInt32LE();
+    this.#capabilities = capabilities;
+    const login = this.#rewriteLogin(body, USER_OFFSET, (capabilities & CAPABILITY.database) !== 0);
+    login.writeInt32LE((capabilities & ~CAPABILITY.tls) | CAPABILITY.plugins);
+    return toPacket(login, sequence - this.#dropped);
+  }
+
+  #rewriteLogin(body: Buffer, userOffset: number, hasDatabase: boolean): Buffer {
+    const fields = new Fields(body, userOffset);
+    const user = fields.name() ?? '';
+    this.#hasPassword = fields.string().length > 1;
+    const rest = fields.bytes();
+    this.#isCaching = rest.includes(CACHING_PLUGIN);
+    this.#onLogin({ user, name: hasDatabase ? new Fields(rest, 0).name() : undefined });
+    const plugin = this.#knowsPlugins ? NOTHING : Buffer.from(`${this.#defaultPlugin}\0`);
+    return Buffer.concat([body.subarray(0, userOffset), Buffer.from(`${user}\0\0`), rest, plugin]);
+  }
+
+  #rewriteResponse(bytes: Buffer): Buffer {
+    if (this.#capabilities === undefined) {
+      // The greeting ends with this name.
+      this.#defaultPlugin = /(\w*)\0?$/.exec(bytes.toString('latin1'))?.[1];
+      return bytes;
+    }
+    // A driver may change the user while results are still on their way.
+    const isOnePacket = bytes.length > HEADER_BYTES && bytes.length === HEADER_BYTES + bytes.readUIntLE(0, 3);
+    if (!this.#isLoggingIn || !isOnePacket) return bytes;
+    const sequence = bytes[3] + this.#dropped;
+    const body = bytes.subarray(HEADER_BYTES);
+    if (body[0] === HEAD.changePlugin) {
+      if (!this.#knowsPlugins) return toPacket(CHANGE_TO_NATIVE, sequence);
+      this.#isCaching = body.includes(CACHING_PLUGIN);
+    }
+    if (body[0] !== HEAD.ok) return toPacket(body, sequence);
+    // Compressed packets have another header, so all that follows passes unchanged.
+    if (this.#capabilities & (CAPABILITY.compress | CAPABILITY.zstd)) {
+      this.#isLoggingIn = false;
+      this.#passingBytes = Infinity;
+    }
+    // A client of this plugin expects a verdict on its password before the OK.
+    if (!this.#isCaching || !this.#hasPassword) return toPacket(body, sequence);
+    return Buffer.concat([toPacket(PASSWORD_IS_CACHED, sequence), toPacket(body, sequence + 1)]);
+  }
+}
+
+function toPacket(body: Buffer, sequence: number): Buffer {
+  const header = Buffer.from([0, 0, 0, sequence]);
+  header.writeUIntLE(body.length, 0, 3);
+  return Buffer.concat([header, body]);
+}
