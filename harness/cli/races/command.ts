@@ -86,8 +86,8 @@ export function racesCommand(): Command {
     .optionsGroup('Database options:')
     .option(
       '--database <url>',
-      'start the database on the port in this URL. Use it if your tests give a hard-coded address to a native ' +
-        'driver, whose connections splitbrain cannot redirect',
+      'start this kind of database, with the port, user and name in this URL. On a machine without the barrier ' +
+        '(see doctor), use it if your tests give a hard-coded address to a native driver',
     )
     .addHelpText('after', EXAMPLES)
     .action(async (_first: unknown, options: RacesOptions, command: Command) => {

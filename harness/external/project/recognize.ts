@@ -35,14 +35,17 @@ const TLS = /^\x16\x03/;
 const HTTP = /^(?:[A-Z]+ \S+ HTTP\/\d|\x16\x03.*(?:\x08http\/1\.1|\x02h2))/s;
 /* oxlint-enable no-control-regex */
 
-/** The address is that of splitbrain's server, one that the project's variables name, or a usual one. */
-export function recognizeAddress(
-  { endpoint }: Destination,
-  { servers, kinds }: Routes,
-): Database | undefined {
+/** The kind of splitbrain's server at this port. */
+export function findServer({ endpoint }: Destination, { servers }: Routes): Database | undefined {
+  return KINDS.find((kind) => String(servers[kind]) === endpoint);
+}
+
+/** Knows splitbrain's servers, the ports in the project's variables, and the usual ports and sockets. */
+export function recognizeAddress(to: Destination, routes: Routes): Database | undefined {
+  const { endpoint } = to;
   return (
-    KINDS.find((kind) => String(servers[kind]) === endpoint) ??
-    kinds[endpoint] ??
+    findServer(to, routes) ??
+    routes.kinds[endpoint] ??
     KINDS.find((kind) => DEFAULT_PORTS[kind] === endpoint || SOCKET_PATHS[kind].test(endpoint))
   );
 }

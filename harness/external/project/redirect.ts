@@ -12,14 +12,14 @@ import { type Destination, formatDestination, readDestination } from './destinat
 import { type Foreign, tests, watchForLogin } from './foreign.ts';
 import { pretendTls } from './pretend-tls.ts';
 import { redirectChildren } from './programs/children.ts';
-import { DEFAULT_PORTS, type IsOwn, KINDS, type Routes, parseUrl, redirectUrls } from './routes.ts';
+import { findServer, recognizeAddress } from './recognize.ts';
+import { type IsOwn, KINDS, type Routes, parseUrl, redirectUrls } from './routes.ts';
 
 const DRIVERS = {
   postgres: /\/node_modules\/(?:pg|postgres)\//,
   mysql: /\/node_modules\/(?:mysql2?|mariadb)\//,
   redis: /\/node_modules\/(?:ioredis|iovalkey|redis|@(?:node-)?redis\/client)\//,
 };
-const SOCKET_PATHS = { postgres: /\.s\.PGSQL\.\d+$/, mysql: /mysqld?\.sock$/, redis: /redis[\w-]*\.sock$/ };
 /** Node's functions that only pass a call of `connect` on. */
 const PASSES_ON = /^(?:node:)?(?:net|_tls_wrap|internal\/tls\/wrap)(?:\.js)?$/;
 const HTTP_CLIENTS = /^node:(?:_?http|internal\/http2)|\/undici\//;
@@ -68,24 +68,17 @@ export function refuseConnection(socket: Socket, error: Error): Socket {
   return socket;
 }
 
-function findServer({ endpoint }: Destination, { servers }: Routes): Database | undefined {
-  return KINDS.find((kind) => String(servers[kind]) === endpoint);
-}
-
 /** The driver tells the most. A bundle, a tracing library or a script that waits for a port leaves only the address. */
 function recognize(to: Destination, routes: Routes): Database | undefined {
   const caller = findCaller();
   if (HTTP_CLIENTS.test(caller)) return undefined;
-  const { endpoint } = to;
   const { env } = tests.global.process;
   return (
     KINDS.find((kind) => DRIVERS[kind].test(caller)) ??
-    findServer(to, routes) ??
-    routes.kinds[endpoint] ??
-    KINDS.find((kind) => DEFAULT_PORTS[kind] === endpoint || SOCKET_PATHS[kind].test(endpoint)) ??
+    recognizeAddress(to, routes) ??
     Object.values(env)
       .map((value) => parseUrl(String(value)))
-      .find((url) => url?.to.endpoint === endpoint)?.kind
+      .find((url) => url?.to.endpoint === to.endpoint)?.kind
   );
 }
 

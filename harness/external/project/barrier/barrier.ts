@@ -39,6 +39,10 @@ const OBSTACLES = [
   ],
 ] as const;
 
+/** The words of sudo, rootless Podman and snap when they cannot gain rights, and those of the barrier itself. */
+const HINDERED =
+  /"no new privileges" flag is set|newuidmap: .*|snap-confine .*|splitbrain has refused a connection of \S+\b/;
+
 export type Enclose = (start: ProcessStart, settings: BarrierSettings) => ProcessStart;
 
 let selfTest: Promise<string | undefined> | undefined;
@@ -113,14 +117,24 @@ async function testBarrier(): Promise<string | undefined> {
     let errors = '';
     child.stderr?.on('data', (chunk: Buffer) => (errors += chunk.toString()));
     const [code] = (await once(child, 'close')) as [number | null];
-    return code === 0 && arrivals > 0 ? undefined : explainFailure(errors);
+    return code === 0 && arrivals > 0 ? undefined : explainSelfTest(errors);
   } finally {
     server.close();
     marks.remove();
   }
 }
 
-export function explainFailure(errors: string): string {
+/** Undefined unless the output of a failed command shows that the barrier has hindered one of its programs. */
+export function explainBarrierFailure(output: string): string | undefined {
+  const words = isSwitchedOff() ? undefined : HINDERED.exec(output)?.[0];
+  if (words === undefined) return undefined;
+  return (
+    `a program of the tests cannot work behind the barrier that protects your own databases (${words}). ` +
+    `Run that step before splitbrain, or stop your own databases and set ${BARRIER_VARIABLE}=off.`
+  );
+}
+
+export function explainSelfTest(errors: string): string {
   const known = OBSTACLES.find(([pattern]) => pattern.test(errors))?.[1];
   return (
     known ??

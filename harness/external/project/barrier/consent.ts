@@ -52,6 +52,8 @@ export function listAddresses(directory: string, shell: NodeJS.ProcessEnv): stri
       settings.filter((other) => other.group === group && other.part === wanted).map((other) => other.value);
     const url = parseUrl(value);
     const describe = (address: string): string => `${TITLES[kind]} at ${address} (${name})`;
+    // A `?` in a password makes the login look like the host.
+    if (url?.options.includes('@') === true) return describe('the address in a variable');
     if (url !== undefined)
       return describe(formatDestination({ ...url.to, host: url.to.host || 'localhost' }));
     if (part === 'hostAndPort') return describe(value);

@@ -8,6 +8,7 @@ import { tryReadFile } from '../../../base/attempt.ts';
 import { UsageError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/shell.ts';
 import { removeDockerSteps } from './docker-steps.ts';
+import { explainBarrierFailure } from '../../../external/project/barrier/barrier.ts';
 import { listDependencies, listFolders, tryReadManifest } from '../../../external/project/folders.ts';
 import type { RaceSettings } from '../../../history/external/races.ts';
 import type { RunResult } from './run.ts';
@@ -60,6 +61,7 @@ export function explainServers(
   const unsupported =
     notes.length > 0 ? UNSUPPORTED.flatMap((error) => error.exec(log) ?? []).at(0) : undefined;
   const cause =
+    explainBarrierFailure(log) ??
     explainDocker(log, settings, directory) ??
     (unsupported && `the tests need more than their server has (${unsupported}). ${notes.join(' ')}`);
   if (cause === undefined) return [...notes, ...explainContainers(settings, directory)];
