@@ -63,6 +63,10 @@ export function describeForeign(foreign: Foreign): string {
   return `${TITLES[foreign.kind]} at ${foreign.address}`;
 }
 
+export function explainForMigration(foreign: Foreign): string {
+  return `Error: The migration connects to ${describeForeign(foreign)}.\n${suggestRemedy(foreign)}.`;
+}
+
 /** @param given the variables that splitbrain has set */
 export function suggestRemedy(foreign: Foreign, given: readonly string[] = [], command = ''): string {
   if (foreign.cause === 'native') return suggestForNative(foreign, given, command);

@@ -1,7 +1,7 @@
 /** Each Node process of a migration for tests loads this. It must not migrate the database of the user's `.env`. */
 import { writeSync } from 'node:fs';
 import { isAmong } from './destination.ts';
-import { describeForeign, suggestRemedy } from './foreign.ts';
+import { explainForMigration } from './foreign.ts';
 import { redirectDatabases } from './redirect.ts';
 import type { Routes } from './routes.ts';
 
@@ -11,10 +11,7 @@ redirectDatabases(
   SETTINGS,
   (to) => isAmong(to, SETTINGS.ownPorts),
   (foreign) => {
-    writeSync(
-      2,
-      `Error: The migration connects to ${describeForeign(foreign)}.\n${suggestRemedy(foreign)}.\n`,
-    );
+    writeSync(2, `${explainForMigration(foreign)}\n`);
     process.exit(1);
   },
 );

@@ -32,7 +32,7 @@ const FROM_SERVER: readonly Signature[] = [
 ];
 const TLS = /^\x16\x03/;
 /** A request, or a greeting of TLS that offers HTTP. */
-const HTTP = /^(?:[A-Z]+ \S+ HTTP\/\d|\x16\x03.*(?:\x08http\/1\.1|\x02h2))/s;
+const HTTP = /^(?:[A-Z]+ \S+ HTTP\/\d|\x16\x03.*\0\x10\0.\0.(?:\x08http\/1\.1|\x02h2))/s;
 /* oxlint-enable no-control-regex */
 
 /** The kind of splitbrain's server at this port. */

@@ -4,20 +4,19 @@
  */
 import { appendFileSync, writeSync } from 'node:fs';
 import { constants } from 'node:os';
-import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { attempt } from '../../../base/attempt.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { moduleBeside } from '../../../base/module-url.ts';
 import { sleep } from '../../../base/time.ts';
-import { describeForeign, suggestRemedy } from '../foreign.ts';
+import { explainForMigration } from '../foreign.ts';
 import type { LauncherMessage } from './launcher-main.ts';
 import { libc } from './libc.ts';
 import {
   type BarrierSettings,
   type EnclosedCommand,
   NOT_STARTED,
-  REPORTS_FILE,
+  locateReports,
   type Report,
 } from './protocol.ts';
 import { receiveCalls } from './seccomp.ts';
@@ -47,13 +46,10 @@ function fail(message: string, code: number): void {
   libc.exit(code);
 }
 
-function report(entry: Report): void {
-  if ('foreign' in entry && settings.endsAtForeign === true) {
-    const { foreign } = entry;
-    fail(`Error: The migration connects to ${describeForeign(foreign)}.\n${suggestRemedy(foreign)}.`, 1);
-  }
-  appendFileSync(join(settings.directory, REPORTS_FILE), `${JSON.stringify(entry)}\n`);
-}
+const report: Report = (name, entry) => {
+  if ('cause' in entry && settings.endsAtForeign === true) fail(explainForMigration(entry), 1);
+  appendFileSync(locateReports(settings.directory, name), `${JSON.stringify(entry)}\n`);
+};
 
 /** A script that stops a daemon waits until its process is gone. Node waits only for the command itself. */
 function reapDaemons(commandPid: number | undefined): void {

@@ -9,7 +9,6 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { tryReadFile } from '../../../base/attempt.ts';
 import { messageOf } from '../../../base/errors.ts';
@@ -17,8 +16,7 @@ import { moduleBeside } from '../../../base/module-url.ts';
 import { listenOnLoopback } from '../../../cluster/ports.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
 import type { ProcessStart } from '../../system.ts';
-import type { Foreign } from '../foreign.ts';
-import { type BarrierSettings, type EnclosedCommand, REPORTS_FILE, type Report } from './protocol.ts';
+import { type BarrierSettings, type EnclosedCommand, type Reports, locateReports } from './protocol.ts';
 
 export const BARRIER_VARIABLE = 'SPLITBRAIN_BARRIER';
 
@@ -35,7 +33,7 @@ const OBSTACLES = [
   [/seccomp: |ENOSYS/, 'it needs seccomp, in Linux 5.6 or later'],
   [
     /EPERM|EACCES/,
-    'a process may not inspect its children here; in a container, add the capability SYS_PTRACE',
+    'a process may not inspect its children; add SYS_PTRACE to the container, or set kernel.yama.ptrace_scope to 1',
   ],
 ] as const;
 
@@ -73,22 +71,9 @@ function enclose({ command, args, env, user }: ProcessStart, settings: BarrierSe
   };
 }
 
-export interface Reports {
-  /** The first connection that was ended. */
-  readonly foreign: Foreign | undefined;
-  /** For the port of each relay, the port of its server. */
-  readonly serverPorts: ReadonlyMap<number, number>;
-}
-
-export function readReports(directory: string): Reports {
-  const lines = tryReadFile(join(directory, REPORTS_FILE)).split('\n').slice(0, -1);
-  const reports = lines.map((line) => JSON.parse(line) as Report);
-  return {
-    foreign: reports.find((report) => 'foreign' in report)?.foreign,
-    serverPorts: new Map(
-      reports.flatMap((report) => ('port' in report ? [[report.relayPort, report.port]] : [])),
-    ),
-  };
+export function readReports<Name extends keyof Reports>(directory: string, name: Name): Reports[Name][] {
+  const lines = tryReadFile(locateReports(directory, name)).split('\n').slice(0, -1);
+  return lines.map((line) => JSON.parse(line) as Reports[Name]);
 }
 
 /** A child connects to a socket of PostgreSQL that does not exist, and must arrive at a server of this process. */

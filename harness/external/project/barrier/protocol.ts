@@ -1,10 +1,9 @@
 /** What the harness and the barrier's process (barrier-main.ts) agree on. */
+import { join } from 'node:path';
 import type { LocalUser } from '../../../platform/process/user.ts';
 import type { Foreign } from '../foreign.ts';
 import type { Routes } from '../routes.ts';
 
-/** In the barrier's directory. Each line is a `Report`. */
-export const REPORTS_FILE = 'barrier.jsonl';
 /** The exit code if the command could not be started behind the barrier. */
 export const NOT_STARTED = 125;
 
@@ -26,7 +25,15 @@ export interface EnclosedCommand {
   readonly nodeOptions: string | undefined;
 }
 
-export type Report =
-  | { readonly foreign: Foreign }
-  /** The connection that the system lists with the peer `relayPort` leads to a server at `port`. */
-  | { readonly relayPort: number; readonly port: number };
+export interface Reports {
+  /** A connection that was ended. */
+  readonly foreign: Foreign;
+  /** The system lists a connection with its relay as the peer. Of two reports on one port, the later counts. */
+  readonly relays: readonly [relayPort: number, serverPort: number];
+}
+
+export type Report = <Name extends keyof Reports>(name: Name, entry: Reports[Name]) => void;
+
+/** Each line of the file is one report. */
+export const locateReports = (directory: string, name: keyof Reports): string =>
+  join(directory, `barrier-${name}`);

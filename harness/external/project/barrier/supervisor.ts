@@ -42,11 +42,13 @@ const { EACCES, EBADF, EINPROGRESS, ENOTSOCK } = constants.errno;
 interface Diversion {
   readonly original: Buffer;
   readonly entrance: Buffer;
+  /** Call if the caller will not arrive. */
+  readonly giveUp: () => void;
 }
 
 export class Supervisor {
   readonly #settings: BarrierSettings;
-  readonly #report: (report: Report) => void;
+  readonly #report: Report;
   readonly #ownPorts: ReadonlySet<number>;
   readonly #listeners = new Listeners();
   /** By the inode of the caller's socket. */
@@ -55,7 +57,7 @@ export class Supervisor {
   /** The path of a socket is limited to 107 bytes, so the directory is named by a descriptor. */
   readonly #unixEntrance: string;
 
-  constructor(settings: BarrierSettings, report: (report: Report) => void) {
+  constructor(settings: BarrierSettings, report: Report) {
     this.#settings = settings;
     this.#report = report;
     this.#ownPorts = new Set([...settings.routes.ownPorts, ...Object.values(settings.routes.servers)]);
@@ -141,7 +143,7 @@ export class Supervisor {
     } catch (error) {
       if (readErrno(error) === -EINPROGRESS) throw error;
       server?.destroy();
-      this.#diversions.delete(inode);
+      this.#diversions.get(inode)?.giveUp();
       throw error;
     } finally {
       if (to.host === '') attempt(() => unlinkSync(this.#unixEntrance));
@@ -159,7 +161,7 @@ export class Supervisor {
     const listening = RawSocket.listenAt(isUnix ? toUnixAddress(this.#unixEntrance) : toLoopback(original));
     const entrance = listening.address;
     const reportPort = (port: number): void => {
-      if (!isUnix) this.#report({ relayPort: Number(parseAddress(entrance)?.endpoint), port });
+      if (!isUnix) this.#report('relays', [Number(parseAddress(entrance)?.endpoint), port]);
     };
     const listener = createServer(SOCKET_OPTIONS).listen({ fd: listening.descriptor });
     const giveUp = (): void => {
@@ -174,7 +176,7 @@ export class Supervisor {
         ...plan,
         servers: this.#settings.routes.servers,
         onRedirect: reportPort,
-        onForeign: (foreign) => this.#report({ foreign }),
+        onForeign: (foreign) => this.#report('foreign', foreign),
       });
       relay.start(server);
     });
@@ -188,8 +190,10 @@ export class Supervisor {
     this.#diversions.set(inode, {
       original: isUnix ? original : original.subarray(0, entrance.length),
       entrance,
+      giveUp,
     });
-    reportPort(Number(plan.to.endpoint));
+    const { servers } = this.#settings.routes;
+    reportPort((plan.expected && servers[plan.expected]) ?? Number(plan.to.endpoint));
     return entrance;
   }
 }

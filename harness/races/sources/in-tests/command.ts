@@ -168,9 +168,10 @@ export class TestCommand {
     const listening = new Set(listEvents(this.#directory, 'listens').map(Number));
     const dialled = listEvents(this.#directory, 'dials').map(Number);
     const known = new Set([...this.#ownPorts, ...listening, ...dialled]);
-    const { serverPorts } = readReports(this.#directory);
+    let serverPorts: ReadonlyMap<number, number> | undefined;
     const unknown = sockets.flatMap(({ pid, port, peerPort }) => {
       if (peerPort === undefined || listening.has(port) || known.has(peerPort)) return [];
+      serverPorts ??= new Map(readReports(this.#directory, 'relays'));
       const serverPort = serverPorts.get(peerPort) ?? peerPort;
       return known.has(serverPort) ? [] : { pid, port: serverPort };
     });
@@ -186,7 +187,9 @@ export class TestCommand {
 
   get #foreign(): Foreign | undefined {
     return (
-      listEvents(this.#directory, 'foreign').at(0) ?? readReports(this.#directory).foreign ?? this.#native
+      listEvents(this.#directory, 'foreign').at(0) ??
+      readReports(this.#directory, 'foreign').at(0) ??
+      this.#native
     );
   }
 

@@ -119,7 +119,7 @@ async function behindBarrier<T>(
   try {
     const directory = marks.privateDirectory();
     const result = await run((start) => enclose(start, { directory, routes, ownHosts }));
-    return [result, readReports(directory).foreign];
+    return [result, readReports(directory, 'foreign').at(0)];
   } finally {
     marks.remove();
   }

@@ -185,7 +185,7 @@ describe('the barrier', () => {
     delete routes.servers.redis;
     assert.match(await client('talk', user.address, hex(FLUSH), 'wait'), /^ECONNRESET$/);
     const foreign = { cause: 'no server', kind: 'redis', address: user.address };
-    assert.deepEqual(readReports(directory.path).foreign, foreign);
+    assert.deepEqual(readReports(directory.path, 'foreign')[0], foreign);
     await assertUntouched(user);
   });
 
@@ -212,7 +212,7 @@ describe('the barrier', () => {
       );
       assert.doesNotMatch(lines.join(), /got|ERR/);
       const foreign = { cause: 'unsupported', kind: 'redis', address: `127.0.0.1:${port}` };
-      assert.deepEqual(readReports(directory.path).foreign, foreign);
+      assert.deepEqual(readReports(directory.path, 'foreign')[0], foreign);
       assert.equal(await client('talk', path, hex('HDEL a b\n')), 'our redis got 9');
     } finally {
       redis.kill();

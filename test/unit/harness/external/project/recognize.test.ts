@@ -36,7 +36,13 @@ describe('the first bytes of a connection', () => {
     });
 
   it('should show HTTP in a request and in TLS that offers it, but not in other TLS', () => {
-    const texts = ['GET / HTTP/1.1\r\n', 'PRI * HTTP/2.0\r\n', `${TLS}\x02h2`, TLS, 'GET key\r\n'];
+    const texts = [
+      'GET / HTTP/1.1\r\n',
+      'PRI * HTTP/2.0\r\n',
+      `${TLS}\0\x10\0\x05\0\x03\x02h2`,
+      `${TLS}\x02h2`,
+      'GET key\r\n',
+    ];
     assert.deepEqual(texts.map(toBytes).map(isHttp), [true, true, true, false, false]);
   });
 });
