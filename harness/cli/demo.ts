@@ -125,7 +125,7 @@ async function chooseRuntime(): Promise<string> {
       print(`Running on ${runtime.name}: ${availability.detail}.`);
       return runtime.name;
     }
-    print(`Not running on ${runtime.name}: ${availability.detail}. To change that, ${availability.remedy}.`);
+    print(`Not running on ${runtime.name}: ${availability.detail}; ${availability.remedy}.`);
   }
   return 'process';
 }
