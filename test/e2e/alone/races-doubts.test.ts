@@ -10,6 +10,7 @@ const NAMES = [
   'sharesPoolOfOne',
   'lingers',
   'addsRandomNumber',
+  'setsRandomNumber',
   'addsOnlyOnce',
   'addsMoreEachTime',
 ];
@@ -45,9 +46,13 @@ describe('a search for races that cannot judge all of its requests', () => {
     assert.match(findDoubt('addsOnlyOnce'), /wrote to `code` only the very first time/);
   });
 
+  it('should doubt requests that both write a random number to one row', () => {
+    assert.match(findDoubt('setsRandomNumber'), /both write `pin.digits`.*a race over it would not show/);
+  });
+
   it('should pass a random number, and a transaction that stays open after it has only read', () => {
     assert.deepEqual(listPairs(searched, 'passed'), ['lingers,lingers', 'addsRandomNumber,addsRandomNumber']);
-    assert.deepEqual(searched.noise, ['code.digits']);
+    assert.deepEqual(searched.noise, ['code.digits', 'pin.digits']);
   });
 
   it('should be unknown if its budget ends first', async () => {

@@ -62,11 +62,11 @@ describe('the verdict of a suite', () => {
     assert.deepEqual([exitCode, ...entries.map(({ state }) => state)], [0, 'known', 'passed', 'passed']);
   });
 
-  it('should not pass a regression that had no time for its neighbours', () => {
-    const journal = journalWith([runLine(0)], 1, 1, {
+  it('should not pass a regression that had no time for one of its neighbours', () => {
+    const journal = journalWith([runLine(0), runLine(1)], 1, 1, {
       entries: [entryNamed('a.json', { kind: 'regression' })],
     });
-    const codes = [0, 3].map((left) => judge({ ...journal, end: { ...journal.end, left: [left] } }).exitCode);
+    const codes = [0, 1].map((left) => judge({ ...journal, end: { ...journal.end, left: [left] } }).exitCode);
     assert.deepEqual(codes, [0, 2]);
   });
 

@@ -161,6 +161,14 @@ describe('the plan of a suite', () => {
     }
   });
 
+  it('should require a failover on real nodes, unless the entry names its faults', async () => {
+    const test = { target: 'raft', runtime: 'process' };
+    const requiresFailover = async (more: object) =>
+      (await plan({ tests: [{ ...test, ...more }] })).header.entries[0].requires.includes('failover');
+    assert.equal(await requiresFailover({}), true);
+    assert.equal(await requiresFailover({ nemesis: 'partition' }), false);
+  });
+
   it('should read durations however they were saved, and count them as part of the plan', async () => {
     const text = '\ufeff{\r\n"raft on sim": 1234}\r\n';
     const without = await plan({ tests: [RAFT] });
