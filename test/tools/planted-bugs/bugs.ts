@@ -58,6 +58,86 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     correct: '{ first: before, count: own }',
     wrong: '{ first: 0, count: own }',
   },
+  'last-shard-never-missing': {
+    file: 'harness/suite/attempts.ts',
+    correct: 'Array.from({ length: count },',
+    wrong: 'Array.from({ length: count - 1 },',
+  },
+  'slow-failover-not-awaited': {
+    file: 'harness/run/faults/pace.ts',
+    correct: '!this.#hasRunOut && !hasLearned) return',
+    wrong: '!this.#hasRunOut && hasLearned) return',
+  },
+  'clients-stay-with-old-leader': {
+    file: 'harness/run/drive/failovers.ts',
+    correct: 'if (isSilent) this.#victims.set(',
+    wrong: 'if (!isSilent) this.#victims.set(',
+  },
+  'no-attack-counts-as-failover': {
+    file: 'harness/run/checks/requirements.ts',
+    correct: 'hasHitEach || held.some(',
+    wrong: 'hasHitEach || held.every(',
+  },
+  'real-nodes-need-no-failover': {
+    file: 'harness/plan/test.ts',
+    correct: '...(attacks ? [FAILOVER] : [])];',
+    wrong: '];',
+  },
+  'regression-without-neighbours': {
+    file: 'harness/tasks/suite/regressions.ts',
+    correct: 'runs: replays + neighbours,',
+    wrong: 'runs: replays,',
+  },
+  'regression-needs-no-fault': {
+    file: 'harness/explore/regression/regression.ts',
+    correct: 'occurred?.includes(plan.family) !== false',
+    wrong: 'occurred?.includes(plan.kind) !== false',
+  },
+  'known-failure-excuses-regression': {
+    file: 'harness/suite/findings.ts',
+    correct: '[key, withoutPlace(key), { check: key.check }]',
+    wrong: '[key, withoutPlace(key)]',
+  },
+  'regression-cut-short-passes': {
+    file: 'harness/suite/judge-entry.ts',
+    correct: 'return noTime === 0 ? undefined',
+    wrong: 'return noTime < runs.length ? undefined',
+  },
+  'old-failure-hides-new-one': {
+    file: 'harness/suite/findings.ts',
+    correct: '!seen.some((key) => isSameFinding(readFinding(run, failure), key))',
+    wrong: 'seen.length === 0',
+  },
+  'base-may-be-the-change': {
+    file: 'harness/tasks/suite/base.ts',
+    correct: 'if (isUnchanged(base)) return',
+    wrong: 'if (base.setup !== undefined && isUnchanged(base)) return',
+  },
+  'one-success-explains-both': {
+    file: 'harness/races/judge/pair.ts',
+    correct: 'successes.every((position) =>',
+    wrong: 'successes.some((position) =>',
+  },
+  'successful-request-may-leave-nothing': {
+    file: 'harness/races/judge/comparison.ts',
+    correct: 'if (hasSucceeded[loser]) continue;',
+    wrong: '',
+  },
+  'unknown-pair-passes': {
+    file: 'harness/races/kind/checker.ts',
+    correct: "state === 'unknown' || (state",
+    wrong: "state === 'unknown' && (state",
+  },
+  'race-skips-final-invariants': {
+    file: 'harness/races/execution/invariants.ts',
+    correct: 'if (isEventual && !isFinal) continue;',
+    wrong: 'if (isEventual || !isFinal) continue;',
+  },
+  'noise-hides-race': {
+    file: 'harness/races/search/pair.ts',
+    correct: 'const masked = held.length > 0 ?',
+    wrong: 'const masked = held.length === 0 ?',
+  },
 };
 
 export function plant({ file, correct, wrong }: PlantedBug, source: string): string {

@@ -11,6 +11,8 @@ import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
 import { BUGS, plant } from './bugs.ts';
 
 const TIERS = { test: ['--tier', 'quick'], 'test:ci': ['--tier', 'ci'], 'test:all': [] };
+/** It looks for the correct lines, so it would fail for every planted bug. */
+const OWN_TEST = 'test/unit/tools/planted-bugs/bugs.test.ts';
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
@@ -46,6 +48,7 @@ for (const name of names) plant(BUGS[name], readFileSync(join(ROOT, BUGS[name].f
 const clone = temporaryDirectory();
 try {
   execFileSync('git', ['clone', '--quiet', ROOT, clone.path]);
+  execFileSync('git', ['rm', '--quiet', OWN_TEST], { cwd: clone.path });
   for (const packages of ['node_modules', 'test/libraries/node_modules'])
     execFileSync('cp', ['-a', join(ROOT, packages), join(clone.path, packages)]);
   let caught = 0;
