@@ -65,10 +65,10 @@ export const TIERS = {
         'e2e/alone/{races-{doubts,in-tests,jobs,verdicts},verdicts}',
         'e2e/check/*',
         'e2e/commands/{claims,target-mistakes}',
-        'e2e/search/final-reads',
-        'e2e/gate/{false-passes,gate,races}',
+        'e2e/search/{failovers,final-reads}',
+        'e2e/gate/{false-passes,gate,gate-base,gate-shards,races,regressions}',
         'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads}}',
-        'integration/sim/{application/{devices,verdicts},assertions,claims,deaths,evidence,progress}',
+        'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
         // Runtimes.
         'e2e/commands/running',
         'integration/docker/pods/{compose,pods}',
@@ -83,7 +83,8 @@ export const TIERS = {
         // Fault families.
         'integration/docker/{nemesis,pods/operator}',
         'integration/process/{faults,power,servers/file-calls}',
-        // The browser, an installation, and the runner of these tests.
+        // The demo, the reports, the browser, an installation, and the runner of these tests.
+        'e2e/{alone/demo,gate/one-story}',
         'e2e/{reports/{report-page,viewer},project/{groups,package}}',
       ),
     ],

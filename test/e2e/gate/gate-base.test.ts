@@ -28,13 +28,13 @@ const SITUATIONS: Record<string, Situation> = {
     ...red,
     says: /Partly new: the base commit did not show "answers: lost"/,
   },
-  'a failure that may come from a new dependency': {
+  'a failure that may come from a new dependency @full': {
     ...old,
     files: { 'package-lock.json': '{}' },
     ...red,
     says: /Not rerun on the base commit: package-lock.json has changed; give the configuration a baseSetup/,
   },
-  'an old failure on a base that installs its own dependencies': {
+  'an old failure on a base that installs its own dependencies @full': {
     ...old,
     files: { 'package-lock.json': '{}' },
     more: { baseSetup: 'test ! -e package-lock.json' },

@@ -124,7 +124,7 @@ describe('splitbrain merge', () => {
   });
 
   for (const signal of ['SIGINT', 'SIGKILL'] as const) {
-    it(`should lose no finished run after ${signal}`, async () => {
+    it(`should lose no finished run after ${signal} @full`, async () => {
       project.configure({ tests: [{ ...QUICK, variant: 'late', runs: 1_000_000 }] }, 'endless.ts');
       let child: ChildProcess | undefined;
       const ended = project.run(`suite endless.ts --jobs 1 --out ${signal}`, {

@@ -117,7 +117,7 @@ describe('the reports of one failure', () => {
       });
     });
 
-  describe('whose claims have a verdict', () => {
+  describe('whose claims have a verdict @full', () => {
     const lock = { target: 'lease-lock', variant: 'token-ignored', runtime: 'sim', timeLimit: '5s' };
     testCases('gate', {
       // Only the run that fails has the workload that tests the locks.

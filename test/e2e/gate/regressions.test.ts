@@ -68,7 +68,7 @@ describe('a regression', () => {
     await project.expect('suite --jobs 1 --seed 1 --grep flawed', 0, /with known failures/);
   });
 
-  it('should be missed aloud if its folder is misspelt', async () => {
+  it('should be missed aloud if its folder is misspelt @full', async () => {
     const tests = [{ ...COUNTING, nemesis: 'none', runs: 1 }];
     project.configure({ tests, regressions: 'regresions/counter' });
     await project.expect('suite --jobs 1', 0, /regresions\/counter does not exist.*did you mean regressions/);
@@ -77,7 +77,7 @@ describe('a regression', () => {
   });
 });
 
-describe('an old regression whose write has moved into a CTE', () => {
+describe('an old regression whose write has moved into a CTE @full', () => {
   const suite = {
     command: 'suite --jobs 1 --grep regression',
     config: { tests: [{ target: './target.ts', runtime: 'sim' }] },
@@ -88,7 +88,7 @@ describe('an old regression whose write has moved into a CTE', () => {
 
   testCases('rewritten', {
     'should fail while the bug is there': { ...suite, exit: 1, says: /"charged once" is violated/ },
-    'should pass once the bug is fixed @full': {
+    'should pass once the bug is fixed': {
       ...suite,
       edits: [['target.ts', 'text NOT NULL', 'text UNIQUE']],
       exit: 0,

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { testCases } from '../../support/e2e/cases.ts';
+import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
 
 const SEARCH = 'explore ./target.ts --runtime sim --rate 20 --jobs 1';
 const FIRST_RUN = `${SEARCH} --runs 1 --no-shrink`;
@@ -15,6 +16,7 @@ const suiteOf = (param) => ({
 });
 
 describe('the first run of a search', () => {
+  shareCommandProcess();
   const findsLoss = (param) => ({
     command: `${FIRST_RUN} --param ${param}`,
     exit: 1,
@@ -26,7 +28,7 @@ describe('the first run of a search', () => {
     'should hold its cut for a failover of 30 s': findsLoss('failoverMs=30000'),
     'should wait for a slow `leads` @full': findsLoss('statusMs=900'),
     'should take the node that acknowledges writes for the leader': findsLoss('leads=absent'),
-    'should attack each node in turn if all nodes accept writes': {
+    'should attack each node in turn if all nodes accept writes @full': {
       command: `${FIRST_RUN} --param leads=absent,forwards=yes`,
       exit: 1,
       says: /failures: 1 linearizable(?!; \d+ change)/,
@@ -36,7 +38,7 @@ describe('the first run of a search', () => {
       exit: 0,
       says: /no change of leader.*No failover happened: 1 m .* after a fault of the leader n3, no other node led/,
     },
-    'should not speak of failovers if the target has no elections': {
+    'should not speak of failovers if the target has no elections @full': {
       command: `${FIRST_RUN} --time-limit 4s --param ${NEVER}`,
       edits: [['target.ts', '  claims:', '  hasNoElections: true,\n  claims:']],
       exit: 0,
@@ -74,6 +76,7 @@ describe('the first run of a search', () => {
 });
 
 describe('a test', () => {
+  shareCommandProcess();
   testCases('failover', {
     'should attack the leader first, for longer than its time limit': {
       command: TEST,
@@ -96,12 +99,12 @@ describe('a test', () => {
       exit: 0,
       says: /confirmed; no change of leader, so no failover was tested/,
     },
-    'should hold a fault of a schedule until its event': {
+    'should hold a fault of a schedule until its event @full': {
       command: `${TEST} --schedule until.json`,
       exit: 1,
       says: /violated its claim "linearizable"/,
     },
-    'should end the same fault in time without `until`': {
+    'should end the same fault in time without `until` @full': {
       command: `${TEST} --schedule until.json`,
       edits: [['until.json', '"until": "failover", ', '']],
       exit: 0,
@@ -111,6 +114,7 @@ describe('a test', () => {
 });
 
 describe('a suite entry', () => {
+  shareCommandProcess();
   testCases('failover', {
     'should attack the leader in its first run': {
       command: 'suite --seed 1',
@@ -118,7 +122,7 @@ describe('a suite entry', () => {
       exit: 1,
       says: /1 entry: 1 failed.* Failovers 1 change of leader/,
     },
-    'should say that the leader never changed @full': {
+    'should say that the leader never changed': {
       command: 'suite --seed 1',
       config: suiteOf(NEVER),
       exit: 0,
