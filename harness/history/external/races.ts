@@ -261,6 +261,9 @@ export function readRaceSettings({ races }: { readonly races?: RaceSettings }): 
   return races;
 }
 
+/** Whether a command of the project sends the requests. */
+export const hasCommand = ({ tests, record }: RaceSettings): boolean => typeof (tests ?? record) === 'string';
+
 /** Facts such as `races of recorded requests` and `part 1 of 4`. */
 export function describeRaceSettings(settings: RaceSettings): { facts: string[]; budgetMs: number } {
   const { record, only, part, strict, budgetMs } = settings;

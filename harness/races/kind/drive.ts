@@ -14,12 +14,14 @@ import { quoted } from '../../base/shell.ts';
 import { fromNow, sleep } from '../../base/time.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
+import { findBarrierObstacle } from '../../external/project/barrier/barrier.ts';
 import { CREDENTIALS, SERVICES } from '../../history/external/background.ts';
 import {
   RACES,
   type RaceFinding,
   type RaceReport,
   type RaceSettings,
+  hasCommand,
   readRaceSettings,
 } from '../../history/external/races.ts';
 import type { Recorder } from '../../history/recorder.ts';
@@ -133,10 +135,8 @@ async function driveRaces(
 }
 
 /** In CI, nobody reads the warning before the run. */
-async function noteMissingBarrier({ tests, record }: RaceSettings): Promise<string[]> {
-  if (typeof (tests ?? record) !== 'string') return [];
-  const { findBarrierObstacle } = await import('../../external/project/barrier/barrier.ts');
-  const obstacle = await findBarrierObstacle();
+async function noteMissingBarrier(settings: RaceSettings): Promise<string[]> {
+  const obstacle = hasCommand(settings) ? await findBarrierObstacle() : undefined;
   if (obstacle === undefined) return [];
   return [
     `The project's commands ran without the barrier, and may have reached your own databases: ${obstacle}.`,

@@ -6,10 +6,11 @@ import { defined } from '../../base/json.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { findKind } from '../../external/databases/kinds.ts';
+import { findBarrierObstacle } from '../../external/project/barrier/barrier.ts';
 import { isMock, placeRoles } from '../../external/roles.ts';
 import { runtimeOfSystem } from '../../external/runtimes.ts';
 import type { System } from '../../external/system.ts';
-import { RACES, type RaceSettings, readRaceSettings } from '../../history/external/races.ts';
+import { RACES, type RaceSettings, hasCommand, readRaceSettings } from '../../history/external/races.ts';
 import type { RunKindSettings } from '../../history/external/run-traits.ts';
 import { targetInCommand } from '../../run/checkout.ts';
 import { requireOperations } from '../../run/load-target.ts';
@@ -35,6 +36,8 @@ export async function loadRaceSubject(
   options: RunOptions & Flags,
   races: RaceSettings,
 ): Promise<Subject> {
+  // The barrier tests itself in another process, while the target loads.
+  if (hasCommand(races)) void findBarrierObstacle();
   const testbed = await findTestbed(reference, options.param);
   assertCanRace(testbed.target, options, races);
   return { reference, testbed, runtime: await resolveRaceRuntime(testbed, { ...options, races }) };
@@ -61,8 +64,7 @@ export async function confirmCommands(
   run: RunKindSettings,
   mayAsk?: boolean,
 ): Promise<void> {
-  const { tests, record } = readRaceSettings(run);
-  if (typeof (tests ?? record) !== 'string') return;
+  if (!hasCommand(readRaceSettings(run))) return;
   const { confirmWithoutBarrier } = await import('../../external/project/barrier/consent.ts');
   await confirmWithoutBarrier(dirname(fileURLToPath(modules.targetModule)), mayAsk);
 }
@@ -84,10 +86,9 @@ export function planRaces(
   assertCanRace(testbed.target, { runtime: runtime.name, variant }, races);
   const plan = createPlan(subject, { variant, param, operationTimeout, seed }, RACES, { hasClients: false });
   requireOperations(testbed.target, { name: RACES, operations: {} }, variant);
-  const { record, tests, only, part, budgetMs } = races;
+  const { tests, only, part, budgetMs } = races;
   const home = dirname(fileURLToPath(testbed.modules.targetModule));
-  const hasCommand = typeof (tests ?? record) === 'string';
-  const recordedIn = hasCommand ? normalize(relative(home, process.cwd())) : undefined;
+  const recordedIn = hasCommand(races) ? normalize(relative(home, process.cwd())) : undefined;
   const createScenario = (runSeed: string): Scenario => ({
     ...plan.fixed,
     target: reference,

@@ -3,6 +3,7 @@
  * only the memory of its descendants. So the supervisor is the command's parent, and adopts its daemons.
  */
 import { appendFileSync, writeSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
 import { constants } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { attempt } from '../../../base/attempt.ts';
@@ -86,3 +87,5 @@ launcher.on('message', (message: LauncherMessage) => {
   reapDaemons(message.pid);
   void receiveCalls(message.listener, (call) => void supervisor.handle(call));
 });
+// Node would do this only in an ordinary exit.
+flushCompileCache();

@@ -3,6 +3,7 @@
  * command, while the main thread can still connect.
  */
 import { spawn } from 'node:child_process';
+import { flushCompileCache } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { EnclosedCommand } from './protocol.ts';
 import { installFilter } from './seccomp.ts';
@@ -22,4 +23,6 @@ const child = spawn(command, args, {
   stdio: [0, 1, 2, 3],
 });
 tell({ listener, pid: child.pid });
+// Node would do this only in an ordinary exit.
+flushCompileCache();
 child.on('exit', (code, signal) => tell({ exit: signal ?? Number(code) }));
