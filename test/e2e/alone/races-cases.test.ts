@@ -9,7 +9,13 @@ import { requirePrograms } from '../../support/programs.ts';
 import { skip } from '../../support/skip.ts';
 import { listVerdicts } from '../../tools/races/stored.ts';
 
-const COMMANDS = ['vitest/vitest.mjs', 'jest/bin/jest.js', 'ava/entrypoints/cli.mjs', 'turbo/bin/turbo'];
+const COMMANDS = [
+  'vitest/vitest.mjs',
+  'jest/bin/jest.js',
+  'ava/entrypoints/cli.mjs',
+  'turbo/bin/turbo',
+  'yarn/bin/yarn',
+];
 
 /** Returns a function that runs a row in a copy of the cases, and asserts its exit code. */
 function useCases(folder) {
@@ -29,7 +35,10 @@ function useCases(folder) {
     for (const file of COMMANDS) symlinkSync(join(PACKAGES, file), join(commands, file.split('/')[0]));
   });
   after(() => copy?.remove());
-  return async ({ folder: name, arguments: line, 'right exit codes': codes }, variables = {}) => {
+  return async (
+    { folder: name, arguments: line, right, 'right exit codes': codes = right },
+    variables = {},
+  ) => {
     const env = {
       ...variables,
       PATH: [process.env.PATH, commands].join(delimiter),
@@ -40,7 +49,7 @@ function useCases(folder) {
   };
 }
 
-for (const set of ['races', 'jobs', 'recording', 'judge', 'in-tests'])
+for (const set of ['races', 'jobs', 'recording', 'judge', 'in-tests', 'own-data'])
   describe(`the cases of ${set} @full`, () => {
     const check = useCases(`../cases/${set}`);
     const rows = expectedRows(`../cases/${set}`);
