@@ -111,6 +111,14 @@ export function isJobAttempt(mismatch: Mismatch): boolean {
   return byColumn.filter(goesFurther).every(isEntryOrCount);
 }
 
+/** Whether the run has moved an amount further than the other run has, or in the other direction. */
+export function isOutOfRange({ found, expected, row }: Mismatch, column: string): boolean {
+  const [before, is, serial] = [row.before, found?.after, expected?.after].map((side) =>
+    Number(side?.[column]),
+  );
+  return is < Math.min(before, serial) || is > Math.max(before, serial);
+}
+
 /** A further row, an amount that has moved on, or a list that has grown. Another status or token is none of those. */
 export function goesFurther({ found, expected, columns }: Mismatch): boolean {
   if (found === undefined) return false;

@@ -35,6 +35,8 @@ export interface Subjects {
   };
   /** A difference between one request that was disturbed and that request alone. */
   single: Difference & { readonly expected: State; readonly fault?: Fault };
+  /** The same, if the request has failed or was refused because its job has overtaken it. */
+  overtaken: Difference & { readonly isOfRequestOnly: boolean };
   /** A write that a request has lost, although it has reported success. */
   lostWrite: Difference & {
     readonly alone: Observation;
@@ -134,6 +136,17 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
       reason: 'Bookkeeping records each attempt, so a fault or a retry changes it.',
       example: 'The access log has the status 500 in place of 200.',
       applies: isBookkeeping,
+    },
+  ],
+  overtaken: [
+    {
+      name: 'log of a failed request',
+      verdict: 'pass',
+      reason:
+        'A request that fails may log other lines. A log is a table that is never read, and that no job writes.',
+      example: 'A request adds a row to `error_log`, because its job has come first.',
+      applies: ({ mismatch, profile, isOfRequestOnly }) =>
+        mismatch.row.kind === 'row' && isOfRequestOnly && !profile.isRead(mismatch),
     },
   ],
   lostWrite: [

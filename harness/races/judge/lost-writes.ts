@@ -4,6 +4,7 @@ import { type Fault, type Observation, findDisturbed, hasSucceeded } from '../ob
 import { type Mismatch, type Row, type State, expires, isMissing, toMismatch } from '../observation/state.ts';
 import { isCommit, isNoOp, isRead, matchStatements, mayWrite } from '../observation/statement.ts';
 import { ONE_TRANSACTION } from './cause.ts';
+import { isOutOfRange } from './conditions.ts';
 import { type Evidence, groupContestedFirst } from './evidence.ts';
 import { findExemption } from './exemptions.ts';
 import { describeMismatch, showData } from './show.ts';
@@ -77,11 +78,11 @@ export function judgeFailure(evidence: FaultEvidence, kept: State): Anomaly[] {
   );
   const parts = kept.filter((row) => !extra.has(row)).map((row) => toMismatch(row));
   const missing = mismatches.filter(isMissing);
-  if (parts.length === 0 || missing.length === 0) return [];
+  if (parts.length === 0 || missing.length === 0) return judgeAmounts(evidence);
   const [part, lost] = [parts, missing].map((candidates) =>
     candidates.find((mismatch) => !isExcused(mismatch, evidence)),
   );
-  if (part === undefined || lost === undefined) return [];
+  if (part === undefined || lost === undefined) return judgeAmounts(evidence);
   const { did } = describeMismatch(part, found, []);
   return [
     {
@@ -93,6 +94,32 @@ export function judgeFailure(evidence: FaultEvidence, kept: State): Anomaly[] {
       remedy: ONE_TRANSACTION,
       rows: showData([lost, ...mismatches], expected, evidence).rows,
       table: part.table,
+    },
+  ];
+}
+
+/** A failed request may leave another status, but an amount must lie between its old value and its new value. */
+function judgeAmounts(evidence: FaultEvidence): Anomaly[] {
+  const { lead, trial, found, expected, mismatches } = evidence;
+  const amounts = trial.sent.flatMap(({ traits }) => traits.increments ?? []);
+  const wrong = mismatches
+    .filter(({ row }) => !expires(row))
+    .flatMap((mismatch) => {
+      const columns = mismatch.columns.filter(
+        (column) => amounts.includes(column.toLowerCase()) && isOutOfRange(mismatch, column),
+      );
+      return columns.length === 0 ? [] : { ...mismatch, columns };
+    });
+  if (wrong.length === 0) return [];
+  const { did, instead, verb } = describeMismatch(wrong[0], found, expected);
+  return [
+    {
+      severity: 'warning',
+      kind: OTHER_DATA,
+      origin: wrong[0].table,
+      sentence: `${lead} failed, but ${did}; without the fault, it ${verb}s ${instead}`,
+      remedy: ONE_TRANSACTION,
+      ...showData(wrong, expected, evidence),
     },
   ];
 }

@@ -1,7 +1,8 @@
 /** Judges a request that was held while its own jobs ran, or whose job was held while the other workers ran. */
 import type { Anomaly } from '../../history/external/races.ts';
 import { findDisturbed, hasSucceeded } from '../observation/observation.ts';
-import { listMismatches } from '../observation/state.ts';
+import { type Mismatch, type State, listMismatches } from '../observation/state.ts';
+import { writes } from '../observation/statement.ts';
 import { HANDLE_CONFLICT } from './cause.ts';
 import { type Evidence, groupContestedFirst } from './evidence.ts';
 import { Excuses } from './exemptions.ts';
@@ -26,48 +27,60 @@ const KINDS = {
 const FORMER_KINDS = ['inconsistent data', 'duplicate row', 'repeated call'];
 
 export function judgeOwnJobs(evidence: Evidence): Anomaly[] {
-  const { trial, profile, found, serialStates } = evidence;
+  const { trial, found } = evidence;
   const [request] = trial.requests;
   const kind = findDisturbed(trial)?.isJob === true ? 'concurrent jobs' : 'early job';
   const { how, serially, remedy } = KINDS[kind];
-  if (!hasSucceeded(trial)) {
-    const sentence = `${how}, ${request} ${describeOutcome(trial.outcomes[0])}; ${serially}, it succeeds`;
-    const warning: Anomaly = {
-      severity: 'warning',
-      kind: 'concurrent error',
-      origin: request,
-      sentence,
-      remedy: HANDLE_CONFLICT,
-      rows: [],
-    };
-    return [
-      nameByError(
-        warning,
-        trial.sent.filter(({ isJob }) => !isJob),
-      ),
-    ];
-  }
-  const comparisons = serialStates.map((expected) => {
-    const excuses = new Excuses();
-    const mismatches = listMismatches(found, expected)
-      .filter((mismatch) => !excuses.grant(mismatch.table, 'cache', { mismatch, serialStates }))
-      .filter((mismatch) => !excuses.grant(mismatch.table, 'single', { mismatch, trial, profile, expected }));
-    return { expected, mismatches, excuses };
-  });
-  const { expected, mismatches, excuses } =
-    comparisons.find((each) => each.mismatches.length === 0) ?? comparisons[0];
-  for (const [table, rule] of excuses) evidence.excuses.set(table, rule);
-  return groupContestedFirst(mismatches, evidence).map((ofTable) => {
+  const { expected, mismatches } = compareWithSerialRuns(evidence);
+  const outcome = `${how}, ${request} ${describeOutcome(trial.outcomes[0])}`;
+  const lead = hasSucceeded(trial) ? `${how}, ${request}` : `${outcome} and`;
+  const failures = groupContestedFirst(mismatches, evidence).map((ofTable): Anomaly => {
     const { did, instead, verb } = describeMismatch(ofTable[0], found, expected);
     const origin = ofTable[0].table;
     return {
       severity: 'failure',
       kind,
       origin,
-      sentence: `${how}, ${request} ${did}; ${serially}, it ${verb}s ${instead}`,
+      sentence: `${lead} ${did}; ${serially}, it ${verb}s ${instead}`,
       remedy,
       ...showData(ofTable, expected, evidence),
       formerNames: FORMER_KINDS.map((former) => ({ kind: former, origin })),
     };
   });
+  if (hasSucceeded(trial)) return failures;
+  const warning: Anomaly = {
+    severity: 'warning',
+    kind: 'concurrent error',
+    origin: request,
+    sentence: `${outcome}; ${serially}, it succeeds`,
+    remedy: HANDLE_CONFLICT,
+    rows: [],
+  };
+  const ofRequest = trial.sent.filter(({ isJob }) => !isJob);
+  return [...failures, nameByError(warning, ofRequest)];
+}
+
+/** The data must be that of a serial run. A request that has not succeeded may also leave nothing. */
+function compareWithSerialRuns(evidence: Evidence): { expected: State; mismatches: Mismatch[] } {
+  const { trial, profile, found, serialRuns, serialStates } = evidence;
+  const hasFailed = !hasSucceeded(trial);
+  const statements = [trial, ...serialRuns].flatMap(({ sent }) => sent);
+  const comparisons = (hasFailed ? [...serialStates, []] : serialStates).map((expected) => {
+    const excuses = new Excuses();
+    const isExcused = (mismatch: Mismatch): boolean => {
+      const { table } = mismatch;
+      if (excuses.grant(table, 'cache', { mismatch, serialStates })) return true;
+      if (excuses.grant(table, 'single', { mismatch, trial, profile, expected })) return true;
+      if (!hasFailed) return false;
+      const writers = statements.filter((statement) => writes(statement, mismatch));
+      const isOfRequestOnly = writers.length > 0 && !writers.some(({ isJob }) => isJob);
+      if (excuses.grant(table, 'overtaken', { mismatch, trial, profile, isOfRequestOnly })) return true;
+      return excuses.grant(table, 'unfinished', { mismatch, hasLostReply: false });
+    };
+    const mismatches = listMismatches(found, expected).filter((mismatch) => !isExcused(mismatch));
+    return { expected, mismatches, excuses };
+  });
+  const closest = comparisons.find(({ mismatches }) => mismatches.length === 0) ?? comparisons[0];
+  for (const [table, rule] of closest.excuses) evidence.excuses.set(table, rule);
+  return closest;
 }

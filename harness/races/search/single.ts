@@ -92,6 +92,10 @@ export class SingleSearch {
     if (acceptsLoss && breakpoint !== undefined && this.#context.findings.isNew(experiment))
       for (const read of listReadsBefore(this.#alone, breakpoint, this.#profile))
         if (!read.isJob) await this.#break(read, breakpoint.resets);
+    // The same goes for what a request writes after its job has made it fail.
+    const isOvertaken = fault === undefined && !hasSucceeded(experiment.trial);
+    if (isOvertaken && !this.#context.session.isInTests && this.#context.findings.isNew(experiment))
+      for (const write of listBreaks(this.#alone, this.#profile).slice(0, 1)) await this.#break(write);
     await submit(experiment, this.#context);
   }
 

@@ -137,6 +137,19 @@ const CASES = {
     sibling: 'failure: lost update [visit.last_user]',
     prepare: (visitsFirst) => prepareBookings(visitsFirst ? [VISIT, READ, WRITE] : [READ, VISIT, WRITE]),
   },
+  'log of a failed request': {
+    table: 'access_log',
+    warning: 'warning: concurrent error [a]',
+    sibling: ['failure: early job [access_log]', 'warning: concurrent error [a]'],
+    prepare(isOfRequest) {
+      const sent = [
+        [0, WRITE],
+        [isOfRequest ? 0 : 'job', LOG],
+      ];
+      const alone = () => run('a:ok', [cart(1), ...log(200)], sent);
+      return prepareSingle(undefined, run('a:failed', [cart(1), ...log(500)], sent), alone);
+    },
+  },
   'written at the start': {
     table: 'instance',
     sibling: 'warning: other data after an error [instance]',
@@ -336,14 +349,14 @@ describe('the exemptions', () => {
       it(`should ${rule.verdict === 'pass' ? 'excuse' : 'only warn about'} its example: ${rule.example}`, () => {
         const { table, warning, prepare } = CASES[rule.name];
         const { anomalies, excuses, applied } = judgeAndWatch(prepare(true));
-        assert.deepEqual(anomalies.map(name), rule.verdict === 'pass' ? [] : [warning]);
+        assert.deepEqual(anomalies.map(name), warning === undefined ? [] : [warning]);
         if (rule.verdict === 'pass') assert.equal(excuses.get(table)?.name, rule.name);
         else assert.deepEqual(applied, [rule.name]);
       });
 
       it('should leave the graver verdict to a sibling', () => {
         const { sibling, prepare } = CASES[rule.name];
-        assert.deepEqual(judge(...prepare(false)).anomalies.map(name), [sibling]);
+        assert.deepEqual(judge(...prepare(false)).anomalies.map(name), [sibling].flat());
       });
 
       it('should judge a copy of the experiment and the profile alike', () => {

@@ -29,6 +29,16 @@ describe('a request with a broken connection', () => {
     assert.deepEqual(judgeBroken('failed', [cached, setKey('lock', 'lock', '1', true), insert('error')]), []);
   });
 
+  it('should warn if a failed request has moved an amount out of its range, as by a wrong compensation', () => {
+    const judgeAmount = (value, text = 'UPDATE account SET balance = balance + $1') =>
+      judgeLast(() => [balance(90)], [text], ['failed', [balance(value)], [text]]);
+    for (const value of [110, 80])
+      assert.deepEqual(judgeAmount(value), ['warning: other data after an error [account]']);
+    assert.deepEqual(judgeAmount(90), []);
+    // A number that is only set may be a status.
+    assert.deepEqual(judgeAmount(110, 'UPDATE account SET balance = $1'), []);
+  });
+
   it('should fail a success for each table whose row or update is missing', () => {
     assert.deepEqual(judgeBroken('ok', [balance(90), cached]), ['failure: lost write [payment]']);
     assert.deepEqual(judgeBroken('ok', []), [
