@@ -74,9 +74,18 @@ function describeProgress({ tally, tests }: SearchContext, end: string): string 
 }
 
 function createReport({ tally, findings, profile, options: { ignore = [] } }: SearchContext): RaceReport {
-  const noise = [...profile.data.noiseColumns].map(toLine).sort();
+  const { confirmed } = findings;
+  // Only the values that vary are masked, so a finding may be about the rest, such as whether a time is set at all.
+  const shown = confirmed.flatMap(({ origin, rows }) => [
+    origin,
+    ...rows.flatMap(({ table, columns }) => columns.map((column) => `${table}.${column}`)),
+  ]);
+  const noise = [...profile.data.noiseColumns]
+    .map(toLine)
+    .sort()
+    .map((column) => (shown.includes(column) ? `the varying part of ${column}` : column));
   const report = {
-    ...tally.toReport(findings.confirmed, findings.unknownReasons),
+    ...tally.toReport(confirmed, findings.unknownReasons),
     noise,
     excused: findings.excuses,
   };

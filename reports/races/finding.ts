@@ -31,7 +31,10 @@ const EVENTS = {
   killed: 'Its process was killed before this statement arrived, and started again',
   'left open': 'Began a transaction that was neither committed nor rolled back',
 };
-const STALE = 'Acted on this reply, which the other request made outdated';
+const STALE = {
+  read: 'Acted on this reply, which the other request made outdated',
+  write: 'Wrote the result of its subquery, which the other request made outdated',
+};
 /** For each fault: the heading of the rows that it has left, and what became of its statement. */
 const FAULTS: Partial<Record<string, readonly [string, string]>> = {
   broken: ['Connection broken', 'was broken off'],
@@ -181,13 +184,13 @@ function splitIntoRuns({ statements, rows }: ShownFinding): { isRelated: boolean
 }
 
 function statementItem(statement: RaceStatement): Markup {
-  const { by, isJob, isStale, instance, service, text, outcome, event, place } = statement;
+  const { by, isJob, isStale, instance, service, text, kind, outcome, event, place } = statement;
   const about = [
     `${service} → ${outcome || 'no reply'}`,
     ...(place === undefined ? [] : [placeWords(place)]),
   ];
   return markup`<li class="${sideClass(statement)}">${event && markup`<mark>${EVENTS[event]}</mark>`}
-    ${isStale === true ? markup`<mark>${STALE}</mark>` : ''}
+    ${isStale === true ? markup`<mark>${STALE[kind === 'write' ? kind : 'read']}</mark>` : ''}
     <b>${label(by)}${isJob === true ? `'s job on ${instance}` : ''}</b>
     <code>${text}</code> <small>${about.join(' · ')}</small></li>`;
 }

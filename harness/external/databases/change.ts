@@ -11,6 +11,14 @@ import type { TableUse } from '../../history/external/statement.ts';
  */
 export type ColumnRoles = Readonly<Partial<Record<string, 'generated' | 'reference' | 'amount'>>>;
 
+/** What the schema enforces in a table. A remedy must not advise that again. */
+export interface Constraints {
+  /** For each column with a foreign key: the table that it refers to, without its schema. */
+  readonly parents: Readonly<Partial<Record<string, string>>>;
+  /** The columns or expressions of the primary key, and of each unique constraint or index. */
+  readonly uniqueKeys: readonly (readonly string[])[];
+}
+
 /** The net effect on one row. A row that ends as it began has none. */
 export interface Change {
   /** A key has the columns `key`, `value` and `expires`. A call to a mock is always an insertion. */
@@ -26,6 +34,7 @@ export interface Change {
   /** The columns that identify a row. Without any, an update is a deletion and an insertion. */
   readonly key: readonly string[];
   readonly roles?: ColumnRoles | undefined;
+  readonly constraints?: Constraints | undefined;
   /** Null for an insertion. */
   readonly before: JsonObject | null;
   /** Null for a deletion. */

@@ -42,16 +42,16 @@ export async function listChanges<Entry>(
   const changes: { -readonly [Field in keyof Change]: Change[Field] }[] = [];
   const deletions = new Map<string, (typeof changes)[number]>();
   for (const kind of ['removed', 'added'] as const)
-    for (const { service, table, key, roles, [kind]: rows } of effects)
+    for (const { service, table, key, roles, constraints, [kind]: rows } of effects)
       await mapInSlices(rows, (entry) => {
         const row = parse(entry);
         const identify = (): string => canonical([table, ...key.map((column) => row[column])]);
         const deletion = kind === 'added' && deletions.size > 0 ? deletions.get(identify()) : undefined;
         if (kind === 'removed') {
-          changes.push({ kind: 'row', service, table, key, roles, before: row, after: null });
+          changes.push({ kind: 'row', service, table, key, roles, constraints, before: row, after: null });
           if (key.length > 0) deletions.set(identify(), changes[changes.length - 1]);
         } else if (deletion?.after === null) deletion.after = row;
-        else changes.push({ kind: 'row', service, table, key, roles, before: null, after: row });
+        else changes.push({ kind: 'row', service, table, key, roles, constraints, before: null, after: row });
       });
   return changes;
 }

@@ -68,7 +68,7 @@ export interface RaceStatement {
    * before it arrived. `left open`: it began a transaction that its request never ended.
    */
   readonly event?: 'held' | 'held inside' | 'waited' | 'broken' | 'reply lost' | 'killed' | 'left open';
-  /** Whether it is the read on whose outdated reply its request has acted. */
+  /** Whether it has read the outdated data on which its request has acted. It may be a write with a subquery. */
   readonly isStale?: boolean;
   /** The user's line that sent it. Only a Node application tells. */
   readonly place?: CodePlace;

@@ -4,13 +4,13 @@
  * read to make their decision comes first.
  */
 import { getOrInsert } from '../../base/collections.ts';
+import { equal } from '../../base/json.ts';
 import type { Anomaly } from '../../history/external/races.ts';
 import { type Observation, isOk, listStatements } from '../observation/observation.ts';
 import {
   type InTable,
   type Mismatch,
   type Row,
-  expires,
   filterTable,
   findRow,
   hasTable,
@@ -22,48 +22,35 @@ import {
 import {
   type ObservedStatement,
   hasFailed,
+  isRead,
   listUsedTables,
+  mayRead,
   reads,
   writes,
 } from '../observation/statement.ts';
-import { type Evidence, findStaleRead } from './evidence.ts';
+import { hasMask } from '../observation/words.ts';
+import type { Evidence } from './evidence.ts';
+import { findLastChangedRead, findStaleRead } from './stale-read.ts';
 
-/** The remedy for each kind, from the most telling kind to the least. */
-const REMEDIES = {
-  'orphaned row': (table) =>
-    `Give ${table} a foreign key to its parent, or lock the parent (SELECT … FOR SHARE) while writing the row.`,
-  'used twice': (table) =>
-    `Use up the row of ${table} first, with a conditional UPDATE or DELETE, and go on only if that changed a row.`,
-  'stale check': (table) =>
-    `Repeat the check in a conditional update of ${table} (UPDATE … WHERE), or lock the row (SELECT … FOR UPDATE).`,
-  'lost update': (table) =>
-    `Lock the row of ${table} when reading it (SELECT … FOR UPDATE), or change only what must change, in one ` +
-    'statement that also makes any check (SET n = n - 1 WHERE n > 0).',
-  'limit exceeded': (table) =>
-    `Check the limit and write ${table} under one lock (a row lock on the parent, or an advisory lock), or in one ` +
-    'conditional update, or use SERIALIZABLE.',
-  'phantom row': (table) =>
-    `A DELETE misses later rows of ${table}. Lock their parent row in both requests, or use SERIALIZABLE.`,
-  'duplicate row': (table) =>
-    `Add a unique constraint to ${table}, and handle the conflict (INSERT … ON CONFLICT).`,
-  'write skew': (table) =>
-    `Use SERIALIZABLE, or lock all rows of ${table} that the decision depends on (SELECT … FOR UPDATE).`,
-  'repeated call': (table) =>
-    `Send an idempotency key with ${table}, or reserve the work with a lock or a conditional update before the call.`,
-  'inconsistent data': (table) =>
-    `Read and write ${table} in one transaction, and lock the rows that it depends on, or use SERIALIZABLE.`,
-} satisfies Record<string, (table: string) => string>;
+/** From the most telling kind to the least. */
+const KINDS = [
+  'orphaned row',
+  'used twice',
+  'stale check',
+  'lost update',
+  'limit exceeded',
+  'phantom row',
+  'duplicate row',
+  'write skew',
+  'repeated call',
+  'inconsistent data',
+] as const;
+type Kind = (typeof KINDS)[number];
 
-export const HANDLE_CONFLICT =
-  'Handle the conflict: retry after a deadlock or a serialization failure, and respond to a duplicate with a 4xx.';
-export const ONE_TRANSACTION =
-  'Write everything in one transaction. Make a call to another service safe to repeat, or use an outbox.';
-
-type Kind = keyof typeof REMEDIES;
-const KINDS = Object.keys(REMEDIES);
 const SAMPLES_MAX = 20;
 /** Such as `7` or `INV-0007`. Two rows with one longer text have only copied the same old state. */
 const NUMBERED = /^"[\w/-]{0,20}\d"$/;
+const ID_COLUMN = /id$/i;
 
 export interface Cause {
   readonly kind: Kind;
@@ -71,6 +58,8 @@ export interface Cause {
   readonly column?: string | undefined;
   /** For a lost update or an exceeded limit: the wrong columns that both requests write. */
   readonly contestedColumns?: readonly string[];
+  /** For an orphaned row: the column that refers to the deleted row. */
+  readonly reference?: string | undefined;
   /** Present if the row was written correctly, but after a stale read of this table. The cause is named after it. */
   readonly checked?: InTable;
   /** Whether a request reads the table before a serial order refuses it. */
@@ -92,23 +81,6 @@ export function nameCause({ kind, row, column, checked }: Cause): Pick<Anomaly, 
   return { kind, origin: checked?.table ?? (hasColumn ? `${row.table}.${column}` : row.table) };
 }
 
-export function suggestRemedy({ kind, row, checked }: Cause, { trial }: Evidence): string {
-  const remedy = trial.sent.find((statement) => writes(statement, row))?.traits.remedy;
-  if (remedy !== undefined) return remedy;
-  if (checked !== undefined)
-    return (
-      `Let a write to \`${checked.table}\` make the check, such as a conditional UPDATE, an INSERT with a unique key ` +
-      `or SET NX. Change \`${row.table}\` only if that write took effect.`
-    );
-  if (row.kind !== 'key') return REMEDIES[kind](`\`${row.table}\``);
-  if (kind === 'inconsistent data' && expires(row))
-    return `If \`${row.table}\` is a cache, it is stale. Put a version into its key, or fill it under a lock.`;
-  return (
-    `Check and change \`${row.table}\` in one step: with one command whose reply decides (INCR, SET NX, GETDEL), ` +
-    'with one script, or under a lock.'
-  );
-}
-
 /** The likeliest first. Empty only if there is no mismatch, and no row that both requests claim. */
 export function listCauses(evidence: Evidence, mismatches: readonly Mismatch[]): Cause[] {
   const { trial, serialRuns } = evidence;
@@ -123,8 +95,9 @@ export function listCauses(evidence: Evidence, mismatches: readonly Mismatch[]):
   const race = { ...evidence, isRefused, checks: checksByRefusal.flat() };
   const isDoneTwice = isRefused || mismatches.some(isExtraRow);
   const hasOnlyCalls = mismatches.length > 0 && mismatches.every(({ row }) => row.kind === 'call');
+  const claims = isDoneTwice && !hasOnlyCalls ? listClaims(race) : [];
   const suspects = [
-    ...(isDoneTwice && !hasOnlyCalls ? listClaims(race) : []),
+    ...claims,
     ...joinDuplicates(sample(mismatches).map((mismatch) => classify(mismatch, race))),
   ];
   // The last check of a request is the check that refuses it.
@@ -137,17 +110,50 @@ export function listCauses(evidence: Evidence, mismatches: readonly Mismatch[]):
   // Comments and feeds, which only follow the cause, tend to have more columns than it has.
   const width = ({ row }: Cause): number => Object.keys(row.after ?? row.before ?? {}).length;
   const byName = (a: Cause, b: Cause): number => (nameCause(a).origin < nameCause(b).origin ? -1 : 1);
-  return suspects
-    .sort((a, b) => rank(a) - rank(b) || width(a) - width(b) || byName(a, b))
-    .map((cause) => ({
-      ...blameCheck(cause, evidence),
-      isChecked: race.checks.some((check) => reads(check, cause.row)),
-    }));
+  suspects.sort((a, b) => rank(a) - rank(b) || width(a) - width(b) || byName(a, b));
+  return dropNoise(suspects, claims, evidence).map((cause) => ({
+    ...blameCheck(cause, evidence),
+    isChecked: race.checks.some((check) => reads(check, cause.row)),
+  }));
+}
+
+/**
+ * A time that was null may tell that a voucher is used, or only when a row was last touched. So a claim of a column
+ * with noise gives way to other causes, unless the requests check that column, or check nothing else.
+ */
+function dropNoise(ranked: readonly Cause[], claims: readonly Cause[], evidence: Evidence): readonly Cause[] {
+  const noisy = claims.filter(({ row, column = '' }) => hasMask(row.cells.get(column) ?? ''));
+  if (noisy.length === 0) return ranked;
+  const queries = evidence.trial.sent.filter(isRead);
+  const unchecked = noisy.filter(
+    ({ row, column = '' }) =>
+      !queries.some((query) => reads(query, row) && query.traits.operands?.includes(column.toLowerCase())),
+  );
+  const staleRead = findStaleRead(evidence);
+  const isNoise = ({ row }: Cause): boolean =>
+    (staleRead !== undefined && !mayRead(staleRead, row)) ||
+    ranked.some(
+      (other) => !unchecked.includes(other) && isSameTable(other.row, row) && other.row.id === row.id,
+    );
+  const dropped = unchecked.filter(isNoise);
+  const kept = ranked.filter((cause) => !dropped.includes(cause));
+  if (kept.length === 0) return ranked;
+  const findHeir = (claim: Cause): Cause | undefined =>
+    claim === ranked[0] ? kept[0] : kept.find(({ row }) => isSameTable(row, claim.row));
+  return kept.map((cause) => {
+    const formerly = [...(cause.formerly ?? []), ...dropped.filter((claim) => findHeir(claim) === cause)];
+    // Nothing tells `used_at` from `updated_at` if a request sets both.
+    const isAmbiguous =
+      unchecked.includes(cause) && unchecked.filter(({ row }) => row === cause.row).length > 1;
+    return isAmbiguous
+      ? { ...cause, column: undefined, formerly: [cause, ...formerly] }
+      : { ...cause, formerly };
+  });
 }
 
 /** An atomic `n = n + 500` loses no update. If its result is wrong, the read that let it happen is the cause. */
 function blameCheck(cause: Cause, evidence: Evidence): Cause {
-  const { row, column, contestedColumns = [] } = cause;
+  const { row, contestedColumns = [] } = cause;
   const writers = evidence.trial.sent.filter((statement) => writes(statement, row));
   const increments = writers.flatMap(({ traits }) => traits.increments ?? []);
   // A command of Redis names no column.
@@ -157,7 +163,14 @@ function blameCheck(cause: Cause, evidence: Evidence): Cause {
   const isAtomic = (name: string): boolean => increments.includes(name) && !overwritten.includes(name);
   if (contestedColumns.length === 0 || !contestedColumns.every((name) => isAtomic(name.toLowerCase())))
     return cause;
-  const staleRead = findStaleRead(evidence);
+  const blamed = blameRead(cause, findStaleRead(evidence, row));
+  const former = blameRead(cause, findLastChangedRead(evidence));
+  if (equal(nameCause(blamed), nameCause(former))) return blamed;
+  return { ...blamed, formerly: [...(blamed.formerly ?? []), former] };
+}
+
+function blameRead(cause: Cause, staleRead: ObservedStatement | undefined): Cause {
+  const { row, column } = cause;
   const checked = staleRead && (reads(staleRead, row) ? row : listUsedTables(staleRead).at(0));
   const formerly = [cause, ...(cause.formerly ?? [])];
   if (checked !== undefined && checked !== row)
@@ -205,12 +218,15 @@ function classify(mismatch: Mismatch, race: Race): Cause {
   const { row, found, columns } = mismatch;
   if (row.kind === 'call') return { kind: isExtraRow(mismatch) ? 'repeated call' : 'inconsistent data', row };
   const plain = isExtraRow(mismatch) ? classifyExtraRow(row, race) : classifyValues(mismatch, race);
-  if (found === undefined || !refersToDeleted(found, race)) return plain;
-  const orphan: Cause = { kind: 'orphaned row', row };
+  const links = found === undefined ? [] : listLinksToDeleted(found, race);
+  if (links.length === 0) return plain;
+  const references = links.filter((link) => mayRefer(row, link)).map(({ column }) => column);
+  const reference = references.find((column) => ID_COLUMN.test(column)) ?? references.at(0);
+  const orphan: Cause = { kind: 'orphaned row', row, reference };
   // Small ids are equal by chance. But no serial order leaves an orphan, and a number that goes up or down is a count.
   const isCount = columns.some((column) => typeof row.before?.[column] === 'number');
   const isAlsoSerial = race.serialStates.some((state) => state.some(({ text }) => text === row.text));
-  return isAlsoSerial || isCount
+  return reference === undefined || isAlsoSerial || isCount
     ? { ...plain, formerly: [orphan] }
     : { ...orphan, formerly: [plain, ...(plain.formerly ?? [])] };
 }
@@ -269,13 +285,33 @@ function classifyValues({ row, found, columns }: Mismatch, race: Race): Cause {
   return { kind, row, column: columns.length === 1 ? shared.at(0) : undefined, contestedColumns: shared };
 }
 
-/** Whether one request has written the key of a row that only the other deletes. A foreign key would prevent that. */
-function refersToDeleted(row: Row, { found, aloneStates }: Evidence): boolean {
-  const values = new Set([...row.cells.keys()].map((column) => row.after?.[column]));
-  const deleted = sample(found).filter(isDeleted);
-  const parents = deleted.filter(({ key, before }) => key.length === 1 && values.has(before?.[key[0]]));
+/** A column that has the key of a deleted row, perhaps by chance. */
+interface Link {
+  readonly column: string;
+  readonly parent: Row;
+}
+
+/** Where one request has written the key of a row that only the other request deletes. */
+function listLinksToDeleted(row: Row, { found, aloneStates }: Evidence): Link[] {
+  const deleted = sample(found).filter((parent) => isDeleted(parent) && parent.key.length === 1);
   const writers = aloneStates.filter((state) => !filterTable(state, row).every(isDeleted));
-  return parents.some((parent) => writers.some((state) => !state.some(({ text }) => text === parent.text)));
+  return deleted
+    .flatMap((parent) =>
+      [...row.cells.keys()].flatMap((column) =>
+        row.after?.[column] === parent.before?.[parent.key[0]] ? { column, parent } : [],
+      ),
+    )
+    .filter(({ parent }) => writers.some((state) => !state.some(({ text }) => text === parent.text)));
+}
+
+/** Whether the schema allows that the column refers to that row. */
+function mayRefer({ roles, constraints }: Row, { column, parent }: Link): boolean {
+  const parents = constraints?.parents ?? {};
+  const isParent = (name: string): boolean => `.${parent.table}`.endsWith(`.${name}`);
+  if (parents[column] !== undefined) return isParent(parents[column]);
+  if (roles?.[column] === 'generated') return false;
+  // If the table has a foreign key to that parent, another equal number is only a reference if its name says so.
+  return !Object.values(parents).some((name = '') => isParent(name)) || ID_COLUMN.test(column);
 }
 
 const samples = new WeakMap<object, InTable[]>();

@@ -1,25 +1,14 @@
 /** What the parts of the judge share about one experiment, and what they return. */
 import { messageTemplate } from '../../history/failure-name.ts';
 import type { Anomaly, RequestOutcome } from '../../history/external/races.ts';
-import {
-  type Experiment,
-  type Observation,
-  listInOrder,
-  listStatements,
-} from '../observation/observation.ts';
-import { type InTable, type Mismatch, type State, groupByTable } from '../observation/state.ts';
-import {
-  type ObservedStatement,
-  hasSameReply,
-  isRead,
-  matchStatements,
-  reads,
-} from '../observation/statement.ts';
+import type { Experiment, Observation } from '../observation/observation.ts';
+import { type Mismatch, type State, groupByTable } from '../observation/state.ts';
+import type { ObservedStatement } from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { Excuses } from './exemptions.ts';
 
 export interface JudgedAnomaly extends Anomaly {
-  /** The read in the trial on whose outdated reply a request has acted. */
+  /** The statement in the trial that has read the outdated data on which a request has acted. */
   readonly decidedBy?: ObservedStatement | undefined;
   /** Whether it is named after data that no request reads. */
   readonly isUnread?: boolean;
@@ -68,31 +57,4 @@ export function hasSerialOutcome(evidence: Evidence, position: number): boolean 
 /** By table. A table that the requests read comes before one that only follows it, as an audit does. */
 export function groupContestedFirst(mismatches: readonly Mismatch[], { profile }: Evidence): Mismatch[][] {
   return groupByTable(mismatches).sort(([a], [b]) => Number(profile.isRead(b)) - Number(profile.isRead(a)));
-}
-
-/**
- * The read that has decided wrongly. It got the reply of a request that comes first, and gets another reply in the
- * request that comes second. A request stops at the check that refuses it, so that check is the last such read.
- *
- * @param place a read of this table is preferred
- */
-export function findStaleRead(
-  { schedule, trial, orders }: Evidence,
-  place?: InTable,
-): ObservedStatement | undefined {
-  const findEndMs = (position: number): number =>
-    listStatements(trial, position).findLast((statement) => !isRead(statement))?.endedMs ?? 0;
-  // The request that has finished its writes last has acted on the oldest data, unless it has locked that data.
-  const positions = schedule.order.toReversed().sort((a, b) => findEndMs(a) - findEndMs(b));
-  const stale = positions.flatMap((position) => {
-    const queries = listStatements(trial, position).filter(isRead);
-    const asFirst = matchStatements(queries, listInOrder(orders, position, 0));
-    const asSecond = matchStatements(queries, listInOrder(orders, position, 1));
-    const differing = (query: ObservedStatement, at: number): boolean =>
-      !hasSameReply(query, asSecond[at] ?? query);
-    return queries.filter((query, at) => hasSameReply(query, asFirst[at]) && differing(query, at));
-  });
-  const unlocked = stale.filter(({ reading }) => !reading.tables?.some(([action]) => action === 'lock'));
-  const suspects = unlocked.length > 0 ? unlocked : stale;
-  return (place && suspects.findLast((query) => reads(query, place))) ?? suspects.at(-1);
 }

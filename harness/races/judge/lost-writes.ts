@@ -3,10 +3,10 @@ import type { Anomaly } from '../../history/external/races.ts';
 import { type Fault, type Observation, findDisturbed, hasSucceeded } from '../observation/observation.ts';
 import { type Mismatch, type Row, type State, expires, isMissing, toMismatch } from '../observation/state.ts';
 import { isCommit, isNoOp, isRead, matchStatements, mayWrite } from '../observation/statement.ts';
-import { ONE_TRANSACTION } from './cause.ts';
 import { isOutOfRange } from './conditions.ts';
 import { type Evidence, groupContestedFirst } from './evidence.ts';
 import { findExemption } from './exemptions.ts';
+import { ONE_TRANSACTION } from './remedies.ts';
 import { describeMismatch, showData } from './show.ts';
 
 const OTHER_DATA = 'other data after an error';

@@ -3,9 +3,9 @@ import type { Anomaly } from '../../history/external/races.ts';
 import { findDisturbed, hasSucceeded } from '../observation/observation.ts';
 import { type Mismatch, type State, listMismatches } from '../observation/state.ts';
 import { writes } from '../observation/statement.ts';
-import { HANDLE_CONFLICT } from './cause.ts';
 import { type Evidence, groupContestedFirst } from './evidence.ts';
 import { Excuses } from './exemptions.ts';
+import { HANDLE_CONFLICT } from './remedies.ts';
 import { nameByError } from './responses.ts';
 import { describeMismatch, describeOutcome, showData } from './show.ts';
 

@@ -6,25 +6,13 @@
 import type { Anomaly } from '../../history/external/races.ts';
 import { isOk, listStatements } from '../observation/observation.ts';
 import { type Mismatch, filterTable, isSameTable, measureDistance, nameTable } from '../observation/state.ts';
-import {
-  type Cause,
-  HANDLE_CONFLICT,
-  ONE_TRANSACTION,
-  findFailedTable,
-  listCauses,
-  nameCause,
-  suggestRemedy,
-} from './cause.ts';
+import { type Cause, findFailedTable, listCauses, nameCause } from './cause.ts';
 import { type Comparison, compareWithOutcomes } from './comparison.ts';
-import {
-  type Evidence,
-  type JudgedAnomaly,
-  findStaleRead,
-  groupContestedFirst,
-  hasSerialOutcome,
-} from './evidence.ts';
+import { type Evidence, type JudgedAnomaly, groupContestedFirst, hasSerialOutcome } from './evidence.ts';
+import { HANDLE_CONFLICT, ONE_TRANSACTION, suggestRemedy } from './remedies.ts';
 import { judgeErrors, judgeSuccesses } from './responses.ts';
 import { describeMismatch, describeOldValue, describeOutcome, describePair, showData } from './show.ts';
+import { findDecision } from './stale-read.ts';
 
 /** A table may have several races of these kinds, each in rows or columns of its own. */
 const SEPARATE = new Set<Cause['kind']>(['lost update', 'duplicate row']);
@@ -97,9 +85,15 @@ function reportWrongData(
     const ofTable = named.filter(({ row }) => isSameTable(row, cause.row));
     if (ofTable.length === 0 || isSeparateRace(cause, ofTable, nearest.mismatches)) named.push(cause);
   }
-  // Releases have missed some orphans, and have named those races by the next cause.
-  const next = causes.find(({ kind }) => kind !== 'orphaned row') ?? named[0];
-  if (!named.includes(next)) named[0] = { ...named[0], formerly: [...(named[0].formerly ?? []), next] };
+  // Releases have missed some orphans, and have named those races by the next cause. They have also seen false orphans.
+  const isOrphan = ({ kind }: Cause): boolean => kind === 'orphaned row';
+  const next = causes.find((cause) => !isOrphan(cause)) ?? named[0];
+  const unnamed = causes.filter((cause) => !named.includes(cause));
+  const formerly = [
+    ...unnamed.filter((cause) => cause === next),
+    ...unnamed.flatMap((cause) => cause.formerly?.filter(isOrphan) ?? []),
+  ];
+  named[0] = { ...named[0], formerly: [...(named[0].formerly ?? []), ...formerly] };
   const weigh = ({ isChecked, row }: Cause): number =>
     2 * Number(isChecked) + Number(evidence.profile.isRead(row));
   return named
@@ -128,16 +122,17 @@ function reportCause(evidence: Evidence, { expected, mismatches }: Comparison, c
   const shown =
     mismatches.find(({ row }) => row === cause.row) ?? filterTable(mismatches, cause.row).at(0) ?? ordered[0];
   const { did, instead, verb } = describeMismatch(shown, found, expected, cause.column);
+  const decidedBy = findDecision(evidence, cause.row, cause.checked);
   const premise = trial.outcomes.every(isOk) ? describePremise(cause, shown) : '';
   return {
     severity: 'failure',
     ...nameCause(cause),
     sentence: `${describePair(trial)} ${premise}${did}; one after the other, they ${verb} ${instead}`,
-    remedy: suggestRemedy(cause, evidence),
+    remedy: suggestRemedy(cause, decidedBy, evidence),
     ...showData([shown, ...ordered], expected, evidence),
     table: cause.row.table,
     formerNames: (cause.formerly ?? []).map(nameCause),
-    decidedBy: findStaleRead(evidence, cause.checked ?? cause.row),
+    decidedBy,
   };
 }
 

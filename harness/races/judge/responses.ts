@@ -12,16 +12,12 @@ import {
 } from '../observation/state.ts';
 import { type ObservedStatement, hasFailed, mayWrite, tookEffect } from '../observation/statement.ts';
 import { FRESH, UNKNOWN, isNumber, isTime, maskTimes } from '../observation/words.ts';
-import { HANDLE_CONFLICT, findFailedTable, listCauses, nameCause } from './cause.ts';
-import {
-  type Evidence,
-  type JudgedAnomaly,
-  findStaleRead,
-  hasSerialOutcome,
-  listSerialOutcomes,
-} from './evidence.ts';
+import { findFailedTable, listCauses, nameCause } from './cause.ts';
+import { type Evidence, type JudgedAnomaly, hasSerialOutcome, listSerialOutcomes } from './evidence.ts';
 import type { Subjects } from './exemptions.ts';
+import { HANDLE_CONFLICT } from './remedies.ts';
 import { describeMismatch, describeOutcome, describePair, showMessage } from './show.ts';
+import { findDecision } from './stale-read.ts';
 
 /**
  * For a trial whose data is that of an order in which one of its successes is a refusal.
@@ -63,10 +59,12 @@ export function judgeSuccesses(
   const successes = haveBothSucceeded ? 'both succeeded' : `let ${overruled} succeed`;
   const loser =
     trial.requests[0] === trial.requests[1] && haveBothSucceeded ? 'the second request' : overruled;
+  const kind = 'unexplained success';
+  const causes = cause === undefined ? [] : [cause, ...(cause.formerly ?? [])].map(nameCause);
   return [
     {
       severity: 'failure',
-      kind: 'unexplained success',
+      kind,
       origin: cause === undefined ? row.table : nameCause(cause).origin,
       sentence: `${describePair(trial)} ${successes}, but ${did}, as if ${loser} had been turned away`,
       remedy:
@@ -74,8 +72,8 @@ export function judgeSuccesses(
       rows: [],
       table: row.table,
       // Other schedules of the same race spoil the data, and releases have failed only those.
-      formerNames: cause === undefined ? [] : [nameCause(cause)],
-      decidedBy: findStaleRead(evidence, row),
+      formerNames: [...causes, ...causes.slice(1).map(({ origin }) => ({ kind, origin }))],
+      decidedBy: findDecision(evidence, row),
     },
   ];
 }

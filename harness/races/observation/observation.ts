@@ -109,12 +109,14 @@ export function listOrders([first, second]: readonly string[]): Schedule[] {
   return first === second ? [{ order: [0, 1] }] : [{ order: [0, 1] }, { order: [1, 0] }];
 }
 
-/** The statements of the request at this position in the serial order in which it has come first, or second. */
-export function listInOrder(
+/** The request at this position in the serial order in which it has come first, or second. */
+export function findInOrder(
   orders: readonly Observation[],
   position: number,
   place: 0 | 1,
-): ObservedStatement[] {
-  if (orders.length === 1) return listStatements(orders[0], place);
-  return listStatements(orders[place === 0 ? position : 1 - position], position);
+): { sent: ObservedStatement[]; outcome: RequestOutcome } {
+  const areEqual = orders.length === 1;
+  const run = orders[areEqual ? 0 : place === 0 ? position : 1 - position];
+  const by = areEqual ? place : position;
+  return { sent: listStatements(run, by), outcome: run.outcomes[by] };
 }

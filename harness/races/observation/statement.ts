@@ -55,6 +55,8 @@ export const isRead = ({ footprint }: TableUser): boolean => footprint.kind === 
 export const isWrite = ({ footprint }: TableUser): boolean => footprint.kind === 'write';
 export const isCommit = ({ footprint }: TableUser): boolean => footprint.kind === 'commit';
 export const touchesData = (statement: TableUser): boolean => isRead(statement) || isWrite(statement);
+export const isLocking = ({ reading }: SentStatement): boolean =>
+  reading.tables?.some(([action]) => action === 'lock') === true;
 export const isClaim = ({ role }: ClassifiedStatement): boolean => role === 'claim';
 export const isBlocking = ({ traits }: Pick<SentStatement, 'traits'>): boolean =>
   traits.blocksMs !== undefined;
@@ -77,6 +79,12 @@ export function reads({ service, footprint }: TableUser, place: InTable): boolea
 
 export function writes({ service, footprint }: TableUser, place: InTable): boolean {
   return service === place.service && footprint.writes.includes(place.table);
+}
+
+/** Also through a function or a view. */
+export function mayRead(statement: TableUser, place: InTable): boolean {
+  const isOpaque = statement.footprint.mayRead.includes(ANY);
+  return isOpaque ? statement.service === place.service : reads(statement, place);
 }
 
 /** Also through a function, a trigger or a script. */

@@ -199,7 +199,7 @@ function createCellMask(
 
 /** Undefined if the change is nothing but noise. */
 function maskChange(change: Change, findMask: (column: string) => CellMask): Row | undefined {
-  const { kind, service, table, key, roles, before, after } = change;
+  const { kind, service, table, key, roles, constraints, before, after } = change;
   const cells = new Map<string, string>();
   let written = after === null ? 'deleted' : '';
   for (const column in after) {
@@ -212,7 +212,7 @@ function maskChange(change: Change, findMask: (column: string) => CellMask): Row
   const id = identifyRow(change, cells);
   const text = [nameTable(change), id, written].join('\0');
   // A spread is slow, and a write may have 100,000 rows.
-  return { kind, service, table, key, roles, before, after, id, cells, text };
+  return { kind, service, table, key, roles, constraints, before, after, id, cells, text };
 }
 
 function identifyRow({ key, before }: Change, cells: Row['cells']): Row['id'] {

@@ -342,16 +342,17 @@ describe('the log of changes of MySQL', () => {
     await assert.rejects(log.mark(), { name: 'HarnessError', message: /^db: could not log changes/ });
   });
 
-  it('should tell the key and the roles of the columns', async () => {
+  it('should tell the key, the roles of the columns and the constraints', async () => {
     const log = await open(`${ITEM} CREATE TABLE t (a int UNIQUE, id serial, token char(36) DEFAULT (uuid()),
       price decimal(5, 2), FOREIGN KEY (a) REFERENCES item (id))`);
     const position = await log.mark();
     await app('INSERT INTO t () VALUES ()');
-    const [{ key, roles }] = await log.read(position);
+    const [{ key, roles, constraints }] = await log.read(position);
     assert.deepEqual(
       [key, roles],
       [['id'], { a: 'reference', id: 'generated', token: 'generated', price: 'amount' }],
     );
+    assert.deepEqual(constraints, { parents: { a: 'item' }, uniqueKeys: [['a'], ['id']] });
   });
 
   it('should tell which tables a statement may touch', async () => {

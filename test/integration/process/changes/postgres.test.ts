@@ -14,7 +14,14 @@ describe('the log of changes of PostgreSQL', () => {
     await app(`BEGIN; DELETE FROM t; ROLLBACK;
       UPDATE t SET v = 'x' WHERE id < 3; UPDATE t SET v = 'b' WHERE id = 2; UPDATE t SET id = 4 WHERE id = 3;
       INSERT INTO t VALUES (5); DELETE FROM t WHERE id = 5`);
-    const common = { kind: 'row', service: 'db', table: 't', key: ['id'], roles: {} };
+    const common = {
+      kind: 'row',
+      service: 'db',
+      table: 't',
+      key: ['id'],
+      roles: {},
+      constraints: { parents: {}, uniqueKeys: [['id']] },
+    };
     assert.deepEqual(await log.read(position), [
       { ...common, before: { id: 1, v: 'a' }, after: { id: 1, v: 'x' } },
       { ...common, before: { id: 3, v: 'c' }, after: null },
@@ -74,6 +81,17 @@ describe('the log of changes of PostgreSQL', () => {
       parent: 'reference',
       price: 'amount',
     });
+  });
+
+  it('should tell the foreign keys and the unique keys, also an index that was added later', async () => {
+    const log = await open(`CREATE TABLE item (id int PRIMARY KEY) PARTITION BY HASH (id);
+      CREATE TABLE part PARTITION OF item FOR VALUES WITH (MODULUS 1, REMAINDER 0);
+      CREATE TABLE t (a int REFERENCES item, "B" int, c text, UNIQUE ("B", a)); CREATE INDEX ON t (c)`);
+    await app('CREATE UNIQUE INDEX ON t (lower(c)) INCLUDE (a)');
+    const position = await log.mark();
+    await app('INSERT INTO t DEFAULT VALUES');
+    const [{ constraints }] = await log.read(position);
+    assert.deepEqual(constraints, { parents: { a: 'item' }, uniqueKeys: [['B', 'a'], ['lower(c)']] });
   });
 
   it('should undo to many positions in descending order, with duplicate rows', async () => {
@@ -490,7 +508,16 @@ describe('the log of changes of PostgreSQL', () => {
     const position = await log.mark();
     await shop('INSERT INTO t VALUES (1)');
     assert.deepEqual(await log.read(position), [
-      { kind: 'row', service: 'db', table: 'shop.t', key: [], roles: {}, before: null, after: { n: 1 } },
+      {
+        kind: 'row',
+        service: 'db',
+        table: 'shop.t',
+        key: [],
+        roles: {},
+        constraints: { parents: {}, uniqueKeys: [] },
+        before: null,
+        after: { n: 1 },
+      },
     ]);
     await log.undo(position);
     assert.deepEqual(await shop('TABLE t'), []);

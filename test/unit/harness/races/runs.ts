@@ -49,7 +49,7 @@ export function run(outcomes, changes = [], statements = [], more = {}) {
     changes,
     ids: [],
     span: [NOW, NOW + 10],
-    sent: statements.map(toStatement),
+    sent: statements.map((statement, at) => ({ ...toStatement(statement), transaction: String(at) })),
     violations: [],
     ...more,
   };

@@ -1,6 +1,6 @@
 /** Reads the tables of all databases of a MySQL server from information_schema. */
 import { createHash } from 'node:crypto';
-import type { ColumnRoles, Schema } from '../../change.ts';
+import type { ColumnRoles, Constraints, Schema } from '../../change.ts';
 import { LOG_NAME, SYSTEM_SCHEMAS, quoteName } from '../client.ts';
 import type { Session } from './session.ts';
 import { type Column, findForm } from './values.ts';
@@ -53,6 +53,7 @@ export interface Table {
   /** The key, if its text finds the row again in any session. Otherwise empty. */
   readonly lookup: readonly Column[];
   readonly roles: ColumnRoles;
+  readonly constraints: Constraints;
   readonly hasTransactions: boolean;
   /** What keeps an undo from restoring its rows: `the engine ARCHIVE`. */
   readonly obstacle: string | undefined;
@@ -116,7 +117,8 @@ function describeTable(
     isComputed: /(?:VIRTUAL|STORED) GENERATED/.test(extra),
   }));
   // A part of an index has no name if it is an expression.
-  const index = [...Map.groupBy(keys, ({ id }) => id).values()].find((parts) =>
+  const indexes = [...Map.groupBy(keys, ({ id }) => id).values()];
+  const index = indexes.find((parts) =>
     parts.every(({ name, nullable }) => name !== null && nullable !== 'YES'),
   );
   const key = columns.filter(({ name }) => index?.some((part) => part.name === name));
@@ -135,6 +137,10 @@ function describeTable(
     key: key.map(({ name }) => name),
     lookup: key.some(({ form }) => form === 'timestamp' || form === 'float') ? [] : key,
     roles: Object.fromEntries(roles),
+    constraints: {
+      parents: Object.fromEntries(references.map(({ name, parent }) => [name, parent])),
+      uniqueKeys: indexes.map((parts) => parts.map(({ name }) => name ?? 'an expression')),
+    },
     hasTransactions: table.engine === 'InnoDB',
     obstacle: table.type === 'SYSTEM VERSIONED' ? 'system versioning' : oddEngine,
     parents: references.map(({ parent }) => parent),

@@ -228,13 +228,13 @@ class ServerLog implements SqlLog {
   }
 
   async #listChanges(table: Table, patch: Patch): Promise<Change[]> {
-    const { id, key, roles } = table;
+    const { id, key, roles, constraints } = table;
     const entries = [...(patch.get(id) ?? [])].flatMap(([own, lines]) => [
       ...splitRows(lines).map((text) => ({ kind: 'removed', text })),
       ...splitRows(this.#mirror.get(id, own)).map((text) => ({ kind: 'added', text })),
     ]);
     if (entries.length === 0) return [];
-    const common = { service: this.#service, table: this.#nameTable(table), key, roles };
+    const common = { service: this.#service, table: this.#nameTable(table), key, roles, constraints };
     return listChanges([{ ...common, ...(await sumEffect(entries)) }], ({ text }) => parseRow(table, text));
   }
 

@@ -3,7 +3,7 @@
  * each start, so a command counts only if the catalogue differs afterwards. Indexes, functions and the application's
  * triggers do not matter to an undo.
  */
-import type { ColumnRoles } from '../../change.ts';
+import type { ColumnRoles, Constraints } from '../../change.ts';
 import { IS_USERS } from './sql.ts';
 
 /** A table, a partitioned table or a view. */
@@ -20,6 +20,7 @@ export interface Relation {
   readonly name: string;
   readonly key: string[];
   readonly roles: ColumnRoles;
+  readonly constraints: Constraints;
   /** Quoted, and without the generated ones. */
   readonly columns: string[];
   /** The bare names of its ancestors, and of the tables that its foreign keys refer to. */
@@ -69,6 +70,16 @@ export const RELATIONS = `
         THEN 'reference'
       WHEN atttypid = ANY ('{numeric,real,double precision,money}'::regtype[]) THEN 'amount' END)), '{}')
       FROM pg_attribute col WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS roles,
+    json_build_object(
+      'parents', (SELECT coalesce(json_object_agg(attname,
+          (SELECT relname FROM pg_class WHERE oid = coalesce(pg_partition_root(confrelid), confrelid))
+          ORDER BY cardinality(conkey) DESC), '{}')
+        FROM pg_constraint JOIN pg_attribute ON attrelid = conrelid AND attnum = ANY (conkey)
+        WHERE conrelid = c.oid AND contype = 'f'),
+      'uniqueKeys', (SELECT coalesce(json_agg(ARRAY(
+          SELECT coalesce((SELECT attname::text FROM pg_attribute WHERE attrelid = c.oid AND attnum = indkey[n - 1]),
+            pg_get_indexdef(indexrelid, n, true)) FROM generate_series(1, indnkeyatts) n) ORDER BY indexrelid), '[]')
+        FROM pg_index WHERE indrelid = c.oid AND indisunique)) AS constraints,
     ARRAY(SELECT quote_ident(attname) FROM pg_attribute
       WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum) AS columns,
     ARRAY(SELECT relname::text FROM pg_class WHERE oid <> c.oid AND oid = ANY (root.oid || ARRAY(

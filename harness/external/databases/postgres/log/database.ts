@@ -102,8 +102,15 @@ export class DatabaseLog {
 
   async read(since: number, qualify: (table: string) => string): Promise<Change[]> {
     const effects = [];
-    for (const [{ name, key, roles }, rows] of this.#listEntries(since))
-      effects.push({ service: this.#service, table: qualify(name), key, roles, ...(await sumEffect(rows)) });
+    for (const [{ name, key, roles, constraints }, rows] of this.#listEntries(since))
+      effects.push({
+        service: this.#service,
+        table: qualify(name),
+        key,
+        roles,
+        constraints,
+        ...(await sumEffect(rows)),
+      });
     return listChanges(effects, ({ json }) => parseExactly(json) as JsonObject);
   }
 
