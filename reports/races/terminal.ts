@@ -31,7 +31,7 @@ export function listRaceParts(search: ShownSearch, room: number): Part[] {
   const warnings = findings.filter(({ fails }) => !fails).map((finding) => findingLines(finding, room));
   const excused = failures.length === 0 ? listExcused(search) : [];
   const sentences = (texts: readonly string[]): Item[] =>
-    texts.map((text) => [wrap(text, room, 1), wrap(text, room, 8)]);
+    [...new Set(texts)].map((text) => [wrap(text, room, 1), wrap(text, room, 8)]);
   return [
     { label: '', lines: () => wrap(reason, room, 4), size: [4, 4] },
     listPart('Failure', failures, [Infinity, 6]),
@@ -92,20 +92,20 @@ function findingLines(finding: ShownFinding, room: number): Item {
 /** Each item gets a line. Then they grow in turns, the first ones first, as long as there is room. */
 function listPart(label: string, items: readonly Item[], size: Part['size']): Part {
   const lines = (most: number): string[] => {
-    if (items.length > most) {
-      const told = items.slice(0, most - 1).flatMap(([short]) => short);
-      return [
-        ...told,
-        `${most === 1 ? items.length : `… and ${items.length - told.length} more`} in the report`,
-      ];
-    }
     const shown = items.map(([short]) => short);
-    for (let form = 1; items.some(({ length }) => form < length); form++)
+    for (let form = 1; items.length <= most && items.some(({ length }) => form < length); form++)
       for (const [at, item] of items.entries()) {
         const longer = item.at(form) ?? shown[at];
         if (shown.with(at, longer).flat().length <= most) shown[at] = longer;
       }
-    return shown.flat();
+    // Sentences that begin alike are equal once they are cut.
+    const different = [...new Map(shown.map((item) => [item.join('\n'), item])).values()];
+    if (different.length === items.length && items.length <= most) return shown.flat();
+    const told = different.slice(0, most - 1);
+    return [
+      ...told.flat(),
+      `${most === 1 ? items.length : `… and ${items.length - told.length} more`} in the report`,
+    ];
   };
   return { label, lines, size };
 }

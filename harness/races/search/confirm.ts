@@ -12,7 +12,7 @@ import { withExceptions } from '../execution/exception.ts';
 import type { JudgedAnomaly } from '../judge/evidence.ts';
 import { ALONE, type Schedule, isHold, listOrders } from '../observation/observation.ts';
 import { type ObservedStatement, matchStatements } from '../observation/statement.ts';
-import { toFormerName } from '../planning/selection.ts';
+import type { RouteNames } from '../planning/route-names.ts';
 import type { LiveExperiment, SerialRuns } from './experiment.ts';
 import { runJobOrders } from './job-orders.ts';
 import { repeat } from './repeat.ts';
@@ -89,6 +89,7 @@ async function runWithSerialRuns(
 export function toFinding(
   { decidedBy, isUnread: _, errorCode: _code, ...anomaly }: JudgedAnomaly,
   confirmation: Confirmation,
+  routes: RouteNames,
 ): Omit<RaceFinding, 'pairs'> {
   const { schedule, trial, places, exceptions } = confirmation;
   const { requests, instances, source } = trial;
@@ -108,11 +109,14 @@ export function toFinding(
     return { by, instance, service, text, kind: reading.kind, outcome, ...Object.fromEntries(given) };
   });
   const { formerNames = [] } = anomaly;
-  const formerRoutes = [anomaly, ...formerNames]
-    .filter(({ origin }) => requests.includes(origin))
-    .flatMap(({ kind, origin }) =>
-      toFormerName(origin) === origin ? [] : { kind, origin: toFormerName(origin) },
-    );
+  // The name of a warning may have the code of an error after its request.
+  const formerRoutes = [anomaly, ...formerNames].flatMap(({ kind, origin }) =>
+    [...new Set(requests)]
+      .filter((request) => `${origin},`.startsWith(`${request},`))
+      .flatMap((request) =>
+        routes.listFormer(request).map((former) => ({ kind, origin: former + origin.slice(request.length) })),
+      ),
+  );
   const named =
     formerRoutes.length === 0 ? anomaly : { ...anomaly, formerNames: [...formerNames, ...formerRoutes] };
   return { ...named, requests, outcomes, statements, ...(source && { test: source.test }) };

@@ -6,6 +6,7 @@ import type { Requests } from '../../external/app/requests.ts';
 import type { DataInvariant } from '../../external/invariants/invariant.ts';
 import type { RaceFinding, RaceReport, RaceSettings } from '../../history/external/races.ts';
 import { AppSession, FailedRestart } from '../execution/app-session.ts';
+import { RouteNames } from '../planning/route-names.ts';
 import { ProfileData } from '../profile/data.ts';
 import { AppProfile } from '../profile/profile.ts';
 import { Findings } from './findings.ts';
@@ -47,6 +48,7 @@ export class OutOfTime extends Error {}
 export class SearchContext {
   readonly options: RaceSearch;
   readonly profile: AppProfile;
+  readonly routes: RouteNames;
   readonly tally = new Tally();
   readonly findings: Findings;
   deadlineMs: number;
@@ -60,7 +62,8 @@ export class SearchContext {
   constructor(options: RaceSearch) {
     this.options = options;
     this.profile = new AppProfile(new ProfileData(options.ignore));
-    this.findings = new Findings(this.profile, options.onFinding);
+    this.routes = new RouteNames(this.profile.ignored, options.settings.only);
+    this.findings = new Findings(this.profile, this.routes, options.onFinding);
     this.deadlineMs = options.begunMs + options.settings.budgetMs;
   }
 

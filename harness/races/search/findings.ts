@@ -10,6 +10,7 @@ import { type AppSession, USUAL_CAUSES } from '../execution/app-session.ts';
 import { type Judgement, judge } from '../judge/judge.ts';
 import { toLine } from '../judge/show.ts';
 import { isHold } from '../observation/observation.ts';
+import type { RouteNames } from '../planning/route-names.ts';
 import { type StartingState, namePair } from '../planning/starting-state.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { type Confirmation, runAgain, runUntilLeak, toFinding } from './confirm.ts';
@@ -18,8 +19,15 @@ import { type Sighting, findCause, isFailure, isLeak, nameAnomaly } from './grou
 
 /** Once a held request is released, both requests run freely, so a schedule need not end alike each time. */
 const TRIES = 3;
-const NOT_SENT_AGAIN =
-  "Its test did not send those requests again. The tests' logs in the run's directory may say why.";
+/** Why an anomaly was not confirmed. The cause comes first, because a summary may show only one line. */
+const UNCONFIRMED = {
+  ended: (sentence: string) => `Not confirmed, because the search ended too early: ${sentence}.`,
+  notSent: (sentence: string) =>
+    `Not confirmed, because the rerun of the tests never sent these requests: ${sentence}. ` +
+    "The tests' logs in the run's directory may say why.",
+  notSeen: (sentence: string) =>
+    `Not confirmed, because it did not occur again after a fresh start: ${sentence}. ${USUAL_CAUSES}.`,
+};
 /** Experiments hold the application's data with its secrets, so no run stores them. A tool may listen here. */
 const EXPERIMENTS = channel('splitbrain:races:experiment');
 
@@ -27,7 +35,7 @@ interface Suspicion extends Sighting {
   /** Those that have not been repeated yet. */
   experiments: LiveExperiment[];
   finding?: Omit<RaceFinding, 'pairs'>;
-  whyUnconfirmed?: string;
+  whyUnconfirmed?: keyof typeof UNCONFIRMED;
   /** Whether the search has left its starting state. The noise of another state must not explain it away. */
   isFinal?: boolean;
 }
@@ -45,10 +53,12 @@ export class Findings {
   /** By table and rule. */
   readonly #excuses = new Map<string, RaceExcuse>();
   readonly #profile: AppProfile;
+  readonly #routes: RouteNames;
   readonly #onFinding: (finding: RaceFinding) => void;
 
-  constructor(profile: AppProfile, onFinding: (finding: RaceFinding) => void) {
+  constructor(profile: AppProfile, routes: RouteNames, onFinding: (finding: RaceFinding) => void) {
     this.#profile = profile;
+    this.#routes = routes;
     this.#onFinding = onFinding;
   }
 
@@ -64,10 +74,10 @@ export class Findings {
   get unknownReasons(): UnknownReason[] {
     return [...this.#suspicions.values()]
       .filter(isFailure)
-      .flatMap(({ anomaly, finding, pairs, whyUnconfirmed }) => {
+      .flatMap(({ anomaly, finding, pairs, whyUnconfirmed = 'ended' }) => {
         if (finding !== undefined) return [];
-        const why = whyUnconfirmed ?? 'The search ended before it could repeat that.';
-        return [...pairs.values()].map((requests) => ({ requests, sentence: `${anomaly.sentence}. ${why}` }));
+        const sentence = UNCONFIRMED[whyUnconfirmed](anomaly.sentence);
+        return [...pairs.values()].map((requests) => ({ requests, sentence }));
       });
   }
 
@@ -147,7 +157,7 @@ export class Findings {
     this.#judgeAgain();
     for (const suspicion of session.isSpoilt ? [] : pending) {
       suspicion.experiments = suspicion.experiments.filter((experiment) => !isOfState(experiment));
-      suspicion.whyUnconfirmed = `That did not occur again after a fresh start. ${USUAL_CAUSES}.`;
+      suspicion.whyUnconfirmed = 'notSeen';
     }
   }
 
@@ -161,7 +171,7 @@ export class Findings {
   /** Call if no fresh start has come to the states of the pending anomalies again. */
   giveUp(): void {
     for (const suspicion of this.#listPending())
-      Object.assign(suspicion, { experiments: [], whyUnconfirmed: NOT_SENT_AGAIN });
+      Object.assign(suspicion, { experiments: [], whyUnconfirmed: 'notSent' });
   }
 
   async #repeat(experiment: LiveExperiment, session: AppSession): Promise<void> {
@@ -173,7 +183,7 @@ export class Findings {
     for (const anomaly of this.#judge(confirmation).anomalies) {
       const suspicion = this.#suspicions.get(nameAnomaly(anomaly));
       if (suspicion === undefined || suspicion.finding !== undefined) continue;
-      suspicion.finding = toFinding(anomaly, confirmation);
+      suspicion.finding = toFinding(anomaly, confirmation, this.#routes);
       this.#onFinding(this.#toFinding(suspicion) as RaceFinding);
     }
   }

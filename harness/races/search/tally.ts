@@ -173,7 +173,8 @@ export class Tally {
       pairs,
       ...this.counts,
       findings,
-      doubts: reasons,
+      // All pairs that have shown an unconfirmed failure have its sentence.
+      doubts: [...Map.groupBy(reasons, ({ sentence }) => sentence).values()].map(([first]) => first),
       reached: [...this.reached].sort(),
       ...(this.unpaired && { unpaired: this.unpaired }),
       notes: [...this.#describeUnawaited(), ...this.#notes],

@@ -32,7 +32,7 @@ describe('a search for races that cannot judge all of its requests', () => {
     assert.deepEqual(searched.findings, []);
     assert.match(
       findDoubt('racesOnlyAtFirst'),
-      /`counter.total` at 1.*did not occur again after a fresh start/,
+      /did not occur again after a fresh start: .*`counter.total` at 1/,
     );
   });
 

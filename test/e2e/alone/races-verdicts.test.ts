@@ -1,6 +1,8 @@
-/** One search, on real servers, for the rules that go beyond comparing the data. */
+/** Searches on real servers for the rules that go beyond comparing the data. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { findPlace } from '../../../harness/history/external/races.ts';
 import {
   type Searched,
   TEN_RACES,
@@ -9,6 +11,8 @@ import {
   searchRaces,
 } from '../../fixtures/external/races/search.ts';
 import { testCases } from '../../support/e2e/cases.ts';
+import { copyProject } from '../../support/e2e/in-tests.ts';
+import { requireLibraries } from '../../support/libraries.ts';
 import { requirePrograms, requireRedis } from '../../support/programs.ts';
 
 const TARGET = join(dirname(TEN_RACES), 'verdicts.ts');
@@ -86,6 +90,78 @@ describe('the verdicts of a search for races', () => {
     const passing = await searchRaces(TARGET, ['--param=ignores=access_log', '--only=edit,edit', '--strict']);
     assert.equal(passing.code, 0, passing.output);
     assert.match(passing.output, /Ignored .*: access_log/);
+  });
+});
+
+for (const [database, program, flags] of [
+  ['PostgreSQL', 'pg_createcluster', []],
+  ['MySQL @full', 'mariadb-install-db', ['--database=mysql://ann@localhost/club']],
+] as const)
+  describe(`the evidence of a search for races, on ${database}`, () => {
+    let project, search: Searched;
+    const find = (name) =>
+      search.findings.find(({ kind, origin }) => `${kind} [${origin}]` === name) ??
+      assert.fail(search.output);
+    const readBlamedLine = (finding) =>
+      readFileSync(join(project.path, 'evidence.js'), 'utf8').split('\n')[findPlace(finding).line - 1];
+    const searchTests = (names) =>
+      searchRaces('./package.json', [...flags, '--', `node evidence.js ${names}`], { cwd: project.path });
+    before(async function () {
+      requirePrograms(this, program);
+      requireLibraries(this);
+      project = copyProject('evidence');
+      // MySQL locks what the subquery of a write reads, so that the recount has no race there.
+      search = await searchTests(`room join redeem accept ${flags.length === 0 ? 'recount' : ''}`);
+    });
+    after(() => project?.remove());
+
+    it('should repeat a race whose path has another name in each run, and name its route with a parameter', () => {
+      assert.deepEqual([search.code, search.doubts], [1, []], search.output);
+      assert.equal(find('duplicate row [booking]').requests[0], 'POST /rooms/:id/bookings');
+    });
+
+    it('should repeat it also if no statement has that name @full', async () => {
+      const { code, doubts, output } = await searchTests('hiddenRoom');
+      assert.deepEqual([code, doubts], [1, []], output);
+    });
+
+    if (flags.length === 0)
+      it('should blame a write with a subquery, and not a later read', () =>
+        assert.match(readBlamedLine(find('lost update [shelf.books]')), /UPDATE shelf/));
+
+    it('should blame a column with noise only if the requests check it', () => {
+      assert.match(readBlamedLine(find('duplicate row [member]')), /FROM member/);
+      assert.ok(!search.findings.some(({ origin }) => origin === 'club.updated_at'), search.output);
+      assert.match(readBlamedLine(find('used twice [voucher.used_at]')), /FROM voucher/);
+      const times = search.noise.filter((column) => column.endsWith('_at'));
+      assert.deepEqual(times, ['club.updated_at', 'the varying part of voucher.used_at']);
+    });
+
+    it('should advise only constraints that the schema lacks', () => {
+      assert.match(find('duplicate row [booking]').remedy, /^Add a unique constraint/);
+      assert.match(
+        find('duplicate row [member]').remedy,
+        /already unique on \(email, team\).* `team` is NULL/,
+      );
+      assert.notDeepEqual(listFindings(search, 'POST /accept,POST /revoke'), [], search.output);
+      assert.doesNotMatch(search.findings.map(({ remedy }) => remedy).join(), /foreign key/);
+    });
+  });
+
+describe('splitbrain races, with a request that fails if its job comes first @full', () => {
+  before(function () {
+    requirePrograms(this, 'pg_createcluster');
+  });
+
+  const command = 'races ./target.ts --runtime process --only bill';
+  testCases('early-job', {
+    'should find the wrong amount': { command, exit: 1, says: /early job \[bill\].* bill failed/ },
+    'should only warn if the amount is right, although the log has another status': {
+      command,
+      edits: [['server.mjs', 'VALUES (100,', 'VALUES (80,']],
+      exit: 0,
+      says: /concurrent error \[bill\]/,
+    },
   });
 });
 

@@ -138,6 +138,8 @@ export class TestRun {
     this.#recorder = new Recorder({
       log: session.log,
       noise: search.profile.noise,
+      routes: search.routes,
+      isRerun: options.pauses !== undefined,
       isCutByTests: true,
       settle: () => this.#statements.settle(),
       onLost: (segment, reason) => {

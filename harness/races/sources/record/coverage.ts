@@ -15,7 +15,7 @@ import { catchLeak, dropLeaking } from '../../search/leaks.ts';
 import { type StateTask, searchState } from '../../search/state-search.ts';
 import { Tally, concerns } from '../../search/tally.ts';
 import type { Segment } from './recorder.ts';
-import { PAIRS_MAX, type RecordedState, findOccurrence } from './states.ts';
+import { PAIRS_MAX, type RecordedState, findOccurrence, nameVariants } from './states.ts';
 
 const TRIES = 3;
 const POSTPONED = [
@@ -168,8 +168,9 @@ export class Coverage {
         if (misses >= TRIES || pair.some((name) => this.#isIgnored(name))) return false;
         return findOccurrence(state, pair).score > score;
       });
-      const singles = selection.singles.filter((name) => !faulted.has(name));
-      for (const name of singles) faulted.add(name);
+      const { variant } = state.writer;
+      const singles = selection.singles.filter((name) => !faulted.has(`${name}\n${variant}`));
+      for (const name of singles) faulted.add(`${name}\n${variant}`);
       return pairs.length + singles.length === 0 ? [] : { state, pairs, singles, segment: { file, end } };
     });
   }
@@ -211,9 +212,16 @@ export class Coverage {
   }
 
   #findEntry(state: RecordedState, pair: Pair, end: string): Entry {
-    const { writer, other } = findOccurrence(state, pair);
+    const occurrence = findOccurrence(state, pair);
+    const { writer, other } = occurrence;
     // Each test of a refusal may show another check, such as that of the address and that of the phone.
-    const key = JSON.stringify([pair, writer.name, writer.effect, other.outcome === 'refused' && end]);
+    const key = JSON.stringify([
+      pair,
+      nameVariants(occurrence),
+      writer.name,
+      writer.effect,
+      other.outcome === 'refused' && end,
+    ]);
     return getOrInsert(this.#entries, key, (): Entry => ({ pair, score: -1, misses: 0 }));
   }
 }

@@ -8,9 +8,8 @@
 import { formatCount, plural } from '../../../base/words.ts';
 import type { ChangeLog, Position } from '../../../external/databases/change-log.ts';
 import type { Reading } from '../../../history/external/statement.ts';
-import type { Noise } from '../../profile/noise.ts';
 import type { Exchange } from './exchange.ts';
-import { type RecordedRequest, RequestReader } from './requests.ts';
+import { type ReaderOptions, type RecordedRequest, RequestReader } from './requests.ts';
 import { type RecordedState, StatePicker } from './states.ts';
 
 export interface Segment {
@@ -24,12 +23,8 @@ export interface Segment {
   readonly isFull: boolean;
 }
 
-interface RecorderOptions {
+interface RecorderOptions extends ReaderOptions {
   readonly log: ChangeLog;
-  /** Knows the tables that change by themselves. */
-  readonly noise: Noise;
-  /** Whether each test ends a segment. */
-  readonly isCutByTests?: boolean;
   /** Resolves to the statements of a request, when its work has reached the services. */
   readonly settle: () => Promise<readonly Reading[]>;
   /** Gets a segment that can no longer be raced. */
@@ -56,7 +51,7 @@ export class Recorder {
   constructor(options: RecorderOptions) {
     this.#options = options;
     this.#picker = new StatePicker(options.isCutByTests);
-    this.#reader = new RequestReader(options.noise, this.secrets, options.isCutByTests);
+    this.#reader = new RequestReader(options, this.secrets);
   }
 
   get progress(): string {
@@ -67,7 +62,7 @@ export class Recorder {
   enterFile(file: string): void {
     this.file = file;
     this.#counts.clear();
-    this.#reader.forgetIds();
+    this.#reader.enterFile(file);
   }
 
   /**

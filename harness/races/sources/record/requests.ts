@@ -21,6 +21,7 @@ import {
   listResponseFields,
 } from './contents.ts';
 import type { Exchange } from './exchange.ts';
+import { RequestNamer, type NamerOptions } from './namer.ts';
 
 /** Older ids are forgotten. */
 const IDS_MAX = 100_000;
@@ -42,6 +43,8 @@ const EMPTY_RUN = { requests: [], outcomes: [], results: [], ids: [], sent: [] }
 export interface RecordedRequest extends Omit<Exchange, 'response'> {
   readonly index: number;
   readonly name: string;
+  /** See `RequestName`. */
+  readonly variant: string;
   readonly start: Position;
   /** `unfinished`: it was too large, or lost its turn. */
   readonly outcome: 'ok' | 'refused' | 'failed' | 'unfinished';
@@ -70,22 +73,28 @@ export interface RecordedRequest extends Omit<Exchange, 'response'> {
 export const isUnfinishedWrite = ({ outcome, mayWrite }: RecordedRequest): boolean =>
   outcome === 'unfinished' && mayWrite;
 
+export interface ReaderOptions extends NamerOptions {
+  /** Knows the tables that change by themselves. */
+  readonly noise: Noise;
+  /**
+   * Whether each test ends a segment. Only then is a plain word an id in all paths once a statement looks it up. The
+   * regressions of `--record` have such words in their names.
+   */
+  readonly isCutByTests?: boolean;
+}
+
 export class RequestReader {
   readonly secrets: Set<string>;
   /** Each id, with the index of the request for which the application has made it up, or -1. */
   readonly #ids = new Map<string, number>();
-  readonly #noise: Noise;
-  readonly #looksUpWords: boolean;
+  readonly #options: ReaderOptions;
+  #namer: RequestNamer;
   #count = 0;
 
-  /**
-   * @param looksUpWords whether a plain word in a path is an id if a statement looks it up. False for `--record`, whose
-   *   regressions have such words in their names
-   */
-  constructor(noise: Noise, secrets = new Set<string>(), looksUpWords = false) {
-    this.#looksUpWords = looksUpWords;
+  constructor(options: ReaderOptions, secrets = new Set<string>()) {
+    this.#options = options;
+    this.#namer = new RequestNamer(options, '');
     this.secrets = secrets;
-    this.#noise = noise;
   }
 
   read(
@@ -101,7 +110,7 @@ export class RequestReader {
     const isRead = operation ? !operation.isMutation : ['GET', 'HEAD', 'OPTIONS'].includes(request.method);
     // The judge must see an effect. It sees none in the touch of a session, or in a table that changes by itself.
     const writes = [...Map.groupBy(changes, ({ table }) => table).values()]
-      .filter((rows) => this.#noise.hasEffect({ ...EMPTY_RUN, span, changes: rows }))
+      .filter((rows) => this.#options.noise.hasEffect({ ...EMPTY_RUN, span, changes: rows }))
       .flat();
 
     const segments = request.path.split('?', 1)[0].split('/');
@@ -118,12 +127,19 @@ export class RequestReader {
     this.#learnFromLookups(readings, decoded);
     const sentIds = values.filter((value) => this.#ids.has(value));
 
-    const route = segments.map((segment, at) => (this.#isId(decoded[at]) ? ':id' : segment)).join('/');
+    const route = segments.map((segment, at) => (this.#isId(decoded[at]) ? ':id' : segment));
     const outcome = classify(response, operation !== undefined);
     return {
       ...rest,
       index,
-      name: [request.method, route, operation?.name].filter(Boolean).join(' '),
+      ...this.#namer.name({
+        method: request.method,
+        operation: operation?.name,
+        route,
+        values: decoded,
+        readings,
+        writes,
+      }),
       request,
       start,
       outcome,
@@ -140,8 +156,9 @@ export class RequestReader {
     };
   }
 
-  forgetIds(): void {
+  enterFile(file: string): void {
     this.#ids.clear();
+    this.#namer = new RequestNamer(this.#options, file);
   }
 
   #isId(value: string): boolean {
@@ -154,7 +171,7 @@ export class RequestReader {
     const picked = lookups.flatMap(({ picks }) => Object.entries({ ...picks }));
     const keys = picked.flatMap(([column, values]) => (KEY_COLUMN.test(column) ? values : []));
     for (const key of keys.filter((value) => segments.includes(value)))
-      if (this.#looksUpWords || toRoute(key) !== key) this.#learnId(key, -1);
+      if (this.#options.isCutByTests === true || toRoute(key) !== key) this.#learnId(key, -1);
   }
 
   /** Returns its secrets. A cookie goes by its own name. */

@@ -104,6 +104,8 @@ function createRecorder({ search, coverage, session }: Run, lost?: Set<string>):
   return new Recorder({
     log: session.log,
     noise: search.profile.noise,
+    routes: search.routes,
+    isRerun: lost === undefined,
     settle: () => session.background.settle(quietMs),
     onLost(segment, reason) {
       lost?.add(segment.end);

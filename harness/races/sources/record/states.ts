@@ -42,6 +42,9 @@ export function findOccurrence({ pairs, occurrences }: RecordedState, pair: Pair
   return occurrences[pairs.indexOf(pair)];
 }
 
+export const nameVariants = ({ writer, other }: Occurrence): string =>
+  namePair([writer.variant, other.variant]);
+
 /** For a neighbour that has the name of the writer. */
 export const nameAnother = (name: string): string => `another ${name}`;
 
@@ -49,7 +52,7 @@ export class StatePicker {
   /** Whether a pair was left out because there were too many. */
   isFull = false;
   readonly #window: RecordedRequest[] = [];
-  /** By the names of a pair, the best occurrence first. */
+  /** By the names and variants of a pair, the best occurrence first. */
   readonly #occurrences = new Map<string, Occurrence[]>();
   /** By the name of a request: the tables of its latest write. A refused request shows none itself. */
   readonly #tables = new Map<string, readonly InTable[]>();
@@ -123,7 +126,7 @@ export class StatePicker {
 
   /** Among equal occurrences the first stays, so that many pairs share few states. */
   #keep(occurrence: Occurrence): void {
-    const key = namePair(toPair(occurrence));
+    const key = namePair(toPair(occurrence)) + nameVariants(occurrence);
     const earlier = this.#occurrences.get(key) ?? [];
     if (earlier.length === 0 && this.#occurrences.size === PAIRS_MAX) {
       this.isFull = true;

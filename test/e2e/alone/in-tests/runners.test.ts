@@ -125,7 +125,7 @@ describe('runners of tests', () => {
     it('should print the counts, and a finding that is not confirmed yet', async () => {
       const told = await interrupt('node --test coupon/api.test.js; exec node hang.js');
       assert.match(told, /interrupted .* had sent 1 request; raced: 1 of 1 pair/);
-      assert.match(told, /left 2 rows in `redemption`.* ended before it could repeat that/);
+      assert.match(told, /because the search ended too early: .* left 2 rows in `redemption`/);
     });
   });
 });

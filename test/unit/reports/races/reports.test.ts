@@ -172,6 +172,24 @@ describe('the reports of a search for races', () => {
     for (const text of renderAll(record)) assert.match(text, /The database went away/);
   });
 
+  it('should never repeat a line in the terminal, also if sentences differ only where they are cut', () => {
+    const listLines = (makeSentence) => {
+      const doubts = Array.from({ length: 16 }, (_, at) => ({ requests: [], sentence: makeSentence(at) }));
+      const lines = terminal(racesRecord('unknown', { doubts })).split('\n');
+      return lines
+        .map((line) => line.slice('Unknown'.length).trim())
+        .filter((line) => /^(?:pay|… and)/.test(line));
+    };
+    assert.deepEqual(
+      listLines(() => 'pay was lost'),
+      ['pay was lost'],
+    );
+    assert.equal(listLines((at) => `pay was lost in test ${at}`).length, 16);
+    const cut = listLines((at) => `pay ${'and so on '.repeat(60)}${at}`);
+    assert.equal(cut.length, 2);
+    assert.equal(cut[1], '… and 15 more in the report');
+  });
+
   it('should keep the text of an application as text, and hide its credentials', () => {
     const text = '<img src=x>\u001b[2J s3cr3tCookie';
     const finding = sampleFinding({

@@ -9,6 +9,7 @@ import { UsageError } from '../../../../../../harness/base/errors.ts';
 import { listenOnLoopback } from '../../../../../../harness/cluster/ports.ts';
 import { HttpClient } from '../../../../../../harness/external/http/client.ts';
 import { processStart } from '../../../../../../harness/platform/owner.ts';
+import { RouteNames } from '../../../../../../harness/races/planning/route-names.ts';
 import { AppProfile } from '../../../../../../harness/races/profile/profile.ts';
 import { recordRequests } from '../../../../../../harness/races/sources/record/record.ts';
 import { Recorder } from '../../../../../../harness/races/sources/record/recorder.ts';
@@ -52,6 +53,7 @@ describe('recordRequests', () => {
   async function record(command, { settle = async () => [], log = {}, ...options } = {}) {
     const recorder = new Recorder({
       noise: new AppProfile().noise,
+      routes: new RouteNames(new AppProfile().ignored),
       log: {
         mark: async () => [changes.length],
         read: async ([since]) => changes.slice(since),

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { Refusal } from '../../../../../../harness/node/program.ts';
+import { RouteNames } from '../../../../../../harness/races/planning/route-names.ts';
 import { AppProfile } from '../../../../../../harness/races/profile/profile.ts';
 import { PAIRS_MAX, StatePicker } from '../../../../../../harness/races/sources/record/states.ts';
 import { RequestReader } from '../../../../../../harness/races/sources/record/requests.ts';
@@ -10,7 +11,7 @@ const toText = (body) => (typeof body === 'string' ? body : JSON.stringify(body)
 
 /** Each exchange is `[line, details]`, and its position is its index. */
 function record(exchanges, noise = new AppProfile().noise) {
-  const reader = new RequestReader(noise);
+  const reader = new RequestReader({ noise, routes: new RouteNames(new AppProfile().ignored) });
   const picker = new StatePicker();
   const names = exchanges.map(([line, details = {}], index) => {
     const { body = '', headers = {}, status = 200, reply = '', replyHeaders = {}, writes = [] } = details;
