@@ -226,9 +226,16 @@ function classify(mismatch: Mismatch, race: Race): Cause {
   // Small ids are equal by chance. But no serial order leaves an orphan, and a number that goes up or down is a count.
   const isCount = columns.some((column) => typeof row.before?.[column] === 'number');
   const isAlsoSerial = race.serialStates.some((state) => state.some(({ text }) => text === row.text));
-  return reference === undefined || isAlsoSerial || isCount
-    ? { ...plain, formerly: [orphan] }
-    : { ...orphan, formerly: [plain, ...(plain.formerly ?? [])] };
+  if (isAlsoSerial || isCount) return { ...plain, formerly: [orphan] };
+  const formerly = [plain, ...(plain.formerly ?? [])];
+  if (reference !== undefined) return { ...orphan, formerly };
+  // The schema rules out an orphan, and a single row is not a duplicate either.
+  const isSingle = plain.kind === 'duplicate row' && filterTable(race.found, row).length === 1;
+  if (!isSingle) return { ...plain, formerly: [orphan] };
+  const isMissed = race.trial.sent.some(
+    (statement) => statement.traits.verb === 'delete' && writes(statement, row),
+  );
+  return { kind: isMissed ? 'phantom row' : 'inconsistent data', row, formerly: [orphan, ...formerly] };
 }
 
 /** An application may count by listing the rows. No unique constraint keeps out a second row that is different. */

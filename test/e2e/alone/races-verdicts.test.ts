@@ -143,8 +143,7 @@ for (const [database, program, flags] of [
         find('duplicate row [member]').remedy,
         /already unique on \(email, team\).* `team` is NULL/,
       );
-      assert.notDeepEqual(listFindings(search, 'POST /accept,POST /revoke'), [], search.output);
-      assert.doesNotMatch(search.findings.map(({ remedy }) => remedy).join(), /foreign key/);
+      assert.doesNotMatch(find('phantom row [ticket]').remedy, /foreign key/);
     });
   });
 

@@ -37,6 +37,7 @@ interface Unnamed {
   /** The same parts, decoded and with their ids. */
   readonly values: readonly string[];
   readonly readings: readonly Reading[];
+  /** Empty unless it has succeeded. */
   readonly writes: readonly Change[];
 }
 
@@ -109,12 +110,12 @@ export class RequestNamer {
       const collection = toStem(values[at - 1] ?? '');
       const isSubject = (table: string): boolean =>
         this.#subjects.has(`${before} ${table}`) ||
-        tables.size === 1 ||
+        (tables.size === 1 && writes.length > 0) ||
         parents.has(table) ||
         (collection.length >= STEM_MIN && table.endsWith(collection));
       const subject = listSearchedTables(readings, value).find(isSubject);
       if (subject === undefined) continue;
-      this.#subjects.add(`${before} ${subject}`);
+      if (parents.has(subject)) this.#subjects.add(`${before} ${subject}`);
       replaced[at] = ':id';
     }
     return replaced;

@@ -138,7 +138,7 @@ export class RequestReader {
         route,
         values: decoded,
         readings,
-        writes,
+        writes: outcome === 'ok' ? writes : [],
       }),
       request,
       start,

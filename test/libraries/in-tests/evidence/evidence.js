@@ -88,9 +88,9 @@ app.post('/accept', async (_, reply) => {
   await sql('INSERT INTO ticket (event_id) VALUES (1)');
   return {};
 });
-app.post('/revoke', async (_, reply) => {
-  if ((await sql('SELECT id FROM ticket')).length > 0) return reply.code(409).send();
+app.post('/revoke', async () => {
   await sql('DELETE FROM invitation');
+  await sql('DELETE FROM ticket');
   return {};
 });
 

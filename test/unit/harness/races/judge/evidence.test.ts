@@ -147,8 +147,8 @@ describe('a remedy and the schema', () => {
 
   it('should not take an equal number for an orphan if the foreign keys rule that out', () => {
     const anomaly = judgeComment({ user_id: 1, votes: 1, post_id: 2 }, { user_id: 'users', post_id: 'post' });
-    assert.doesNotMatch(`${name(anomaly)} ${anomaly.remedy}`, /orphan|foreign key/);
-    assert.deepEqual(anomaly.formerNames, [{ kind: 'orphaned row', origin: 'comment' }]);
+    assert.equal(name(anomaly), 'failure: inconsistent data [comment]');
+    assert.deepEqual(anomaly.formerNames[0], { kind: 'orphaned row', origin: 'comment' });
   });
 
   it('should say so if a foreign key exists and was not enforced', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { RouteNames } from '../../../../../../harness/races/planning/route-names.ts';
 import { RequestReader } from '../../../../../../harness/races/sources/record/requests.ts';
 import { StatePicker } from '../../../../../../harness/races/sources/record/states.ts';
-import { createProfile, insert, toStatement } from '../../runs.ts';
+import { createProfile, insert, toStatement, update } from '../../runs.ts';
 
 const BOOK = 'POST /rooms/:id/bookings';
 const INSERT = 'INSERT INTO booking (room_id) VALUES (7)';
@@ -43,7 +43,11 @@ describe('the name of a row in a path', () => {
       book('oak', '/r/oak'),
       ['/r/elm', [findRoom('elm'), 'SELECT * FROM booking']],
       ['/categories/tea/pin', ["SELECT * FROM shop_category WHERE title = 'tea'", 'SELECT * FROM login']],
-      ['/go/home', ["UPDATE link SET hits = hits + 1 WHERE alias = 'home'"]],
+      [
+        '/go/home',
+        ["UPDATE link SET hits = hits + 1 WHERE alias = 'home'"],
+        [update('link', { hits: 0 }, { hits: 1 })],
+      ],
     ]);
     assert.deepEqual(names, [BOOK, 'POST /r/:id', 'POST /r/:id', 'POST /categories/:id/pin', 'POST /go/:id']);
   });
@@ -60,6 +64,7 @@ describe('the name of a row in a path', () => {
       ['/users/admin', ["SELECT * FROM users WHERE role = 'admin'"]],
       ['/users/invite', ["INSERT INTO users (source) VALUES ('invite')"]],
       ['/api/checkout', ["SELECT * FROM permission WHERE name = 'checkout'", 'DELETE FROM orders'], order],
+      ['/api/refund', ["SELECT * FROM permission WHERE name = 'refund'"]],
       ['/auth/login', ["UPDATE rate_limit SET n = n + 1 WHERE key = 'login'", 'SELECT * FROM users']],
     ];
     assert.deepEqual(
