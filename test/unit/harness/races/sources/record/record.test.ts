@@ -69,7 +69,7 @@ describe('recordRequests', () => {
       system: {
         entries: ['app-1'],
         access,
-        databases: () => [{ name: 'main-db', wire: 'redis', address: 'h:1' }],
+        databases: () => [{ name: 'main-db', wire: 'redis', address: '127.0.0.1:1' }],
       },
       say: () => undefined,
       signal: new AbortController().signal,
@@ -235,7 +235,7 @@ describe('recordRequests', () => {
     const { unknownReasons } = await record('echo $BASE_URL; echo $SPLITBRAIN_MAIN_DB_URL >&2');
     assert.match(unknownReasons.join(), /^No request was recorded\. .*SPLITBRAIN_URL/);
     const output = readFileSync(join(directory.path, 'record.log'), 'utf8');
-    assert.match(output, /^http:\/\/127\.0\.0\.1:\d+\nredis:\/\/h:1\n$/);
+    assert.match(output, /^http:\/\/127\.0\.0\.1:\d+\nredis:\/\/127\.0\.0\.1:1\n$/);
   });
 
   it('rejects a command that is not found', async () => {
