@@ -4,9 +4,6 @@ import type { LocalUser } from '../../../platform/process/user.ts';
 import type { Foreign } from '../foreign.ts';
 import type { Routes } from '../routes.ts';
 
-/** The exit code if the command could not be started behind the barrier. */
-export const NOT_STARTED = 125;
-
 export interface BarrierSettings {
   /** Closed to other users. */
   readonly directory: string;
