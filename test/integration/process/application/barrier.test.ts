@@ -271,6 +271,11 @@ describe('the barrier', () => {
     await assertUntouched(user);
   });
 
+  it('should keep a client from a tunnel that the command has started', async () => {
+    const script = "net.connect('tunnel').end('FLUSHALL\\n').pipe(process.stdout)";
+    assert.equal(await client('tunnel', process.execPath, '-e', script), 'our redis got 9tunnel got 0');
+  });
+
   it('should let the processes of the command pass descriptors, and stop their daemons', async () => {
     assert.deepEqual(await clients(['pass_descriptor'], ['stop_daemon']), ['passed', 'gone']);
   });
