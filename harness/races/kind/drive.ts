@@ -134,7 +134,7 @@ async function driveRaces(
   };
 }
 
-/** In CI, nobody reads the warning before the run. */
+/** The summary repeats that the barrier was missing, because the warning at the start is easy to miss in a CI log. */
 async function noteMissingBarrier(settings: RaceSettings): Promise<string[]> {
   const obstacle = hasCommand(settings) ? await findBarrierObstacle() : undefined;
   if (obstacle === undefined) return [];

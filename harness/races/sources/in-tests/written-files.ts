@@ -6,7 +6,7 @@ import { formatList, plural } from '../../../base/words.ts';
 
 /** If more files of a directory were written only once, as uploads with random names are, the note counts them. */
 const NAMED_MAX = 3;
-/** The summary cuts a long note to one line, so the first note names only so many files. */
+/** The most files in the first note. The summary cuts a long note to one line, so other files go into a second note. */
 const BRIEF_MAX = 3;
 
 export class WrittenFiles {
