@@ -9,14 +9,16 @@
  */
 import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../harness/base/time.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
+import { findAudit } from '../../harness/history/audit.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
-import type { Call } from '../../harness/history/operation.ts';
+import type { Call, History } from '../../harness/history/operation.ts';
 import {
   PROGRESS,
   findProgress,
   type ProgressPhase,
   type ProgressStart,
 } from '../../harness/history/progress.ts';
+import { waitsIn } from '../../harness/history/recovery.ts';
 import type { Figure, Lane, Mark } from '../../harness/history/figure.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
@@ -129,17 +131,29 @@ function judge(phase: ProgressPhase): Verdict {
   return unknown('Isolation not confirmed', missed);
 }
 
+/** The phase has only a few operations, on a new key. So its pass needs the audit to find the old keys working too. */
+function requireOldKeys(verdict: Verdict, history: History): Verdict {
+  const hasOutage =
+    waitsIn(history).some(({ value }) => value.stuck !== undefined) ||
+    (findAudit(history)?.value.outages.length ?? 0) > 0;
+  if (verdict.valid !== true || !hasOutage) return verdict;
+  return unknown(
+    'Progress only on a new key',
+    'A healthy majority served a new key, but some operations that worked before the faults did not work again.',
+  );
+}
+
 /**
  * Fails if some kind of operation never succeeded, although clients tried it while a majority of the nodes was healthy.
- * `unknown` if the phase was interrupted, or no probe saw that the minority was gone. It does not apply to histories
- * without such a phase.
+ * `unknown` if the phase was interrupted, if no probe saw that the minority was gone, or if other operations did not
+ * recover. It does not apply to histories without such a phase.
  */
 export const progress: Checker & Named<'progress'> = {
   name: PROGRESS,
   applies: (history) => findProgress(history) !== undefined,
   check(history) {
     const phase = findProgress(history);
-    if (phase !== undefined) return judge(phase);
+    if (phase !== undefined) return requireOldKeys(judge(phase), history);
     return unknown(
       'No majority was left alone',
       'The history has no phase that checks whether a healthy majority makes progress.',

@@ -7,6 +7,7 @@
  *   report the errors as their own. Time-outs and the errors of a driver may be the client's mistake, so they leave the
  *   run without a verdict. Fewer such errors get a note.
  */
+import { beforeAudit } from '../../harness/history/audit.ts';
 import { withRoundedMs } from '../../harness/history/words.ts';
 import { isJsonObject, canonical, type Json } from '../../harness/base/json.ts';
 import {
@@ -30,6 +31,7 @@ import { isApplicationRun } from '../../harness/history/external/background.ts';
 import {
   Answers,
   USUAL_ERRORS,
+  errorText,
   findAllowedShare,
   isError,
   isRefusal,
@@ -57,12 +59,7 @@ interface ErrorGroup {
 
 /** The kind of an error: its text without the parts that vary, such as numbers. */
 function kindOf(error: Json): string {
-  return textOf(error).replace(/\d+/g, '#');
-}
-
-function textOf(error: Json): string {
-  const text = isJsonObject(error) ? (error['type'] ?? error['code'] ?? error['message'] ?? error) : error;
-  return typeof text === 'string' ? text : canonical(text);
+  return errorText(error).replace(/\d+/g, '#');
 }
 
 /**
@@ -82,7 +79,7 @@ export function commonestError(operations: readonly Operation[]): string | undef
 
 function kindsIn(completions: readonly (Operation | undefined)[]): string[][] {
   return largestFirst(
-    completions.map((completion) => textOf(completion?.error ?? 'no answer')),
+    completions.map((completion) => errorText(completion?.error ?? 'no answer')),
     kindOf,
   );
 }
@@ -275,7 +272,9 @@ function summaryOf(groups: readonly ErrorGroup[]): string {
  */
 export const errors: Checker = {
   name: 'errors',
-  check(history, context) {
+  check(whole, context) {
+    // The check `recovery` judges the failures in the audit.
+    const history = beforeAudit(whole);
     const groups = groupErrors(history);
     const bugs = groups.filter(isClientBug).map(clientBug);
     const answers = new Answers();
@@ -301,7 +300,7 @@ export const errors: Checker = {
       details: {
         errors: groups.map(({ error, type, operations }) => ({
           error,
-          example: textOf(operations[0].error ?? null),
+          example: errorText(operations[0].error ?? null),
           type,
           count: operations.length,
           first: operations[0].index,

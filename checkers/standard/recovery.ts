@@ -1,10 +1,12 @@
 /**
  * Recovery: once all faults are healed, a system that has served must serve again, and all its nodes must come back.
- * The nemesis waits for that and records the outcome (harness/history/recovery.ts). This checker decides who is to
- * blame. Unlike `progress`, it needs nothing of a workload, and it leaves the system a generous time.
+ * The nemesis waits for that (harness/history/recovery.ts), and the audit then asks each node and key (outages.ts).
+ * This checker decides who is to blame. Unlike `progress`, it needs nothing of a workload, and it leaves the
+ * system a generous time.
  */
 import { UNCAUGHT, backgroundEntries, isApplicationRun } from '../../harness/history/external/background.ts';
-import { type Checker, type Problem, type Verdict, worst } from '../../harness/history/checker.ts';
+import { type AuditResult, findAudit } from '../../harness/history/audit.ts';
+import { type Checker, type Verdict, worst } from '../../harness/history/checker.ts';
 import type { Lane } from '../../harness/history/figure.ts';
 import { type History, isClient, pairCalls } from '../../harness/history/operation.ts';
 import {
@@ -16,16 +18,18 @@ import {
   waitsIn,
   isExitOf,
 } from '../../harness/history/recovery.ts';
-import { isError, isRefusal, isClientBug } from '../../harness/history/errors.ts';
+import {
+  describeErrorKind,
+  isError,
+  isRefusal,
+  isRefused,
+  isClientBug,
+} from '../../harness/history/errors.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';
 import { errorWords } from './errors.ts';
+import { type Finding, describeOnset, explainAudit, noteSilentNodes } from './outages.ts';
 import { firstAndLast } from '../common/sketch.ts';
-
-type Finding = {
-  readonly valid: false | 'unknown';
-  readonly problem: Problem & { readonly sentence: string };
-};
 
 const AFTER_FAULT_NS = 1e9;
 
@@ -37,6 +41,28 @@ function findUnhealthy(history: History): Marked<Unhealthy> | undefined {
     isExitOf(unhealthy.value, node),
   );
   return isExplained ? undefined : unhealthy;
+}
+
+function findWholeAudit(history: History): Marked<AuditResult> | undefined {
+  const audit = findAudit(history);
+  return audit?.value.wasStopped ? undefined : audit;
+}
+
+/** The error of functions that had worked, and the fault after which they failed. Empty for other waits. */
+function describeOutage({ isOwed, stuck = [] }: Wait, ends: History, history: History): string {
+  const last = ends.at(-1);
+  if (isOwed === undefined || last === undefined) return '';
+  const own = history.filter(
+    (entry) => isClient(entry) && stuck.includes(entry.f) && entry.time <= last.time,
+  );
+  const served = own.findLast(({ type }) => type === 'ok');
+  const kind = describeErrorKind(last);
+  const first = own.find((entry) => entry.time > (served?.time ?? 0) && describeErrorKind(entry) === kind);
+  const onset = describeOnset(
+    { servedNs: served?.time ?? 0, failedNs: (first ?? last).time },
+    faultSpans(history),
+  );
+  return ` The errors: ${errorWords(ends)}.${onset}`;
 }
 
 function stillDown({ time, value: { nodes, why } }: Marked<Unhealthy>): Finding {
@@ -52,14 +78,16 @@ function stillDown({ time, value: { nodes, why } }: Marked<Unhealthy>): Finding 
   return { valid: false, problem };
 }
 
-function stillStuck({ time, value: { healed, stuck = [] } }: Marked<Wait>, history: History): Finding {
+function stillStuck(mark: Marked<Wait>, history: History): Finding {
+  const { time } = mark;
+  const { healed, stuck = [] } = mark.value;
   const calls = pairCalls(history.filter((entry) => entry.time >= healed && entry.time <= time)).filter(
     ({ invoke, completion }) => completion?.type !== 'ok' && (stuck.length === 0 || stuck.includes(invoke.f)),
   );
   const ends = calls.flatMap(({ completion }) => completion ?? []);
   const what = stuck.length === 0 ? 'operation' : stuck.join(' and no ');
   const calm = faultSpans(history).length === 0 ? 'no fault was injected' : 'all faults were healed';
-  const doubt = doubtOf(history, ends, stuck);
+  const doubt = doubtOf(history, mark, ends, stuck);
   const wait = { from: healed, to: time };
   const lanes: Lane[] = [
     { name: 'nodes', marks: [{ ...wait, label: 'no active fault', look: 'state' }] },
@@ -71,10 +99,10 @@ function stillStuck({ time, value: { healed, stuck = [] } }: Marked<Wait>, histo
   const problem = {
     title: doubt === undefined ? 'The system did not recover' : `No ${what} succeeds`,
     kind: 'no recovery',
-    sentence: `No ${what} succeeded for ${spanWords(time - healed)}, though ${calm}.`,
+    sentence: `No ${what} succeeded for ${spanWords(time - healed)}, though ${calm}.${describeOutage(mark.value, ends, history)}`,
     explanation:
       `From ${spanWords(healed)} on, no fault was active. Clients tried ${plural(calls.length, 'time')}: ` +
-      `${errorWords(ends)}. ${doubt ?? 'If the system needs more time, raise --recovery-limit.'}`,
+      `${errorWords(ends)}. ${doubt ?? suggestRemedy(mark.value, ends)}`,
     operations: firstAndLast(calls).map(({ invoke }) => invoke.index),
     window: [healed, time] as const,
     figures: [{ shape: 'lanes', title: 'Waiting for the system to recover', lanes } as const],
@@ -83,7 +111,9 @@ function stillStuck({ time, value: { healed, stuck = [] } }: Marked<Wait>, histo
 }
 
 /** An instance of an application has not done again what it did before the faults, though its process lives. */
-function stillLagging({ time, value: { healed, lags = [] } }: Marked<Wait>, history: History): Finding {
+function stillLagging(mark: Marked<Wait>, history: History): Finding {
+  const { time } = mark;
+  const { healed, lags = [] } = mark.value;
   const [{ f, symptom }] = lags;
   const alike = lags.filter((lag) => lag.f === f && lag.symptom === symptom);
   const nodes = alike.map(({ node }) => node).sort();
@@ -96,7 +126,7 @@ function stillLagging({ time, value: { healed, lags = [] } }: Marked<Wait>, hist
   const sum = (field: 'errors' | 'attempts'): number => rates.reduce((all, rate) => all + rate[field], 0);
   // A rate counts no refusals, so they cannot excuse it.
   const errors = rates.length === 0 ? ends : ends.filter((end) => !isRefusal(end));
-  const doubt = errors.length === 0 ? undefined : doubtOf(history, errors, [f]);
+  const doubt = errors.length === 0 ? undefined : doubtOf(history, mark, errors, [f]);
   const count =
     rates.length === 0
       ? `Clients tried ${plural(ends.length, 'time')}`
@@ -110,7 +140,7 @@ function stillLagging({ time, value: { healed, lags = [] } }: Marked<Wait>, hist
     sentence: `${formatList(nodes)} ${symptom} for ${spanWords(time - healed)}, though all faults were healed.${tried}`,
     explanation:
       `Each instance must recover without a restart. From ${spanWords(healed)} on, no fault was active. ` +
-      (doubt ?? 'If it needs more time, raise --recovery-limit.'),
+      (doubt ?? suggestRemedy(mark.value, errors)),
     operations: firstAndLast(calls).map(({ invoke }) => invoke.index),
     // The cause lies before the wait.
     window: [Math.max(0, healed - AFTER_FAULT_NS), time] as const,
@@ -126,41 +156,78 @@ function stillLagging({ time, value: { healed, lags = [] } }: Marked<Wait>, hist
   return { valid: doubt === undefined ? false : 'unknown', problem };
 }
 
+const LIST_IN_MAY_FAIL =
+  "If the system is allowed to reject these operations for this long, list them in the workload's `mayFail`.";
+
+function suggestRemedy({ isOwed }: Wait, ends: History): string {
+  const more = isOwed && ends.some(isRefused) ? ` ${LIST_IN_MAY_FAIL}` : '';
+  return `If the system needs more time, raise --recovery-limit.${more}`;
+}
+
 /** A reason why the system may not be at fault, with the remedy. */
-function doubtOf(history: History, ends: History, stuck: readonly string[]): string | undefined {
-  if (!history.some((entry) => entry.type === 'ok' && isClient(entry)))
-    return 'No operation has ever succeeded, so the client may have a bug.';
+function doubtOf(
+  history: History,
+  wait: Marked<Wait>,
+  ends: History,
+  stuck: readonly string[],
+): string | undefined {
+  // Before the first success the nemesis waits for only a part of the recovery limit, which proves nothing.
+  const first = history.find((entry) => entry.type === 'ok' && isClient(entry));
+  if (first === undefined) return 'No operation has ever succeeded, so the client may have a bug.';
+  if (first.index > wait.index)
+    return (
+      `The system first served at ${spanWords(first.time)}, when the test was over. ` +
+      "Let the target's `ready` wait until it serves."
+    );
   if (2 * ends.filter(isClientBug).length > ends.length) return 'Fix the client first.';
+  if (wait.value.isOwed) return undefined;
   // An application may rightly refuse from some moment on, as a shop does that is sold out.
-  const isRefused = isApplicationRun(history) && 2 * ends.filter(isRefusal).length > ends.length;
-  if (!isRefused && (stuck.length === 0 || 2 * ends.filter(isError).length > ends.length)) return undefined;
-  return "If the system is allowed to reject these operations for this long, list them in the workload's `mayFail`.";
+  const isRefusing = isApplicationRun(history) && 2 * ends.filter(isRefusal).length > ends.length;
+  if (!isRefusing && (stuck.length === 0 || 2 * ends.filter(isError).length > ends.length)) return undefined;
+  return LIST_IN_MAY_FAIL;
 }
 
 /**
- * Fails if the system did not serve again, or if a node did not recover. `unknown` if the client or the workload may
- * be the reason. It does not apply to runs in which the nemesis never waited.
+ * Fails if an operation, a node or a key did not serve again. `unknown` if the client or the workload may be the
+ * reason. It does not apply to runs without a wait and without an audit.
  */
 export const recovery: Checker = {
   name: RECOVERY,
   prefixClosed: true,
-  applies: (history) => waitsIn(history).length > 0 || findUnhealthy(history) !== undefined,
+  applies: (history) =>
+    waitsIn(history).length > 0 || (findUnhealthy(history) ?? findWholeAudit(history)) !== undefined,
   check(history): Verdict {
-    const [waits, unhealthy] = [waitsIn(history), findUnhealthy(history)];
+    const waits = waitsIn(history);
+    const unhealthy = findUnhealthy(history);
+    const audit = findWholeAudit(history);
     const findings = [
       ...(unhealthy === undefined ? [] : [stillDown(unhealthy)]),
       ...waits
         .filter(({ value }) => value.stuck !== undefined)
         .map((wait) => (wait.value.lags === undefined ? stillStuck : stillLagging)(wait, history)),
+      ...(audit === undefined ? [] : explainAudit(audit, history)),
     ];
-    const longest = waits.reduce((most, { time, value }) => Math.max(most, time - value.healed), 0);
+    const notes = audit === undefined || findings.length > 0 ? [] : noteSilentNodes(audit.value);
     return {
       valid: worst(findings.map(({ valid }) => valid)),
-      summary:
-        findings.at(0)?.problem.sentence ??
-        `With all faults healed, the slowest recovery took ${spanWords(longest)}.`,
+      summary: findings.at(0)?.problem.sentence ?? summarizeRecovery(waits, audit?.value),
       problems: findings.map(({ problem }) => problem),
-      examined: { judged: waits.length, what: 'recoveries' },
+      examined: { judged: Math.max(waits.length, Number(audit !== undefined)), what: 'recoveries' },
+      ...(notes.length > 0 && { notes }),
     };
   },
 };
+
+function summarizeRecovery(waits: readonly Marked<Wait>[], audit: AuditResult | undefined): string {
+  const longest = waits.reduce((most, { time, value }) => Math.max(most, time - value.healed), 0);
+  const minorities = audit?.servedWithout.map((away) => formatList(away)) ?? [];
+  const without = minorities.length === 0 ? '' : `, also without ${minorities.join(', and without ')}`;
+  return [
+    ...(waits.length === 0
+      ? []
+      : [`With all faults healed, the slowest recovery took ${spanWords(longest)}.`]),
+    ...(audit === undefined
+      ? []
+      : [`The audit found no outage in ${plural(audit.attempts, 'more operation')}${without}.`]),
+  ].join(' ');
+}

@@ -153,10 +153,10 @@ export class ClientWorker {
     this.#reopen();
   }
 
-  /** From now on, this thread's clients talk only to this node. */
-  pin(node: NodeId): void {
+  /** From now on, this thread's clients talk only to this node. Without a node, they move as usual again. */
+  pin(node: NodeId | undefined): void {
     this.#pinned = node;
-    if (this.#opened?.node !== node) this.#reopen();
+    if (node !== undefined && this.#opened?.node !== node) this.#reopen();
   }
 
   /**

@@ -4,6 +4,7 @@
  * counts as an *answer* only if the run has seen it before any fault that could break something. The run records that
  * once for each kind, and everything that reads the history agrees on it.
  */
+import { type Json, canonical, isJsonObject } from '../base/json.ts';
 import type { AllowedErrors } from './checker.ts';
 import { messageTemplate } from './failure-name.ts';
 import type { Operation } from './operation.ts';
@@ -55,6 +56,22 @@ export function isRefusal({ process, type, error }: Ending): boolean {
   if (process === 'nemesis' || typeof error !== 'string') return false;
   if (type === 'info') return REFUSING_STATUS.test(error);
   return type === 'fail' && !isServerError(error) && !NOT_SENT.test(error);
+}
+
+/** Like `isRefusal`. It also knows the refusals of node programs, whose errors are objects. */
+export function isRefused(completion: Ending): boolean {
+  return isRefusal(completion) || (completion.type === 'fail' && typeof completion.error !== 'string');
+}
+
+export function errorText(error: Json): string {
+  const text = isJsonObject(error) ? (error['type'] ?? error['code'] ?? error['message'] ?? error) : error;
+  return typeof text === 'string' ? text : canonical(text);
+}
+
+/** The operation with the status of its failure, or with the message without its values. */
+export function describeErrorKind({ f, error = null }: Ending): string {
+  const text = errorText(error);
+  return `${f}: ${/^status \d+/.exec(text)?.[0] ?? messageTemplate(text.replace(/^\{(.*)\}$/, '$1'))}`;
 }
 
 /** The operation with the status of its refusal, or with the message without its values. */

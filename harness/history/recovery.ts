@@ -18,6 +18,8 @@ export type Wait = {
   readonly limit: number;
   /** Present if the wait timed out: the functions that had not succeeded again. Empty if nothing succeeded at all. */
   readonly stuck?: readonly string[];
+  /** Present with `stuck` if those functions worked before a fault, so that refusals are no excuse. */
+  readonly isOwed?: true;
   /** Present with `stuck` if instances of an application did not recover. */
   readonly lags?: readonly Lag[];
 };

@@ -22,6 +22,7 @@ import {
   requireWorkloads,
 } from '../run/load-target.ts';
 import { canProveProgress } from '../run/phases/progress.ts';
+import { planAudit } from '../run/audit/plan.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { Target } from '../run/target.ts';
@@ -123,6 +124,15 @@ export function createPlan<In extends Mode>(
     hasDevices,
     usualNemesis,
   };
+  const recoveryLimitMs =
+    values.recoveryLimit === 0
+      ? undefined
+      : (checkRetryTime('recoveryLimit', plan) ?? planRecovery(target, devices, values.operationTimeout));
+  const audit = planAudit({
+    limitMs: recoveryLimitMs ?? 0,
+    isSimulatedSearch: mode === 'explore',
+    hasFixedFaults: values.schedule !== undefined,
+  });
   const fixed: FixedFields = {
     // An absolute path, so that a run can be repeated from any directory.
     target: isPath(reference) ? resolve(reference) : reference,
@@ -130,10 +140,9 @@ export function createPlan<In extends Mode>(
     timeLimitMs: values.timeLimit,
     operationTimeoutMs: values.operationTimeout,
     progressLimitMs: planProgress(plan),
-    ...(values.recoveryLimit !== 0 && {
-      recoveryLimitMs:
-        checkRetryTime('recoveryLimit', plan) ?? planRecovery(target, devices, values.operationTimeout),
-    }),
+    ...defined({ recoveryLimitMs }),
+    // Devices have their own wait for agreement.
+    ...(hasClients && !hasDevices && mode !== 'cap' && { audit }),
     ...(values.failFast && { failFast: true }),
     ...(kind.followsLeader && mode !== 'cap' && { followsLeader: true }),
     final: true,

@@ -155,6 +155,7 @@ const shape = z.object({
         generator: FUNCTION,
         finalLimitMs: z.number().positive().optional(),
         mayFail: z.array(z.string()).optional(),
+        repeatable: z.array(z.string()).optional(),
         searchOptions: optionRangesShape.optional(),
         checkers: z.array(z.object({ name: z.string() })),
       }),

@@ -19,7 +19,7 @@ const TARGET = listFields<DefinedTarget>()(
 // prettier-ignore
 const WORKLOAD = listFields<Workload & Record<'with', unknown>>()(
   'name', 'summary', 'operations', 'rate', 'generator', 'finalGenerator', 'finalLimitMs', 'progressGenerator',
-  'mayFail', 'background', 'searchOptions', 'checkers', 'client', 'with',
+  'mayFail', 'repeatable', 'background', 'searchOptions', 'checkers', 'client', 'with',
 );
 const SIGNATURE = listFields<Signature>()('does', 'value', 'returns');
 const CHECKER = listFields<Checker & Record<'with' | 'ignoring', unknown>>()(

@@ -96,9 +96,15 @@ export interface Workload {
   /**
    * The operations that a healthy system may reject for a long time, such as a `create` of a name that is taken. You
    * need not list `cas` and `dequeue`. If an unlisted operation stops succeeding, the nemesis waits until it succeeds
-   * again. If an unlisted operation rarely succeeds, the run does not pass.
+   * again. If the system keeps rejecting an unlisted operation after a fault, even on a single key, the run fails.
    */
   readonly mayFail?: readonly string[];
+  /**
+   * The operations that a healthy system accepts again with the same key and value, such as `write`. After the faults,
+   * the recovery audit repeats them on old keys and at each node. No checker sees these repeats. Omit operations such
+   * as a `create` of a unique name, or the `release` of a lock. You need not list the final reads.
+   */
+  readonly repeatable?: readonly string[];
   /** Present if the workload checks the background work of an application. */
   readonly background?: Background;
   /** The option values that a search may pick under this workload. They override the target's `searchOptions`. */

@@ -46,6 +46,8 @@ export interface RunFields extends RunKindSettings {
   readonly finalTimeoutMs?: number;
   /** How long the system may take to recover after all faults are healed. If 0 or absent, the nemesis does not wait. */
   readonly recoveryLimitMs?: number;
+  /** The recovery audit that follows the final operations. Absent in old runs, and if shrinking has removed it. */
+  readonly audit?: AuditPlan;
   /**
    * If no operation succeeds for this long, the nemesis heals its faults and waits, and the run is extended. If absent,
    * the faults keep their times.
@@ -85,6 +87,15 @@ export interface RunFields extends RunKindSettings {
    */
   readonly pollsOnce?: boolean;
 }
+
+export type AuditPlan = {
+  /** How long the audit retries an operation that fails. */
+  readonly limitMs: number;
+  /** The most operations that it repeats although nothing hints at a lasting failure. */
+  readonly sample: number;
+  /** The share of seeds with which it also takes a minority away, from 0 to 1. */
+  readonly removalShare: number;
+};
 
 /** A plan's command as data: its name, and the flags that it has. The demo and searches stop early without a flag. */
 export type Invocation = { readonly name: string; readonly failFast?: boolean; readonly schedule?: boolean };

@@ -125,6 +125,9 @@ export const runFieldShapes = {
   operationTimeoutMs: unchecked,
   finalTimeoutMs: z.number().positive().exactOptional(),
   recoveryLimitMs: z.number().min(0).exactOptional(),
+  audit: z
+    .object({ limitMs: z.number().min(0), sample: z.int().min(0), removalShare: z.number().min(0).max(1) })
+    .exactOptional(),
   stallMs: z.number().min(0).exactOptional(),
   toleratedMs: z.number().min(0).exactOptional(),
   overtimes: z.int().min(0).exactOptional(),

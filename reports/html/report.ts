@@ -24,6 +24,7 @@ import {
   claimsSection,
   faultsSection,
   guideSection,
+  nodesSection,
   planSection,
   testedSection,
 } from './sections.ts';
@@ -83,7 +84,7 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
     ['faults', 'Faults', faultsSection(record)],
     ['charts', 'Latency', chartsSection(record)],
     ['decisions', 'Decisions', decisions && decisionsSection(decisions, record)],
-    ['checks', 'Checks and claims', [checksSection(record), claimsSection(record)]],
+    ['checks', 'Checks and claims', [checksSection(record), claimsSection(record), nodesSection(record)]],
     ['tested', 'What was tested', [testedSection(record), planSection(record)]],
     ['guide', 'Help', guideSection()],
   ];

@@ -1,7 +1,8 @@
 /**
- * The sections of the page that need no script: what was tested, and the tables of claims, checks and
+ * The sections of the page that need no script: what was tested, and the tables of claims, checks, nodes and
  * faults. They address readers who have never seen such a page, and they are the text alternative to its pictures.
  */
+import { findAudit } from '../../harness/history/audit.ts';
 import type { Validity } from '../../harness/history/checker.ts';
 import { varietyOf } from '../../harness/history/variety.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
@@ -9,7 +10,7 @@ import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { FaultRecord } from '../../harness/store/results.ts';
 import { narrowToHeld } from '../../harness/store/fault-record.ts';
 import { formatDuration } from '../../harness/base/time.ts';
-import { capitalized, formatCount } from '../../harness/base/words.ts';
+import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
 import {
   faultWords,
   claimsInOrder,
@@ -108,6 +109,25 @@ export function checksSection({ results }: RunRecord): Markup {
 function detailsText(details: JsonObject): string {
   const text = JSON.stringify(details, null, 2);
   return text.length <= DETAILS_MAX ? text : `${text.slice(0, DETAILS_MAX)}\n… results.json has the rest.`;
+}
+
+export function nodesSection({ history }: RunRecord): Markup | undefined {
+  const { nodes = [], keys = 0 } = findAudit(history)?.value ?? {};
+  if (nodes.length === 0) return undefined;
+  const rows = nodes.map(({ node, before, after, led, readBack }) => {
+    const counts = numberCells(formatCount(before), formatCount(after));
+    const data = keys === 0 ? 'no final reads' : `${formatCount(readBack)} of ${plural(keys, 'key')}`;
+    const role = led === undefined ? 'no leader seen' : led ? 'Yes' : 'No';
+    return markup`<tr><th scope="row">${node}</th>${counts}<td>${role}</td><td>${data}</td></tr>`;
+  });
+  const table = scrollingTable(
+    'Table of nodes',
+    ['Node', '#Served before', '#Served after', 'Led', 'Data read back'],
+    rows,
+    'The operations that each node served before the first fault and after the last fault, and its final reads. ' +
+      'A follower may rightly serve nothing.',
+  );
+  return section('nodes', 'Nodes', table);
 }
 
 export function faultsSection({ results }: RunRecord): Markup | undefined {

@@ -28,6 +28,7 @@ export const append = defineWorkload({
   operations: appendOperations,
   generator: (options) => onManyKeys(options, () => ({ updates: appendUpdates })),
   progressGenerator: () => updateAndRead(numbered('append')),
+  repeatable: ['append'],
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models.kv)],
 });

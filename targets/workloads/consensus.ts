@@ -41,6 +41,7 @@ export const consensus = defineWorkload({
         : { f: 'propose', key, value: index };
     }),
   progressGenerator: () => updateAndRead(numbered('propose')),
+  repeatable: ['propose'],
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [consensusChecker],
 });

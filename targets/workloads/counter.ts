@@ -39,6 +39,7 @@ export const counter = defineWorkload({
   generator: (options) => onManyKeys(options, () => ({ updates }), { keyOf: (index) => ['counter', index] }),
   progressGenerator: () =>
     updateAndRead(repeat(op(ADD.f, ADD.value)), repeat(op('read')), ['counter', 'progress']),
+  repeatable: ['add'],
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models.counter)],
 });

@@ -20,6 +20,7 @@ export const kv = defineWorkload({
   generator: (options) =>
     onManyKeys(options, (index) => ({ updates: index % 2 === 0 ? registerUpdates : appendUpdates })),
   progressGenerator: () => updateAndRead(numbered('write')),
+  repeatable: ['write', 'cas', 'append'],
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models.kv)],
 });

@@ -32,6 +32,7 @@ export const readsAndWrites: Omit<Workload, 'name' | 'summary' | 'checkers'> = {
   operations: { read: readWriteOperations.read.does, write: readWriteOperations.write.does },
   generator: (options) => onManyKeys(options, () => ({ updates })),
   progressGenerator: () => updateAndRead(numbered('write')),
+  repeatable: ['write'],
   finalGenerator: ({ keys }) => readEveryKey(keys),
 };
 

@@ -48,6 +48,7 @@ export const register = defineWorkload({
   operations: registerOperations,
   generator: (options) => onManyKeys(options, () => ({ updates: registerUpdates })),
   progressGenerator: () => updateAndRead(numbered('write')),
+  repeatable: ['write', 'cas'],
   finalGenerator: ({ keys }) => readEveryKey(keys),
   checkers: [linearizable(models['cas-register'])],
 });

@@ -63,6 +63,7 @@ export const set = defineWorkload({
   },
   generator: (options) => onManyKeys(options, operationsOn, { keyOf: (index) => ['set', index] }),
   progressGenerator: () => updateAndRead(numbered('add'), repeat(op('read')), ['set', 'progress']),
+  repeatable: ['add', 'remove'],
   finalGenerator: ({ keys }) => readEveryKey(keys, finalReadOf),
   checkers: [linearizable(models.set)],
 });

@@ -209,6 +209,7 @@ function workloadOf<Name extends string, Declared extends Signatures>(
         readAll(PROGRESS),
         PROGRESS,
       ),
+    repeatable: ['txn'],
     finalGenerator({ keys }) {
       const reads = readEveryKey(keys, (key) => readAll(numberOf(key)));
       return settleMs === 0 ? reads : sequence(sleep(settleMs), reads);

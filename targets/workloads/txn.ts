@@ -51,6 +51,7 @@ export const txn = defineWorkload({
       readAll(PROGRESS),
       PROGRESS,
     ),
+  repeatable: ['txn'],
   finalGenerator: ({ keys }) => readEveryKey(keys, (key) => readAll(numberOf(key))),
   checkers: [linearizable(models['multi-list'])],
 });

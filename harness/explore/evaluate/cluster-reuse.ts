@@ -194,7 +194,7 @@ export class ClusterReuse {
   async #runTrial({ scenario, keys }: LatestRun): Promise<TrialProblem | undefined> {
     const { testbed, store, signal } = this.#request;
     const workloads = [readFirst(findWorkload(testbed.target, scenario.workload), keys, scenario.nodes)];
-    const { habits: _habits, known, operations: _operations, ...load } = scenario;
+    const { habits: _habits, audit: _audit, known, operations: _operations, ...load } = scenario;
     const { record, directory } = await writeRun(
       { ...load, faults: [], timeLimitMs: TRIAL.limitMs, progressLimitMs: 0 },
       { ...testbed, target: { ...testbed.target, workloads } },

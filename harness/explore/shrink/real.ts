@@ -19,7 +19,8 @@ import type { Share } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { digestOf, type ShrinkProgress } from './search.ts';
 import type { Shrunk } from './shrink.ts';
-import { noProgressPhase } from './simplify/cluster.ts';
+import { countPhases } from './size.ts';
+import { fewerPhases } from './simplify/cluster.ts';
 import { fewerFamilies, fewerFaults, withFaults } from './simplify/faults.ts';
 import { lighterLoad, shorterLoad } from './simplify/load.ts';
 import { fewerFunctions, fewerKeys, fewerOperations, oneKey, preparing } from './simplify/operations.ts';
@@ -156,7 +157,7 @@ class Shrinker {
       await this.#measureEarly();
       if (this.#stepsBack(2 * MEASURED.early)) accepted = 0;
       if (2 * this.#best.fails.times < this.#best.fails.of) continue;
-      for (const pass of [shorterLoad, lighter, noProgressPhase]) await this.#apply(pass, RELIABLE);
+      for (const pass of [shorterLoad, lighter, fewerPhases]) await this.#apply(pass, RELIABLE);
     }
   }
 
@@ -276,7 +277,7 @@ class Shrinker {
     // The gap after delayed requests is not idle. If their delay ended sooner, they would race only by luck.
     const cutGaps: Pass = (best, ...rest) =>
       (best.faults.some(({ plan }) => plan.kind === 'delay') ? ifLong(lessIdle) : lessIdle)(best, ...rest);
-    const times = [noProgressPhase, cutGaps, ifLong(cutEnd), ifLong(laterStart)];
+    const times = [fewerPhases, cutGaps, ifLong(cutEnd), ifLong(laterStart)];
     const operations = [oneKey, fewerKeys, fewerOperations];
     for (let accepted = 0; accepted < this.#path.length;) {
       accepted = this.#path.length;
@@ -389,7 +390,7 @@ function offer(scenarios: readonly Scenario[]): Simplification[] {
 
 /** Whether the candidate is a recipe that is smaller in some way, and larger in none. */
 function isLessLoad(candidate: Scenario, best: Scenario): boolean {
-  const { operations, faults, timeLimitMs, concurrency, rate = Infinity, progressLimitMs } = candidate;
+  const { operations, faults, timeLimitMs, concurrency, rate = Infinity } = candidate;
   if (operations !== undefined || timeLimitMs > best.timeLimitMs || faults.length > best.faults.length)
     return false;
   return (
@@ -397,7 +398,7 @@ function isLessLoad(candidate: Scenario, best: Scenario): boolean {
     timeLimitMs < SMALLER * best.timeLimitMs ||
     concurrency < best.concurrency ||
     rate < (best.rate ?? Infinity) ||
-    progressLimitMs < best.progressLimitMs
+    countPhases(candidate) < countPhases(best)
   );
 }
 
@@ -407,5 +408,5 @@ function isWorthTrying(candidate: Scenario, best: Scenario): boolean {
   if (best.operations === undefined) return isLessLoad(candidate, best);
   if (stepsOf(candidate) !== stepsOf(best)) return stepsOf(candidate) < stepsOf(best);
   const [ms, bestMs] = [lengthOf(candidate), lengthOf(best)];
-  return ms < SMALLER * bestMs || (ms === bestMs && candidate.progressLimitMs < best.progressLimitMs);
+  return ms < SMALLER * bestMs || (ms === bestMs && countPhases(candidate) < countPhases(best));
 }

@@ -13,6 +13,7 @@ import type { Processes } from './simplify/pass.ts';
 import { type Performed, countPerformed, exceeds, stepsOf } from './size.ts';
 import { withoutEach } from './troubles.ts';
 import { type Leads, findLeads } from './zoom.ts';
+import { plansRemoval } from '../../run/audit/plan.ts';
 
 /**
  * The removal of a fault shifts the rest of a run, and that alone can hide a failure. So a run without a fault is also
@@ -241,7 +242,7 @@ export class Search {
     const all = [...checkers, ...(workloads.find(({ name }) => name === scenario.workload)?.checkers ?? [])];
     const isAllowed = all.find(({ name }) => name === this.#first.failure.kind)?.needsNoFinal === true;
     const hasFinal = outcome.operations > (scenario.operations?.length ?? Infinity);
-    if (!isAllowed || !hasFinal || scenario.progressLimitMs > 0) return false;
+    if (!isAllowed || !hasFinal || scenario.progressLimitMs > 0 || plansRemoval(scenario)) return false;
     const { unrolled } = (await this.#evaluate(scenario, { unrolled: true })) ?? {};
     return unrolled !== undefined && this.fails(unrolled);
   }

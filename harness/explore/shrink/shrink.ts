@@ -21,6 +21,7 @@ import { Search, type ShrinkOptions, type ShrinkProgress } from './search.ts';
 import { countPorted, portableFaults } from './simplify/faults.ts';
 import { countPerformed, estimateCost, isSmaller } from './size.ts';
 import { unscheduledOf } from './troubles.ts';
+import { plansRemoval } from '../../run/audit/plan.ts';
 
 /** If even the smallest run starts its databases and instances, tidying it would take the time that its cause needs. */
 const COSTLY = { seedsMax: 1, fewSteps: 12 };
@@ -93,7 +94,9 @@ export function reproOf(
   // could say that none is needed.
   const others = isProved === undefined ? [] : unscheduledOf(scenario).map(({ words }) => words);
   const alone =
-    scenario.progressLimitMs > 0 ? [labelFault(PROGRESS, 'a majority left alone at the end')] : [];
+    scenario.progressLimitMs > 0 || plansRemoval(scenario)
+      ? [labelFault(PROGRESS, 'a majority left alone at the end')]
+      : [];
   const shrunk = {
     operations: countPerformed({ scenario, outcome }).operations,
     nodes: scenario.nodes.length,

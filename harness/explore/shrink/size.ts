@@ -9,6 +9,7 @@ import type { FaultPlan } from '../../cluster/fault.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
+import { plansRemoval } from '../../run/audit/plan.ts';
 
 /** A step that leaves more than this share of the operations and of the time is small. */
 const SMALL_STEP = 0.9;
@@ -81,6 +82,12 @@ export function isSmaller(run: Evaluated, given: Scenario, before: Performed): b
   );
 }
 
+/** The optional phases after the schedule. */
+export function countPhases(scenario: Scenario): number {
+  return [scenario.progressLimitMs > 0, scenario.audit !== undefined, plansRemoval(scenario)].filter(Boolean)
+    .length;
+}
+
 /** The dimensions, most important first. All are whole numbers of at least 0. */
 export function sizeOf(scenario: Scenario): readonly number[] {
   const { operations = [], faults, rarePaths } = scenario;
@@ -90,7 +97,7 @@ export function sizeOf(scenario: Scenario): readonly number[] {
     faults.length,
     // Generated operations count as infinitely many.
     scenario.operations === undefined ? Number.MAX_SAFE_INTEGER : operations.length,
-    Number(scenario.progressLimitMs > 0),
+    countPhases(scenario),
     Number(scenario.pollsOnce !== true),
     Math.ceil(scenario.rate ?? 0),
     scenario.concurrency + sum(operations.map(({ thread }) => thread)),

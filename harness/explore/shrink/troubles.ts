@@ -6,6 +6,7 @@ import { describeStartTrouble } from '../../history/external/startup.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withLate } from './simplify/cluster.ts';
 import { withFaults } from './simplify/faults.ts';
+import { plansRemoval, withoutRemoval } from '../../run/audit/plan.ts';
 
 export interface Trouble {
   /** Completes "It needs …". */
@@ -41,11 +42,12 @@ export function unscheduledOf(scenario: Scenario): Trouble[] {
   ].filter((trouble) => trouble !== false);
 }
 
-/** The scenario without one trouble, for each of its troubles. The progress phase takes a minority away. */
+/** The scenario without one trouble, for each of its troubles. The progress phase and the audit take nodes away. */
 export function withoutEach(scenario: Scenario): Scenario[] {
   const { faults, progressLimitMs } = scenario;
   return [
     ...(progressLimitMs > 0 ? [{ ...scenario, progressLimitMs: 0 }] : []),
+    ...(plansRemoval(scenario) ? [withoutRemoval(scenario)] : []),
     ...unscheduledOf(scenario).map(({ without }) => without),
     ...faults.map((_, place) => withFaults(scenario, faults.toSpliced(place, 1))),
   ];

@@ -5,6 +5,7 @@
  */
 import type { Json } from '../../base/json.ts';
 import { ASSERTIONS } from '../assertions.ts';
+import { AUDIT } from '../audit.ts';
 import { ANSWER } from '../errors.ts';
 import type { History, Operation } from '../operation.ts';
 import { SEARCH_NAMES } from './run-traits.ts';
@@ -127,7 +128,7 @@ export function isApplicationRun(history: History): boolean {
 // prettier-ignore
 const OBSERVATIONS = [
   RAN, HOLDING, UNCAUGHT, EXITED, DRAINED, INVARIANTS, SERVICES, CREDENTIALS, ANSWER, ASSERTIONS, RESTARTED,
-  CUT, NEW_PROCESS, ...SEARCH_NAMES,
+  CUT, NEW_PROCESS, AUDIT, ...SEARCH_NAMES,
 ];
 
 /** Whether the entry belongs to a fault, or to the recovery from it. */

@@ -223,6 +223,6 @@ export class Instances {
   }
 }
 
-function isMild({ family, kind }: FaultRecord): boolean {
+export function isMild({ family, kind }: FaultRecord): boolean {
   return MILD_FAULTS.includes(`${family}:${kind}`);
 }

@@ -1,9 +1,10 @@
 /**
  * Drives a running cluster through a test: it puts the phases (phases.ts) in order. Clients and nemesis work on the
  * cluster, with pauses in which it recovers; all faults are healed; if the plan asks for it, a minority is removed and
- * the rest must make progress; then the workload's final operations read everything that was used. A violation that is
- * found on the way ends the clients' work (early-stop.ts), and only healing follows. Failures of the harness become
- * problems of the run, and the history is kept in any case. A run whose real time is up is cut short (cut.ts).
+ * the rest must make progress; the workload's final operations read everything that was used; and the audit asks for
+ * all that worked before the faults. A violation that is found on the way ends the clients' work (early-stop.ts), and
+ * only healing follows. Failures of the harness become problems of the run, and the history is kept in any case. A run
+ * whose real time is up is cut short (cut.ts).
  */
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
@@ -13,6 +14,7 @@ import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { CUT } from '../../history/time-up.ts';
 import { BackgroundWork } from '../application/background.ts';
+import { runAudit } from '../audit/audit.ts';
 import { describeViolation } from '../checks/online-checks.ts';
 import { assertWithinReach } from '../checks/requirements.ts';
 import { CutWatch } from './cut.ts';
@@ -80,6 +82,8 @@ async function runPhases(run: LiveRun): Promise<DriveOutcome> {
     phase = 'it made its final operations and checks of the data';
     if (!run.clientsStopped.aborted && run.request.final !== false) await runFinalPhase(run);
     await watcher.finish?.(run.clientsStopped);
+    phase = 'it audited the recovery';
+    if (!run.clientsStopped.aborted && run.request.final !== false) await runAudit(run);
     if (run.targetError !== undefined) throw run.targetError;
     if (!signal.aborted && run.cut === undefined)
       clientWarnings.push(...run.clients.results.conclude(run.stopper.violation !== undefined));

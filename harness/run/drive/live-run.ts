@@ -18,12 +18,14 @@ import type { Recorder } from '../../history/recorder.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import type { Cut } from '../../history/time-up.ts';
 import type { NodeId } from '../../node/program.ts';
-import { Instances } from '../application/instances.ts';
+import { Instances, isMild } from '../application/instances.ts';
+import { ServiceRecord } from '../audit/service-record.ts';
 import { type Clients, createClients } from './clients.ts';
 import { EarlyStopper } from './early-stop.ts';
 import { Failovers } from './failovers.ts';
 import type { DriveRequest, LiveCounts } from './request.ts';
 import { Nemesis } from '../faults/nemesis.ts';
+import { createRemovalFamily } from '../faults/removal.ts';
 import { Triggers } from '../faults/triggers.ts';
 import { type OperationSink, interpret } from './interpreter.ts';
 import { type Kind, findKind } from '../kind.ts';
@@ -50,6 +52,8 @@ export class LiveRun {
   readonly kind: Kind;
   readonly isSimulated: boolean;
   readonly instances: Instances | undefined;
+  /** Undefined when the plan has no audit. */
+  readonly service: ServiceRecord | undefined;
   /** Undefined when the plan asks for no progress phase. */
   readonly progress: ProgressPlan | undefined;
   readonly clients: Clients;
@@ -96,6 +100,8 @@ export class LiveRun {
     this.finalPhase = new FinalPhase(plan, request.workload, this.kind);
     this.progress = planProgress(request);
     const isCalm = (): boolean => this.nemesis.inForce.length === 0;
+    const hasHadFault = (): boolean => !this.nemesis.records.every(isMild);
+    this.service = plan.audit && new ServiceRecord(request.workload, { isCalm, hasHadFault });
     const findLeader = plan.followsLeader === true ? () => this.failovers.leaders.find() : undefined;
     this.ledger = createLedger(cluster, target.membership, findLeader);
     this.failovers = new Failovers(request, {
@@ -122,10 +128,10 @@ export class LiveRun {
   #createNemesis(): Nemesis {
     const { request, cluster, instances, failovers } = this;
     const { plan, nemesis, schedule, runtime } = request;
-    const extra = this.progress === undefined ? [] : [this.progress];
+    const families = nemesis.map(({ family }) => family);
     return new Nemesis({
-      families: [...nemesis, ...extra].map(({ family }) => family),
-      schedule: [...schedule, ...extra.map(({ fault }) => fault)],
+      families: [...families, createRemovalFamily([...families, ...(request.families ?? [])])],
+      schedule,
       ledger: this.ledger,
       time: this.time,
       abilities: runtime.abilities,
@@ -157,6 +163,7 @@ export class LiveRun {
       // Loading code takes no virtual time, and a simulated history must stay as it was released.
       startsCold: instances !== undefined && !this.isSimulated && schedule.length > 0,
       instances,
+      isOwed: this.service?.isOwed.bind(this.service),
       // If a start fails, the healing phase tries again and reports it.
       startMembers: (lags) => {
         const starting = this.ledger.settleMembers(0).catch(() => undefined);
@@ -179,6 +186,7 @@ export class LiveRun {
     const operation = this.#countOperation(this.recorder.record(entry));
     this.request.recorded?.();
     this.instances?.add(operation);
+    this.service?.add(operation);
     this.recovery.add(operation);
     this.failovers.add(operation);
     this.request.follower?.add(operation);
@@ -200,12 +208,12 @@ export class LiveRun {
     return this.sink.record({ process: 'nemesis', type: 'info', f, time, value });
   }
 
-  async interpret(generator: Generator, timeoutMs?: number): Promise<void> {
+  async interpret(generator: Generator, timeoutMs?: number, sink = this.sink): Promise<void> {
     await interpret({
       generator,
       workers: this.#workers,
       time: this.time,
-      sink: this.sink,
+      sink,
       clients: this.clients.workers,
       timeoutMs,
       batches: this.kind.batchesHistory && !this.isSimulated ? this.recorder : undefined,

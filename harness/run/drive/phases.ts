@@ -75,7 +75,7 @@ export async function runProgressPhase(run: LiveRun): Promise<void> {
   // Skip the phase if the members have changed: the majority was picked from the original nodes.
   if (run.ledger.members().toSorted().join() !== run.cluster.nodes.toSorted().join()) return;
   const { start, generator } = run.progress;
-  const { id } = run.progress.fault;
+  const id = run.nemesis.add(run.progress.fault);
   run.request.observer.phase(
     `checking that ${start.alone.join(' ')} make progress without the other nodes`,
     'routine',
@@ -104,6 +104,7 @@ async function performNemesisOperation(
 }
 
 export async function runFinalPhase(run: LiveRun): Promise<void> {
+  run.service?.beginFinal();
   const readAt = (node: NodeId, reads: Generator): Promise<void> => {
     for (const worker of run.clients.workers) worker.pin(node);
     return run.interpret(reads, run.finalPhase.timeoutMs);

@@ -94,7 +94,7 @@ export interface NemesisOptions {
 
 export class Nemesis {
   readonly #families: ReadonlyMap<string, KnownFamily>;
-  readonly #schedule: ReadonlyMap<number, PlannedFault>;
+  readonly #schedule: Map<number, PlannedFault>;
   readonly #options: NemesisOptions;
   readonly #active = new Map<number, ActiveFault>();
   readonly #records: MutableRecord[] = [];
@@ -160,6 +160,13 @@ export class Nemesis {
   /** The operations that heal the active faults, the newest first. */
   get healing(): { readonly f: string; readonly id: number }[] {
     return [...this.#active].map(([id, { record }]) => ({ f: `stop-${record.family}`, id })).reverse();
+  }
+
+  /** Adds a fault that no schedule could foresee, and returns its id. */
+  add(plan: FaultPlan): number {
+    const id = 1 + this.#schedule.keys().reduce((most, other) => Math.max(most, other), -1);
+    this.#schedule.set(id, { id, plan });
+    return id;
   }
 
   /** Performs `start-…` or `stop-…` of the scheduled fault with this id. Never rejects. */

@@ -17,16 +17,25 @@ const LIMIT_MS = 15_000;
 /** The phase has time for this many timeouts, so that a read that has timed out is tried again. */
 const TRIES = 3;
 
+export interface UnreadKey {
+  /** Undefined stands for all operations without a key. */
+  readonly key: Json | undefined;
+  readonly failure: Operation | undefined;
+}
+
 export class FinalPhase {
   /** The timeout of one final operation. Undefined if it is that of all other operations. */
   readonly timeoutMs: number | undefined;
   readonly #plan: TestPlan;
   readonly #workload: Workload;
   /** The keys that were used, by their canonical form. In the phase, those that it has not read yet. */
-  readonly #unread = new Map<string, Json>();
+  readonly #unread = new Map<string, Json | undefined>();
+  /** The latest failure in the phase, for each of those keys that has had one. */
+  readonly #failures = new Map<string, Operation>();
   readonly #replicas: ReplicaReads | undefined;
   #hasBegun = false;
   #lastReadNs = -Infinity;
+  #wasOutOfTime = false;
 
   constructor(plan: TestPlan, workload: Workload, { hasReplicas, finalTimeoutMs: leastMs }: Kind) {
     this.#plan = plan;
@@ -40,18 +49,36 @@ export class FinalPhase {
     const { type, key, time } = entry;
     if (this.#hasBegun) {
       this.#replicas?.add(entry);
-      if (type === 'ok' && this.#unread.delete(canonical(key ?? null))) this.#lastReadNs = time;
-    } else if (type === 'invoke' && key !== undefined) this.#unread.set(canonical(key), key);
+      const name = canonical(key ?? null);
+      if (type === 'ok' && this.#unread.delete(name) && key !== undefined) this.#lastReadNs = time;
+      if (type !== 'invoke' && this.#unread.has(name)) this.#failures.set(name, entry);
+    } else if (type === 'invoke') this.#unread.set(canonical(key ?? null), key);
   }
 
-  /** Returns the final operations with their time limit, or undefined if the workload has none. */
+  /**
+   * The keys on which no final operation has succeeded, each with its latest failure. A key without a failure is listed
+   * only if the phase ran out of time, because a workload may skip keys.
+   */
+  listUnread(): UnreadKey[] {
+    return [...this.#unread].flatMap(([name, key]) => {
+      const failure = this.#failures.get(name);
+      return failure !== undefined || (this.#wasOutOfTime && key !== undefined) ? { key, failure } : [];
+    });
+  }
+
+  /**
+   * Returns the final operations with their time limit, or undefined if the workload has none.
+   *
+   * @param again the keys and the time of a further try
+   */
   begin(
     nodes: readonly string[],
     nowNs: number,
     withoutClients: readonly string[] = [],
+    again?: { readonly keys: readonly (Json | undefined)[]; readonly limitMs: number },
   ): Generator | undefined {
     const { concurrency, finalTimeoutMs = 0, operationTimeoutMs } = this.#plan;
-    const keys = [...this.#unread.values()];
+    const keys = (again?.keys ?? [...this.#unread.values()]).filter((key) => key !== undefined);
     const clientNodes = nodes.filter((node) => !withoutClients.includes(node));
     const final = createGenerator(this.#workload, 'finalGenerator', {
       concurrency,
@@ -62,10 +89,15 @@ export class FinalPhase {
     if (final === undefined) return undefined;
     this.#hasBegun = true;
     const usualLimitMs = this.#workload.finalLimitMs ?? Math.max(LIMIT_MS, TRIES * (this.timeoutMs ?? 0));
-    const endNs = nowNs + Math.round(Math.max(usualLimitMs, TRIES * finalTimeoutMs) * NANOS_PER_MS);
+    const endNs =
+      nowNs + Math.round((again?.limitMs ?? Math.max(usualLimitMs, TRIES * finalTimeoutMs)) * NANOS_PER_MS);
     // A long run has more keys than any fixed time allows for, so the reads go on while they reach further keys.
     const graceNs = Math.round((this.timeoutMs ?? operationTimeoutMs) * NANOS_PER_MS);
-    return withDeadline(clients(final), () => Math.max(endNs, this.#lastReadNs + graceNs));
+    return withDeadline(clients(final), ({ time }) => {
+      const deadlineNs = Math.max(endNs, this.#lastReadNs + graceNs);
+      this.#wasOutOfTime = time >= deadlineNs;
+      return deadlineNs;
+    });
   }
 
   /**

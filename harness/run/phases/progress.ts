@@ -10,18 +10,17 @@
  * recorded.
  */
 import type { Cluster } from '../../cluster/cluster.ts';
-import type { Fault, FaultFamily } from '../../cluster/fault.ts';
+import type { FaultFamily, FaultPlan } from '../../cluster/fault.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { PROGRESS, type ProgressStart } from '../../history/progress.ts';
 import { isJsonObject, type Json } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
-import { createRandom, type Random } from '../../base/random.ts';
-import type { NemesisFamily, PlannedFault } from '../faults/nemesis.ts';
+import { createRandom } from '../../base/random.ts';
+import { countMinority, drawTaker, keepsToLast, listTakers, planRemoval } from '../faults/removal.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 import type { Target } from '../target.ts';
 import type { Workload } from '../workload.ts';
-import { isClaimed } from '../checks/claims.ts';
 import { createGenerator } from '../operations.ts';
 
 const STATUS_TIMEOUT_MS = 500;
@@ -37,16 +36,18 @@ export interface ProgressRequest {
 
 export interface ProgressPlan {
   readonly start: ProgressStart;
-  /** The fault that removes the minority. Its own family sets its record apart from scheduled faults. */
-  readonly family: NemesisFamily;
-  readonly fault: PlannedFault;
+  /** The fault that removes the minority. */
+  readonly fault: FaultPlan;
   readonly generator: Generator;
+}
+
+export function claimsProgress({ claims }: Target): boolean {
+  return claims.some(({ checker }) => checker === PROGRESS);
 }
 
 /** Whether this target claims progress, and the workload can prove it. */
 export function canProveProgress(target: Target, workload: Workload): boolean {
-  const claimed = target.claims.some(({ checker }) => checker === PROGRESS);
-  return claimed && workload.progressGenerator !== undefined;
+  return claimsProgress(target) && workload.progressGenerator !== undefined;
 }
 
 /** The phase that the plan asks for; undefined when it asks for none, or the target does not claim progress. */
@@ -57,10 +58,8 @@ export function planProgress(request: ProgressRequest): ProgressPlan | undefined
   const generator = createGenerator(workload, 'progressGenerator', { concurrency });
   if (generator === undefined) return undefined;
   const random = createRandom(plan.seed).fork('progress');
-  const takers = families.filter((family) => family.takeAway !== undefined && isAllowed(family, target));
-  const taker = drawTaker(takers, random);
-  const mayMiss = target.mayMiss ?? largestMinority;
-  const minority = taker === undefined ? 0 : mayMiss(nodes.length);
+  const taker = drawTaker(listTakers(families, target), random);
+  const minority = taker === undefined ? 0 : countMinority(target, nodes.length);
   const taken = new Set(
     (schedule.some(keepsToLast) ? nodes.toReversed() : random.shuffle(nodes)).slice(0, minority),
   );
@@ -68,65 +67,8 @@ export function planProgress(request: ProgressRequest): ProgressPlan | undefined
   const alone = nodes.filter((node) => !taken.has(node));
   return {
     start: { alone, away, kind: away.length === 0 ? null : (taker?.name ?? null), limitMs },
-    family: leavingAlone(alone, away, taker),
-    fault: {
-      id: 1 + schedule.reduce((most, { id }) => Math.max(most, id), -1),
-      plan: { family: PROGRESS, kind: taker?.name ?? 'none', parameters: null },
-    },
+    fault: planRemoval(taker?.name ?? 'none', away, alone),
     generator,
-  };
-}
-
-/** Whether the fault has the node spec `same-one` or `same-minority`. The phase must then spare the other nodes too. */
-function keepsToLast({ plan: { kind, parameters } }: ScheduledFault): boolean {
-  const aim = (isJsonObject(parameters) ? parameters['aim'] : undefined) ?? kind;
-  return aim === 'same-one' || aim === 'same-minority';
-}
-
-function largestMinority(nodes: number): number {
-  return Math.ceil(nodes / 2) - 1;
-}
-
-/**
- * Draws the family that removes the minority, by rendezvous hashing: each family gets its own random number, and the
- * highest wins. So adding a family changes only the runs in which it wins.
- */
-function drawTaker(takers: readonly FaultFamily[], random: Random): FaultFamily | undefined {
-  const drawn = takers.map((family) => ({ family, draw: random.fork(family.name).next() }));
-  return drawn.sort((a, b) => b.draw - a.draw)[0]?.family;
-}
-
-/** Whether all claims hold under this family: the phase must not add faults under which the target promises less. */
-function isAllowed({ name }: FaultFamily, { claims, system }: Target): boolean {
-  // Kubernetes replaces a deleted pod at once, so a kill would not leave the majority alone.
-  if (name === 'kill' && system?.kind === 'kubernetes') return false;
-  return claims.every((claim) => isClaimed(claim, [name]));
-}
-
-function leavingAlone(
-  alone: readonly NodeId[],
-  away: readonly NodeId[],
-  taker: FaultFamily | undefined,
-): NemesisFamily {
-  const plan = taker?.takeAway?.(away, alone);
-  return {
-    name: PROGRESS,
-    async aim(_, ledger): Promise<Fault | string> {
-      if (taker === undefined || plan === undefined || away.length === 0)
-        return 'there is no minority to take away';
-      const fault = await taker.aim(plan, ledger);
-      if (typeof fault === 'string') return fault;
-      // Drop the minority's `state`. A report would show it instead of which nodes were left alone.
-      const { state: _state, ...effect } = fault.effect ?? {};
-      return {
-        description: `${alone.join(' ')} left alone, ${fault.description}`,
-        nodes: away,
-        ...(fault.effect && { effect }),
-        inject: () => fault.inject(),
-        confirm: () => fault.confirm(),
-        heal: () => fault.heal(),
-      };
-    },
   };
 }
 

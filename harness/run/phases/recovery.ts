@@ -53,6 +53,8 @@ export interface RecoveryOptions {
   readonly startsCold?: boolean;
   /** Present for an application: each of its instances must recover. */
   readonly instances?: Pick<Instances, 'findLags' | 'needsMoreAttempts'> | undefined;
+  /** Whether a function must succeed again although the system only refuses it. Absent in runs without an audit. */
+  readonly isOwed?: ((f: string) => boolean) | undefined;
   /** Starts the members that healed faults have left down, and lets instances that lag get work. Never rejects. */
   readonly startMembers: (lags: readonly Lag[]) => Promise<unknown>;
   readonly record: (wait: Wait) => void;
@@ -77,6 +79,8 @@ export class Recovery {
   delayNs = 0;
   /** No fault begins before this time, not even one that is overdue. */
   quietUntilNs = 0;
+  /** Whether a wait has ended although the system had not recovered. */
+  hasGivenUp = false;
   /** Present while members are being started. No wait ends meanwhile. */
   starting: Promise<unknown> | undefined;
   readonly #options: RecoveryOptions;
@@ -148,7 +152,7 @@ export class Recovery {
 
   #giveUp(): void {
     this.#waiting = undefined;
-    this.#isOver = true;
+    this.#isOver = this.hasGivenUp = true;
   }
 
   /** The time until which clients work, as far as it is known now. */
@@ -204,8 +208,10 @@ export class Recovery {
       if (waiting.stalled !== undefined || isShortOver || !isInDoubt())
         this.#endWait(waiting, now, { healed });
     } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded)) {
+      const isOwed = [...stuck, ...lags.map(({ f }) => f)].some((f) => this.#options.isOwed?.(f));
+      const findings = { stuck, ...(lags.length > 0 && { lags }), ...(isOwed && { isOwed }) };
       if (this.#restartedNs >= healed) this.#giveUp();
-      else this.#endWait(waiting, now, { healed, stuck, ...(lags.length > 0 && { lags }) });
+      else this.#endWait(waiting, now, { healed, ...findings });
     } else if (now - (waiting.started ?? healed) >= this.#stallNs) this.#startMembers(waiting, now, lags);
   }
 
@@ -261,6 +267,7 @@ export class Recovery {
   #endWait({ stalled }: Waiting, now: number, wait: Omit<Wait, 'limit'>): void {
     const { plan, record, report } = this.#options;
     const continues = stalled !== undefined && wait.stuck === undefined;
+    this.hasGivenUp = wait.stuck !== undefined;
     if (continues) this.delayNs += now - stalled;
     this.#waiting = undefined;
     this.#resumedNs = now;

@@ -60,7 +60,7 @@ export class ReplicaReads {
   }
 }
 
-function isRead({ f, value }: Operation): boolean {
+export function isRead({ f, value }: Operation): boolean {
   const isReadStep = (step: Json): boolean => Array.isArray(step) && step[0] === 'r';
   return READS.includes(f) || (f === 'txn' && Array.isArray(value) && value.every(isReadStep));
 }

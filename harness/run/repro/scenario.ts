@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { LIMITS, atMost } from '../../base/limits.ts';
+import { findAudit } from '../../history/audit.ts';
 import type { History } from '../../history/operation.ts';
 import { waitsIn } from '../../history/recovery.ts';
 import { faultSpans, listRequestedFaults } from '../../history/faults.ts';
@@ -177,6 +178,18 @@ export function withoutGenerator({ rate: _rate, habits, ...rest }: Scenario): Sc
   return (kept.crowd ?? kept.impatience ?? kept.patienceMs) === undefined ? rest : { ...rest, habits: kept };
 }
 
+export function withoutAudit({ audit: _audit, ...rest }: Scenario): Scenario {
+  return rest;
+}
+
+/** With any seed, the audit then does what it did in this run. */
+function withAuditAsItRan(scenario: Scenario, history: History): Scenario {
+  const { audit } = scenario;
+  const result = findAudit(history)?.value;
+  if (audit === undefined || result === undefined) return withoutAudit(scenario);
+  return { ...scenario, audit: { ...audit, removalShare: Number(result.hadRemoval) } };
+}
+
 /** A real nemesis can be this late without any wait. */
 const JITTER_NS = 100 * NANOS_PER_MS;
 
@@ -207,7 +220,7 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
     overtimes: _overtimes,
     recoveryLimitMs: _limit,
     ...rest
-  } = withoutGenerator(scenario);
+  } = withoutGenerator(withAuditAsItRan(scenario, history));
   // No fault and no operation has had a part in a failed start.
   if (findFailedStart(history) !== undefined)
     return { ...rest, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };

@@ -91,6 +91,7 @@ function workloadOf(options: QueueOptions): Queues<typeof PLAIN | typeof ACKED> 
       return acks ? acking(DROPPED_SHARE, work) : work;
     },
     progressGenerator: () => onKey('progress', retried(numbered('enqueue'))),
+    repeatable: ['enqueue', 'dequeue'],
     finalGenerator: ({ keys }) => (acks ? acking(0, drain(keys, quietMs)) : drain(keys, quietMs)),
     finalLimitMs: FINAL_MS + WAITS_MAX * quietMs,
     checkers: [delivery({ atLeastOnce: promise === 'at-least-once', acks })],

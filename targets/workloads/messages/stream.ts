@@ -46,6 +46,7 @@ function workloadOf(options: SettleOptions): Streams {
     rate: RATE,
     generator: (clients) => onTwoKeys(clients, operations),
     progressGenerator: () => updateAndRead(numbered('publish'), repeat(op('scan'))),
+    repeatable: ['publish'],
     ...finalReads('scan', FINAL_READERS_MAX, options),
     checkers: [streamOrder],
   });

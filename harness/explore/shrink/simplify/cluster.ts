@@ -4,9 +4,10 @@ import { isJsonObject, type Json, type JsonObject } from '../../../base/json.ts'
 import type { NodeId } from '../../../node/program.ts';
 import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import { nodeNames } from '../../../run/cluster-nodes.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
+import { type Scenario, withoutAudit } from '../../../run/repro/scenario.ts';
 import { leavesOf } from '../size.ts';
 import { withoutParts, type Cursor, type Pass } from './pass.ts';
+import { plansRemoval, withoutRemoval } from '../../../run/audit/plan.ts';
 
 /** Factors by which a delay is shortened. */
 const SHORTER = [0, 0.1, 0.5];
@@ -14,12 +15,16 @@ const SHORTER = [0, 0.1, 0.5];
 const PARTS_DONE: Cursor = [0];
 
 /**
- * Removes the progress phase. No pass removes the final operations: without them a checker may take an unread value for
- * a lost one, or have nothing to judge once the bug is mended. They become few as keys and clients do, and
- * shrink.ts lists them for the passes if the failing checker has `needsNoFinal`.
+ * Removes the progress phase and the audit. No pass removes the final operations: without them a checker may take an
+ * unread value for a lost one, or have nothing to judge once the bug is fixed. They become few as keys and clients do,
+ * and shrink.ts lists them for the passes if the failing checker has `needsNoFinal`.
  */
-export const noProgressPhase: Pass = function* (scenario) {
+export const fewerPhases: Pass = function* (scenario) {
+  if (scenario.audit !== undefined) yield { scenario: withoutAudit({ ...scenario, progressLimitMs: 0 }) };
   yield { scenario: { ...scenario, progressLimitMs: 0 } };
+  if (scenario.audit === undefined) return;
+  yield { scenario: withoutAudit(scenario) };
+  if (plansRemoval(scenario)) yield { scenario: withoutRemoval(scenario) };
 };
 
 /** Removes nodes and spares, keeping the nodes that the faults name most often. */

@@ -9,7 +9,7 @@ import {
   fewerDelays,
   fewerLate,
   fewerNodes,
-  noProgressPhase,
+  fewerPhases,
   shorterLate,
 } from './cluster.ts';
 import {
@@ -49,7 +49,7 @@ export type Manner = 'bold' | 'plain' | 'tidy';
 // One line each, so that adding one changes one line.
 export const passes: readonly (readonly [Pass, Manner])[] = [
   [earlierEnd, 'plain'],
-  [noProgressPhase, 'bold'],
+  [fewerPhases, 'bold'],
   [fewerPolls, 'plain'],
   [calmAtOnce, 'bold'],
   [laterStart, 'bold'],
@@ -82,7 +82,7 @@ export const passes: readonly (readonly [Pass, Manner])[] = [
 
 /** The passes that remove what a report counts, or what prevents a replay on processes. */
 export const REMOVALS: readonly Pass[] = [
-  noProgressPhase,
+  fewerPhases,
   portableFaults,
   fewerFaults,
   fewerOperations,

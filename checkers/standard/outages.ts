@@ -1,0 +1,136 @@
+/** Tells what the recovery audit has found (harness/history/audit.ts): the nodes or keys, their error, and the fault. */
+import { canonical } from '../../harness/base/json.ts';
+import { capitalized, formatCount, formatList, spanWords } from '../../harness/base/words.ts';
+import type { AuditResult, Outage } from '../../harness/history/audit.ts';
+import type { Problem } from '../../harness/history/checker.ts';
+import { type FaultSpan, faultSpans } from '../../harness/history/faults.ts';
+import type { Lane } from '../../harness/history/figure.ts';
+import type { History } from '../../harness/history/operation.ts';
+import type { Marked } from '../../harness/history/recovery.ts';
+import { showKey } from '../../harness/history/words.ts';
+
+const KEYS_NAMED_MAX = 5;
+const ERROR_MAX = 160;
+
+export type Finding = {
+  readonly valid: false | 'unknown';
+  readonly problem: Problem & { readonly sentence: string };
+};
+
+/** At most one finding, since one bug causes many outages. */
+export function explainAudit(audit: Marked<AuditResult>, history: History): Finding[] {
+  const { outages, unread } = audit.value;
+  // A key that no node serves also fails at each single node.
+  const everywhere = outages.filter(({ node }) => node === undefined);
+  const alike = everywhere.length > 0 ? everywhere : outages;
+  if (alike.length > 0) return [{ valid: false, problem: explainOutages(alike, audit, faultSpans(history)) }];
+  if (unread.length === 0) return [];
+  const keys = listKeys(unread.map((key) => (key === null ? {} : { key })));
+  const problem = {
+    title: 'Acknowledged writes were not read back',
+    sentence: `No final operation succeeded${keys && ` on ${keys}`}, so acknowledged writes may be lost.`,
+    explanation: 'The time for the final operations ran out. Raise --recovery-limit.',
+  };
+  return [{ valid: 'unknown', problem }];
+}
+
+function explainOutages(
+  outages: readonly Outage[],
+  { time, value: { limitMs } }: Marked<AuditResult>,
+  faults: readonly FaultSpan[],
+): Finding['problem'] {
+  const [first] = outages.toSorted((a, b) => a.failedNs - b.failedNs);
+  const nodes = [...new Set(outages.flatMap(({ node }) => node ?? []))].sort();
+  const functions = [...new Set(outages.map(({ f }) => f))].sort().join(' and no ');
+  const keys = listKeys(outages);
+  const who = nodes.length === 0 ? 'No node served' : `${formatList(nodes)} served no`;
+  const what = nodes.length === 0 ? functions.replaceAll(' and no ', ' or ') : functions;
+  const error = first.error.length > ERROR_MAX ? `${first.error.slice(0, ERROR_MAX)}…` : first.error;
+  const { title, kind, situation, rule } = classify(first, nodes, keys, faults.length > 0);
+  const onset = first.away === undefined ? describeOnset(first, faults) : '';
+  const marks = [{ from: first.failedNs, to: time, label: `${first.f}: ${error}`, look: 'wrong' } as const];
+  const lanes: Lane[] =
+    nodes.length === 0 ? [{ name: 'clients', marks }] : nodes.map((node) => ({ name: node, node, marks }));
+  return {
+    title,
+    kind,
+    sentence: `${who} ${what}${keys && ` on ${keys}`} for ${spanWords(limitMs * 1e6)}, ${situation}: "${error}".${onset}`,
+    explanation: `${rule} If the system needs more time, raise --recovery-limit.`,
+    operations: outages.flatMap(({ operation }) => operation ?? []).slice(0, KEYS_NAMED_MAX),
+    // The cause lies between the last success and the first failure.
+    window: [Math.min(first.servedNs ?? Infinity, first.failedNs), first.failedNs],
+    ...(nodes.length > 0 && { nodes }),
+    figures: [{ shape: 'lanes', title: 'Retrying until the recovery limit', lanes }],
+  };
+}
+
+function classify(
+  { away, isUnread, f }: Outage,
+  nodes: readonly string[],
+  keys: string,
+  hadFaults: boolean,
+): Record<'title' | 'kind' | 'situation' | 'rule', string> {
+  const situation = hadFaults ? 'though all faults were healed' : 'though no fault was injected';
+  const mayFail = `If a healthy system may reject "${f}" for this long, list it in the workload's \`mayFail\`.`;
+  if (away !== undefined)
+    return {
+      title: `The cluster cannot do without ${formatList(away)}`,
+      kind: 'no failover',
+      situation: `though only ${formatList(away)} ${away.length === 1 ? 'was' : 'were'} taken away`,
+      rule:
+        'The healed cluster served, so another node may have been left unable to vote or to lead. If the system ' +
+        "cannot miss these nodes, set the target's `mayMiss`.",
+    };
+  if (isUnread)
+    return {
+      title: 'Acknowledged writes cannot be read',
+      kind: 'unreadable write',
+      situation: 'after acknowledged writes',
+      rule: 'The writes may be lost. If the error means that the key is missing, let the client return null for it.',
+    };
+  if (nodes.length > 0)
+    return {
+      title: `${formatList(nodes)} did not recover`,
+      kind: 'node did not recover',
+      situation,
+      rule: `A node must serve again what it has served beside the other nodes. ${mayFail}`,
+    };
+  return {
+    title: `${capitalized(keys || 'the system')} did not recover`,
+    kind: 'key did not recover',
+    situation,
+    rule: `Each key must be served again after the faults. ${mayFail}`,
+  };
+}
+
+/** For example `the keys 0, 4 and 8`. Empty if the operations have no keys. */
+function listKeys(outages: readonly Pick<Outage, 'key'>[]): string {
+  const keys = new Map(
+    outages.flatMap(({ key }) => (key === undefined ? [] : [[canonical(key), key] as const])),
+  );
+  const names = [...keys.values()].map(showKey).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+  const others = names.length - KEYS_NAMED_MAX;
+  const named = [...names.slice(0, KEYS_NAMED_MAX), ...(others > 0 ? [`${formatCount(others)} more`] : [])];
+  return names.length === 0 ? '' : `${names.length === 1 ? 'the key' : 'the keys'} ${formatList(named)}`;
+}
+
+/** The faults between the last success and the first failure. One of them has caused the outage, if any fault has. */
+export function describeOnset(
+  { servedNs = 0, failedNs }: Pick<Outage, 'servedNs' | 'failedNs'>,
+  faults: readonly FaultSpan[],
+): string {
+  const earlier = faults.filter(({ start }) => start <= failedNs);
+  const between = earlier.filter(({ end }) => end >= servedNs);
+  const last = between.at(-1) ?? earlier.at(-1);
+  if (last === undefined) return '';
+  const name = typeof last.kind === 'string' ? `${last.family}:${last.kind}` : last.family;
+  const others = between.length > 1 ? `, the last of ${between.length} faults since the last success` : '';
+  return ` That began after the fault ${name} at ${spanWords(last.start)}${others}.`;
+}
+
+/** The note about the nodes that no client has seen working since the faults. */
+export function noteSilentNodes({ nodes }: AuditResult): string[] {
+  const silent = nodes.filter(({ after, isFollower }) => after === 0 && !isFollower).map(({ node }) => node);
+  if (silent.length === 0) return [];
+  return [`Some nodes were not seen to recover: ${formatList(silent)} served no operation after the faults.`];
+}
