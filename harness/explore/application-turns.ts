@@ -40,8 +40,7 @@ export function createApplicationTurns(
   const turns = listTurns(space, isSimulated);
   const draw = (seed: string): Scenario => {
     const random = forkSearch(seed);
-    const isIncluded = (): boolean =>
-      usual.length === 0 || random.chance(WEIGHTS.faults.rare.each / rareParts.length);
+    const isIncluded = (): boolean => random.chance(WEIGHTS.faults.rare.each / rareParts.length);
     const parts = [...usual, ...rareParts.filter(isIncluded)];
     // The seed of a suite's entry may be any text.
     const number = /^\d{1,15}$/.test(seed) ? Number(seed) : fnv1a(seed);
@@ -54,7 +53,12 @@ export function createApplicationTurns(
       turns.slice(0, place).filter(isAlike).length;
     const repeats = countEarlier(({ faults }) => faults === 'repeated');
     const breaks = countEarlier(({ start }) => start === 'broken');
-    const startTrouble = drawStartTrouble(turn, usual, breaks, random.fork('start'));
+    const startTrouble = drawStartTrouble(
+      turn,
+      space.isPartlyClaimed ? [] : usual,
+      breaks,
+      random.fork('start'),
+    );
     const workload = workloads[number % workloads.length];
     const { faults, timeLimitMs } = scheduleTurn(
       turn,

@@ -77,7 +77,7 @@ export function drawFastClients(
 }
 
 function drawHabits(
-  { parts, isTimely, allowsPatience, fixed }: SearchSpace,
+  { parts, isPartlyClaimed, isTimely, allowsPatience, fixed }: SearchSpace,
   nodes: readonly NodeId[],
   random: Random,
 ): Omit<Habits, 'untilMs'> {
@@ -86,7 +86,10 @@ function drawHabits(
     random.fork(habit).chance(WEIGHTS.habits[habit].share);
   const ms = (range: LogRange): number => Math.round(logBetween(random, range));
   // Lost and slow requests are faults. They need a target that makes all its claims under them, and the user's consent.
-  const mayDisturb = isTimely !== true && parts.some(({ family }) => family.name === LOSES_REQUESTS);
+  const mayDisturb =
+    isTimely !== true &&
+    isPartlyClaimed !== true &&
+    parts.some(({ family }) => family.name === LOSES_REQUESTS);
   const restMs = ms(bursts.restMs);
   return {
     ...(has('contention') && { contention: random.pick(contention.factors) }),

@@ -23,6 +23,8 @@ export interface SearchSpace {
   readonly parts: readonly NemesisPart[];
   /** Families that are drawn rarely, because the target drops some claims under them, which then go untested. */
   readonly rareParts?: readonly NemesisPart[];
+  /** True: some claims do not cover `parts`, so those act only in the schedule, where claims can exclude them. */
+  readonly isPartlyClaimed?: boolean;
   /** The number of clients for a number of nodes; default: drawn. */
   readonly concurrency?: ((nodes: number) => number) | undefined;
   /** Operations per simulated second; default: drawn. */
@@ -77,24 +79,55 @@ export function drawSegments(search: Random, chance: number): Partial<SimSetting
   };
 }
 
-export function listParts({ parts, rareParts = [] }: SearchSpace): NemesisPart[] {
+export function listParts({
+  parts,
+  rareParts = [],
+}: Pick<SearchSpace, 'parts' | 'rareParts'>): NemesisPart[] {
   return [...parts, ...rareParts];
 }
 
-/** What the runs of a search must show together. `nemesis` is the user's option. */
+/**
+ * A strategy that picks one of the spaces for each seed. It picks at random, because turns would keep in step with the
+ * turns inside each space.
+ */
+export function mixStrategies(
+  spaces: readonly SearchSpace[],
+  create: (space: SearchSpace) => Strategy,
+): Strategy {
+  const strategies = spaces.map(create);
+  return {
+    ...strategies[0],
+    turns: strategies.reduce((sum, { turns }) => sum + turns, 0),
+    draw: (seed) => forkSearch(seed).fork('claims').pick(strategies).draw(seed),
+    listPlanned: (workload) =>
+      spaces.flatMap(({ workloads, parts }) => (workloads.includes(workload) ? parts : [])),
+  };
+}
+
+/**
+ * What the runs of a search must show together.
+ *
+ * @param nemesis the user's option
+ * @param calm the workloads whose claims hold only without faults
+ */
 export function listRequirements(
   space: SearchSpace,
   strategy: Strategy,
   nemesis: string | undefined,
+  calm: readonly string[] = [],
 ): Requirement[] {
-  const faults = listParts(space).length === 0 ? [] : requiredFaults(nemesis);
-  const each = strategy.hasFewRuns ? space.workloads.map((name) => `workload ${name}`) : [];
+  // Claims that rule out every possible fault do not pass without one, unless they are about no fault at all.
+  const hasFaults = listParts(space).length > 0 || space.fixed.leftOut !== undefined;
+  const faults = hasFaults && calm.length < space.workloads.length ? requiredFaults(nemesis) : [];
+  const each = (strategy.hasFewRuns ? space.workloads : []).map((name) =>
+    faults.length === 0 || calm.includes(name) ? `workload ${name}` : underFault(`workload ${name}`),
+  );
   // Brief runs alone say nothing about devices that come back after a long time.
   const long = space.hasDevices ? space.parts.filter(({ family }) => family.lastsMs !== undefined) : [];
   return [
     ...new Set([...faults, ...long.flatMap(({ family }) => requiredFaults(family.name))]),
     ...(nemesis === undefined && hasFirstAttacks(strategy.draw('1').faults) ? [FAILOVER] : []),
-    ...(faults.length === 0 ? each : each.map(underFault)),
+    ...each,
   ];
 }
 

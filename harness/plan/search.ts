@@ -6,7 +6,13 @@ import { type Ability, listAbilities } from '../cluster/abilities.ts';
 import { needsPeers, supportedKinds, requiredAbilities } from '../cluster/fault.ts';
 import { createApplicationTurns } from '../explore/application-turns.ts';
 import { type RoundRequest, createRounds, drawServerLoad } from '../explore/rounds.ts';
-import { type SearchSpace, type Strategy, listParts, listRequirements } from '../explore/strategy.ts';
+import {
+  type SearchSpace,
+  type Strategy,
+  listParts,
+  listRequirements,
+  mixStrategies,
+} from '../explore/strategy.ts';
 import { createServerSwarm, createSwarm, drawProgramLoad } from '../explore/swarm.ts';
 import { listCheckers } from '../run/testbed.ts';
 import { WEIGHTS } from '../explore/weights.ts';
@@ -17,6 +23,15 @@ import { type NemesisPart, ableFamilies, needsLeader, parseNemesis } from '../ru
 import { type Kind, findKind, hasLeader, namesLeader } from '../run/kind.ts';
 import { findWorkload } from '../run/load-target.ts';
 import { rangesByWorkload } from '../run/search-options.ts';
+import type { Workload } from '../run/workload.ts';
+import {
+  claimsNoFault,
+  groupByClaims,
+  listCandidateFaults,
+  listMainClaims,
+  listTestableClaims,
+  noteLeftOut,
+} from './claimed-faults.ts';
 import { RUN_OPTIONS, type RunOptions, formatCommand } from './options.ts';
 import { type Plan, type Runs, type Subject, createPlan } from './plan.ts';
 
@@ -53,13 +68,16 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
   const kind = findKind(subject.testbed.target, subject.runtime);
   // Commands name the runtime, unless it is the default.
   const runtime = simulates && kind.prefersSimulator ? undefined : name;
-  const plan = createPlan(subject, { ...given, runtime }, simulates ? 'explore' : 'real');
+  const base = createPlan(subject, { ...given, runtime }, simulates ? 'explore' : 'real');
   const { target } = subject.testbed;
+  const families = chooseFamilies(base, hasLeader(target));
+  const plan = noteLeftOut(base, listParts(families).map(getName));
   // An attack finds the leader by itself, or takes each node in turn.
   const { parts } = chooseFamilies(plan, true);
   const attacks = { parts, namesLeader: namesLeader(target), hasNoElections: target.hasNoElections };
-  const space = createSpace(plan, { ...chooseFamilies(plan, hasLeader(target)), attacks });
-  const strategy = STRATEGIES[kind.name](plan, space);
+  const space = createSpace(plan, { ...families, attacks });
+  const strategy = createStrategy(plan, space);
+  const calm = plan.workloads.filter((one) => given.nemesis === undefined && claimsNoFault(plan, one));
   return {
     ...plan,
     space,
@@ -67,9 +85,56 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
     createScenario: strategy.draw,
     command: (more) => formatCommand('explore', [targetInCommand(plan.fixed.target)], plan.options, more),
     requirements: [
-      ...listRequirements(space, strategy, given.nemesis),
+      ...listRequirements(
+        space,
+        strategy,
+        given.nemesis,
+        calm.map(({ name }) => name),
+      ),
       ...requiredParts(plan.testbed.target, plan.workloads, plan.runtime),
     ],
+  };
+}
+
+function getName({ family }: NemesisPart): string {
+  return family.name;
+}
+
+/**
+ * If the claims have no family in common, random faults would seldom test any claim. Each run then keeps to the
+ * families of some claims, and to a workload that tests them. A round gives each family a run of its own anyway.
+ */
+function createStrategy(plan: Plan, space: SearchSpace): Strategy {
+  const create = STRATEGIES[plan.kind.name];
+  const whole = create(plan, space);
+  const { parts, rareParts = [] } = space;
+  if (parts.length > 0 || rareParts.length === 0 || whole.needsWholeRuns === true) return whole;
+  const { claims } = plan.testbed.target;
+  const groups = groupByClaims(claims, rareParts.map(getName));
+  const hasCalm = claims.some((claim) => !groups.some((group) => isClaimed(claim, group)));
+  const spaces = [...groups, ...(hasCalm ? [[]] : [])]
+    .map((group) => narrowSpace(plan, space, group))
+    .filter(({ workloads }) => workloads.length > 0);
+  return spaces.length === 0 ? whole : mixStrategies(spaces, (narrow) => create(plan, narrow));
+}
+
+/** The part of the space that tests the claims which cover this group of families. */
+function narrowSpace(plan: Plan, space: SearchSpace, group: readonly string[]): SearchSpace {
+  const { claims } = plan.testbed.target;
+  const isTestable = (workload: Workload): boolean => {
+    const main = listMainClaims(plan, workload);
+    return main.length === 0 || main.some((claim) => isClaimed(claim, group));
+  };
+  const isRare = (name: string): boolean =>
+    group.length > 0 && !group.includes(name) && claims.some((claim) => isClaimed(claim, [...group, name]));
+  const parts = listParts(space).filter((part) => group.includes(getName(part)));
+  return {
+    ...space,
+    workloads: plan.workloads.filter(isTestable).map(({ name }) => name),
+    parts,
+    rareParts: listParts(space).filter((part) => isRare(getName(part))),
+    attacks: space.attacks && { ...space.attacks, parts },
+    isPartlyClaimed: true,
   };
 }
 
@@ -108,12 +173,12 @@ export function awaitedChecker({ testbed, workloads, values, runtime }: Plan): s
 
 function describeRound(plan: Plan, { workloads, parts, rareParts = [], attacks }: SearchSpace): RoundRequest {
   const { nodes, values, runtime, testbed } = plan;
-  const { claims, nodesMin } = testbed.target;
+  const { nodesMin } = testbed.target;
   // Faults that the user has written may name nodes.
   const isSizeFixed = (values.nodes ?? runtime.nodes) !== undefined || values.nemesis?.includes(':') === true;
   const testsClaim = (workload: string, { family }: NemesisPart): boolean =>
-    listCheckers(testbed, findWorkload(testbed.target, workload)).some(({ name }) =>
-      claims.some((claim) => claim.checker === name && isClaimed(claim, [family.name])),
+    listTestableClaims(plan, findWorkload(testbed.target, workload)).some((claim) =>
+      isClaimed(claim, [family.name]),
     );
   return {
     workloads,
@@ -171,8 +236,10 @@ function chooseFamilies(plan: Plan, knowsLeader: boolean): Families {
       .filter((one) => knowsLeader || !needsLeader(family, one));
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });
-  const usual = search?.hasDefaultFaults ? usualNemesis : undefined;
-  const supported = usual === undefined ? able : parseNemesis(usual, environment);
+  const hasDefaults = search?.hasDefaultFaults === true && usualNemesis !== undefined;
+  const supported = hasDefaults
+    ? parseNemesis(listCandidateFaults(plan).join(',') || 'none', environment)
+    : able;
   return {
     parts: supported.filter(({ family }) => countClaims(family.name) === claims.length),
     rareParts: supported.filter(

@@ -13,7 +13,7 @@ import {
   runRequirements,
 } from '../run/checks/requirements.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { type NemesisPart, parseNemesis, sparesWanted } from '../run/faults/nemesis-spec.ts';
+import { type NemesisPart, familiesIn, parseNemesis, sparesWanted } from '../run/faults/nemesis-spec.ts';
 import { partsOf, readSchedule } from '../run/faults/schedule-file.ts';
 import { type GivenFault, assertFaultCountWithinLimit, scheduleFor } from '../run/faults/schedule.ts';
 import { findLongestFaultMs, generateDeviceStretches } from '../run/faults/stretches.ts';
@@ -21,7 +21,8 @@ import { namesLeader } from '../run/kind.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import type { Driver } from '../run/run.ts';
 import { parseSettings } from '../simulator/options.ts';
-import { DEFAULT_NEMESIS, type RunOptions, formatCommand } from './options.ts';
+import { chooseTestFaults, noteLeftOut } from './claimed-faults.ts';
+import { type RunOptions, formatCommand } from './options.ts';
 import { type Plan, type Runs, type Subject, createPlan } from './plan.ts';
 
 interface PlannedFaults {
@@ -41,10 +42,11 @@ export interface PlannedTest extends Runs, PlannedFaults {
 /** Throws a UsageError that names the flag. */
 export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const plan = createPlan(subject, given, 'test');
-  const { reference, runtime, kind, options, values, nodes, fixed } = plan;
+  const { reference, runtime, kind, options, values, nodes } = plan;
   const [workload] = plan.workloads;
   const planned = withRequirements(planFaults(plan), requiredParts(plan.testbed.target, [workload], runtime));
-  const { intervalMs } = planned.requested;
+  const { intervalMs, nemesis } = planned.requested;
+  const { fixed } = noteLeftOut(plan, familiesIn(nemesis));
   const spares = values.spares ?? (runtime.abilities.has('spares') ? sparesWanted(planned.nemesis) : 0);
   if (spares > 0 && !runtime.abilities.has('spares'))
     throw new UsageError(`--spares: the ${runtime.name} runtime cannot start nodes later; remove the option`);
@@ -93,7 +95,7 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
     formatCommand('test', [targetInCommand(reference)], { ...explicit, seed });
   // A single run says how often the leader changed. Only the runs of a suite's entry together must have attacked it.
   const requirements = [...runRequirements(planned.requested), ...(attacks ? [FAILOVER] : [])];
-  return { ...plan, ...planned, createScenario, command, requirements };
+  return { ...plan, ...planned, fixed, createScenario, command, requirements };
 }
 
 /** The attack on the leader with which the default faults begin. Undefined if the run has none. */
@@ -121,17 +123,13 @@ export function withRequiredFaults(test: PlannedTest, requires?: readonly string
   return { ...test, requested: { ...requested, ...defined({ requires }) } };
 }
 
-function planFaults({
-  testbed: { target, families },
-  runtime,
-  nodes,
-  values,
-  usualNemesis,
-}: Plan): PlannedFaults {
+function planFaults(plan: Plan): PlannedFaults {
+  const { runtime, nodes, values } = plan;
+  const { target, families } = plan.testbed;
   const environment = { target, families, runtime, nodes };
   const { schedule: scheduleFile, interval: intervalMs, timeLimit: timeLimitMs } = values;
   if (scheduleFile === undefined) {
-    const text = values.nemesis ?? usualNemesis ?? DEFAULT_NEMESIS;
+    const text = values.nemesis ?? chooseTestFaults(plan);
     const nemesis = parseNemesis(text, environment);
     assertFaultCountWithinLimit(nemesis, { limitMs: timeLimitMs, intervalMs });
     const requires = values.nemesis === undefined ? undefined : requiredFaults(text);

@@ -317,7 +317,10 @@ async function check(
     return [unfinishedResult(ALL_CHECKERS, why, 0)];
   }
   const { variant, workload, known, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = plan;
-  return checkRun({ ...recorded, targetModule, standardModule, variant, workload, known, timeoutMs }, signal);
+  return checkRun(
+    { ...recorded, plan, targetModule, standardModule, variant, workload, known, timeoutMs },
+    signal,
+  );
 }
 
 /** Writes results and reports. Returns the record with a problem for each file that could not be written. */

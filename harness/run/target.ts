@@ -66,7 +66,7 @@ export interface DefinedTarget {
   readonly hasNoElections?: boolean;
   /**
    * The default of `--nemesis`. Choose faults that could break the target's main claim if the system had a bug. The
-   * claim's `under` must cover these faults. Default: partitions, kills and pauses.
+   * claim's `under` must cover these faults. Default: those of partitions, kills and pauses that the claims cover.
    */
   readonly nemesis?: string;
   /** Passed to every node as `NodeContext.options`. */

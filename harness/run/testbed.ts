@@ -14,10 +14,10 @@ import { loadTarget, requireClaims } from './load-target.ts';
 import { collectCheckers, pickTargetContext } from './checks/checkers.ts';
 import { type Target, findSystem } from './target.ts';
 import type { Workload } from './workload.ts';
-import type { History } from '../history/operation.ts';
 import type { RunRecord } from '../store/reporter.ts';
 import type { CheckResult } from '../store/results.ts';
 import { type CheckRequest, filterApplicable, runChecker } from './checks/check-run.ts';
+import { type RunPart, checkUnderClaims } from './checks/early-violations.ts';
 import { checkPastKnown } from './checks/known-failures.ts';
 
 /** URLs of the modules that make up a testbed. */
@@ -81,16 +81,20 @@ type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
 
 /** Runs checkers in this thread. The time limit is for each, and the logs' expected errors must be downgraded. */
 export async function checkHere(
-  { plan, history, logs, faults, startedMs, watched }: RunToCheck,
+  run: RunToCheck,
   target: Target,
   checkers: readonly Checker[],
   timeoutMs: number,
 ): Promise<CheckResult[]> {
-  const context = { logs, startedMs, watched, timeoutMs, ...pickTargetContext(target, plan.variant) };
+  const { plan, history, logs, faults, startedMs, watched } = run;
+  const context = { startedMs, watched, timeoutMs, ...pickTargetContext(target, plan.variant) };
   const checks: CheckResult[] = [];
   for (const checker of filterApplicable(checkers, history, logs, watched)) {
-    const check = (entries: History): Promise<CheckResult> => runChecker(checker, entries, context);
-    checks.push(await checkPastKnown(checker, { history, faults, known: plan.known }, timeoutMs, check));
+    const check = (part: RunPart): Promise<CheckResult> =>
+      checkPastKnown(checker, { history: part.history, faults, known: plan.known }, timeoutMs, (entries) =>
+        runChecker(checker, entries, { ...context, logs: part.logs }),
+      );
+    checks.push(await checkUnderClaims(checker, target.claims, run, check));
   }
   return checks;
 }

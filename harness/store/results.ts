@@ -71,6 +71,8 @@ export interface RunFields extends RunKindSettings {
   readonly eventLimit?: number;
   /** With `all`, every claim is checked, even under faults that the claim excludes. */
   readonly claims?: 'all';
+  /** The default fault types that were left out, because a claim does not cover them. It only adds a note. */
+  readonly leftOut?: readonly string[];
   /** Whether partitions also affect clients. Each client then reaches only the nodes that its own node reaches. */
   readonly localClients?: boolean;
   /** Values that replace some of the target's `options`. The names are as in `Target.searchOptions`. */
@@ -140,6 +142,8 @@ export interface CheckResult extends Verdict {
   readonly checker: string;
   /** The real time that the check took. */
   readonly tookMs: number;
+  /** The claims that do not cover all faults of the run, but were violated before the first such fault began. */
+  readonly brokenEarly?: readonly string[];
 }
 
 export interface ClaimResult {
@@ -148,8 +152,11 @@ export interface ClaimResult {
   readonly valid: Validity;
   /**
    * `no`: the target does not make this claim under the run's faults, so its verdict does not count towards the run's.
+   * A claim that was violated before the first fault that it does not cover has `yes`.
    */
   readonly claimed: 'yes' | 'no';
+  /** The checkers that found a violation before the first fault that this claim does not cover. Those checks count. */
+  readonly earlyChecks?: readonly string[];
   /** The run tells us nothing about the claim. `valid` is `unknown` then. */
   readonly untested?: true;
   /** Why the claim was not tested, with the remedy. If an untested claim lacks it, no client operation succeeded. */
@@ -157,18 +164,32 @@ export interface ClaimResult {
 }
 
 /**
+ * The claims that say under which faults this check counts. A recovery check without claims uses the claims of
+ * progress, or all claims if there are none. Assertions without claims use all claims.
+ */
+export function listClaimsOn<Claim extends Pick<ClaimResult, 'checker'>>(
+  checker: string,
+  claims: readonly Claim[],
+): readonly Claim[] {
+  const on = (name: string): typeof claims => claims.filter((claim) => claim.checker === name);
+  const others = checker === RECOVERY ? [on(PROGRESS), claims] : checker === ASSERTIONS ? [claims] : [];
+  return [on(checker), ...others].find(({ length }) => length > 0) ?? [];
+}
+
+/**
  * Whether a check counts towards the run's verdict. It does, unless the target makes none of the check's claims under
- * the run's faults. A recovery check without claims uses the claims of progress, or all claims if there are none.
- * Assertions without claims use all claims.
+ * the run's faults, and the check has found no violation that precedes those faults.
  */
 export function decides(
   checker: string,
-  claims: readonly Pick<ClaimResult, 'checker' | 'claimed'>[],
+  claims: readonly Pick<ClaimResult, 'checker' | 'claimed' | 'earlyChecks'>[],
 ): boolean {
-  const on = (name: string): typeof claims => claims.filter((claim) => claim.checker === name);
-  const others = checker === RECOVERY ? [on(PROGRESS), claims] : checker === ASSERTIONS ? [claims] : [];
-  const candidates = [on(checker), ...others];
-  return candidates.find(({ length }) => length > 0)?.some(({ claimed }) => claimed === 'yes') ?? true;
+  const own = listClaimsOn(checker, claims);
+  // One check's early violation must not make another check's later violation count.
+  return (
+    own.length === 0 ||
+    own.some(({ claimed, earlyChecks }) => earlyChecks?.includes(checker) ?? claimed === 'yes')
+  );
 }
 
 export function formatProblem({ title, explanation }: Problem): string {

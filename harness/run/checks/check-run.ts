@@ -23,6 +23,7 @@ import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
 import type { CheckResult, FaultRecord, Gap } from '../../store/results.ts';
 import { findCut, withTimeUp, TIMED_OUT } from '../../history/time-up.ts';
 import { type CheckThread, startCheck } from './check-thread.ts';
+import type { ClaimedPlan } from './early-violations.ts';
 import { isPrefixClosed } from './online-checks.ts';
 import { tellsOfFullDisk } from '../../history/recorder.ts';
 import { hideInTexts } from '../../base/passwords.ts';
@@ -37,6 +38,8 @@ export interface CheckRequest {
   readonly workload: string;
   /** URL of a module that exports `standardCheckers`, which run with every workload. */
   readonly standardModule: string;
+  /** With the plan, a violation counts if it precedes the faults that a claim does not cover (early-violations.ts). */
+  readonly plan?: ClaimedPlan;
   readonly history: History | PackedHistory;
   readonly logs: CheckContext['logs'];
   /** Milliseconds since the epoch at time 0 of the history, if the test began. */
@@ -281,9 +284,9 @@ export function asJson(result: CheckResult): CheckResult {
   try {
     return JSON.parse(JSON.stringify(result)) as CheckResult;
   } catch (error) {
-    const { checker, valid, tookMs } = result;
+    const { checker, valid, tookMs, brokenEarly } = result;
     const summary = `${result.summary} (Evidence omitted, because it is not valid JSON: ${messageOf(error)})`;
     const problems = result.problems.map(({ title, explanation }) => ({ title, explanation }));
-    return { checker, valid, summary, problems, tookMs };
+    return { checker, valid, summary, problems, tookMs, ...(brokenEarly && { brokenEarly }) };
   }
 }

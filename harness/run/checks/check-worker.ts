@@ -39,6 +39,7 @@ const { asJson, filterApplicable, runChecker } = await import('./check-run.ts');
 const { collectCheckers, pickTargetContext } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../load-target.ts');
 const { checkPastKnown } = await import('./known-failures.ts');
+const { checkUnderClaims } = await import('./early-violations.ts');
 const { isPrefixClosed } = await import('./online-checks.ts');
 const { unpack } = await import('../../history/formats/packed.ts');
 const { canReloadUserModules, forgetUserModules } = await import('../../base/loading/loader.ts');
@@ -64,12 +65,17 @@ async function checkAll({ request: serialized, first, timeoutMs }: CheckWork): P
   // Node.js writes its cache when it exits, but this process is killed.
   flushCompileCache();
   process.on('beforeExit', reportUnsettled);
+  const run = { ...request, history, target, workload, deadline };
   for (const checker of checkers.slice(first)) {
     post({ kind: 'begun', checker: checker.name });
     const result =
       filterApplicable([checker], history, request.logs, request.watched).length === 0
         ? undefined
-        : asJson(await check(checker, { ...request, history, target, workload, deadline }));
+        : asJson(
+            await checkUnderClaims(checker, target.claims, run, (part) =>
+              check(checker, { ...run, ...part }),
+            ),
+          );
     await flushOutput();
     post({
       kind: 'result',

@@ -3,6 +3,7 @@
  * tested only if its checker ran, some operation succeeded, and everything that the claim needs has happened.
  */
 import { describeThrown } from '../../base/mistake.ts';
+import { formatList } from '../../base/words.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { isClient } from '../../history/operation.ts';
@@ -25,7 +26,7 @@ export const lacksSuccess = ({ why }: ClaimResult): boolean => why === NONE_SUCC
 const describeOtherFailure = (checker: string): string => `the check "${checker}" failed for another reason`;
 
 export interface ClaimsRequest extends Happenings {
-  readonly plan: Pick<TestPlan, 'nemesis' | 'claims' | 'workload' | 'progressLimitMs'>;
+  readonly plan: Pick<TestPlan, 'nemesis' | 'claims' | 'leftOut' | 'workload' | 'progressLimitMs'>;
   readonly target: Pick<Target, 'system' | 'claims' | 'workloads' | 'checkers'>;
 }
 
@@ -50,10 +51,15 @@ export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
   const unmet = new Map(target.claims.map((claim) => [claim, unmetNeed(claim, run)]));
   return target.claims.map((claim) => {
     const { property, checker } = claim;
+    const earlyChecks = checks.flatMap((check) =>
+      check.brokenEarly?.includes(property) ? check.checker : [],
+    );
+    const isCovered = isClaimed(claim, families, plan.claims);
     const known = {
       property,
       checker,
-      claimed: isClaimed(claim, families, plan.claims) ? 'yes' : 'no',
+      claimed: isCovered || earlyChecks.includes(checker) ? 'yes' : 'no',
+      ...(!isCovered && earlyChecks.length > 0 && { earlyChecks }),
     } as const;
     const untested = (why: string): ClaimResult => ({ ...known, valid: 'unknown', untested: true, why });
     const check = checks.find((candidate) => candidate.checker === checker);
@@ -70,7 +76,20 @@ export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
   });
 }
 
-function isViolated({ violatedBy }: Claim, { problems }: CheckResult): boolean {
+/** The note about the default faults that the plan has left out. It names a claim that rules out each of them. */
+export function describeLeftOut({ plan, target, checks }: ClaimsRequest): string[] {
+  const wasChecked = (claim: Claim): boolean => checks.some(({ checker }) => checker === claim.checker);
+  const claims = [...target.claims.filter(wasChecked), ...target.claims];
+  const byClaim = Map.groupBy(plan.leftOut ?? [], (family) =>
+    claims.find((claim) => !isClaimed(claim, [family])),
+  );
+  const clauses = [...byClaim].flatMap(([claim, families]) =>
+    claim === undefined ? [] : `${formatList(families)}, which the claim "${claim.property}" does not cover`,
+  );
+  return clauses.length === 0 ? [] : [`The default faults leave out ${clauses.join(', and ')}.`];
+}
+
+export function isViolated({ violatedBy }: Claim, { problems }: CheckResult): boolean {
   return violatedBy === undefined || problems.some((problem) => violatedBy.includes(problemKind(problem)));
 }
 

@@ -24,7 +24,14 @@ import { findCut } from '../../history/time-up.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { rankCheck } from '../../store/headline.ts';
 import { collectCheckers } from './checkers.ts';
-import { type ClaimsRequest, NO_DATABASE, NONE_SUCCEEDED, judgeClaims, lacksSuccess } from './claims.ts';
+import {
+  type ClaimsRequest,
+  NO_DATABASE,
+  NONE_SUCCEEDED,
+  describeLeftOut,
+  judgeClaims,
+  lacksSuccess,
+} from './claims.ts';
 import { hasOnlyKnown } from './known-failures.ts';
 import { listNotes } from './notes.ts';
 import {
@@ -95,7 +102,10 @@ const NO_CLIENTS: ReturnType<typeof judgeService> = {
   service: { successes: { before: 0, during: 0, between: 0, after: 0 }, stalledNs: 0, prolongedNs: 0 },
 };
 
-/** Judges a run. A check does not count if the target makes none of its claims under the run's faults. */
+/**
+ * Judges a run. A check does not count if the target makes none of its claims under the run's faults, unless its
+ * violation precedes those faults (early-violations.ts).
+ */
 export function judgeRun(evidence: Evidence): Judgement {
   const { plan, target, history, faults, stopped } = evidence;
   const cut = findCut(history);
@@ -156,7 +166,7 @@ export function judgeRun(evidence: Evidence): Judgement {
     claims,
     problems,
     doubts,
-    notes: listNotes(evidence, valid),
+    notes: [...listNotes(evidence, valid), ...(valid === false ? [] : describeLeftOut(evidence))],
     service,
     shown,
   };

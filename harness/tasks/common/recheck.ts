@@ -105,6 +105,7 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
       ? await checkRun({
           ...recorded,
           ...stockTestbed(target, targetModule).modules,
+          plan,
           variant: plan.variant,
           workload: findWorkload(target, plan.workload).name,
           known: plan.known,

@@ -81,8 +81,11 @@ async function repeat(
       // Checkers are pure functions, so the same history and logs need no second check.
       if (isDeepStrictEqual([history, logs], [record.history, record.logs])) return record.results.checks;
       const { variant, workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = record.plan;
-      const recorded = { history, logs: downgradeExpectedErrors(logs, faults), startedMs, watched };
-      return checkRun({ ...testbed.modules, variant, workload, ...recorded, timeoutMs }, signal);
+      const recorded = { history, logs: downgradeExpectedErrors(logs, faults), faults, startedMs, watched };
+      return checkRun(
+        { ...testbed.modules, plan: record.plan, variant, workload, ...recorded, timeoutMs },
+        signal,
+      );
     },
   );
   signal.throwIfAborted();

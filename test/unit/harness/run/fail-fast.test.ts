@@ -157,7 +157,8 @@ describe('a run with --fail-fast', () => {
   });
 
   it('should not be stopped by a check that does not count under its faults', async () => {
-    const { results } = await run('strict:invalid', { timeLimitMs: 300 }, 'kill:one');
+    // Only the live check fails. The final check would count a violation that precedes the first kill.
+    const { results } = await run('strict:valid', { timeLimitMs: 300 }, 'kill:one');
     assert.equal(results.stopped, undefined);
     assert.equal(results.valid, 'unknown');
     assert.match(
