@@ -111,6 +111,10 @@ const KNOWN = only({
   ),
   reason: kind('the reason why the failure is accepted, such as the URL of its issue', isText),
   expires: kind("an expiry date, such as '2027-03-01'", (value) => z.iso.date().safeParse(value).success),
+  maxShare: kind(
+    'a share of the runs above 0 and up to 1, such as 0.2 for 20%',
+    (value) => typeof value === 'number' && value > 0 && value <= 1,
+  ).optional(),
 } satisfies Record<keyof KnownFailure, z.ZodType>);
 
 const PROFILE = optional<keyof Profile>({

@@ -98,6 +98,11 @@ export interface KnownFailure {
   readonly reason: string;
   /** The last day on which the failure is accepted, in UTC, such as `2027-03-01`. */
   readonly expires: string;
+  /**
+   * The largest share of an entry's runs that may have this failure, such as `0.2`. It is rounded up to a whole run.
+   * With `1`, even a rise against the base commit is accepted. Default: no limit.
+   */
+  readonly maxShare?: number;
 }
 
 /** Settings of the whole suite, which a profile can replace. */

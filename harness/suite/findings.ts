@@ -10,6 +10,7 @@ import { findRunTraits, isSearchName } from '../history/external/run-traits.ts';
 import { RUN_FILES } from '../store/directory.ts';
 import type { GateFinding } from './gate.ts';
 import type { BaseLine, FindingLine, Header, JournalEntry, KeptLine, Line, RunLine } from './journal.ts';
+import type { JudgedShare } from './known-shares.ts';
 import { type RunPart, createSplitter, describeFailure, rankRepro, readFinding } from './split-runs.ts';
 import { type Finding, groupByCause, isNamed, isSameFinding, listKeys } from '../history/findings/finding.ts';
 import { covers, formatFailure, parseName, withoutPlace } from '../history/findings/key.ts';
@@ -21,6 +22,8 @@ export interface FailedRuns extends Pick<GateFinding, 'failure' | 'status' | 'bl
   readonly entry: number;
   readonly runs: readonly RunPart[];
   readonly finding?: FindingLine | undefined;
+  /** Those of the known failures in these runs. Absent if the runs block whatever the shares are. */
+  readonly shares?: readonly JudgedShare[];
 }
 
 /** The kind of failure by which a failed run is grouped, and the run's status before it is tried on the base commit. */
@@ -110,7 +113,7 @@ export function groupFailures(given: Rules, runs: readonly RunLine[], lines: rea
     failed,
     ({ run, failure, status }) => `${run.entry} ${status} ${run.finding?.name ?? failure}`,
   );
-  const tries = lines.filter((line) => line.line === 'base');
+  const tries = lines.filter((line) => line.line === 'base').filter(({ known }) => known === undefined);
   return [...groups.values()].map((alike) => {
     const [{ run, failure, status }] = alike;
     const { entry, finding } = run;
@@ -158,6 +161,22 @@ function againstBase(rules: Rules, { runs }: FailedRuns, tries: readonly BaseLin
   return { status: 'old', blocks: why !== undefined, note: `Old: ${share}.${blocking}` };
 }
 
+/** Takes the excuse from runs that have a known failure which is too frequent. */
+export function applyShares(group: FailedRuns, all: readonly JudgedShare[]): FailedRuns {
+  if (group.blocks) return group;
+  const shares = all.filter(
+    ({ entry, seeds }) => entry === group.entry && group.runs.some(({ seed }) => seeds.has(seed)),
+  );
+  return { ...group, shares, blocks: shares.some(({ blocks }) => blocks) };
+}
+
+/** A finding can span many entries, so each known failure is told only for the entry where it is worst. */
+function describeShares(groups: readonly FailedRuns[]): string[] {
+  const weigh = ({ blocks, failed, runs }: JudgedShare): number => Number(blocks) + failed / runs;
+  const ranked = groups.flatMap(({ shares = [] }) => shares).sort((a, b) => weigh(b) - weigh(a));
+  return [...Map.groupBy(ranked, ({ known }) => known).values()].map(([{ words }]) => words);
+}
+
 const ORDER: readonly GateFinding['status'][] = ['new', 'failed', 'old', 'known', 'caught'];
 
 /** Joins the groups of all entries of a target. */
@@ -186,6 +205,7 @@ export function findingsOf(
     const runs = same.flatMap((group) => group.runs);
     const example = runs.reduce((best, run) => (sizeOf(run) < sizeOf(best) ? run : best));
     const entry = entries[example.entry];
+    const shares = describeShares(same);
     const shown: GateFinding = {
       targetName: entry.targetName,
       variant: entry.variant,
@@ -198,6 +218,7 @@ export function findingsOf(
       status,
       blocks,
       note,
+      ...(shares.length > 0 && { shares }),
       runs: runs.length,
       ...findRunTraits(entry).mark,
       entries: same.map((group) => entries[group.entry].name),

@@ -92,6 +92,8 @@ export interface GateFinding extends Telling, RunKindMark {
   readonly blocks: boolean;
   /** The reason for the status. It can be empty. */
   readonly note: string;
+  /** For each known failure in these runs, a sentence with its share of the runs in the entry where that is highest. */
+  readonly shares?: readonly string[];
   /** The number of runs that failed in this way. */
   readonly runs: number;
   /** The names of the entries that had such runs. */

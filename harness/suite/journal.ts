@@ -90,7 +90,13 @@ const headerShape = z.object({
   leftOut: count,
   oldFailures: z.enum(['block', 'report']),
   known: z.array(
-    z.object({ entries: z.array(count), failures: texts, reason: z.string(), expires: z.string() }),
+    z.object({
+      entries: z.array(count),
+      failures: texts,
+      reason: z.string(),
+      expires: z.string(),
+      maxShare: z.number().optional(),
+    }),
   ),
   /** Remarks on the configuration that change no verdict. */
   warnings: texts.optional(),
@@ -175,6 +181,8 @@ const baseShape = z.object({
   failure: z.string(),
   /** The seed of one of the runs, if they are those of a finding. Several findings can have the same failure. */
   seed: z.string().optional(),
+  /** The index of a known failure whose share was measured. The runs then include passes, and `seed` is their first. */
+  known: count.optional(),
   tried: count,
   /** How many of the tried runs failed in the same way on the base. */
   same: count,

@@ -42,8 +42,9 @@ const SEEDS_KEPT = 20;
 export function judgeEntry(evidence: EntryEvidence): EntryVerdict {
   const { entry, runs, failures, noTime } = evidence;
   const count = (verdict: RunLine['valid']): number => runs.filter(({ valid }) => valid === verdict).length;
+  // Only all runs together show that a known failure is too frequent, so `--last-failed` gets none of its seeds.
   const blocking = failures
-    .filter(({ blocks }) => blocks)
+    .filter(({ blocks, shares }) => blocks && shares === undefined)
     .flatMap((group) => group.runs.slice(0, SEEDS_KEPT));
   const succeeded = new Map<string, number>();
   for (const [f, ok] of runs.flatMap((run) => Object.entries(run.succeeded ?? {})))
@@ -83,7 +84,11 @@ function listUnreachedFaults({ runs, leftFaults }: EntryEvidence): string[] {
 function ofTest(evidence: EntryEvidence): Ruling {
   const { entry, runs, failures, expired } = evidence;
   const blocking = failures.filter(({ blocks }) => blocks);
-  if (blocking.length > 0) return { state: 'failed', words: failedWords(blocking, runs) };
+  if (blocking.length > 0) {
+    const excesses = blocking.flatMap(({ shares = [] }) => shares.filter(({ blocks }) => blocks));
+    const words = [failedWords(blocking, runs), ...new Set(excesses.map((share) => share.words))];
+    return { state: 'failed', words: words.join(' ') };
+  }
   if (expired.length > 0) {
     const [{ failures: kinds, expires, reason }] = expired;
     const remedy = 'Fix the bug and remove it from knownFailures, or extend its expiry date.';

@@ -8,13 +8,12 @@ import { worst } from '../history/checker.ts';
 import { listFew, plural } from '../base/words.ts';
 import { formatDuration } from '../base/time.ts';
 import { type Expected, type Joined, commitWords, joinAttempts } from './attempts.ts';
-import { type FailedRuns, findingsOf, groupFailures } from './findings.ts';
+import { type FailedRuns, applyShares, findingsOf, groupFailures } from './findings.ts';
 import { ENTRY_STATES, type EntryState, type EntryVerdict, type Gate } from './gate.ts';
 import type { Header } from './journal.ts';
 import { judgeEntry } from './judge-entry.ts';
+import { hasFailure, judgeShare, measureShares } from './known-shares.ts';
 import { assertionsOf, listNeverTested, unreachedNotes } from './reach.ts';
-import { readFinding } from './split-runs.ts';
-import { isNamed } from '../history/findings/finding.ts';
 
 const STATES = Object.keys(ENTRY_STATES) as EntryState[];
 const FAULTS_NAMED_MAX = 5;
@@ -54,12 +53,13 @@ function judgeOwn(
 ): Pick<Gate, keyof typeof NOTHING> {
   const runs = all.map(({ run }) => run);
   const lines = own.flatMap((journal) => journal.lines.filter(({ line }) => line !== 'run'));
-  const groups = groupFailures(header, runs, lines);
   const runsOf = Map.groupBy(runs, ({ entry }) => entry);
   const expired = header.known.filter(({ expires }) => expires < header.started.slice(0, 10));
   const isWhole = whole.length === (shard === undefined ? header.shard.count : 1);
   // A single shard has too few runs to say that a failure is gone, or that a requirement is never met.
   const isAll = shard === undefined || header.shard.count === 1;
+  const shares = measureShares(header, runs).map((share) => judgeShare(share, header, lines, isAll));
+  const groups = groupFailures(header, runs, lines).map((group) => applyShares(group, shares));
   const assertions = isAll ? assertionsOf(header, runs) : [];
   const entries = header.entries.flatMap((entry, place) =>
     shard !== undefined && entry.share === 0
@@ -96,13 +96,7 @@ function goneFailures(
   return known.flatMap(({ entries, failures }) => {
     const own = groups.filter(({ entry }) => entries.includes(entry)).flatMap(({ runs }) => runs);
     const runs = sum(entries.map((entry) => runsOf.get(entry)?.length ?? 0));
-    const gone = failures.filter(
-      (kind) =>
-        runs > 0 &&
-        !own.some((run) =>
-          run.failures?.some((name) => isNamed(readFinding(run, name), kind, run.faultKinds)),
-        ),
-    );
+    const gone = failures.filter((kind) => runs > 0 && !own.some((run) => hasFailure(run, kind)));
     return gone.map(
       (kind) =>
         `The known failure "${kind}" of ${all[entries[0]].targetName} did not occur in ${plural(runs, 'run')}. ` +

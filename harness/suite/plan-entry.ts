@@ -54,6 +54,8 @@ export interface PlannedEntry {
   readonly known?: readonly string[] | undefined;
   readonly isSearched?: boolean;
   readonly failFast?: boolean;
+  /** Whether it runs only the seeds that failed in the last suite. */
+  readonly isRepeat?: boolean;
   /** Whether its failures are sorted into findings, whose faults later runs mostly avoid. */
   readonly isTriaged?: boolean;
   /** Whether its runs can go on after a crash or a violation. */

@@ -97,6 +97,7 @@ function toListItem(finding: GateFinding): ListItem {
   } = finding;
   const facts = [
     `${plural(runs, 'run')} of ${targetLabel(targetName, variant)}`,
+    ...(finding.shares ?? []).map((share) => share.replace(/\.$/, '')),
     faults === undefined ? '' : describeNeeds(faults),
     `repro: ${describeSize(finding)}`,
     note,

@@ -13,7 +13,7 @@ export function findingTitle({ targetName, variant, failure, name = failure, run
 
 /** The lines of a finding that may be wrapped: all but its paths and its command. */
 export function findingLines(finding: GateFinding): string[] {
-  const { claim, sentence, cause = [], also, note, shrunk, seed, faults } = finding;
+  const { claim, sentence, cause = [], also, note, shares = [], shrunk, seed, faults } = finding;
   const sizes = Object.entries(shrunk ?? {}).map(([what, count]) => plural(count, what.slice(0, -1)));
   // The cause of a shrunk run begins with its size.
   const size = sizes.length === 0 || cause.length > 0 ? '' : `, shrunk to ${sizes.join(', ')}`;
@@ -25,6 +25,7 @@ export function findingLines(finding: GateFinding): string[] {
     ...(faults === undefined ? [] : [`${capitalized(describeNeeds(faults))}.`]),
     ...(also.length === 0 ? [] : [`The same runs also show: ${also.join('; ')}.`]),
     ...(note === '' ? [] : [note]),
+    ...shares,
   ];
 }
 

@@ -146,6 +146,7 @@ function failureItem(failure: Suite['failures'][number], served: boolean): Marku
     ...(failure.place && { Code: markup`<code>${placeWords(failure.place)}</code>` }),
     ...(failure.needs !== undefined && { Faults: failure.needs }),
     'Seen in': markup`<a href="?${filter}#runs">${plural(count, 'run')}</a>`,
+    ...(failure.shares && { Share: failure.shares.join(' ') }),
     First: markup`<a href="${reportLink(first, served)}">${originWords(first)}</a>`,
     'Smallest repro': [place, reproWords(example)],
     New: novelty,

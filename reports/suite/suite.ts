@@ -34,6 +34,8 @@ export interface DistinctFailure {
   readonly needs?: string | undefined;
   /** A line for each failure that follows from it. */
   readonly followers?: readonly string[];
+  /** How often its known failures have occurred, in words. */
+  readonly shares?: readonly string[] | undefined;
   readonly count: number;
   readonly first: ListedRun;
   /** The run with the smallest repro, or else the first. */
@@ -156,6 +158,7 @@ export function gateFailures(gate: Gate, runs: readonly ListedRun[]): Suite['fai
       name,
       needs: faults && describeNeeds(faults),
       followers: describeFollowers(finding),
+      shares: finding.shares,
       count: finding.runs,
       first: example,
       example,

@@ -58,6 +58,7 @@ function failureItem(failure: Suite['failures'][number]): string {
     ...cause,
     ...(event === undefined ? [] : [event]),
     `${name}, in ${plural(count, 'run')}. First: ${originWords(first)}. New? ${novelty.replace(/\.$/, '')}.`,
+    ...(failure.shares ?? []),
     ...followers,
     ...(needs === undefined ? [] : [`Faults: ${needs}`]),
     `Smallest repro: ${reproWords(example)}. Run: ${example.path || 'not stored'}`,

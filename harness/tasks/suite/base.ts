@@ -1,25 +1,36 @@
 /**
  * `--base`: repeats failed runs with the code from before the change, and notes their outcomes in the journal. If
  * anything goes wrong here, the failure still blocks the merge.
+ *
+ * For a known failure it repeats the entry's first runs, whether they have failed or not, to measure its share on
+ * the base. If that goes wrong, the failure stays excused, as it is without `--base`.
  */
 import { existsSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, HarnessError, messageOf } from '../../base/errors.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
+import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
 import { fatalName } from '../../history/failure-name.ts';
-import { type Finding, isSameFinding } from '../../history/findings/finding.ts';
+import { type Finding, isKnownFailure, isSameFinding } from '../../history/findings/finding.ts';
 import { parseName } from '../../history/findings/key.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { readRepro, reproFor, reproText } from '../../run/repro/repro.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { isPath } from '../../run/load-target.ts';
-import { symptomsOf } from '../../store/results.ts';
+import { type RunResults, confirmedKinds, symptomsOf } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type FailedRuns, groupFailures, isKept } from '../../suite/findings.ts';
 import { isUnchanged } from '../../suite/git.ts';
-import type { BaseLine, JournalWriter } from '../../suite/journal.ts';
+import type { BaseLine, JournalWriter, RunLine, ShardPlan } from '../../suite/journal.ts';
+import {
+  type KnownShare,
+  type Tally,
+  hasFailure,
+  hasRisen,
+  measureShares,
+} from '../../suite/known-shares.ts';
 import { type RunPart, readFinding } from '../../suite/split-runs.ts';
 import { withProgress, type Watch } from '../common/cluster-steps.ts';
 import { findRunKind } from '../common/run-kinds.ts';
@@ -32,6 +43,8 @@ import type { SuitePlan } from './plan.ts';
 const TRIED_MAX = { sim: 6, real: 2 };
 /** Attempts for each real run, because a real run does not fail every time. */
 const REAL_TRIES = 3;
+/** The most runs of an entry, in all shards together, that measure the shares of its known failures on the base. */
+const SAMPLE_MAX = { sim: 50, real: 10 };
 
 interface BaseRequest {
   readonly base: BaseSettings;
@@ -41,6 +54,14 @@ interface BaseRequest {
   readonly store: string;
   readonly jobs: number;
   readonly signal: AbortSignal;
+}
+
+type BaseOutcome = Pick<BaseLine, 'tried' | 'same' | 'seen' | 'doubt'>;
+
+interface BaseRun {
+  /** Absent if the run has ended its process. */
+  readonly results: RunResults | undefined;
+  readonly failures: string[];
 }
 
 export async function tryOnBase(
@@ -63,38 +84,120 @@ export async function tryOnBase(
   const { signal } = watch;
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'splitbrain-base-')));
   let prepared: Promise<InBase> | undefined;
+  const prepare = async (): Promise<BaseRequest> => {
+    const inBase = await (prepared ??= prepareBase(base, scratch, signal));
+    return { base, inBase, scratch, store: journal.store, jobs, signal };
+  };
+  const onBase = `on the base commit ${base.commit.slice(0, 10)}`;
   try {
     for (const group of groups) {
       if (signal.aborted) return;
       const entry = entries[group.entry];
-      const phase = `trying to reproduce the failure of ${entry.name} on the base commit ${base.commit.slice(0, 10)}`;
-      const found = await withProgress(phase, watch, async () => {
-        const inBase = await (prepared ??= prepareBase(base, scratch, signal));
-        return tryGroup(entry, group, { base, inBase, scratch, store: journal.store, jobs, signal });
-      }).catch((error: unknown) => ({ tried: 0, same: 0, seen: [], doubt: messageOf(error) }));
+      const phase = `trying to reproduce the failure of ${entry.name} ${onBase}`;
+      const found = await withProgress(phase, watch, async () =>
+        tryGroup(entry, group, await prepare()),
+      ).catch(describeTrouble);
       const seed = group.finding && group.runs[0].seed;
       journal.add({ line: 'base', entry: group.entry, failure: group.failure, seed, ...found });
+    }
+    for (const sample of planSamples(header, runs)) {
+      if (signal.aborted || isUnchanged(base)) return;
+      const { entry: place, seeds, shares } = sample;
+      const entry = entries[place];
+      const phase = `counting the known failures of ${entry.name} ${onBase}`;
+      const found = await withProgress(phase, watch, async () =>
+        trySample(entry, sample, header, await prepare()),
+      ).catch((error: unknown) => shares.map(() => describeTrouble(error)));
+      for (const [at, { known }] of shares.entries()) {
+        const [failure] = header.known[known].failures;
+        journal.add({ line: 'base', entry: place, failure, seed: seeds[0], known, ...found[at] });
+      }
     }
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
 }
 
+function describeTrouble(error: unknown): BaseOutcome {
+  return { tried: 0, same: 0, seen: [], doubt: messageOf(error) };
+}
+
+/** The runs that measure the shares of an entry's known failures. */
+interface Sample {
+  readonly entry: number;
+  readonly seeds: readonly string[];
+  readonly shares: readonly KnownShare[];
+}
+
+/** Only a single shard knows all runs, and so can leave out the runs that cannot show a rise any more. */
+function mayShowRise({ shard }: ShardPlan, share: Tally, base: Tally): boolean {
+  return shard.count > 1 || hasRisen(share, base);
+}
+
+function planSamples(header: ShardPlan, runs: readonly RunLine[]): Sample[] {
+  const limited = measureShares(header, runs).filter(({ known }) => header.known[known].maxShare !== 1);
+  return [...Map.groupBy(limited, ({ entry }) => entry)].flatMap(([entry, own]) => {
+    const { kind, runtime } = header.entries[entry];
+    const seeds = runs
+      .filter((run) => run.entry === entry)
+      .sort((left, right) => left.run - right.run)
+      .slice(0, Math.ceil(SAMPLE_MAX[runtime === 'sim' ? 'sim' : 'real'] / header.shard.count))
+      .map(({ seed }) => seed);
+    const shares = own.filter((share) => mayShowRise(header, share, { failed: 0, runs: seeds.length }));
+    return kind === 'test' && shares.length > 0 ? { entry, seeds, shares } : [];
+  });
+}
+
+/** Returns an outcome for each of the sample's shares. */
+async function trySample(
+  entry: PlannedEntry,
+  { seeds, shares }: Sample,
+  header: ShardPlan,
+  request: BaseRequest,
+): Promise<BaseOutcome[]> {
+  const counted: Pick<RunLine, 'failures' | 'faultKinds'>[] = [];
+  const countFailed = ({ known }: KnownShare): number =>
+    counted.filter((run) => header.known[known].failures.some((name) => hasFailure(run, name))).length;
+  const isOpen = (share: KnownShare): boolean =>
+    mayShowRise(header, share, { failed: countFailed(share), runs: seeds.length });
+  const width = findWidth(entry, request);
+  for (let at = 0; at < seeds.length && shares.some(isOpen); at += width) {
+    const runs = await Promise.all(
+      seeds.slice(at, at + width).map(async (seed) => {
+        const scenario = entry.createScenario?.(seed);
+        const words = scenario ? writeReplay(scenario, 'sim', request) : entry.words(seed);
+        const { results, failures } = await runOnBase(entry, words, request);
+        // A run that ended its process has confirmed no fault.
+        const faultKinds = results ? confirmedKinds(results.faults) : scenario && listPlannedKinds(scenario);
+        const isKnown = failures.some((name) => isKnownFailure(entry.known ?? [], name, faultKinds));
+        // Another bug may have ended a run before the known failure could occur, so such a run does not count.
+        return isKnown || results?.valid === true ? [{ failures, faultKinds: faultKinds?.slice() }] : [];
+      }),
+    );
+    counted.push(...runs.flat());
+  }
+  if (counted.length === 0) throw new HarnessError('all its runs were unknown, or failed in another way');
+  const doubt = findDoubt(entry, request.base);
+  return shares.map((share) => ({ tried: counted.length, same: countFailed(share), seen: [], doubt }));
+}
+
+function findWidth({ about }: PlannedEntry, { jobs }: BaseRequest): number {
+  return about.runtime === 'running' ? 1 : jobs;
+}
+
 async function tryGroup(
   entry: PlannedEntry,
   { runs: all, failure, finding }: FailedRuns,
   request: BaseRequest,
-): Promise<Omit<BaseLine, 'line' | 'entry' | 'failure'>> {
-  const { target, runtime } = entry.about;
-  if (isPath(target) && request.inBase(target) === undefined)
-    throw new HarnessError(`the base commit does not contain ${target}`);
+): Promise<BaseOutcome> {
+  const { runtime } = entry.about;
   // The other runs of a finding had more faults, under which the base may fail in the same way for another reason.
   const runs = all.filter(({ seed }) => finding === undefined || seed === finding.seed);
   // Try one run of each symptom first. The failure counts as old only if the base shows every symptom.
   const unlike = [...Map.groupBy(runs, ({ failures }) => String(failures)).values()].map(([first]) => first);
   const chosen = [...new Set([...unlike, ...runs])].slice(0, TRIED_MAX[runtime === 'sim' ? 'sim' : 'real']);
   const wanted = readFinding(all[0], failure);
-  const width = runtime === 'running' ? 1 : request.jobs;
+  const width = findWidth(entry, request);
   const shown: string[][] = [];
   for (let at = 0; at < chosen.length; at += width)
     shown.push(
@@ -125,7 +228,24 @@ async function tryRun(
   wanted: Finding,
   request: BaseRequest,
 ): Promise<string[]> {
+  const seen: string[] = [];
+  for (const words of listRepeatCommands(entry, run, request)) {
+    const { results, failures } = await runOnBase(entry, words, request);
+    seen.push(...failures);
+    if (includesFinding(seen, wanted)) break;
+    // A search that could not try its pairs does not show that the failure is new.
+    if (findRunTraits(entry.about).isExhaustive && results?.valid === 'unknown')
+      throw new HarnessError(results.summary.replace(/\.$/, ''));
+  }
+  return seen;
+}
+
+/** Rejects if the command cannot be run on the base. */
+async function runOnBase(entry: PlannedEntry, words: string[], request: BaseRequest): Promise<BaseRun> {
   const { inBase, scratch, signal } = request;
+  const { target } = entry.about;
+  if (isPath(target) && inBase(target) === undefined)
+    throw new HarnessError(`the base commit does not contain ${target}`);
   // If splitbrain is among the project's own files, the base must run its own copy.
   const there = {
     store: join(scratch, 'store'),
@@ -135,20 +255,12 @@ async function tryRun(
   };
   const cwd = inBase('.');
   if (cwd === undefined) throw new HarnessError('the base commit does not contain the working directory');
-  const seen: string[] = [];
-  for (const words of listRepeatCommands(entry, run, request)) {
-    signal.throwIfAborted();
-    const { run: made, code, error } = await launchOnBase(words, { ...there, cwd }, request);
-    if (made === undefined && code !== EXIT.invalid) throw new HarnessError(error);
-    seen.push(
-      ...(made === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(made.results)?.names ?? [])),
-    );
-    if (includesFinding(seen, wanted)) break;
-    // A search that could not try its pairs does not show that the failure is new.
-    if (findRunTraits(entry.about).isExhaustive && made?.results.valid === 'unknown')
-      throw new HarnessError(made.results.summary.replace(/\.$/, ''));
-  }
-  return seen;
+  signal.throwIfAborted();
+  const { run, code, error } = await launchOnBase(words, { ...there, cwd }, request);
+  if (run === undefined && code !== EXIT.invalid) throw new HarnessError(error);
+  const results = run?.results;
+  const failures = results === undefined ? [fatalName(RUN_AWAY, error)] : (symptomsOf(results)?.names ?? []);
+  return { results, failures: [...failures] };
 }
 
 /** The commands that repeat a run. A shrunk run is tried too, because a short run survives more changes to the code. */
@@ -160,20 +272,20 @@ function listRepeatCommands(
   if (entry.createScenario === undefined) return Array.from({ length: REAL_TRIES }, () => entry.words(seed));
   const planned = entry.createScenario(seed);
   const narrowed = findRunKind(planned).narrowForBase?.(planned, findings?.[failures[0]].pairs ?? []);
-  if (narrowed !== undefined)
-    return [['replay', writeBaseRepro(narrowed, request), `--runtime=${entry.about.runtime}`]];
+  if (narrowed !== undefined) return [writeReplay(narrowed, entry.about.runtime, request)];
   const file = directory === undefined ? '' : join(request.store, directory, RUN_FILES.repro);
   const repro = existsSync(file) ? readRepro(file) : undefined;
   const shrunk = repro?.shrunk === undefined ? [] : [repro.scenario];
   const scenarios = finding?.seed === seed && repro !== undefined ? [repro.scenario] : [planned, ...shrunk];
-  return scenarios.map((scenario) => ['replay', writeBaseRepro(scenario, request), '--runtime=sim']);
+  return scenarios.map((scenario) => writeReplay(scenario, 'sim', request));
 }
 
-function writeBaseRepro(scenario: Scenario, { inBase, scratch }: BaseRequest): string {
+/** Writes a repro whose target is the base's, and returns the command that replays it. */
+function writeReplay(scenario: Scenario, runtime: string, { inBase, scratch }: BaseRequest): string[] {
   const home = mkdtempSync(join(scratch, 'repro-'));
   const target = isPath(scenario.target) ? (inBase(scenario.target) ?? '') : scenario.target;
   const file = join(home, RUN_FILES.repro);
   const failure = { kind: 'none', summary: 'a run of the change' };
   writeFileSync(file, reproText(reproFor(home, { scenario: { ...scenario, target }, failure })));
-  return file;
+  return ['replay', file, `--runtime=${runtime}`];
 }

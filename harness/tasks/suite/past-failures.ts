@@ -1,5 +1,6 @@
 /** Plans how the runs of a suite get past failures: those of `knownFailures`, and with `keepGoing` all others too. */
 import { UsageError, didYouMean } from '../../base/errors.ts';
+import { defined } from '../../base/json.ts';
 import { keepGoing, withKnown as avoidKnown } from '../../explore/findings/scenarios.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Place } from '../../suite/config-shape.ts';
@@ -52,13 +53,17 @@ export function matchKnownFailures(
   entries: readonly PlannedEntry[],
 ): ShardPlan['known'] {
   const targets = config.tests.flatMap(({ target }) => target);
-  return (config.knownFailures ?? []).flatMap(({ target, variant, failure, reason, expires }, index) => {
+  return (config.knownFailures ?? []).flatMap((known, index) => {
+    const { target, variant, failure, reason, expires } = known;
     const here = resolveTarget(home, target);
     const own = [...entries.keys()].filter((at) => {
       const { about } = entries[at];
       return about.target === here && about.variant === variant && about.kind !== 'caught';
     });
-    if (own.length > 0) return { entries: own, failures: [failure].flat(), reason, expires };
+    // Seeds that are repeated because they have failed say nothing about how often a failure occurs.
+    const maxShare = own.some((at) => entries[at].isRepeat) ? undefined : known.maxShare;
+    if (own.length > 0)
+      return { entries: own, failures: [failure].flat(), reason, expires, ...defined({ maxShare }) };
     if (targets.some((other) => resolveTarget(home, other) === here)) return [];
     throw new UsageError(
       `${place(['knownFailures', index, 'target'])}: no test has the target "${target}"` +

@@ -222,6 +222,7 @@ async function choose(
     );
     const again: Partial<PlannedEntry> = {
       runs: seeds.length,
+      isRepeat: true,
       seedAt: (run: number) => seeds[run],
       about: {
         ...entry.about,

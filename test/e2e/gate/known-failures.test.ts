@@ -73,6 +73,27 @@ describe('a known failure', () => {
     }
   });
 
+  it('should block once it is more frequent than on the base commit, or than its ceiling @full', async () => {
+    const test = { runs: 5, nemesis: 'none', timeLimit: '1s' };
+    project = new FlawedProject([], test, knowing(TINY));
+    const line = `${SUITE} --base ${project.commit()}`;
+    project.setFlaws('early assertion');
+    await project.expect(
+      line,
+      1,
+      /in 5 of 5 runs \(100%\) .* 0 of 5 runs \(0%\) on the base commit. That rise/,
+    );
+    for (const file of ['summary.md', 'index.html'])
+      assert.match(project.read(`store/${file}`), /That rise fails/);
+    const sameLine = `${SUITE} --base ${project.commit()}`;
+    project.setFlaws('early assertion', 'slow start');
+    await project.expect(sameLine, 0, /in 1 of 1 run \(100%\) on the base commit/);
+    project.remove();
+    const [known] = knowing(TINY).knownFailures;
+    project = new FlawedProject(['early assertion'], test, { knownFailures: [{ ...known, maxShare: 0.5 }] });
+    await project.expect(SUITE, 1, /its maxShare is 0.5/);
+  });
+
   it('should hide as little if it is only old', async () => {
     project = new FlawedProject(['early assertion'], { runs: 2 }, { oldFailures: 'report' });
     const line = `${SUITE} --base ${project.commit()}`;
