@@ -3,7 +3,7 @@
  * comes, the family aims it at the cluster in its present state. A fault is then injected, confirmed by a probe, and
  * healed without disturbing any other.
  */
-import { type Json, isJsonObject } from '../base/json.ts';
+import { type Json, type JsonObject, isJsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Random } from '../base/random.ts';
 import { type Abilities, type Ability, type Way, listAbilities } from './abilities.ts';
@@ -217,6 +217,8 @@ export interface FaultFamily {
   readonly favourites?: readonly string[];
   /** Returns the kinds that are injected only if the user names them, on a runtime with these abilities. */
   readonly onRequest?: (abilities: Abilities) => readonly string[];
+  /** Returns further parameters that a fault needs if a schedule has given it these parameters. */
+  readonly addedToGiven?: (parameters: JsonObject) => JsonObject;
   /**
    * Validates parameters that a user wrote. Returns a message such as `.nodes.0: expected a string`, or undefined if
    * they are valid. By default, parameters need only have the same form as generated parameters.

@@ -17,6 +17,7 @@ export type LinkProbe = 'heard' | 'silent' | 'unasked';
 
 /** Milliseconds between two requests to a receiver. */
 const POLL_MS = 20;
+const TIMING_POLL_MS = 1;
 /** Milliseconds until a ping is repeated, by default. */
 const ROUND_MS = 250;
 /** Timeout of a request. A busy node answers within it. */
@@ -283,7 +284,23 @@ export async function probeHealth(cluster: Cluster, node: NodeId, timeoutMs: num
   return reply.kind === 'answer';
 }
 
-async function probeLink(cluster: Cluster, link: Link, waitMs: number, times: number): Promise<LinkProbe> {
+/**
+ * The milliseconds until the receiver reports the first of `times` pings. That includes the requests to both nodes, so
+ * a ping is never faster than the link's delay. Infinity if none arrives within `waitMs`.
+ */
+export async function timePing(cluster: Cluster, link: Link, waitMs: number, times: number): Promise<number> {
+  const begun = cluster.time.now();
+  const probe = await probeLink(cluster, link, waitMs, times, TIMING_POLL_MS);
+  return probe === 'heard' ? (cluster.time.now() - begun) / NANOS_PER_MS : Infinity;
+}
+
+async function probeLink(
+  cluster: Cluster,
+  link: Link,
+  waitMs: number,
+  times: number,
+  pollMs = POLL_MS,
+): Promise<LinkProbe> {
   const { time } = cluster;
   const nonce = `${linkName(link)}@${time.now()}`;
   const sent = await ask(cluster, link.from, 'ping', { to: link.to, nonce, times }, ANSWER_MS);
@@ -295,6 +312,6 @@ async function probeLink(cluster: Cluster, link: Link, waitMs: number, times: nu
     const reply = await ask(cluster, link.to, 'heard', { nonce, times }, ANSWER_MS);
     if (bodyOf(reply)?.['heard'] === true) return 'heard';
     if (last) return reply.kind === 'answer' ? 'silent' : 'unasked';
-    await time.sleep(POLL_MS);
+    await time.sleep(pollMs);
   }
 }

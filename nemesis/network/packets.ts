@@ -13,7 +13,14 @@ import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
 import { addPings, countPingsOnEach, type PingCounts } from '../../harness/cluster/probe.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { AIMED, AIMING, drawAim, linksAround } from '../common/aim.ts';
-import { longestDelayMs, maskedBecause, openLinks } from '../common/confirm.ts';
+import {
+  LONG_DELAY_MS,
+  SIZED,
+  longestDelayMs,
+  markSized,
+  maskedBecause,
+  openLinks,
+} from '../common/confirm.ts';
 import { confirmDamaged, confirmUndamaged } from './damage.ts';
 import { defineNodeFamily, drawWhole, type Range } from '../common/family.ts';
 import { confirmRateLimited, confirmUnlimited } from './throughput.ts';
@@ -22,7 +29,7 @@ import { confirmRateLimited, confirmUnlimited } from './throughput.ts';
 const PINGS = 50;
 /** Pings on each link when other faults blur the effect. This is the most that a node sends at once. */
 const PINGS_MAX = 100;
-/** Longer than a ping takes on a busy machine, shorter than any delay of a reordered message. */
+/** Longer than a ping takes on a busy machine, shorter than any delay that is drawn. */
 const ON_TIME_MS = 120;
 /** The most attempts. Pings are sent again while fewer than half of the links gave counts. */
 const TRIES = 5;
@@ -49,6 +56,7 @@ interface Shares {
 
 const PARAMETERS = z.strictObject({
   ...AIMED,
+  ...SIZED,
   lost: z.number(),
   doubled: z.number(),
   late: z.number(),
@@ -116,8 +124,9 @@ function describe({ lost, doubled, late, byMs, corrupt, rate }: PacketParameters
 function expect(
   links: readonly Link[],
   conditions: readonly Condition[],
+  onTimeMs: number,
 ): Shares & { readonly slowestMs: number } {
-  const shapes = links.map((link) => expectedOf(link, conditions));
+  const shapes = links.map((link) => expectedOf(link, conditions, onTimeMs));
   const mean = (part: keyof Shares): number =>
     shapes.reduce((sum, shape) => sum + shape[part], 0) / Math.max(1, shapes.length);
   return {
@@ -128,12 +137,16 @@ function expect(
   };
 }
 
-function expectedOf(link: Link, conditions: readonly Condition[]): ReturnType<typeof expect> {
+function expectedOf(
+  link: Link,
+  conditions: readonly Condition[],
+  onTimeMs: number,
+): ReturnType<typeof expect> {
   const { loss = 0, duplicate = 0, reorder, delayMs = 0 } = effectOf('links', link, conditions);
   return {
     lost: loss,
     doubled: duplicate,
-    late: delayMs >= ON_TIME_MS ? 1 : (reorder?.share ?? 0),
+    late: delayMs >= onTimeMs ? 1 : (reorder?.share ?? 0),
     slowestMs: longestDelayMs(link, conditions),
   };
 }
@@ -157,13 +170,18 @@ function significantParts(
   });
 }
 
+/** Whether messages are held back so briefly that they might still count as on time. */
+function isBrief({ late, byMs, sized }: PacketParameters): boolean {
+  return sized === true && late > 0 && byMs < LONG_DELAY_MS;
+}
+
 /**
  * Sends pings over the links. Confirmed when each requested fraction is closer to what the active conditions predict
  * than to what the `other` conditions would. A fraction far beyond both has another cause, so the fault is masked.
  */
 async function confirmNearer(
   links: readonly Link[],
-  asked: Shares,
+  asked: PacketParameters,
   other: readonly Condition[],
   ledger: FaultLedger,
   bursts = BURSTS_MAX,
@@ -173,13 +191,15 @@ async function confirmNearer(
     (link) => effectOf('links', link, ledger.conditions()).corrupt === undefined,
   );
   if (open.length === 0) return maskedBecause('other faults hold all of its links');
-  const [expected, otherwise] = [expect(open, ledger.conditions()), expect(open, other)];
+  const onTimeMs = isBrief(asked) ? asked.byMs / 2 : ON_TIME_MS;
+  const expected = expect(open, ledger.conditions(), onTimeMs);
+  const otherwise = expect(open, other, onTimeMs);
   // Long enough for both cases: a message that is late by mistake must not count as lost.
   const waitMs = Math.max(expected.slowestMs, otherwise.slowestMs) + MARGIN_MS;
   const significantWith = (times: number): (keyof Shares)[] =>
     significantParts(asked, expected, otherwise, times * open.length);
   const times = significantWith(PINGS).length < significantWith(PINGS_MAX).length ? PINGS_MAX : PINGS;
-  const waits = { onTimeMs: ON_TIME_MS, waitMs, atAnyTime: asked.late === 0 };
+  const waits = { onTimeMs, waitMs, atAnyTime: asked.late === 0 };
   let each: (PingCounts | undefined)[] = [];
   const counted = (): number => each.filter((counts) => counts !== undefined).length;
   for (let tries = 0; tries < TRIES && counted() < open.length / 2; tries++)
@@ -191,6 +211,10 @@ async function confirmNearer(
   const { sent, heard, copies, onTime } = addPings(whole.length > 0 ? whole : each);
   const seen = { lost: 1 - heard / sent, doubled: copies / heard - 1, late: 1 - onTime / copies };
   const evidence = `of ${sent} pings ${sent - heard} lost, ${copies - heard} heard twice, ${copies - onTime} late`;
+  if (sent === 0 && isBrief(asked))
+    return maskedBecause(
+      `the nodes did not answer fast enough to tell a delay of ${asked.byMs} ms from noise`,
+    );
   if (sent === 0) return maskedBecause(`${evidence}: nobody answered`);
   if (whole.length === 0) return maskedBecause(`${evidence}: something else takes them`);
   // If every message is late already, lateness tells us nothing.
@@ -237,6 +261,8 @@ export const packets = defineNodeFamily({
     rate: ['rate'],
   },
   parameters: PARAMETERS,
+  addedToGiven: (given) =>
+    markSized(given, Number(given['late']) > 0 && Number(given['byMs']) < LONG_DELAY_MS),
   draw(kind, nodes, random, aim) {
     const byMs = drawWhole(random, HELD_BACK_MS);
     return {

@@ -1,20 +1,34 @@
 /**
  * Delays every message to and from some nodes. Confirmed by pings between nodes, which arrive, but not before the
- * delay is over.
+ * delay is over. A long delay keeps its pings away for longer than any normal ping takes. A short one does not, so its
+ * pings are timed, and compared with those before the fault.
  */
 import { z } from 'zod';
 import type { Link } from '../../harness/cluster/cluster.ts';
 import type { Condition } from '../../harness/cluster/condition.ts';
-import type { Confirmation, FaultLedger } from '../../harness/cluster/fault.ts';
-import { count, probeLinks, type LinkProbe } from '../../harness/cluster/probe.ts';
+import type { Confirmation, Fault, FaultLedger } from '../../harness/cluster/fault.ts';
+import { count, probeLinks, timePing, type LinkProbe } from '../../harness/cluster/probe.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { AIMED_KINDS, drawNodes, linksAround, NODES } from '../common/aim.ts';
-import { confirmCarrying, maskedBecause, openLinks, promptLinks } from '../common/confirm.ts';
+import {
+  LONG_DELAY_MS,
+  SIZED,
+  confirmCarrying,
+  longestDelayMs,
+  markSized,
+  maskedBecause,
+  openLinks,
+  promptLinks,
+} from '../common/confirm.ts';
 import { defineNodeFamily, inState } from '../common/family.ts';
 
 /** Longer than a ping takes on a busy machine, shorter than any delay that is drawn. */
 const TOO_EARLY_MS = 120;
 const IN_TIME_MS = 3000;
+/** Longer than a ping takes under a short delay. */
+const TIMING_MS = 500;
+/** A real timer may fire this much too early. */
+const TIMER_MS = 1;
 /** The most attempts. Links are probed again while every probe is inconclusive. */
 const TRIES = 5;
 /** Pings on each link, so that one arrives even where another fault loses some. */
@@ -34,6 +48,7 @@ async function probeEarly(link: Link, delayMs: number, { cluster }: FaultLedger)
 async function confirmSlow(
   links: readonly Link[],
   delayMs: number,
+  waitMs: number,
   ledger: FaultLedger,
 ): Promise<Confirmation> {
   // A slow node answers so late that even a delayed ping has arrived.
@@ -43,11 +58,66 @@ async function confirmSlow(
   for (let tries = 0; tries < TRIES && early.every((probe) => probe === 'unasked'); tries++)
     early = await Promise.all(probed.map((link) => probeEarly(link, delayMs, ledger)));
   const silent = count(early, 'silent');
-  const late = count(await probeLinks(ledger.cluster, probed, IN_TIME_MS, PINGS), 'heard');
+  const late = count(await probeLinks(ledger.cluster, probed, waitMs, PINGS), 'heard');
   const evidence = `${silent} of ${probed.length} links silent for ${TOO_EARLY_MS} ms, ${late} heard later`;
   if (count(early, 'heard') > 0) return { confirmed: false, evidence };
   // A node that does not answer tells us nothing about its links, and neither does a ping that never arrives.
   return silent > 0 && late > 0 ? { confirmed: true, evidence } : maskedBecause(evidence);
+}
+
+/** The time of the fastest ping. A busy machine slows single pings, so they are repeated until one beats `goalMs`. */
+async function timeFastest(links: readonly Link[], goalMs: number, ledger: FaultLedger): Promise<number> {
+  let fastestMs = Infinity;
+  for (let tries = 0; tries < TRIES && fastestMs >= goalMs; tries++) {
+    const times = await Promise.all(links.map((link) => timePing(ledger.cluster, link, TIMING_MS, PINGS)));
+    fastestMs = Math.min(fastestMs, ...times);
+    if (fastestMs === Infinity) break;
+  }
+  return fastestMs;
+}
+
+function delayBriefly(
+  condition: Condition & { readonly of: 'links' },
+  delayMs: number,
+  ledger: FaultLedger,
+): Pick<Fault, 'inject' | 'confirm' | 'heal'> {
+  const listUndelayed = (): Link[] => {
+    const others = ledger.conditions().filter((other) => other !== condition);
+    const open = promptLinks(openLinks(condition.links, ledger), ledger);
+    return open.filter((link) => longestDelayMs(link, others) === 0);
+  };
+  const leastMs = delayMs - TIMER_MS;
+  // Half of the delay is the least difference that counts, so that noise confirms nothing.
+  const marginMs = delayMs / 2;
+  const words = (ms: number): string => `${Number(ms.toFixed(1))} ms`;
+  let beforeMs = Infinity;
+  return {
+    async inject() {
+      beforeMs = await timeFastest(listUndelayed(), marginMs, ledger);
+      await ledger.impose(condition);
+    },
+    async confirm() {
+      const fastestMs = await timeFastest(listUndelayed(), leastMs, ledger);
+      if (Math.max(fastestMs, beforeMs) === Infinity)
+        return maskedBecause('other faults hold all of its links');
+      const evidence = `the fastest ping took ${words(fastestMs)}, and ${words(beforeMs)} before the fault`;
+      if (fastestMs < leastMs) return { confirmed: false, evidence };
+      if (beforeMs < leastMs && fastestMs - beforeMs >= marginMs) return { confirmed: true, evidence };
+      return maskedBecause(`${evidence}, so a delay of ${delayMs} ms is too short to tell from noise`);
+    },
+    async heal() {
+      await ledger.lift(condition);
+      const carrying = await confirmCarrying(condition.links, ledger, TOO_EARLY_MS);
+      // If pings were hardly faster than the delay before the fault, they cannot show its end.
+      if (!carrying.confirmed || beforeMs > marginMs) return carrying;
+      const fastestMs = await timeFastest(listUndelayed(), leastMs, ledger);
+      if (fastestMs === Infinity) return carrying;
+      return {
+        confirmed: fastestMs < leastMs,
+        evidence: `${carrying.evidence}, and the fastest ping took ${words(fastestMs)}`,
+      };
+    },
+  };
 }
 
 export const slowLink = defineNodeFamily({
@@ -55,20 +125,27 @@ export const slowLink = defineNodeFamily({
   summary: 'adds network latency between some nodes and their peers',
   ...AIMED_KINDS,
   needs: ['delay'],
-  parameters: z.strictObject({ delayMs: z.number(), nodes: NODES }),
+  parameters: z.strictObject({ ...SIZED, delayMs: z.number(), nodes: NODES }),
+  addedToGiven(given) {
+    const delayMs = Number(given['delayMs']);
+    return markSized(given, delayMs < LONG_DELAY_MS || 2 * delayMs > IN_TIME_MS);
+  },
   draw: (kind, nodes, random) => ({
     delayMs: 200 + random.int(400),
     nodes: drawNodes(kind, nodes, random),
   }),
   states: ['running', 'paused'],
 
-  strike(nodes, { parameters: { delayMs } }, ledger) {
+  strike(nodes, { parameters: { delayMs, sized = false } }, ledger) {
     const links = linksAround(nodes, ledger.cluster.nodes);
     const condition: Condition = { of: 'links', links, shape: { delayMs, jitterMs: delayMs / 4 } };
+    const state = inState(nodes, `slow by ${delayMs} ms`);
+    if (sized && delayMs < LONG_DELAY_MS) return { ...state, ...delayBriefly(condition, delayMs, ledger) };
+    const waitMs = IN_TIME_MS + (sized ? 2 * delayMs : 0);
     return {
-      ...inState(nodes, `slow by ${delayMs} ms`),
+      ...state,
       inject: () => ledger.impose(condition),
-      confirm: () => confirmSlow(links, delayMs, ledger),
+      confirm: () => confirmSlow(links, delayMs, waitMs, ledger),
       async heal() {
         await ledger.lift(condition);
         return confirmCarrying(links, ledger, TOO_EARLY_MS);

@@ -19,7 +19,7 @@ import {
   type NemesisPart,
 } from './nemesis-spec.ts';
 import { untilEventShape } from './pace.ts';
-import { mergeParameters, type GivenFault } from './schedule.ts';
+import { findDefaults, mergeParameters, type GivenFault } from './schedule.ts';
 import { triggerShape } from './triggers.ts';
 
 const ms = z
@@ -121,8 +121,9 @@ function requireParameters(
   nodes: readonly NodeId[],
 ): void {
   if (parameters === undefined) return;
-  const drawn = family.plan(kind, nodes, createRandom('form'), aim).parameters;
-  const form = `example parameters for this fault type: ${JSON.stringify(drawn)}`;
+  const plan = family.plan(kind, nodes, createRandom('form'), aim);
+  const drawn = findDefaults(family, plan.parameters, parameters);
+  const form = `example parameters for this fault type: ${JSON.stringify(plan.parameters)}`;
   if (kindOf(parameters) !== kindOf(drawn))
     throw new UsageError(`${where}: expected ${kindOf(drawn)}, got ${kindOf(parameters)}; ${form}`);
   for (const [name, value] of isJsonObject(parameters) ? Object.entries(parameters) : []) {

@@ -106,9 +106,18 @@ export function buildSchedule(
       plan:
         parameters === undefined
           ? generated
-          : { ...generated, parameters: mergeParameters(generated.parameters, parameters) },
+          : {
+              ...generated,
+              parameters: mergeParameters(findDefaults(family, generated.parameters, parameters), parameters),
+            },
     };
   });
+}
+
+/** The parameters that stand where a schedule gives none of its own. */
+export function findDefaults(family: FaultFamily, generated: Json, given: Json): Json {
+  const merged = mergeParameters(generated, given);
+  return isJsonObject(merged) ? mergeParameters(generated, family.addedToGiven?.(merged) ?? {}) : generated;
 }
 
 export function mergeParameters(generated: Json, given: Json): Json {

@@ -142,6 +142,50 @@ describe('fault families on simulated nodes', () => {
     assert.equal((await fault.heal()).confirmed, false);
   });
 
+  for (const [name, kind, sizes, parametersFor] of [
+    ['slow-link', 'one', [5, 40, 149, 5000], (delayMs) => ({ delayMs })],
+    ['packets', 'reorder', [5, 40, 121], (byMs) => ({ byMs, late: 0.5 })],
+    ['disk', 'slow', [5, 1500], (slowMs) => ({ trouble: { slowMs } })],
+  ])
+    it(`should confirm ${name}:${kind} of any size, but only while it has its effect`, async () => {
+      for (const ms of sizes) {
+        const cluster = await startedNumb();
+        const ledger = createLedger(cluster);
+        const parameters = { ...familyOf(name).addedToGiven(parametersFor(ms)), ...parametersFor(ms) };
+        const idle = await begin(ledger, name, kind, 1, parameters);
+        const { confirmed, masked } = await idle.confirm();
+        assert.deepEqual([confirmed, masked], [false, undefined], `${ms} ms`);
+        await idle.heal();
+        cluster.numb = false;
+        const fault = await begin(ledger, name, kind, 1, parameters);
+        assert.equal((await fault.confirm()).confirmed, true, `${ms} ms`);
+        assert.equal((await fault.heal()).confirmed, true, `${ms} ms`);
+      }
+    });
+
+  it('should not take a link with a short delay for a healed one', async () => {
+    const cluster = await startedNumb();
+    cluster.numb = false;
+    const fault = await begin(createLedger(cluster), 'slow-link', 'all', 1, { delayMs: 40, sized: true });
+    cluster.numb = true;
+    assert.equal((await fault.heal()).confirmed, false);
+  });
+
+  it('should say when a delay is too short to tell from noise', async () => {
+    const fault = await begin(createLedger(await started()), 'slow-link', 'all', 1, {
+      delayMs: 1,
+      sized: true,
+    });
+    const { masked, evidence } = await fault.confirm();
+    assert.equal(masked, true);
+    assert.match(evidence, /a delay of 1 ms is too short to tell from noise/);
+  });
+
+  it('should probe the short delay of an older repro as its release did', async () => {
+    const fault = await begin(createLedger(await started()), 'slow-link', 'one', 1, { delayMs: 40 });
+    assert.equal((await fault.confirm()).evidence, '0 of 4 links silent for 120 ms, 4 heard later');
+  });
+
   it('should be masked if a node does not reach the point where it should die', async () => {
     for (const writes of [true, false]) {
       const cluster = await started();
