@@ -10,10 +10,12 @@ import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
 import type { Diagnosis, FaultRecord } from '../harness/store/results.ts';
 import { readEffect, narrowToHeld, familyInLabel, listDeaths } from '../harness/store/fault-record.ts';
 import { type Period, type Scene, periodOf } from './scene.ts';
+import { describeLostBytes } from './words.ts';
 
 const SUSPECTS_MAX = 2;
 const NEEDS_MAX = 4;
 const DEATHS_MAX = 3;
+const LOSSES_MAX = 1;
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
 
 /**
@@ -104,6 +106,7 @@ export function describeSuspects(
       ? []
       : [suspects.length > 0 ? 'No fault was active then.' : 'No fault had begun by then.']),
     ...suspects.map((fault) => faultSentence(fault, nodes)),
+    ...suspects.flatMap((fault) => describeLostBytes(fault, LOSSES_MAX)),
     ...(more === 0 ? [] : [`${plural(more, 'more fault')} ${more === 1 ? 'was' : 'were'} active.`]),
   ];
 }
@@ -117,7 +120,8 @@ export function describeNeeds({ needs, faults, certain, added = [] }: Diagnosis)
     const fault = faults.at(need.fault);
     if (fault === undefined) return [];
     const clause = describeNeededFault(fault, need.between, certain ? [certain.event.node] : []);
-    return need.lost === undefined ? clause : `${clause} It undid ${listFew(need.lost)}.`;
+    const undone = need.lost === undefined ? [] : [`It undid ${listFew(need.lost)}.`];
+    return [clause, ...undone, ...describeLostBytes(fault, LOSSES_MAX)].join(' ');
   });
   if (needs.length > NEEDS_MAX) clauses.push(`${plural(needs.length - NEEDS_MAX, 'more fault')}.`);
   return [
@@ -189,17 +193,23 @@ function strikes(fault: FaultRecord, node: string): boolean {
 /** The fault as seen from these nodes: `n5 was cut off from the other four`, or else its description. */
 export function faultClause(fault: FaultRecord, concerned: readonly string[]): string {
   const { nodes, description } = fault;
-  const { sides, links, flaps = false, state } = readEffect(fault);
+  const { sides = [], links, flaps = false, state } = readEffect(fault);
   const were = (names: readonly string[]): string =>
     `${formatList(names.toSorted())} ${names.length === 1 ? 'was' : 'were'}`;
-  if (sides !== undefined && sides.length > 1) {
-    const bySize = sides.toSorted((a, b) => a.length - b.length);
+  const again = flaps ? ' again and again' : '';
+  const bySize = sides.toSorted((a, b) => a.length - b.length);
+  if (sides.length > 2) {
+    if (sides.every((side) => side.length === 1))
+      return `${were(sides.flat())} cut off from each other${again}`;
+    const groups = bySize.map((side) => side.toSorted().join(' ')).join(' | ');
+    return `The nodes were split into ${countWords(sides.length)} groups (${groups})${again}`;
+  }
+  if (sides.length === 2) {
     const side =
       bySize.find((one) => one.some((node) => concerned.includes(node) && strikes(fault, node))) ?? bySize[0];
     const others = sides.filter((one) => one !== side).flat();
-    const rest =
-      others.length === 1 ? others[0] : `the other ${NUMBERS.at(others.length - 2) ?? others.length}`;
-    return `${were(side)} cut off from ${rest}${flaps ? ' again and again' : ''}`;
+    const rest = others.length === 1 ? others[0] : `the other ${countWords(others.length)}`;
+    return `${were(side)} cut off from ${rest}${again}`;
   }
   // Its description suggests one change of members, and figures show two.
   if (fault.family === 'membership' && fault.kind.startsWith('replace') && nodes.length === 2)
@@ -210,6 +220,10 @@ export function faultClause(fault: FaultRecord, concerned: readonly string[]): s
   if (deaths.length > 0) return formatList([...deaths.slice(0, DEATHS_MAX), ...later]);
   if (links !== undefined && !flaps) return `The ${links.length === 1 ? 'link' : 'links'} ${were(links)} cut`;
   return state === undefined ? description : `${were(nodes)} ${state}`;
+}
+
+function countWords(count: number): string {
+  return NUMBERS.at(count - 2) ?? String(count);
 }
 
 function faultSentence(fault: FaultRecord, concerned: readonly string[]): string {

@@ -5,6 +5,7 @@
 import type { OutcomeCounts } from '../harness/history/operation.ts';
 import { sum } from '../harness/base/collections.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
+import { readEffect } from '../harness/store/fault-record.ts';
 import type { Validity } from '../harness/history/checker.ts';
 import { findRunTraits } from '../harness/history/external/run-traits.ts';
 import {
@@ -136,6 +137,31 @@ export function faultWords({ description, trigger, hold, way }: FaultRecord): {
     done: [description, trigger, hold && describeHold(hold)].filter(Boolean).join(', '),
     how: way === undefined ? 'not recorded' : `${way.means}: ${way.how}`,
   };
+}
+
+type LostBytes = NonNullable<FaultRecord['lostBytes']>[number];
+
+/** A sentence for each range of bytes that the fault has destroyed. Torn writes come first, as the likelier cause. */
+export function describeLostBytes(fault: FaultRecord, most: number): string[] {
+  const { lostBytes = [] } = fault;
+  const subject = `The ${readEffect(fault).by ?? 'crash'}`;
+  const isTorn = ({ kept, zeros }: LostBytes): number => Number(kept !== undefined || zeros !== undefined);
+  const sentences = lostBytes
+    .toSorted((a, b) => isTorn(b) - isTorn(a))
+    .map((lost) => `${subject} ${describeLoss(lost)}.`);
+  const rest =
+    sentences.length > most ? [`It dropped ${plural(sentences.length - most, 'more range')} of bytes.`] : [];
+  return [...sentences.slice(0, most), ...rest];
+}
+
+function describeLoss({ node, file, offset, length, kept, zeros }: LostBytes): string {
+  const bytes = (from: number, count: number): string =>
+    count === 1 ? `byte ${from}` : `bytes ${from} to ${from + count - 1}`;
+  const dropped = bytes(offset, length);
+  const place = `"${file}" on ${node}`;
+  const empty = zeros === undefined ? '' : ` (${zeros} read as zeros)`;
+  if (kept === undefined) return `dropped the unsynced ${dropped} of ${place}${empty}`;
+  return `tore a write to ${place}: it kept ${bytes(offset - kept, kept)}, and dropped ${dropped}${empty}`;
 }
 
 /**

@@ -75,6 +75,22 @@ export interface FlippedBit {
   readonly is: number;
 }
 
+/** Unsynced bytes of a file that a kill or a power loss has destroyed in the simulator. */
+export interface LostBytes {
+  /** The node that died. */
+  readonly node: NodeId;
+  /** The file that the bytes were written to. */
+  readonly file: string;
+  /** Position of the first lost byte in the file. */
+  readonly offset: number;
+  /** The number of lost bytes. */
+  readonly length: number;
+  /** Present if a write was torn: the number of its bytes that were kept. They end at `offset`. */
+  readonly kept?: number;
+  /** Present if the file has zeros in place of the first lost bytes: the number of those zeros. */
+  readonly zeros?: number;
+}
+
 /** A truncated file, with its length in bytes before and after. */
 export interface TruncatedFile {
   /** The file that was truncated. */
@@ -225,6 +241,8 @@ export interface Cluster extends Partial<Parts> {
   inspect?(look: (seen: Inspection) => void, everyMs?: number): void;
   /** Calls `look` once, before any time passes. A node that is down has no status. Present if `inspect` is present. */
   peek?(look: (node: NodeId, status: NodeStatus | undefined) => void): void;
+  /** Internal: returns the bytes that were lost since the last call. Only the simulator knows them. */
+  takeLostBytes?(): LostBytes[];
   /** Returns whether the node is running, paused or down. */
   state(node: NodeId): Promise<NodeState>;
   /** Kills the node immediately, as SIGKILL does, even if it is paused. A node program loses its unsynced writes. */

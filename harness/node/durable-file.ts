@@ -208,10 +208,14 @@ export function outOfUse(file: string, failure: unknown): Error {
   return Object.assign(error, { code: (failure as NodeJS.ErrnoException).code });
 }
 
-/** Randomly empties the last sector of a torn write. `offset` is the position of the write in its file. */
-export function perhapsEmptyLastSector(torn: Uint8Array, offset: number, random: Random): void {
+/**
+ * Randomly empties the last sector of a torn write, and returns the number of emptied bytes. `offset` is the position
+ * of the write in its file.
+ */
+export function perhapsEmptyLastSector(torn: Uint8Array, offset: number, random: Random): number {
   const lastSector = Math.floor((offset + torn.length - 1) / SECTOR_BYTES) * SECTOR_BYTES;
-  if (random.chance(EMPTY_SECTOR_PROBABILITY)) torn.fill(0, Math.max(0, lastSector - offset));
+  if (!random.chance(EMPTY_SECTOR_PROBABILITY)) return 0;
+  return torn.subarray(Math.max(0, lastSector - offset)).fill(0).length;
 }
 
 /** The bytes that the file has in this range, and the size of the whole file. */

@@ -51,9 +51,12 @@ export interface ByteRange {
 /**
  * Durable files of this node, in one flat directory.
  *
- * Appends are buffered. When the node dies, unsynced data is lost, except that a torn part may remain, even with
- * zeros at its end. Every operation can reject, because the disk is full or fails. After a sync, a replacement or a
- * removal has failed, the content of the file is unknown, and every operation on it rejects until the node restarts.
+ * Appends are buffered until a sync, and are not atomic. A kill loses the buffer, and a kill during a sync can leave
+ * any prefix of that sync's bytes, such as half a record. A power loss can leave a prefix of all unsynced bytes, even
+ * with zeros at its end.
+ *
+ * Every operation can reject, because the disk is full or fails. After a sync, a replacement or a removal has failed,
+ * the content of the file is unknown, and every operation on it rejects until the node restarts.
  */
 export interface NodeDisk {
   /**
@@ -61,7 +64,10 @@ export interface NodeDisk {
    * returns the part of that range that the file contains.
    */
   read(name: string, range?: ByteRange): Promise<Uint8Array | undefined>;
-  /** Appends a copy of the bytes, and creates the file if necessary. The bytes are durable only after `sync`. */
+  /**
+   * Appends a copy of the bytes, and creates the file if necessary. The bytes are durable only after `sync`. Until
+   * then, a kill or a power loss can drop them, or leave only a part of them.
+   */
   append(name: string, bytes: Uint8Array): void;
   /** Resolves when all earlier appends to the file are durable. Concurrent calls share one fsync. */
   sync(name: string): Promise<void>;

@@ -19,6 +19,7 @@ import {
   type Cluster,
   type ClusterPlan,
   type Inspection,
+  type LostBytes,
   type NodeState,
   type Reply,
   requireProgram,
@@ -167,6 +168,10 @@ export class SimCluster implements SimulatedCluster {
           attempt(() => member.status()),
         );
     });
+  }
+
+  takeLostBytes(): LostBytes[] {
+    return this.world.lostBytes.splice(0);
   }
 
   async start(): Promise<void> {

@@ -4,7 +4,9 @@
  * another, each after a drawn time.
  *
  * A crash loses everything that was not synced. If a sync was under way, any number of its bytes may have reached the
- * disk, so the last append can be torn. A replacement or removal under way has either happened or not.
+ * disk, so even a kill can tear an append. A real kill does that only at the boundary of a page, and seldom. Here it
+ * happens at any byte, so that short runs test a program's recovery. A replacement or removal under way has either
+ * happened or not.
  *
  * After a power failure, the last sector of a torn write may be empty. After a failed change, the file refuses every
  * operation until the node restarts. Both rules are those of a real node.
@@ -16,7 +18,7 @@ import { type FileOperation, type SystemError, listDiskOperations, systemError }
 import { requireFlatName, requireRange } from '../node/disk.ts';
 import { outOfUse, perhapsEmptyLastSector } from '../node/durable-file.ts';
 import type { ByteRange, NodeId } from '../node/program.ts';
-import type { DiskTrouble, FlippedBit, SwappedBlocks, TruncatedFile } from '../cluster/cluster.ts';
+import type { DiskTrouble, FlippedBit, LostBytes, SwappedBlocks, TruncatedFile } from '../cluster/cluster.ts';
 import {
   applyEdit,
   flipBits,
@@ -160,12 +162,15 @@ class SimFile {
   }
 
   /** The node died. After a power failure, any part of the unsynced appends may be on the disk, torn. */
-  crash(byPowerFailure: boolean): void {
+  crash(byPowerFailure: boolean): LostBytes | undefined {
     const appended = [...this.#committing, ...this.#unsynced];
+    const syncedChunks = this.#durable?.length ?? 0;
+    const edition = this.#edition;
+    let zeros = 0;
     if (byPowerFailure && appended.length > 0) {
       const torn = this.#takesWrites ? this.#torn(appended) : [];
       for (const bytes of torn)
-        perhapsEmptyLastSector(bytes, sizeOf(this.#durable ?? []), this.#random.here());
+        zeros = perhapsEmptyLastSector(bytes, sizeOf(this.#durable ?? []), this.#random.here());
       this.#keep(torn);
     } else this.#current?.crash?.();
     this.#current = undefined;
@@ -175,6 +180,28 @@ class SimFile {
     this.#nextCommit = undefined;
     this.#committing = [];
     this.#unsynced = [];
+    const written = edition === this.#edition ? sizeOf(this.#durable?.slice(syncedChunks) ?? []) : 0;
+    return this.#describeLoss(appended, written - zeros, zeros);
+  }
+
+  /** Call after a crash. Of the appends, `intact` bytes are on the disk, and after them `zeros`. */
+  #describeLoss(appended: readonly Uint8Array[], intact: number, zeros: number): LostBytes | undefined {
+    const length = sizeOf(appended) - intact;
+    if (length === 0) return undefined;
+    let kept = intact;
+    for (const append of appended) {
+      if (kept < append.length) break;
+      kept -= append.length;
+    }
+    const offset = sizeOf(this.#durable ?? []) - zeros;
+    return {
+      node: this.#node,
+      file: this.#name,
+      offset,
+      length,
+      ...(kept > 0 && { kept }),
+      ...(zeros > 0 && { zeros }),
+    };
   }
 
   /** Queues an atomic change. */
@@ -310,8 +337,8 @@ export class SimDisk {
   }
 
   /** The node died and loses everything that was not synced; after a power failure, a part of it may be left. */
-  crash(byPowerFailure = false): void {
-    for (const file of this.#files.values()) file.crash(byPowerFailure);
+  crash(byPowerFailure = false): LostBytes[] {
+    return [...this.#files.values()].flatMap((file) => file.crash(byPowerFailure) ?? []);
   }
 
   flip(places: readonly number[]): readonly FlippedBit[] {

@@ -197,7 +197,7 @@ export class SimNode implements Receiver, Culprit {
     });
   }
 
-  /** Ends the current incarnation, if any. Everything that was not synced is lost. */
+  /** Ends the current incarnation, if any. Unsynced appends are lost, but a sync under way may leave a part. */
   kill(reason = 'it was killed'): void {
     this.#die(reason, false);
   }
@@ -232,7 +232,7 @@ export class SimNode implements Receiver, Culprit {
     });
   }
 
-  #die(reason: string, byPowerFailure: boolean): void {
+  #die(reason: string, byPowerFailure: boolean, isFault = true): void {
     const { network } = this.#plan;
     if (this.#incarnation === undefined) return;
     this.#noteChange('down', reason);
@@ -240,7 +240,8 @@ export class SimNode implements Receiver, Culprit {
     this.#incarnation = undefined;
     this.ambushes.end();
     this.#loop.forget();
-    this.disk.crash(byPowerFailure);
+    const lost = this.disk.crash(byPowerFailure);
+    if (isFault) this.#plan.world.lostBytes.push(...lost);
     network.breakOff(this.id);
     this.#visits.breakOff();
     this.#startFailed?.(reason);
@@ -256,7 +257,7 @@ export class SimNode implements Receiver, Culprit {
   crash(error: unknown): void {
     const stack = error instanceof Error ? inspect(error) : '';
     this.#incarnation?.log.error('crashed', { message: messageOf(error), stack });
-    this.kill('it crashed');
+    this.#die('it crashed', false, false);
   }
 
   pause(): void {

@@ -15,6 +15,7 @@
 import { NANOS_PER_MS, type Interruption, type ClusterTime } from '../base/time.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import type { UsageError } from '../base/errors.ts';
+import type { LostBytes } from '../cluster/cluster.ts';
 import { beginEvent, holdErrors, releaseErrors, runForNobody } from './guard/blame.ts';
 import { Checksum } from './checksum.ts';
 import { EventQueue, subjectOf, type SimEvent, type Subject } from './event-queue.ts';
@@ -125,6 +126,9 @@ export class World {
   readonly #samples = new Map<Subject, number>();
 
   observer: SimObserver | undefined;
+
+  /** What kills and power losses have destroyed. It is kept apart from logs and the history, which must not change. */
+  readonly lostBytes: LostBytes[] = [];
 
   /** Set to compare runs event by event. */
   journal: SimJournal | undefined;

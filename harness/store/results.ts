@@ -3,6 +3,7 @@
  * Reports are made from these two files and the history alone.
  */
 import type { Way } from '../cluster/abilities.ts';
+import type { LostBytes } from '../cluster/cluster.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { RunKindSettings } from '../history/external/run-traits.ts';
 import type { SimEntry } from '../simulator/observer.ts';
@@ -289,6 +290,8 @@ export interface FaultRecord {
   readonly errors?: readonly string[];
   /** The sides of a partition: groups of nodes that could not reach each other. */
   readonly sides?: readonly (readonly string[])[];
+  /** The unsynced bytes that the fault has destroyed. Only simulated runs know them. */
+  readonly lostBytes?: readonly LostBytes[];
   /** When the injection began, in nanoseconds since the start of the test. */
   readonly start: number;
   /** When the healing was over. Absent if the fault was never healed. */

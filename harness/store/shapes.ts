@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
 import { readJson } from '../base/files/json-file.ts';
+import type { LostBytes } from '../cluster/cluster.ts';
 import type { FaultEffect } from '../cluster/fault.ts';
 import type { RaceSettings } from '../history/external/races.ts';
 import { startTroubleShape } from '../history/external/startup.ts';
@@ -200,6 +201,18 @@ const faultShape = z.object({
       links: z.array(z.string()).optional(),
       flaps: z.boolean().optional(),
     } satisfies FieldShapes<FaultEffect>)
+    .optional(),
+  lostBytes: z
+    .array(
+      z.object({
+        node: z.string(),
+        file: z.string(),
+        offset: z.number(),
+        length: z.number(),
+        kept: z.number().optional(),
+        zeros: z.number().optional(),
+      } satisfies FieldShapes<LostBytes>),
+    )
     .optional(),
   masked: z.literal(true).optional(),
   start: z.number(),

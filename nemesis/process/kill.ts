@@ -1,6 +1,7 @@
 /**
  * Kills nodes as SIGKILL does, and restarts them later with their old disk. A node program loses its unsynced writes,
- * because they wait in its own memory. Those of an external system are in the kernel's page cache, and survive.
+ * because they wait in its own memory, but a sync that is under way may leave a part of them. Those of an external
+ * system are in the kernel's page cache, and survive.
  */
 import type { FaultFamily } from '../../harness/cluster/fault.ts';
 import { crashFamily } from './crash-family.ts';

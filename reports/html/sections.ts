@@ -12,6 +12,7 @@ import { narrowToHeld } from '../../harness/store/fault-record.ts';
 import { formatDuration } from '../../harness/base/time.ts';
 import { capitalized, formatCount, plural } from '../../harness/base/words.ts';
 import {
+  describeLostBytes,
   faultWords,
   claimsInOrder,
   claimWords,
@@ -142,12 +143,16 @@ export function faultsSection({ results }: RunRecord): Markup | undefined {
   return section('faults', 'Faults', table);
 }
 
+/** A storm of restarts loses bytes many times. results.json has them all. */
+const LOSSES_MAX = 10;
+
 function faultRow(fault: FaultRecord, place: number): Markup {
   const link = linkTo({ fault: place });
   const { done, how } = faultWords(fault);
+  const lost = describeLostBytes(fault, LOSSES_MAX).map((sentence) => markup`<br>${sentence}`);
   const hidden = ` ${fault.family} at ${seconds(fault.start)} on the timeline`;
   return markup`<tr${link}>
-    <th scope="row">${fault.family}: ${fault.kind}</th><td class="wide">${done}</td><td>${how}</td>
+    <th scope="row">${fault.family}: ${fault.kind}</th><td class="wide">${done}${lost}</td><td>${how}</td>
     ${numberCells(seconds(fault.start), fault.end === undefined ? 'never' : seconds(fault.end))}
     ${answer(SIGHT[confirmationWords(fault)], fault.evidence)}${answer(fault.healed ? 'Yes' : 'No', fault.healEvidence)}
     <td>${showButton(link, 'Show', hidden)}</td></tr>`;

@@ -2,7 +2,7 @@
 import { UsageError } from '../../base/errors.ts';
 import { importUserModule } from '../../base/loading/loader.ts';
 import { explainLack, getAbilities, listAbilities, withoutAbilities } from '../../cluster/abilities.ts';
-import type { ClusterPlan, Runtime } from '../../cluster/cluster.ts';
+import type { ClusterPlan, LostBytes, Runtime } from '../../cluster/cluster.ts';
 import { processRuntime } from '../../programs/process/runtime.ts';
 import { Simulation, testSimulator } from '../../simulator/application/simulation.ts';
 import { BAD_LOSS, type SimulatedCluster } from '../../simulator/cluster.ts';
@@ -84,6 +84,10 @@ class SimulatedSystem extends OutsideCluster implements SimulatedCluster {
     this.world = simulation.world;
     this.#simulation = simulation;
     this.#copy = copy;
+  }
+
+  takeLostBytes(): LostBytes[] {
+    return this.world.lostBytes.splice(0);
   }
 
   get target(): unknown {

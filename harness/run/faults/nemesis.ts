@@ -174,6 +174,8 @@ export class Nemesis {
     const probed = this.#active.get(id)?.probed;
     if (probed !== undefined) await probed;
     this.#steps++;
+    const before = [...this.#active.values()];
+    this.#recordLostBytes(before);
     try {
       if (f.startsWith('start-')) return await this.#start(id);
       const outcome = await this.#stop(id);
@@ -184,6 +186,18 @@ export class Nemesis {
       return { value: null, error: messageOf(error) };
     } finally {
       this.#steps++;
+      this.#recordLostBytes([...before, ...this.#active.values()]);
+    }
+  }
+
+  /** Some faults kill in the background, so each loss goes to the latest of these faults that can kill its node. */
+  #recordLostBytes(faults: readonly ActiveFault[]): void {
+    for (const lost of this.#options.ledger.cluster.takeLostBytes?.() ?? []) {
+      const own = faults.filter(({ fault, record }) => [...fault.nodes, ...record.nodes].includes(lost.node));
+      const { record } = own.findLast((one) => this.#restarts(one.record)) ?? own.at(-1) ?? {};
+      if (record === undefined) continue;
+      record.lostBytes = [...(record.lostBytes ?? []), lost];
+      this.#notifyChanged(record);
     }
   }
 

@@ -13,6 +13,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import type { Random } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
+import type { LostBytes } from '../../cluster/cluster.ts';
 import type { DiskProbe } from '../../cluster/probe.ts';
 import { SECTOR_BYTES, perhapsEmptyLastSector } from '../../node/durable-file.ts';
 import type { DiskOperation, DiskTrouble } from '../../node/fault-state.ts';
@@ -39,8 +40,10 @@ interface Change {
 }
 
 interface Write extends Change {
-  /** Applies a part of the write again, once it is undone. */
-  tear(random: Random): void;
+  /** Its bytes. A truncation has none. */
+  readonly range: LostBytes;
+  /** Applies a part of the write again, once it is undone. Returns the bytes that remain lost. */
+  tear(random: Random): LostBytes;
 }
 
 interface Naming extends Change {
@@ -102,6 +105,7 @@ export class DataDisk implements Disk {
     const written = bytes && Buffer.from(bytes);
     this.contents.overwrite(inode, start, end);
     apply();
+    const range = { node: this.#plan.node, file, offset: start, length: bytes?.length ?? 0 };
     const writes = getOrInsert(this.#writes, inode, () => []);
     this.#record(writes, {
       ...this.#stamp(`${bytes === undefined ? 'the truncation of' : 'a write to'} ${file}`),
@@ -109,7 +113,8 @@ export class DataDisk implements Disk {
         inode.resize(size);
         if (old.length > 0) old.copy(inode.bytes, start);
       },
-      tear: (random) => written && tearWrite(inode, start, written, random),
+      range,
+      tear: (random) => (written ? tearWrite(inode, range, written, random) : range),
     });
     this.#plan.passed('disk', bytes === undefined ? 'truncated' : 'wrote', file);
   }
@@ -183,8 +188,11 @@ export class DataDisk implements Disk {
     const lost: Change[] = lose(this.#journal);
     for (const [inode, writes] of this.#writes) {
       const own = lose(writes);
-      if (!random.chance(LOSES_ALL)) own.at(0)?.tear(random);
-      if (inode.links > 0) lost.push(...own);
+      const ranges = own.map(({ range }) => range);
+      if (!random.chance(LOSES_ALL) && own.length > 0) ranges[0] = own[0].tear(random);
+      if (inode.links <= 0) continue;
+      lost.push(...own);
+      this.#plan.world.lostBytes.push(...joinRanges(ranges));
     }
     this.flush();
     // The latest comes first: a program that saves by a rename has lost most by that.
@@ -246,12 +254,31 @@ function undoAll(changes: readonly Change[]): void {
 }
 
 /** An append can end anywhere. A sector that is overwritten has either its old or its new bytes. */
-function tearWrite(inode: Inode, start: number, bytes: Buffer, random: Random): void {
+function tearWrite(inode: Inode, range: LostBytes, bytes: Buffer, random: Random): LostBytes {
+  const start = range.offset;
   const cut = start + random.int(bytes.length);
   const isAppend = start >= inode.size;
   const torn = bytes.subarray(0, Math.max(0, (isAppend ? cut : cut - (cut % SECTOR_BYTES)) - start));
-  if (torn.length === 0) return;
-  if (isAppend) perhapsEmptyLastSector(torn, start, random);
+  if (torn.length === 0) return range;
+  const zeros = isAppend ? perhapsEmptyLastSector(torn, start, random) : 0;
   inode.resize(Math.max(inode.size, start + torn.length));
   torn.copy(inode.bytes, start);
+  const kept = torn.length - zeros;
+  const rest = { ...range, offset: start + kept, length: range.length - kept };
+  return { ...rest, ...(kept > 0 && { kept }), ...(zeros > 0 && { zeros }) };
+}
+
+/** Joins the ranges of one file that touch or overlap, such as those of many appends. */
+function joinRanges(ranges: readonly LostBytes[]): LostBytes[] {
+  const joined: LostBytes[] = [];
+  for (const range of ranges.filter(({ length }) => length > 0).sort((a, b) => a.offset - b.offset)) {
+    const last = joined.at(-1);
+    if (last === undefined || range.offset > last.offset + last.length) joined.push(range);
+    else
+      joined.splice(-1, 1, {
+        ...last,
+        length: Math.max(last.length, range.offset + range.length - last.offset),
+      });
+  }
+  return joined;
 }

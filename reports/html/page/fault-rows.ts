@@ -21,7 +21,9 @@ export function faultName(fault: FaultRecord): string {
 function nameVictims(fault: FaultRecord): string[] {
   const { sides = [], links } = readEffect(fault);
   const groups = sides.toSorted((a, b) => a.length - b.length).map((side) => side.toSorted().join(' '));
-  if (groups.length > 1) return [groups.join(' | '), groups[0]];
+  // With more than two sides, the name of one would suggest that the others are still connected.
+  if (groups.length > 1)
+    return [groups.join(' | '), groups.length > 2 ? `${groups.length} sides` : groups[0]];
   const nodes = fault.nodes.toSorted().join(' ');
   return [links?.join(' ') ?? '', nodes].filter((words) => words !== '');
 }

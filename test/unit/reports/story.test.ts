@@ -178,6 +178,27 @@ describe('story of a run', () => {
     assert.equal(cause('n5 is deaf', { links: ['n1↛n5'] }), 'The link n1↛n5 was cut from 6 s to 7 s.');
   });
 
+  it('should name every side of a partition that has more than two', () => {
+    const cause = (sides) => causeOf([fault('partition', `${sides} cut both ways`, 6, 7)]);
+    assert.equal(cause('n1 | n2 | n5'), 'n1, n2 and n5 were cut off from each other from 6 s to 7 s.');
+    assert.equal(
+      cause('n2 n1 | n5 | n3 n4'),
+      'The nodes were split into three groups (n5 | n1 n2 | n3 n4) from 6 s to 7 s.',
+    );
+    assert.equal(cause('n1 n2 | n5'), 'n5 was cut off from the other two from 6 s to 7 s.');
+  });
+
+  it('should name the bytes that a fault has destroyed, and a torn write first', () => {
+    const cause = (...lostBytes) => causeOf([fault('kill', 'n5 killed', 6, 7, { lostBytes })]);
+    const dropped = { node: 'n5', file: 'log', offset: 10, length: 5 };
+    assert.match(cause(), /to 7 s\.$/);
+    assert.match(cause(dropped), / The kill dropped the unsynced bytes 10 to 14 of "log" on n5\.$/);
+    assert.match(
+      cause(dropped, { ...dropped, kept: 1, zeros: 2 }),
+      /n5: it kept byte 9, and dropped bytes 10 to 14 \(2 read as zeros\)\. .* 1 more/,
+    );
+  });
+
   it('should put first the faults that struck that node, and count the rest', () => {
     const faults = [CUT, fault('pause', 'n3 n2 paused', 6, 7), fault('disk', 'disk of n2 slow', 6, 7)];
     assert.match(

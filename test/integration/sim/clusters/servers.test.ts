@@ -60,7 +60,11 @@ describe('a simulated cluster of Node servers', () => {
   });
 
   it('should empty a file that was renamed before it was synced', async () => {
-    const { readAll } = await run('relay/target --param bug=file --nemesis power:store --fail-fast', 1);
+    const { readAll, faults } = await run(
+      'relay/target --param bug=file --nemesis power:store --fail-fast',
+      1,
+    );
+    assert.equal(faults.at(-1).lostBytes[0].node, 'store');
     assert.match(readAll(), /SyntaxError/);
     assert.equal(JSON.parse(read('latest/results.json')).stopped.why, 'store has exited on its own');
   });

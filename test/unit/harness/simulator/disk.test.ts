@@ -40,6 +40,26 @@ describe('simulator: disk', () => {
     assert.deepEqual(new Set(found), new Set(['old']));
   });
 
+  for (const byPowerFailure of [false, true])
+    it(`should name exactly the bytes that ${byPowerFailure ? 'a power loss' : 'a kill'} has destroyed`, async () => {
+      const shapes = new Set();
+      for (const seed of SEEDS) {
+        const { world, disk, content } = diskOf(seed);
+        const file = disk.file('file');
+        file.append(bytes('old'));
+        file.sync(() => undefined);
+        await world.time.sleep(LONG_MS);
+        assert.deepEqual(disk.crash(byPowerFailure), []);
+        for (const record of ['123', '456']) file.append(bytes(record));
+        file.sync(() => undefined);
+        const [{ offset = 9, length = 0, kept = 0, zeros = 0 } = {}] = disk.crash(byPowerFailure);
+        assert.equal(content(), 'old123456'.slice(0, offset) + '\0'.repeat(zeros));
+        assert.deepEqual([offset + length, kept], [9, offset % 3]);
+        shapes.add(length === 0 ? 'whole' : zeros > 0 ? 'zeros' : kept > 0 ? 'torn' : 'dropped');
+      }
+      assert.deepEqual(shapes, new Set(['whole', 'torn', 'dropped', ...(byPowerFailure ? ['zeros'] : [])]));
+    });
+
   it('should keep any part of a write that was under way, with the last append torn', async () => {
     const found = await Promise.all(
       SEEDS.map((seed) =>

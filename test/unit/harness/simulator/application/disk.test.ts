@@ -8,7 +8,7 @@ import { Simulation } from '../../../../../harness/simulator/application/simulat
 const SEEDS = Array.from({ length: 40 }, (_, seed) => String(seed));
 
 /** Runs the program with its instance until it ends, then `afterwards`, and returns the files in `/data`. */
-async function run(program, afterwards: (disk) => unknown = () => undefined, seed = '1') {
+async function run(program, afterwards: (disk, world) => unknown = () => undefined, seed = '1') {
   const simulation = new Simulation({ seed, nodes: ['n1'] });
   const down = new Bell();
   let output = '';
@@ -26,7 +26,7 @@ async function run(program, afterwards: (disk) => unknown = () => undefined, see
     instance.start();
     await simulation.enter(() => simulation.time.sleep(100_000, down));
     assert.deepEqual([down.aborted, output], [true, '']);
-    afterwards(instance.disk);
+    afterwards(instance.disk, simulation.world);
     return [...instance.disk.contents.files].map(([path, { bytes }]) => `${path}=${bytes.toString()}`).join();
   } finally {
     instance.close();
@@ -59,6 +59,23 @@ describe('the disk of an ordinary program', () => {
     for (const outcome of outcomes)
       assert.ok('a=0123456789'.startsWith(outcome.replace(/\0+$/, '')), outcome);
     assert.ok(outcomes.includes('a=0') && outcomes.some((outcome) => /^a=0\d{1,5}$/.test(outcome)));
+  });
+
+  it('should name exactly the bytes that a power loss has destroyed', async () => {
+    const program = () => {
+      save('a', '0');
+      for (const text of ['123', '456', '789']) fs.appendFileSync('a', text);
+    };
+    const counts = new Set();
+    for (const seed of SEEDS) {
+      let lost;
+      const found = await run(program, (disk, world) => (disk.cutPower(), (lost = world.lostBytes)), seed);
+      const [{ offset = 10, length = 0, zeros = 0 } = {}] = lost;
+      assert.equal(found, `a=${'0123456789'.slice(0, offset)}${'\0'.repeat(zeros)}`);
+      assert.equal(offset + length, 10);
+      counts.add(lost.length);
+    }
+    assert.deepEqual(counts, new Set([0, 1]));
   });
 
   it('should not tear a sector that is overwritten', async () => {
