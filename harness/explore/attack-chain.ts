@@ -202,7 +202,7 @@ class Chain {
     const part = parts.find(({ family, kinds }) => family.name === 'slow-link' && kinds.includes(kind));
     if (part === undefined) return undefined;
     const plan = part.family.plan(kind, nodes, this.#random);
-    const parameters = mergeParameters(plan.parameters, { delayMs: this.#drawMs(delayMs) });
+    const parameters = mergeParameters(plan.parameters, { delayMs: this.#drawMs(delayMs), sized: true });
     return this.#push({ id: 0, start, end, plan: { ...plan, parameters } });
   }
 

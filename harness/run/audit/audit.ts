@@ -124,7 +124,10 @@ class Audit {
       const activity = this.#record.activities.find(
         (each) => each.f === failure.f && each.findKey(key)?.failing,
       );
-      return [{ ...describeFailure(failure, activity?.findKey(key)), isUnread: true }];
+      const tally = activity?.findKey(key);
+      const server = activity && this.#retries.findServer(activity, this.#nodes);
+      const telling = tally?.nodes.get(server ?? '')?.failing?.last ?? failure;
+      return [{ ...describeFailure(telling, tally), isUnread: true }];
     });
   }
 
@@ -178,8 +181,8 @@ class Audit {
   }
 }
 
-function describeOutage({ demand: { tally, node }, failed }: Required<Unmet>): Outage {
-  return { ...describeFailure(failed.last, tally), ...defined({ node }) };
+function describeOutage({ demand: { tally, node }, failure }: Unmet): Outage {
+  return { ...describeFailure(failure, tally), ...defined({ node }) };
 }
 
 function describeFailure(last: Operation, tally: Tally | undefined): Outage {

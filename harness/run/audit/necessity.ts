@@ -12,15 +12,14 @@ import type { Random } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { formatList } from '../../base/words.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
-import { PROGRESS_START, PROGRESS_STOP } from '../../history/progress.ts';
+import { PROGRESS_START, PROGRESS_STOP, findProgress } from '../../history/progress.ts';
 import { stallThresholdMs } from '../../history/stalls.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { LiveRun } from '../drive/live-run.ts';
 import { heal } from '../drive/phases.ts';
 import { countMinority, drawTaker, keepsToLast, listTakers, planRemoval } from '../faults/removal.ts';
-import { claimsProgress } from '../phases/progress.ts';
 import type { Demand, Demands } from './demands.ts';
-import type { Retries, Unmet } from './retries.ts';
+import type { Retries, RetryOptions, Unmet } from './retries.ts';
 
 export interface NecessityOptions {
   readonly run: LiveRun;
@@ -36,33 +35,53 @@ export interface Necessity {
   /** The minorities without which the other nodes have served. */
   readonly servedWithout: (readonly NodeId[])[];
   /** What the other nodes had to serve without the first minority, and did not. */
-  readonly outage?: { readonly away: readonly NodeId[]; readonly unmet: readonly Required<Unmet>[] };
+  readonly outage?: { readonly away: readonly NodeId[]; readonly unmet: readonly Unmet[] };
+}
+
+/** What the other nodes owe without the first minority. */
+interface Obligation {
+  /** The functions that must succeed on every key, because the target claims progress with them. */
+  readonly functions: readonly string[];
+  /** Whether the nodes must serve at least some key, because they have replaced a single leader in this run before. */
+  readonly mustFailOver: boolean;
 }
 
 export async function makeNodeNecessary(options: NecessityOptions): Promise<Necessity> {
   const { run, nodes, demands, random } = options;
   const { target, schedule } = run.request;
-  const hasLeader = run.failovers.listLeaders() !== undefined;
+  const leaderships = run.failovers.listLeaders();
   const minority = Math.min(countMinority(target, nodes.length), nodes.length - 1);
   const taker = chooseTaker(run, random);
-  const hasWork = demands.listFinalReads().length + demands.listWrites().length > 0;
-  const mayRemove = (hasLeader || claimsProgress(target)) && minority > 0 && !schedule.some(keepsToLast);
-  if (!mayRemove || !hasWork || taker === undefined) return { servedWithout: [] };
-  const leader = hasLeader ? (await run.failovers.leaders.find())?.node : undefined;
+  if (minority < 1 || taker === undefined || schedule.some(keepsToLast)) return { servedWithout: [] };
+  const progress = run.progress && findProgress(run.recorder.operations);
+  const functions = progress?.calls.map(({ invoke }) => invoke.f) ?? [];
+  // Without a leader, a removal could only show whether the claim of progress holds.
+  const isTelling = ({ invoke }: Demand): boolean =>
+    leaderships !== undefined || functions.includes(invoke.f);
+  const work = {
+    reads: demands.listFinalReads().filter(isTelling),
+    writes: demands.listWrites().filter(isTelling),
+  };
+  if (work.reads.length + work.writes.length === 0) return { servedWithout: [] };
+  const leader = leaderships && (await run.failovers.leaders.find())?.node;
   const followers = random.shuffle(nodes.filter((node) => node !== leader));
-  const needed = followers.find((node) =>
-    run.nemesis.records.some(
-      ({ confirmed, nodes: hit, sides = [] }) => confirmed && [hit, ...sides].flat().includes(node),
-    ),
-  );
+  const needed = followers.find((node) => wasHit(run, node));
   if (needed === undefined) return { servedWithout: [] };
   const others = [...nodes.filter((node) => node === leader), ...followers.filter((node) => node !== needed)];
-  const removals = new Removals(options, taker, hasLeader);
+  const mustFailOver = minority === 1 && leader !== undefined && (leaderships?.length ?? 0) > 1;
+  const removals = new Removals(options, taker, { functions, mustFailOver });
   try {
-    return await removals.perform(needed, others, minority);
+    return await removals.perform(others, minority, work);
   } finally {
     await removals.restore();
   }
+}
+
+/** Whether the node has had to restart or to catch up. */
+function wasHit({ nemesis }: LiveRun, node: NodeId): boolean {
+  return nemesis.records.some(
+    ({ confirmed, nodes, sides = [] }) => confirmed && [nodes, ...sides].flat().includes(node),
+  );
 }
 
 /**
@@ -72,89 +91,84 @@ export async function makeNodeNecessary(options: NecessityOptions): Promise<Nece
 function chooseTaker({ request }: LiveRun, random: Random): FaultFamily | undefined {
   const used = request.nemesis.map(({ family }) => family);
   const takers = listTakers(used, request.target);
-  return (
-    drawTaker(
-      takers.filter(({ name }) => name !== 'kill'),
-      random,
-    ) ?? takers.at(0)
-  );
+  const gentle = takers.filter(({ name }) => name !== 'kill');
+  return drawTaker(gentle, random) ?? takers.at(0);
 }
 
 class Removals {
   readonly #options: NecessityOptions;
   readonly #taker: FaultFamily;
+  readonly #obligation: Obligation;
   readonly #hasLeader: boolean;
   /** The id of the removal in force. */
   #active: number | undefined;
 
-  constructor(options: NecessityOptions, taker: FaultFamily, hasLeader: boolean) {
+  constructor(options: NecessityOptions, taker: FaultFamily, obligation: Obligation) {
     this.#options = options;
     this.#taker = taker;
-    this.#hasLeader = hasLeader;
+    this.#obligation = obligation;
+    this.#hasLeader = options.run.failovers.listLeaders() !== undefined;
   }
 
-  /** @param others the other nodes, with the leader first */
-  async perform(needed: NodeId, others: readonly NodeId[], minority: number): Promise<Necessity> {
-    const { run, demands } = this.#options;
+  /** @param others all nodes but the needed node, with the leader first */
+  async perform(
+    others: readonly NodeId[],
+    minority: number,
+    { reads, writes }: Record<'reads' | 'writes', readonly Demand[]>,
+  ): Promise<Necessity> {
+    const { run } = this.#options;
     const away = others.slice(0, minority);
-    const hadFailover = (run.failovers.listLeaders()?.length ?? 0) > 1;
     const begunNs = run.time.now();
     if (!(await this.#remove(away))) return { servedWithout: [] };
-    const reads = demands.listFinalReads();
-    let unmet = await this.#ask(reads, away, hadFailover);
-    const successor = this.#hasLeader && unmet.length === 0 ? await run.failovers.leaders.find() : undefined;
-    const rest = others.filter((node) => !away.includes(node) && node !== successor?.node);
-    if (reads.length > 0 && successor !== undefined && others.slice(minority).includes(successor.node)) {
-      const next = [successor.node, ...rest].slice(0, minority);
-      const failoverMs = (run.time.now() - begunNs) / NANOS_PER_MS;
-      const isServed =
-        (await this.#remove(next)) && (await this.#try(reads, next, 2 * failoverMs)).length === 0;
-      return { servedWithout: isServed ? [away, next] : [away] };
-    }
-    if (unmet.length === 0) unmet = await this.#ask(demands.listWrites(), away, hadFailover);
-    if (unmet.length === 0) return { servedWithout: run.clientsStopped.aborted ? [] : [away] };
-    return { servedWithout: [], ...(this.#isBound && { outage: { away, unmet } }) };
+    const outcome = await this.#ask(reads, away);
+    if (outcome.servedWithout.length === 0) return outcome;
+    const staying = others.slice(minority);
+    const successor =
+      this.#hasLeader && reads.length > 0 ? (await run.failovers.leaders.find())?.node : undefined;
+    // No read may join the history after a repeated write, so a second removal takes the place of the writes.
+    if (successor === undefined || !staying.includes(successor)) return this.#ask(writes, away);
+    const next = [successor, ...staying.filter((node) => node !== successor)].slice(0, minority);
+    const failoverMs = (run.time.now() - begunNs) / NANOS_PER_MS;
+    const isServed = (await this.#remove(next)) && (await this.#isServedSoon(reads, next, 2 * failoverMs));
+    return { servedWithout: isServed ? [away, next] : [away] };
   }
 
-  /** Whether the latest unmet demands were owed. */
-  #isBound = false;
-
-  /**
-   * A target that claims progress must serve each demand. Another system must serve some demand, and only if it has
-   * failed over in this run before.
-   */
-  async #ask(
-    demands: readonly Demand[],
-    away: readonly NodeId[],
-    hadFailover: boolean,
-  ): Promise<Required<Unmet>[]> {
-    const { run, limitMs } = this.#options;
-    const needsAll = claimsProgress(run.request.target);
-    this.#isBound = needsAll || hadFailover;
-    if (needsAll) return this.#retry(demands, away, limitMs, false);
-    const unmet = hadFailover ? await this.#retry(demands, away, limitMs, true) : [];
-    if (unmet.length > 0) return unmet;
-    this.#isBound = false;
-    return this.#try(demands, away, 0);
+  /** Waits until the recovery limit for what the nodes owe, and only briefly for the other demands. */
+  async #ask(demands: readonly Demand[], away: readonly NodeId[]): Promise<Necessity> {
+    const { limitMs } = this.#options;
+    const { functions, mustFailOver } = this.#obligation;
+    const { owed = [], rest = [] } = Object.groupBy(demands, ({ invoke }) =>
+      functions.includes(invoke.f) ? 'owed' : 'rest',
+    );
+    const needsOnlyOne = owed.length === 0 && mustFailOver;
+    const unmet = await this.#retry(needsOnlyOne ? rest : owed, away, { limitMs, needsOnlyOne });
+    if (unmet.length > 0) return { servedWithout: [], outage: { away, unmet } };
+    return { servedWithout: (await this.#isServedSoon(rest, away, 0)) ? [away] : [] };
   }
 
   /** Retries for as long as a stall takes, or for that time if it is longer. */
-  #try(demands: readonly Demand[], away: readonly NodeId[], leastMs: number): Promise<Required<Unmet>[]> {
+  async #isServedSoon(
+    demands: readonly Demand[],
+    away: readonly NodeId[],
+    leastMs: number,
+  ): Promise<boolean> {
     const { run, limitMs } = this.#options;
     const stallMs = stallThresholdMs({ ...run.request.plan, intervalMs: 0 });
-    return this.#retry(demands, away, Math.min(limitMs, Math.max(stallMs, leastMs)), false);
+    const unmet = await this.#retry(demands, away, {
+      limitMs: Math.min(limitMs, Math.max(stallMs, leastMs)),
+    });
+    return unmet.length === 0 && !run.clientsStopped.aborted;
   }
 
   #retry(
     demands: readonly Demand[],
     away: readonly NodeId[],
-    limitMs: number,
-    needsOnlyOne: boolean,
-  ): Promise<Required<Unmet>[]> {
+    limits: Pick<RetryOptions, 'limitMs' | 'needsOnlyOne'>,
+  ): Promise<Unmet[]> {
     const nodes = this.#options.nodes.filter((node) => !away.includes(node));
     // Without a leader, the nodes that are left may rightly respond with old data.
     const isRecorded = this.#hasLeader && demands.every(({ isFinalRead }) => isFinalRead);
-    return this.#options.retries.retry(demands, { nodes, limitMs, isRecorded, needsOnlyOne });
+    return this.#options.retries.retry(demands, { ...limits, nodes, isRecorded });
   }
 
   /** Takes these nodes away in place of the previous minority. Returns whether a probe has confirmed that. */

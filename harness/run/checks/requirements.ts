@@ -285,8 +285,9 @@ export function underFault(workload: Requirement): Requirement {
 
 const WORDS: Readonly<Partial<Record<string, (name: string, obstacle?: string) => string>>> = {
   fault(name, obstacle) {
-    if (name !== '') return `the fault ${name} never occurred`;
-    return `no fault was ${classifyObstacle(obstacle) === 'unconfirmed' ? 'confirmed' : 'injected'}`;
+    const isUnconfirmed = classifyObstacle(obstacle) === 'unconfirmed';
+    if (name !== '') return `the fault ${name} ${isUnconfirmed ? 'was never confirmed' : 'never occurred'}`;
+    return `no fault was ${isUnconfirmed ? 'confirmed' : 'injected'}`;
   },
   operation: (name) => `no operation "${name}" succeeded`,
   invariant: (name) => `the invariant "${name}" was not tested`,

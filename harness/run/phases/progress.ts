@@ -41,13 +41,10 @@ export interface ProgressPlan {
   readonly generator: Generator;
 }
 
-export function claimsProgress({ claims }: Target): boolean {
-  return claims.some(({ checker }) => checker === PROGRESS);
-}
-
 /** Whether this target claims progress, and the workload can prove it. */
 export function canProveProgress(target: Target, workload: Workload): boolean {
-  return claimsProgress(target) && workload.progressGenerator !== undefined;
+  const claimed = target.claims.some(({ checker }) => checker === PROGRESS);
+  return claimed && workload.progressGenerator !== undefined;
 }
 
 /** The phase that the plan asks for; undefined when it asks for none, or the target does not claim progress. */
