@@ -9,7 +9,6 @@
  */
 import { NANOS_PER_MS, NANOS_PER_SECOND } from '../../harness/base/time.ts';
 import { isJsonObject, type Json } from '../../harness/base/json.ts';
-import { findAudit } from '../../harness/history/audit.ts';
 import type { Checker, Verdict } from '../../harness/history/checker.ts';
 import type { Call, History } from '../../harness/history/operation.ts';
 import {
@@ -18,7 +17,7 @@ import {
   type ProgressPhase,
   type ProgressStart,
 } from '../../harness/history/progress.ts';
-import { waitsIn } from '../../harness/history/recovery.ts';
+import { findAudit, waitsIn } from '../../harness/history/recovery.ts';
 import type { Figure, Lane, Mark } from '../../harness/history/figure.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { formatList, plural, spanWords } from '../../harness/base/words.ts';

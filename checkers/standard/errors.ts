@@ -7,9 +7,8 @@
  *   report the errors as their own. Time-outs and the errors of a driver may be the client's mistake, so they leave the
  *   run without a verdict. Fewer such errors get a note.
  */
-import { beforeAudit } from '../../harness/history/audit.ts';
 import { withRoundedMs } from '../../harness/history/words.ts';
-import { isJsonObject, canonical, type Json } from '../../harness/base/json.ts';
+import { type Json } from '../../harness/base/json.ts';
 import {
   type CheckContext,
   type Checker,
@@ -26,7 +25,7 @@ import {
   type Operation,
 } from '../../harness/history/operation.ts';
 import { explainByCrashes } from '../../harness/history/external/crashes.ts';
-import { waitsIn } from '../../harness/history/recovery.ts';
+import { beforeAudit, waitsIn } from '../../harness/history/recovery.ts';
 import { isApplicationRun } from '../../harness/history/external/background.ts';
 import {
   Answers,

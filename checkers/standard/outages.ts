@@ -1,12 +1,12 @@
-/** Tells what the recovery audit has found (harness/history/audit.ts): the nodes or keys, their error, and the fault. */
+/** Tells what the recovery audit has found: the nodes or keys, their error, and the fault after which it began. */
 import { canonical } from '../../harness/base/json.ts';
+import { NANOS_PER_MS } from '../../harness/base/time.ts';
 import { capitalized, formatCount, formatList, spanWords } from '../../harness/base/words.ts';
-import type { AuditResult, Outage } from '../../harness/history/audit.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import { type FaultSpan, faultSpans } from '../../harness/history/faults.ts';
 import type { Lane } from '../../harness/history/figure.ts';
 import type { History } from '../../harness/history/operation.ts';
-import type { Marked } from '../../harness/history/recovery.ts';
+import type { AuditResult, Outage, Marked } from '../../harness/history/recovery.ts';
 import { showKey } from '../../harness/history/words.ts';
 
 const KEYS_NAMED_MAX = 5;
@@ -48,13 +48,14 @@ function explainOutages(
   const error = first.error.length > ERROR_MAX ? `${first.error.slice(0, ERROR_MAX)}…` : first.error;
   const { title, kind, situation, rule } = classify(first, nodes, keys, faults.length > 0);
   const onset = first.away === undefined ? describeOnset(first, faults) : '';
+  const outage = `${who} ${what}${keys && ` on ${keys}`} for ${spanWords(limitMs * NANOS_PER_MS)}`;
   const marks = [{ from: first.failedNs, to: time, label: `${first.f}: ${error}`, look: 'wrong' } as const];
   const lanes: Lane[] =
     nodes.length === 0 ? [{ name: 'clients', marks }] : nodes.map((node) => ({ name: node, node, marks }));
   return {
     title,
     kind,
-    sentence: `${who} ${what}${keys && ` on ${keys}`} for ${spanWords(limitMs * 1e6)}, ${situation}: "${error}".${onset}`,
+    sentence: `${outage}, ${situation}: "${error}".${onset}`,
     explanation: `${rule} If the system needs more time, raise --recovery-limit.`,
     operations: outages.flatMap(({ operation }) => operation ?? []).slice(0, KEYS_NAMED_MAX),
     // The cause lies between the last success and the first failure.

@@ -5,11 +5,12 @@
  * system a generous time.
  */
 import { UNCAUGHT, backgroundEntries, isApplicationRun } from '../../harness/history/external/background.ts';
-import { type AuditResult, findAudit } from '../../harness/history/audit.ts';
 import { type Checker, type Verdict, worst } from '../../harness/history/checker.ts';
 import type { Lane } from '../../harness/history/figure.ts';
 import { type History, isClient, pairCalls } from '../../harness/history/operation.ts';
 import {
+  type AuditResult,
+  findAudit,
   type Marked,
   RECOVERY,
   type Unhealthy,
@@ -88,6 +89,7 @@ function stillStuck(mark: Marked<Wait>, history: History): Finding {
   const what = stuck.length === 0 ? 'operation' : stuck.join(' and no ');
   const calm = faultSpans(history).length === 0 ? 'no fault was injected' : 'all faults were healed';
   const doubt = doubtOf(history, mark, ends, stuck);
+  const outage = describeOutage(mark.value, ends, history);
   const wait = { from: healed, to: time };
   const lanes: Lane[] = [
     { name: 'nodes', marks: [{ ...wait, label: 'no active fault', look: 'state' }] },
@@ -99,7 +101,7 @@ function stillStuck(mark: Marked<Wait>, history: History): Finding {
   const problem = {
     title: doubt === undefined ? 'The system did not recover' : `No ${what} succeeds`,
     kind: 'no recovery',
-    sentence: `No ${what} succeeded for ${spanWords(time - healed)}, though ${calm}.${describeOutage(mark.value, ends, history)}`,
+    sentence: `No ${what} succeeded for ${spanWords(time - healed)}, though ${calm}.${outage}`,
     explanation:
       `From ${spanWords(healed)} on, no fault was active. Clients tried ${plural(calls.length, 'time')}: ` +
       `${errorWords(ends)}. ${doubt ?? suggestRemedy(mark.value, ends)}`,

@@ -1,8 +1,9 @@
 /**
  * Recovery in a history. With all faults healed, the nemesis waits until the system serves again, and records how the
- * wait ended. The engine writes these entries and the checker reads them, so neither depends on the other.
+ * wait ended. After the final operations, the audit asks for all that worked before the faults, and records its
+ * result. The engine writes these entries and the checkers read them, so neither depends on the other.
  */
-import { isJsonObject } from '../base/json.ts';
+import { type Json, isJsonObject } from '../base/json.ts';
 import type { History, Operation } from './operation.ts';
 
 /** Name of the checker, and of the nemesis entry that ends a wait. The entry's value is a `Wait`. */
@@ -35,6 +36,69 @@ export type Lag = {
 
 export type Unhealthy = { readonly nodes: readonly string[]; readonly why: string };
 
+/**
+ * The nemesis entry that ends the audit. Its value is an `AuditResult`. The audit has no other entry, not even for its
+ * own faults, because checkers expect the final operations after the last entry of the nemesis.
+ */
+export const AUDIT = 'audit';
+
+/** An operation that kept failing until the recovery limit. Times are in nanoseconds since the start of the test. */
+export type Outage = {
+  readonly f: string;
+  /** The key of the attempts, unless the workload has no keys. */
+  readonly key?: Json;
+  /** The node that failed. Absent if no node served the operation. */
+  readonly node?: string;
+  /** The minority that the audit had taken away. Absent if the cluster was whole. */
+  readonly away?: readonly string[];
+  /** True for a final operation on a key that has an acknowledged write. */
+  readonly isUnread?: true;
+  readonly error: string;
+  /** When the latest success began. Absent if the operation has only succeeded on other keys. */
+  readonly servedNs?: number;
+  /** When the first of the failures in a row ended. */
+  readonly failedNs: number;
+  /** The index of that failure, if the history has it. */
+  readonly operation?: number;
+};
+
+/** What a node did for clients. */
+export type NodeService = {
+  readonly node: string;
+  /** Its successful operations before the first fault, and after the last fault of the schedule. */
+  readonly before: number;
+  readonly after: number;
+  /** Whether the node led at some time. Absent if no node was seen to lead. */
+  readonly led?: boolean;
+  /** Whether another node led at the end. */
+  readonly isFollower: boolean;
+  /** The number of keys whose final reads the node served. */
+  readonly readBack: number;
+};
+
+export type AuditResult = {
+  /** When the audit began. Later operations go to chosen nodes, which may rightly refuse them. */
+  readonly beganNs: number;
+  /** Present if a violation or the user has ended the audit early. */
+  readonly wasStopped?: true;
+  /** How long a failing operation was retried. */
+  readonly limitMs: number;
+  readonly outages: readonly Outage[];
+  /** The keys with an acknowledged write that no final operation has reached, although none is known to be failing. */
+  readonly unread: readonly Json[];
+  /** The operations that the audit sent. */
+  readonly attempts: number;
+  /** The number of keys that had final reads. */
+  readonly keyCount: number;
+  readonly nodes: readonly NodeService[];
+  /** Whether the audit has taken a minority away. */
+  readonly hadRemoval: boolean;
+  /** The minorities without which the other nodes served old keys. */
+  readonly servedWithout: readonly (readonly string[])[];
+  /** When the audit began to repeat operations outside the history. Absent if it repeated none. */
+  readonly repeatedNs?: number;
+};
+
 export const describeExit = (node: string): string => `the program of ${node} exited`;
 /** Whether the exit of this node is the reason. The history has only the words. */
 export const isExitOf = ({ why }: Unhealthy, node = ''): boolean => why.startsWith(describeExit(node));
@@ -47,6 +111,16 @@ export function waitsIn(history: History): Marked<Wait>[] {
 
 export function unhealthyIn(history: History): Marked<Unhealthy> | undefined {
   return history.find((entry): entry is Marked<Unhealthy> => isMark(entry, UNHEALTHY, 'why'));
+}
+
+export function findAudit(history: History): Marked<AuditResult> | undefined {
+  return history.findLast((entry): entry is Marked<AuditResult> => isMark(entry, AUDIT, 'outages'));
+}
+
+/** The entries before the audit. */
+export function beforeAudit(history: History): History {
+  const audit = findAudit(history);
+  return audit === undefined ? history : history.filter(({ time }) => time <= audit.value.beganNs);
 }
 
 export function isMark({ process, f, value }: Operation, name: string, field: string): boolean {

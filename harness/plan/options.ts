@@ -175,8 +175,8 @@ export const RUN_OPTIONS = {
     type: types.DURATION_OR_ZERO,
     commands: ['test'],
     help:
-      'how long the system may take to respond again once all faults are healed. splitbrain heals all faults ' +
-      'when the clients stall, and at the end of a run. 0 disables the check ' +
+      'how long each node and key may take to be served again once all faults are healed. splitbrain heals all ' +
+      'faults when the clients stall, and at the end of a run. 0 disables the check ' +
       "(default: 1m, or the system's readyTimeoutMs if that is longer)",
     defaultIn: { cap: '0', property: '0', races: '0' },
   },

@@ -22,7 +22,7 @@ import {
   requireWorkloads,
 } from '../run/load-target.ts';
 import { canProveProgress } from '../run/phases/progress.ts';
-import { planAudit } from '../run/audit/plan.ts';
+import { planAudit } from '../run/phases/audit/plan.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { Target } from '../run/target.ts';

@@ -51,7 +51,7 @@ export interface DefinedTarget {
   readonly nodesMin?: number;
   /**
    * Returns how many nodes the system can lose and still complete operations. The liveness check (`--progress-limit`)
-   * takes that many nodes away. Default: the largest minority, such as 2 of 5.
+   * and the recovery audit take that many nodes away. Default: the largest minority, such as 2 of 5.
    */
   readonly mayMiss?: (nodes: number) => number;
   /**

@@ -2,7 +2,7 @@
  * The sections of the page that need no script: what was tested, and the tables of claims, checks, nodes and
  * faults. They address readers who have never seen such a page, and they are the text alternative to its pictures.
  */
-import { findAudit } from '../../harness/history/audit.ts';
+import { findAudit } from '../../harness/history/recovery.ts';
 import type { Validity } from '../../harness/history/checker.ts';
 import { varietyOf } from '../../harness/history/variety.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
@@ -113,11 +113,11 @@ function detailsText(details: JsonObject): string {
 }
 
 export function nodesSection({ history }: RunRecord): Markup | undefined {
-  const { nodes = [], keys = 0 } = findAudit(history)?.value ?? {};
+  const { nodes = [], keyCount = 0 } = findAudit(history)?.value ?? {};
   if (nodes.length === 0) return undefined;
   const rows = nodes.map(({ node, before, after, led, readBack }) => {
     const counts = numberCells(formatCount(before), formatCount(after));
-    const data = keys === 0 ? 'no final reads' : `${formatCount(readBack)} of ${plural(keys, 'key')}`;
+    const data = keyCount === 0 ? 'no final reads' : `${formatCount(readBack)} of ${plural(keyCount, 'key')}`;
     const role = led === undefined ? 'no leader seen' : led ? 'Yes' : 'No';
     return markup`<tr><th scope="row">${node}</th>${counts}<td>${role}</td><td>${data}</td></tr>`;
   });

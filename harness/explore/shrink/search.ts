@@ -13,7 +13,7 @@ import type { Processes } from './simplify/pass.ts';
 import { type Performed, countPerformed, exceeds, stepsOf } from './size.ts';
 import { withoutEach } from './troubles.ts';
 import { type Leads, findLeads } from './zoom.ts';
-import { plansRemoval } from '../../run/audit/plan.ts';
+import { plansRemoval } from '../../run/phases/audit/plan.ts';
 
 /**
  * The removal of a fault shifts the rest of a run, and that alone can hide a failure. So a run without a fault is also

@@ -21,7 +21,7 @@ import { Search, type ShrinkOptions, type ShrinkProgress } from './search.ts';
 import { countPorted, portableFaults } from './simplify/faults.ts';
 import { countPerformed, estimateCost, isSmaller } from './size.ts';
 import { unscheduledOf } from './troubles.ts';
-import { plansRemoval } from '../../run/audit/plan.ts';
+import { plansRemoval } from '../../run/phases/audit/plan.ts';
 
 /** If even the smallest run starts its databases and instances, tidying it would take the time that its cause needs. */
 const COSTLY = { seedsMax: 1, fewSteps: 12 };

@@ -9,7 +9,7 @@ import type { FaultPlan } from '../../cluster/fault.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { plansRemoval } from '../../run/audit/plan.ts';
+import { plansRemoval } from '../../run/phases/audit/plan.ts';
 
 /** A step that leaves more than this share of the operations and of the time is small. */
 const SMALL_STEP = 0.9;

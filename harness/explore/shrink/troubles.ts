@@ -6,7 +6,7 @@ import { describeStartTrouble } from '../../history/external/startup.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withLate } from './simplify/cluster.ts';
 import { withFaults } from './simplify/faults.ts';
-import { plansRemoval, withoutRemoval } from '../../run/audit/plan.ts';
+import { plansRemoval, withoutRemoval } from '../../run/phases/audit/plan.ts';
 
 export interface Trouble {
   /** Completes "It needs …". */

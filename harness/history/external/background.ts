@@ -5,7 +5,7 @@
  */
 import type { Json } from '../../base/json.ts';
 import { ASSERTIONS } from '../assertions.ts';
-import { AUDIT } from '../audit.ts';
+import { AUDIT } from '../recovery.ts';
 import { ANSWER } from '../errors.ts';
 import type { History, Operation } from '../operation.ts';
 import { SEARCH_NAMES } from './run-traits.ts';

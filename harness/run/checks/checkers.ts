@@ -1,6 +1,6 @@
 /** The checkers of a run. Results and claims name their checker, so each name occurs once. */
 import { NANOS_PER_MS } from '../../base/time.ts';
-import { findAudit } from '../../history/audit.ts';
+import { findAudit } from '../../history/recovery.ts';
 import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import { PROGRESS } from '../../history/progress.ts';

@@ -14,7 +14,7 @@ import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { CUT } from '../../history/time-up.ts';
 import { BackgroundWork } from '../application/background.ts';
-import { runAudit } from '../audit/audit.ts';
+import { runAudit } from './audit/audit.ts';
 import { describeViolation } from '../checks/online-checks.ts';
 import { assertWithinReach } from '../checks/requirements.ts';
 import { CutWatch } from './cut.ts';

@@ -5,7 +5,10 @@ import { plural } from '../../base/words.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { clients } from '../../generator/index.ts';
 import { withDeadline } from '../../generator/time.ts';
+import { intercept } from '../../generator/wrapper.ts';
+import { isRefused } from '../../history/errors.ts';
 import type { Operation } from '../../history/operation.ts';
+import { MAY_FAIL } from '../../history/stalls.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { Kind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
@@ -16,6 +19,12 @@ import { ReplicaReads } from './replica-reads.ts';
 const LIMIT_MS = 15_000;
 /** The phase has time for this many timeouts, so that a read that has timed out is tried again. */
 const TRIES = 3;
+
+/**
+ * Final generators retry without a pause, so a system that refuses at once would get millions of operations. After so
+ * many failures in a row, each further failure stops all threads for a moment.
+ */
+const BACK_OFF = { failures: 100, pauseNs: 50 * NANOS_PER_MS };
 
 export interface UnreadKey {
   /** Undefined stands for all operations without a key. */
@@ -36,6 +45,8 @@ export class FinalPhase {
   #hasBegun = false;
   #lastReadNs = -Infinity;
   #wasOutOfTime = false;
+  #failuresInARow = 0;
+  #pausedUntilNs = 0;
 
   constructor(plan: TestPlan, workload: Workload, { hasReplicas, finalTimeoutMs: leastMs }: Kind) {
     this.#plan = plan;
@@ -49,10 +60,19 @@ export class FinalPhase {
     const { type, key, time } = entry;
     if (this.#hasBegun) {
       this.#replicas?.add(entry);
+      this.#countFailure(entry);
       const name = canonical(key ?? null);
       if (type === 'ok' && this.#unread.delete(name) && key !== undefined) this.#lastReadNs = time;
       if (type !== 'invoke' && this.#unread.has(name)) this.#failures.set(name, entry);
     } else if (type === 'invoke') this.#unread.set(canonical(key ?? null), key);
+  }
+
+  #countFailure(entry: Operation): void {
+    // A run without an audit is older, and must repeat as it was recorded.
+    if (entry.type === 'invoke' || this.#plan.audit === undefined) return;
+    const isResponse = entry.type === 'ok' || (isRefused(entry) && MAY_FAIL.includes(entry.f));
+    this.#failuresInARow = isResponse ? 0 : this.#failuresInARow + 1;
+    if (this.#failuresInARow > BACK_OFF.failures) this.#pausedUntilNs = entry.time + BACK_OFF.pauseNs;
   }
 
   /**
@@ -93,7 +113,10 @@ export class FinalPhase {
       nowNs + Math.round((again?.limitMs ?? Math.max(usualLimitMs, TRIES * finalTimeoutMs)) * NANOS_PER_MS);
     // A long run has more keys than any fixed time allows for, so the reads go on while they reach further keys.
     const graceNs = Math.round((this.timeoutMs ?? operationTimeoutMs) * NANOS_PER_MS);
-    return withDeadline(clients(final), ({ time }) => {
+    const paced = intercept(clients(final), (inner, context) =>
+      context.time < this.#pausedUntilNs ? { until: this.#pausedUntilNs } : inner.next(context),
+    );
+    return withDeadline(paced, ({ time }) => {
       const deadlineNs = Math.max(endNs, this.#lastReadNs + graceNs);
       this.#wasOutOfTime = time >= deadlineNs;
       return deadlineNs;

@@ -16,7 +16,7 @@ import { PROGRESS, type ProgressStart } from '../../history/progress.ts';
 import { isJsonObject, type Json } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
-import { countMinority, drawTaker, keepsToLast, listTakers, planRemoval } from '../faults/removal.ts';
+import { countMinority, drawTaker, keepsToLast, listTakers, planRemoval } from './removal.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 import type { Target } from '../target.ts';

@@ -5,9 +5,8 @@
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { LIMITS, atMost } from '../../base/limits.ts';
-import { findAudit } from '../../history/audit.ts';
 import type { History } from '../../history/operation.ts';
-import { waitsIn } from '../../history/recovery.ts';
+import { findAudit, waitsIn } from '../../history/recovery.ts';
 import { faultSpans, listRequestedFaults } from '../../history/faults.ts';
 import { findFailedStart } from '../../history/external/startup.ts';
 import { type JsonObject, defined } from '../../base/json.ts';

@@ -7,7 +7,7 @@ import { nodeNames } from '../../../run/cluster-nodes.ts';
 import { type Scenario, withoutAudit } from '../../../run/repro/scenario.ts';
 import { leavesOf } from '../size.ts';
 import { withoutParts, type Cursor, type Pass } from './pass.ts';
-import { plansRemoval, withoutRemoval } from '../../../run/audit/plan.ts';
+import { plansRemoval, withoutRemoval } from '../../../run/phases/audit/plan.ts';
 
 /** Factors by which a delay is shortened. */
 const SHORTER = [0, 0.1, 0.5];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { withParam } from '../../../../harness/base/loading/parameters.ts';
 import { judge, simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { findAudit } from '../../../../harness/history/audit.ts';
+import { findAudit } from '../../../../harness/history/recovery.ts';
 import { parseSettings } from '../../../../harness/simulator/options.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
 import { testbedOf } from '../../../support/simulate.ts';
@@ -48,7 +48,7 @@ describe('the audit of a follower', () => {
     assert.equal(valid, true);
     assert.ok(audit.servedWithout.length > 0);
     const { led, readBack } = audit.nodes.find(({ node }) => node === 'n2');
-    assert.deepEqual({ led, readBack }, { led: true, readBack: audit.keys });
+    assert.deepEqual({ led, readBack }, { led: true, readBack: audit.keyCount });
   });
 
   for (const [failure, checker, summary] of [

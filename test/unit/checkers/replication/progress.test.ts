@@ -54,6 +54,12 @@ describe('progress', () => {
     );
   });
 
+  it('should not pass if the audit has found an outage on an old key', async () => {
+    const judge = async (outages) =>
+      (await check(begin(), write, end(), [['nemesis', 'info', 'audit', { outages }]])).valid;
+    assert.deepEqual([await judge([]), await judge([{ f: 'write', key: 0 }])], [true, 'unknown']);
+  });
+
   it("should name the majority, the minority, the attempts and the nodes' statuses", async () => {
     const entries = [
       write,

@@ -87,7 +87,12 @@ describe('the scenarios of 200 seeds', () => {
         const digest = createHash('sha256');
         for (let seed = 1; seed <= 200; seed++)
           digest.update(
-            JSON.stringify({ ...createScenario(String(seed)), target: '', followsLeader: undefined }),
+            JSON.stringify({
+              ...createScenario(String(seed)),
+              target: '',
+              followsLeader: undefined,
+              audit: undefined,
+            }),
           );
         return digest.digest('hex').slice(0, 12);
       });

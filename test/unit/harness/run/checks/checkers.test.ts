@@ -18,6 +18,24 @@ describe('the checkers of a run', () => {
     );
   });
 
+  it("should hide the audit's entry and the logs of its repeats from a target's checker", async () => {
+    const seen = [];
+    const spy = {
+      name: 'spy',
+      check: (history, { logs }) => void seen.push([history.length, logs.n1.length]),
+    };
+    const [checker] = collectCheckers({ checkers: [spy] }, { checkers: [] }, standardCheckers);
+    const context = { logs: { n1: [{ time: 1004 }, { time: 1006 }] }, startedMs: 1000 };
+    const write = { process: 0, type: 'ok', f: 'write' };
+    const audit = (value) => ({ process: 'nemesis', f: 'audit', value: { outages: [], ...value } });
+    await checker.check([write, audit({ repeatedNs: 5e6 })], context);
+    await checker.check([write, audit({})], context);
+    assert.deepEqual(seen, [
+      [1, 1],
+      [1, 2],
+    ]);
+  });
+
   it("should let a target's checker replace that of its workload", () => {
     const [ofWorkload, ofTarget] = [logPatterns(), logPatterns()];
     assert.deepEqual(collectCheckers({ checkers: [ofTarget] }, { checkers: [ofWorkload] }), [ofTarget]);

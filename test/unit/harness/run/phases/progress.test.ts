@@ -218,7 +218,7 @@ describe('progress phase', () => {
     assert.deepEqual([...new Set(cluster.states.values())], ['running']);
   });
 
-  it('should draw the majority from the seed, and give its fault an id of its own', () => {
+  it('should draw the majority from the seed, and plan a fault that takes the other nodes away', () => {
     const drawn = (seed: string): unknown => {
       const schedule = [3, 8].map((id) => ({
         id,
@@ -228,7 +228,7 @@ describe('progress phase', () => {
       }));
       const request = { plan: planFor(5, { seed }), target, workload, schedule, families: faults };
       const { start, fault } = planProgress(request) ?? assert.fail();
-      assert.equal(fault.id, 9);
+      assert.deepEqual(fault.parameters, { away: start.away, alone: start.alone });
       return start;
     };
     assert.deepEqual(drawn('1'), drawn('1'));

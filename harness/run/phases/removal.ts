@@ -9,8 +9,8 @@ import { PROGRESS } from '../../history/progress.ts';
 import type { NodeId } from '../../node/program.ts';
 import { isClaimed } from '../checks/claims.ts';
 import type { Target } from '../target.ts';
-import type { NemesisFamily } from './nemesis.ts';
-import type { ScheduledFault } from './schedule.ts';
+import type { NemesisFamily } from '../faults/nemesis.ts';
+import type { ScheduledFault } from '../faults/schedule.ts';
 
 type Removal = { readonly away: readonly NodeId[]; readonly alone: readonly NodeId[] };
 

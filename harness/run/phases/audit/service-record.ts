@@ -2,16 +2,16 @@
  * What has worked, and what keeps failing: by operation, node and key. It follows the history, and so knows only what
  * the system did. No status code and no name of a node tells it who may refuse.
  */
-import { getOrInsert } from '../../base/collections.ts';
-import { type Json, canonical, defined } from '../../base/json.ts';
-import type { Invocation } from '../../client/client.ts';
-import { describeErrorKind, isRefused } from '../../history/errors.ts';
-import { type Operation, type ProcessId, isClient } from '../../history/operation.ts';
-import { PROGRESS_STOP } from '../../history/progress.ts';
-import { MAY_FAIL } from '../../history/stalls.ts';
-import type { NodeId } from '../../node/program.ts';
-import { isRead } from '../phases/replica-reads.ts';
-import type { Workload } from '../workload.ts';
+import { getOrInsert } from '../../../base/collections.ts';
+import { type Json, canonical, defined } from '../../../base/json.ts';
+import type { Invocation } from '../../../client/client.ts';
+import { describeErrorKind, isRefused } from '../../../history/errors.ts';
+import { type Operation, type ProcessId, isClient } from '../../../history/operation.ts';
+import { PROGRESS_STOP } from '../../../history/progress.ts';
+import { MAY_FAIL } from '../../../history/stalls.ts';
+import type { NodeId } from '../../../node/program.ts';
+import { isRead } from '../replica-reads.ts';
+import type { Workload } from '../../workload.ts';
 
 /**
  * Several nodes serve an operation side by side if a key's successes return to the previous node this often, and in

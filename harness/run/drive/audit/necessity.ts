@@ -8,17 +8,17 @@
  * missed a term, so the picked node wins, and the final reads show its data. Many correct systems cannot fail over
  * twice in a row, so this second removal gets little time, and its silence never fails a run.
  */
-import type { Random } from '../../base/random.ts';
-import { NANOS_PER_MS } from '../../base/time.ts';
-import { formatList } from '../../base/words.ts';
-import type { FaultFamily } from '../../cluster/fault.ts';
-import { PROGRESS_START, PROGRESS_STOP, findProgress } from '../../history/progress.ts';
-import { stallThresholdMs } from '../../history/stalls.ts';
-import type { NodeId } from '../../node/program.ts';
-import type { LiveRun } from '../drive/live-run.ts';
-import { heal } from '../drive/phases.ts';
-import { countMinority, drawTaker, keepsToLast, listTakers, planRemoval } from '../faults/removal.ts';
-import type { Demand, Demands } from './demands.ts';
+import type { Random } from '../../../base/random.ts';
+import { NANOS_PER_MS } from '../../../base/time.ts';
+import { formatList } from '../../../base/words.ts';
+import type { FaultFamily } from '../../../cluster/fault.ts';
+import { PROGRESS_START, PROGRESS_STOP, findProgress } from '../../../history/progress.ts';
+import { stallThresholdMs } from '../../../history/stalls.ts';
+import type { NodeId } from '../../../node/program.ts';
+import type { LiveRun } from '../live-run.ts';
+import { heal } from '../phases.ts';
+import { countMinority, drawTaker, keepsToLast, listTakers, planRemoval } from '../../phases/removal.ts';
+import type { Demand, Demands } from '../../phases/audit/demands.ts';
 import type { Retries, RetryOptions, Unmet } from './retries.ts';
 
 export interface NecessityOptions {

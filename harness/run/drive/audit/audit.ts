@@ -4,34 +4,31 @@
  * stuck replica or shard. Its steps are:
  *
  * 1. the final operations are retried on each key that has an acknowledged write, and that they have not read;
- * 2. the final reads are repeated at the nodes that owe them (demands.ts);
+ * 2. the final reads are repeated at the nodes that owe them (phases/audit/demands.ts);
  * 3. in a share of the runs, a minority is taken away, so that a follower becomes necessary (necessity.ts);
  * 4. writes and all other operations are repeated, outside the history (retries.ts).
  *
  * The first step that finds an outage ends the audit. The checker `recovery` tells the outcome.
  */
-import { type Json, defined } from '../../base/json.ts';
-import { createRandom } from '../../base/random.ts';
-import { NANOS_PER_MS } from '../../base/time.ts';
-import { intercept } from '../../generator/wrapper.ts';
-import { AUDIT, type AuditResult, type NodeService, type Outage } from '../../history/audit.ts';
-import { describeErrorKind, errorText } from '../../history/errors.ts';
-import type { Operation } from '../../history/operation.ts';
-import type { NodeId } from '../../node/program.ts';
-import type { AuditPlan } from '../../store/results.ts';
-import type { LiveRun } from '../drive/live-run.ts';
-import type { UnreadKey } from '../phases/final.ts';
-import { listNodesWithoutClients } from '../target.ts';
-import { Demands } from './demands.ts';
+import { type Json, defined } from '../../../base/json.ts';
+import { createRandom } from '../../../base/random.ts';
+import { NANOS_PER_MS } from '../../../base/time.ts';
+import { AUDIT, type AuditResult, type NodeService, type Outage } from '../../../history/recovery.ts';
+import { describeErrorKind, errorText } from '../../../history/errors.ts';
+import type { Operation } from '../../../history/operation.ts';
+import type { NodeId } from '../../../node/program.ts';
+import type { AuditPlan } from '../../../store/results.ts';
+import type { LiveRun } from '../live-run.ts';
+import type { UnreadKey } from '../../phases/final.ts';
+import { listNodesWithoutClients } from '../../target.ts';
+import { Demands } from '../../phases/audit/demands.ts';
 import { makeNodeNecessary } from './necessity.ts';
-import { plansRemoval } from './plan.ts';
+import { plansRemoval } from '../../phases/audit/plan.ts';
 import { PAUSE_MS, Retries, type Unmet } from './retries.ts';
-import type { ServiceRecord, Tally } from './service-record.ts';
+import type { ServiceRecord, Tally } from '../../phases/audit/service-record.ts';
 
 /** The history lists at most this many outages, and as many unread keys. */
 const LISTED_MAX = 50;
-/** The final operations of all threads pause this long after a failure. Their generators retry without a pause. */
-const FINAL_PAUSE_NS = 250 * NANOS_PER_MS;
 
 export async function runAudit(run: LiveRun): Promise<void> {
   const { audit: plan } = run.request.plan;
@@ -80,7 +77,7 @@ class Audit {
       outages: outages.slice(0, LISTED_MAX),
       unread: unread.slice(0, LISTED_MAX),
       attempts,
-      keys: new Set(this.#record.nodes.values().flatMap(({ readBack }) => readBack)).size,
+      keyCount: new Set(this.#record.nodes.values().flatMap(({ readBack }) => readBack)).size,
       nodes: this.#describeNodes(),
       hadRemoval: run.nemesis.records.length > faultsBefore,
       servedWithout: this.#servedWithout,
@@ -102,21 +99,13 @@ class Audit {
     const { target, plan } = run.request;
     const begunNs = run.time.now();
     const findLeftMs = (): number => this.#plan.limitMs - (run.time.now() - begunNs) / NANOS_PER_MS;
-    let failedNs = -Infinity;
-    const record = (entry: Omit<Operation, 'index'>): Operation => {
-      if (entry.type === 'fail' || entry.type === 'info') failedNs = entry.time;
-      return run.sink.record(entry);
-    };
     for (const worker of run.clients.workers) worker.pin(undefined);
     while (this.#listUnread().length > 0 && findLeftMs() > 0 && !run.clientsStopped.aborted) {
       const again = { keys: this.#listUnread().map(({ key }) => key), limitMs: findLeftMs() };
       const withoutClients = listNodesWithoutClients(target, plan.variant);
       const final = run.finalPhase.begin(run.ledger.members(), run.time.now(), withoutClients, again);
       if (final === undefined) break;
-      const paused = intercept(final, (inner, context) =>
-        context.time < failedNs + FINAL_PAUSE_NS ? { until: failedNs + FINAL_PAUSE_NS } : inner.next(context),
-      );
-      await run.interpret(paused, run.finalPhase.timeoutMs, { record });
+      await run.interpret(final, run.finalPhase.timeoutMs);
       if (this.#listUnread().length > 0) await run.time.sleep(PAUSE_MS.most, run.clientsStopped);
     }
     return this.#listUnread().flatMap(({ key, failure }): Outage[] => {

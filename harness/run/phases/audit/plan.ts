@@ -1,6 +1,6 @@
 /** How much the audit of a run does. A simulated search has many cheap runs, so each of them audits only a sample. */
-import { createRandom } from '../../base/random.ts';
-import type { AuditPlan, RunFields } from '../../store/results.ts';
+import { createRandom } from '../../../base/random.ts';
+import type { AuditPlan, RunFields } from '../../../store/results.ts';
 
 /** A simulated operation of the audit costs as much CPU time as one of the workload. A real one costs next to none. */
 const SAMPLE = { simulatedSearch: 8, otherwise: 200 };

@@ -4,15 +4,15 @@
  * Only final reads join the history. A repeated write has the value of an earlier write, and checkers would take it for
  * a duplicate. So the audit repeats writes last, and outside the history.
  */
-import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
-import { fromFunction, onThreads } from '../../generator/index.ts';
-import { describeErrorKind } from '../../history/errors.ts';
-import type { Operation, ProcessId } from '../../history/operation.ts';
-import type { NodeId } from '../../node/program.ts';
-import type { OperationSink } from '../drive/interpreter.ts';
-import type { LiveRun } from '../drive/live-run.ts';
-import type { Demand } from './demands.ts';
-import { type Activity, type ServiceRecord, toInvocation } from './service-record.ts';
+import { NANOS_PER_MS, formatDuration } from '../../../base/time.ts';
+import { fromFunction, onThreads } from '../../../generator/index.ts';
+import { describeErrorKind } from '../../../history/errors.ts';
+import type { Operation, ProcessId } from '../../../history/operation.ts';
+import type { NodeId } from '../../../node/program.ts';
+import type { OperationSink } from '../interpreter.ts';
+import type { LiveRun } from '../live-run.ts';
+import type { Demand } from '../../phases/audit/demands.ts';
+import { type Activity, type ServiceRecord, toInvocation } from '../../phases/audit/service-record.ts';
 
 /** Each thread opens a connection to each node. */
 const THREADS_MAX = 4;

@@ -6,10 +6,10 @@
  * time: the final reads, and those that the workload calls `repeatable`. Any other operation is demanded only if the
  * clients' own attempts have kept failing, and it may then end in any other way, as a second `release` of a lock does.
  */
-import type { Random } from '../../base/random.ts';
-import { describeErrorKind, isRefused } from '../../history/errors.ts';
-import type { Operation } from '../../history/operation.ts';
-import type { NodeId } from '../../node/program.ts';
+import type { Random } from '../../../base/random.ts';
+import { describeErrorKind, isRefused } from '../../../history/errors.ts';
+import type { Operation } from '../../../history/operation.ts';
+import type { NodeId } from '../../../node/program.ts';
 import type { Activity, KeyRecord, ServiceRecord, Tally } from './service-record.ts';
 
 /** The failures in a row, while no fault is active, that make a suspect. A few refusals in a row are normal. */

@@ -1,0 +1,50 @@
+/** The small systems that lie beside the corpus, in cases/recovery. Each row names its exit codes. */
+import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { corpusDirectory, expectedRows } from '../../corpus/corpus.ts';
+import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { skip } from '../../support/skip.ts';
+
+const FOLDERS = { recovery: /./, 'real-search': /^late-first-election$/ };
+
+/** What the output must say, by the start of a row's folder and arguments. An exit code alone could have any cause. */
+const SAYS = {
+  'followers-stay-broken test': /n2 and n3 served no read .* "status 503: .*after the fault partition/,
+  'followers-stay-broken suite': /recovery: node did not recover/,
+  'stuck-majority test': /served no enqueue on the keys/,
+  'stuck-majority replay': /n1, n2 and n3 were cut off from each other/,
+  'loss-behind-404': /after acknowledged writes: "status 404.*after the fault kill:all/,
+  'violation-before-kill': /violated its claim "linearizable"/,
+  'narrow-claim': /leave out kill/,
+  'known-failure-everywhere': /10 of 10 runs/,
+  'kill-tears-append': /The kill tore a write to "log"/,
+  'stuck-shard explore': /recovery: key did not recover/,
+  'late-first-election': /^(?!.*FAIL)/,
+};
+
+describe('the cases of recovery', () => {
+  const rows = Object.entries(FOLDERS).flatMap(([group, wanted]) =>
+    expectedRows(`../cases/${group}`)
+      .filter(({ folder }) => wanted.test(folder))
+      .map((row) => ({ ...row, group })),
+  );
+  const copy = temporaryDirectory();
+  after(copy.remove);
+
+  if (rows.length === 0)
+    it('should give each row its exit code', function () {
+      skip(this, 'cases/recovery is missing; see SPLITBRAIN_CORPUS in CONTRIBUTING.md');
+    });
+
+  for (const { group, folder, arguments: line, right } of rows)
+    it(`should give ${folder} the exit code ${right}: ${line}`, async () => {
+      const cwd = join(copy.path, folder);
+      cpSync(join(corpusDirectory(), '../cases', group, folder), cwd, { recursive: true });
+      const { code, stdout, stderr } = await splitbrain(line.split(' '), { cwd });
+      const output = (stderr + stdout).replaceAll(/\s+/g, ' ');
+      assert.ok(right.split('/').includes(String(code)), `exit code ${code}\n${stderr}${stdout}`);
+      for (const [start, says] of Object.entries(SAYS))
+        if (`${folder} ${line}`.startsWith(start)) assert.match(output, says);
+    });
+});

@@ -1,0 +1,133 @@
+import assert from 'node:assert/strict';
+import { createRandom } from '../../../../../harness/base/random.ts';
+import { Demands } from '../../../../../harness/run/phases/audit/demands.ts';
+import { ServiceRecord } from '../../../../../harness/run/phases/audit/service-record.ts';
+
+const NODES = ['n1', 'n2', 'n3'];
+const REFUSED = { type: 'fail', error: 'sold out' };
+const TIMED_OUT = { type: 'info', error: 'timed out after 1000 ms' };
+
+/** A run in which one operation follows another. */
+function startRun(workload = { repeatable: ['write'] }) {
+  const state = { time: 0, hasHadFault: false, healedNs: 0 };
+  const record = new ServiceRecord(workload, { isCalm: () => true, hasHadFault: () => state.hasHadFault });
+  const add = (entry) => record.add({ value: null, ...entry, time: ++state.time, index: state.time });
+  return {
+    record,
+    perform(f, key, node, { times = 1, ...outcome } = {}) {
+      for (let count = 0; count < times; count++) {
+        add({ process: 0, type: 'invoke', f, key });
+        add({ process: 0, type: 'ok', f, key, node, ...outcome });
+      }
+    },
+    injectAndHeal() {
+      state.hasHadFault = true;
+      for (const f of ['start-kill', 'stop-kill']) add({ process: 'nemesis', type: 'info', f });
+      state.healedNs = state.time;
+    },
+    /** Each demand as `f key node`. */
+    listDemands({ sample = 100, hasFixedRoles = false } = {}) {
+      const demands = new Demands({ record, nodes: NODES, hasFixedRoles, sample, random: createRandom('1') });
+      const all = demands.listUnproven(state.healedNs);
+      return [
+        ...new Set(all.map(({ invoke, node = 'anywhere' }) => `${invoke.f} ${invoke.key} ${node}`)),
+      ].sort();
+    },
+  };
+}
+
+function writeSideBySide(run, nodes): void {
+  for (let round = 0; round < 4; round++) for (const node of nodes) run.perform('write', 'x', node);
+}
+
+describe('the demands of the audit', () => {
+  it('should have each old key that no write has reached since the healing, and no other key', () => {
+    const run = startRun();
+    for (const key of ['x', 'y']) run.perform('write', key, 'n1');
+    run.injectAndHeal();
+    run.perform('write', 'y', 'n1');
+    assert.deepEqual(run.listDemands(), ['write x anywhere']);
+  });
+
+  it('should have each node that has served side by side with another node, even without a sample', () => {
+    const run = startRun();
+    writeSideBySide(run, ['n1', 'n2']);
+    run.injectAndHeal();
+    run.perform('write', 'x', 'n1');
+    assert.deepEqual(run.listDemands({ sample: 0 }), ['write x n2']);
+  });
+
+  it('should spare a former leader, unless the system has no elections', () => {
+    const run = startRun();
+    for (const node of ['n1', 'n2', 'n1']) run.perform('write', 'x', node, { times: 5 });
+    run.injectAndHeal();
+    run.perform('write', 'x', 'n3');
+    assert.deepEqual(run.listDemands(), []);
+    assert.deepEqual(run.listDemands({ hasFixedRoles: true }), ['write x n1', 'write x n2']);
+  });
+
+  it('should spare the replicas of a key if other nodes refused that key before any fault', () => {
+    const run = startRun();
+    writeSideBySide(run, ['n1', 'n2']);
+    run.perform('write', 'x', 'n3', REFUSED);
+    run.injectAndHeal();
+    run.perform('write', 'x', 'n1');
+    assert.deepEqual(run.listDemands(), []);
+  });
+
+  it('should have a new key on which a repeatable operation keeps failing, even without a sample', () => {
+    const run = startRun();
+    run.injectAndHeal();
+    run.perform('write', 'x', 'n1');
+    run.perform('write', 'y', 'n1', { ...REFUSED, times: 2 });
+    assert.deepEqual(run.listDemands({ sample: 0 }), []);
+    run.perform('write', 'y', 'n1', REFUSED);
+    assert.deepEqual(run.listDemands({ sample: 0 }), ['write y anywhere']);
+  });
+
+  for (const [failure, outcome, times] of [
+    ['refusals', REFUSED, 10],
+    ['errors', TIMED_OUT, 3],
+  ])
+    it(`should have an operation that is not repeatable only after ${times} ${failure}`, () => {
+      const run = startRun();
+      run.perform('buy', 'x', 'n1');
+      run.injectAndHeal();
+      run.perform('buy', 'x', 'n1', { ...outcome, times: times - 1 });
+      assert.deepEqual(run.listDemands(), []);
+      run.perform('buy', 'x', 'n1', outcome);
+      assert.deepEqual(run.listDemands(), ['buy x anywhere']);
+      assert.equal(run.record.isOwed('buy'), true);
+    });
+
+  it('should accept the refusals of an operation in mayFail, but not its errors', () => {
+    const run = startRun({ mayFail: ['buy'] });
+    run.perform('buy', 'x', 'n1');
+    run.injectAndHeal();
+    run.perform('buy', 'x', 'n1', { ...REFUSED, times: 10 });
+    assert.deepEqual(run.listDemands(), []);
+    run.perform('buy', 'x', 'n1', { ...TIMED_OUT, times: 3 });
+    assert.deepEqual(run.listDemands(), ['buy x anywhere']);
+  });
+
+  it('should accept a refusal that began while no fault began or ended, unless the operation is repeatable', () => {
+    const run = startRun();
+    run.injectAndHeal();
+    for (const f of ['buy', 'write']) {
+      run.perform(f, 'x', 'n1');
+      run.perform(f, 'x', 'n1', { ...REFUSED, times: 10 });
+    }
+    assert.deepEqual(run.listDemands(), ['write x anywhere']);
+    assert.deepEqual([run.record.isOwed('buy'), run.record.isOwed('write')], [false, true]);
+  });
+
+  it('should have a failing read only on a key that was written', () => {
+    const run = startRun({});
+    run.perform('put', 'x', 'n1');
+    run.perform('read', 'x', 'n1');
+    run.injectAndHeal();
+    for (const key of ['x', 'y'])
+      run.perform('read', key, 'n1', { type: 'info', error: 'status 500', times: 3 });
+    assert.deepEqual(run.listDemands(), ['read x anywhere']);
+  });
+});
