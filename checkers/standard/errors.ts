@@ -8,7 +8,7 @@
  *   run without a verdict. Fewer such errors get a note.
  */
 import { withRoundedMs } from '../../harness/history/words.ts';
-import { type Json } from '../../harness/base/json.ts';
+import type { Json } from '../../harness/base/json.ts';
 import {
   type CheckContext,
   type Checker,
