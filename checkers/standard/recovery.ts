@@ -49,21 +49,16 @@ function findWholeAudit(history: History): Marked<AuditResult> | undefined {
   return audit?.value.wasStopped ? undefined : audit;
 }
 
-/** The error of functions that had worked, and the fault after which they failed. Empty for other waits. */
-function describeOutage({ isOwed, stuck = [] }: Wait, ends: History, history: History): string {
+/** The fault after which these failures began. Empty unless their functions had worked before a fault. */
+function findOnset({ isOwed }: Wait, ends: History, history: History): string {
   const last = ends.at(-1);
   if (isOwed === undefined || last === undefined) return '';
-  const own = history.filter(
-    (entry) => isClient(entry) && stuck.includes(entry.f) && entry.time <= last.time,
-  );
-  const served = own.findLast(({ type }) => type === 'ok');
+  const nodes = new Set(ends.map(({ node }) => node));
+  const own = history.filter(({ f, node, time }) => f === last.f && nodes.has(node) && time <= last.time);
+  const servedNs = own.findLast(({ type }) => type === 'ok')?.time ?? 0;
   const kind = describeErrorKind(last);
-  const first = own.find((entry) => entry.time > (served?.time ?? 0) && describeErrorKind(entry) === kind);
-  const onset = describeOnset(
-    { servedNs: served?.time ?? 0, failedNs: (first ?? last).time },
-    faultSpans(history),
-  );
-  return ` The errors: ${errorWords(ends)}.${onset}`;
+  const first = own.find((entry) => entry.time > servedNs && describeErrorKind(entry) === kind) ?? last;
+  return describeOnset({ servedNs, failedNs: first.time }, faultSpans(history));
 }
 
 function stillDown({ time, value: { nodes, why } }: Marked<Unhealthy>): Finding {
@@ -89,7 +84,8 @@ function stillStuck(mark: Marked<Wait>, history: History): Finding {
   const what = stuck.length === 0 ? 'operation' : stuck.join(' and no ');
   const calm = faultSpans(history).length === 0 ? 'no fault was injected' : 'all faults were healed';
   const doubt = doubtOf(history, mark, ends, stuck);
-  const outage = describeOutage(mark.value, ends, history);
+  const onset = findOnset(mark.value, ends, history);
+  const outage = onset && ` The errors: ${errorWords(ends)}.${onset}`;
   const wait = { from: healed, to: time };
   const lanes: Lane[] = [
     { name: 'nodes', marks: [{ ...wait, label: 'no active fault', look: 'state' }] },
@@ -134,12 +130,13 @@ function stillLagging(mark: Marked<Wait>, history: History): Finding {
       ? `Clients tried ${plural(ends.length, 'time')}`
       : `${sum('errors')} of the last ${sum('attempts')} ended in an error. The errors since the healing`;
   const tried = errors.length === 0 ? '' : ` ${count}: ${errorWords(errors)}.`;
+  const lag = `${formatList(nodes)} ${symptom} for ${spanWords(time - healed)}`;
   const marks = [{ from: healed, to: time, label: symptom, look: 'wrong' } as const];
   const problem = {
     title: `${formatList(nodes)} did not recover`,
     kind: 'instance did not recover',
     origin: symptom,
-    sentence: `${formatList(nodes)} ${symptom} for ${spanWords(time - healed)}, though all faults were healed.${tried}`,
+    sentence: `${lag}, though all faults were healed.${tried}${findOnset(mark.value, errors, history)}`,
     explanation:
       `Each instance must recover without a restart. From ${spanWords(healed)} on, no fault was active. ` +
       (doubt ?? suggestRemedy(mark.value, errors)),

@@ -286,7 +286,8 @@ export function underFault(workload: Requirement): Requirement {
 const WORDS: Readonly<Partial<Record<string, (name: string, obstacle?: string) => string>>> = {
   fault(name, obstacle) {
     const isUnconfirmed = classifyObstacle(obstacle) === 'unconfirmed';
-    if (name !== '') return `the fault ${name} ${isUnconfirmed ? 'was never confirmed' : 'never occurred'}`;
+    if (name !== '')
+      return isUnconfirmed ? `the fault ${name} was never confirmed` : `the fault ${name} never occurred`;
     return `no fault was ${isUnconfirmed ? 'confirmed' : 'injected'}`;
   },
   operation: (name) => `no operation "${name}" succeeded`,

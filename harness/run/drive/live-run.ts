@@ -68,8 +68,10 @@ export class LiveRun {
   /** The bug in the target that keeps it from being tested. */
   targetError: UsageError | undefined;
   readonly finalPhase: FinalPhase;
-  /** Whether the cluster was healthy, with settled members, when the faults were last healed. */
+  /** Whether all members were running and connected when the faults were last healed. */
   isHealthy = true;
+  /** Whether the members were then the original nodes, with no change pending. */
+  hasOriginalMembers = true;
   watchedInvariants: readonly string[] | undefined;
   readonly #workers: Workers;
   readonly #stop = new AbortController();

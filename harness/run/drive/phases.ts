@@ -57,7 +57,9 @@ export async function heal(run: LiveRun): Promise<void> {
     hasCrashed: (node) => run.stopper.hasCrashed(node),
   });
   if (run.cut !== undefined) return;
-  run.isHealthy = unhealthy === undefined && view?.pending !== true;
+  run.isHealthy = unhealthy === undefined;
+  run.hasOriginalMembers =
+    view?.pending !== true && run.ledger.members().toSorted().join() === run.cluster.nodes.toSorted().join();
   if (unhealthy === undefined) run.nemesis.confirmAllHealed();
   else if (unhealthy.blamesSystem)
     run.recordMarker(UNHEALTHY, { nodes: unhealthy.nodes, why: unhealthy.why });
@@ -73,7 +75,7 @@ export async function runProgressPhase(run: LiveRun): Promise<void> {
   // Progress is claimed only for a majority of a healthy cluster.
   if (run.progress === undefined || !run.isHealthy || run.problems.length > 0) return;
   // Skip the phase if the members have changed: the majority was picked from the original nodes.
-  if (run.ledger.members().toSorted().join() !== run.cluster.nodes.toSorted().join()) return;
+  if (!run.hasOriginalMembers) return;
   const { start, generator } = run.progress;
   const id = run.nemesis.add(run.progress.fault);
   run.request.observer.phase(

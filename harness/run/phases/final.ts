@@ -45,6 +45,8 @@ export class FinalPhase {
   #hasBegun = false;
   #lastReadNs = -Infinity;
   #wasOutOfTime = false;
+  /** Whether the final operations have keys. Otherwise one of them may read all keys. */
+  #hasKeys = false;
   #failuresInARow = 0;
   #pausedUntilNs = 0;
 
@@ -61,6 +63,7 @@ export class FinalPhase {
     if (this.#hasBegun) {
       this.#replicas?.add(entry);
       this.#countFailure(entry);
+      this.#hasKeys ||= key !== undefined;
       const name = canonical(key ?? null);
       if (type === 'ok' && this.#unread.delete(name) && key !== undefined) this.#lastReadNs = time;
       if (type !== 'invoke' && this.#unread.has(name)) this.#failures.set(name, entry);
@@ -82,7 +85,8 @@ export class FinalPhase {
   listUnread(): UnreadKey[] {
     return [...this.#unread].flatMap(([name, key]) => {
       const failure = this.#failures.get(name);
-      return failure !== undefined || (this.#wasOutOfTime && key !== undefined) ? { key, failure } : [];
+      const isMissed = this.#wasOutOfTime && this.#hasKeys && key !== undefined;
+      return failure !== undefined || isMissed ? { key, failure } : [];
     });
   }
 

@@ -164,10 +164,10 @@ describe('evidence for a pass', () => {
       assert.equal((await tested({ recoverMs: 20_000 }, short)).valid, true);
     });
 
-    it('should not pass it if one function stays dead after the last fault', async () => {
+    it('should fail it if one function stays dead after the last fault', async () => {
       const late = { nemesis: 'kill:all', interval: '6s', timeLimit: '6s' };
       const { valid, told } = await tested({ recoverMs: NEVER, keepsReading: true }, late);
-      assert.equal(valid, 'unknown');
+      assert.equal(valid, false);
       assert.match(told, /No add succeeded for 60 s, though all faults were healed/);
       assert.equal((await tested({ recoverMs: 1000, keepsReading: true }, late)).valid, true);
     });

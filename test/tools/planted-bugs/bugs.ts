@@ -28,6 +28,16 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     correct: '|| successes.during +',
     wrong: '|| successes.before + successes.during +',
   },
+  'audit-asks-no-node': {
+    file: 'harness/run/phases/audit/demands.ts',
+    correct: 'const isServedByAll = nodes.length > 1 &&',
+    wrong: 'const isServedByAll = nodes.length > 9 &&',
+  },
+  'audit-owes-no-failover': {
+    file: 'harness/run/drive/audit/necessity.ts',
+    correct: 'owed.length === 0 && mustFailOver',
+    wrong: 'owed.length > 0 && mustFailOver',
+  },
   'partly-confirmed-fault': {
     file: 'nemesis/common/confirm.ts',
     correct: 'confirmed: open.every(',

@@ -13,19 +13,20 @@
 import { type Json, defined } from '../../../base/json.ts';
 import { createRandom } from '../../../base/random.ts';
 import { NANOS_PER_MS } from '../../../base/time.ts';
-import { AUDIT, type AuditResult, type NodeService, type Outage } from '../../../history/recovery.ts';
 import { describeErrorKind, errorText } from '../../../history/errors.ts';
 import type { Operation } from '../../../history/operation.ts';
+import { AUDIT, type AuditResult, type NodeService, type Outage } from '../../../history/recovery.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { AuditPlan } from '../../../store/results.ts';
-import type { LiveRun } from '../live-run.ts';
-import type { UnreadKey } from '../../phases/final.ts';
-import { listNodesWithoutClients } from '../../target.ts';
 import { Demands } from '../../phases/audit/demands.ts';
-import { makeNodeNecessary } from './necessity.ts';
 import { plansRemoval } from '../../phases/audit/plan.ts';
-import { PAUSE_MS, Retries, type Unmet } from './retries.ts';
 import type { ServiceRecord, Tally } from '../../phases/audit/service-record.ts';
+import type { UnreadKey } from '../../phases/final.ts';
+import { isRead } from '../../phases/replica-reads.ts';
+import { listNodesWithoutClients } from '../../target.ts';
+import type { LiveRun } from '../live-run.ts';
+import { makeNodeNecessary } from './necessity.ts';
+import { PAUSE_MS, Retries, type Unmet } from './retries.ts';
 
 /** The history lists at most this many outages, and as many unread keys. */
 const LISTED_MAX = 50;
@@ -87,11 +88,12 @@ class Audit {
 
   #listUnread(): UnreadKey[] {
     const record = this.#record;
+    // A read may be refused before its key's first write too, so that refusal is no excuse for a read.
+    const isExcused = (failure: Operation): boolean =>
+      record.isServed(failure) || (!isRead(failure) && record.isAnswer(failure));
     return this.#run.finalPhase
       .listUnread()
-      .filter(
-        ({ key, failure }) => record.isWritten(key) && (failure === undefined || !record.isServed(failure)),
-      );
+      .filter(({ key, failure }) => record.isWritten(key) && (failure === undefined || !isExcused(failure)));
   }
 
   async #retryFinalOperations(): Promise<Outage[]> {
@@ -134,8 +136,7 @@ class Audit {
     const reads = unproven.filter(({ isFinalRead }) => isFinalRead);
     const failedReads = await retries.retry(reads, { nodes, limitMs, isRecorded: true });
     if (failedReads.length > 0) return failedReads.map(describeOutage);
-    const hasSameMembers = run.ledger.members().toSorted().join() === run.cluster.nodes.toSorted().join();
-    if (plansRemoval(plan) && hasSameMembers) {
+    if (plansRemoval(plan) && run.hasOriginalMembers) {
       const { servedWithout, outage } = await makeNodeNecessary({
         run,
         nodes,

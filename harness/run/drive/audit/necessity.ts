@@ -188,7 +188,7 @@ class Removals {
 
   async restore(): Promise<void> {
     const { run } = this.#options;
-    if (this.#active === undefined || run.cut !== undefined) return;
+    if (this.#active === undefined) return;
     await this.#stop();
     await heal(run);
   }

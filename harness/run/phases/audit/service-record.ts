@@ -14,8 +14,8 @@ import { isRead } from '../replica-reads.ts';
 import type { Workload } from '../../workload.ts';
 
 /**
- * Several nodes serve an operation side by side if a key's successes return to the previous node this often, and in
- * this share of all successes. A leadership that changes hands does not return nearly as often.
+ * Several nodes serve an operation side by side if a key's successes return to the previous node this often without
+ * a fault in between, and in this share of all successes. A leadership does not change hands nearly as often.
  */
 const RETURNS = { min: 3, share: 0.1 };
 
@@ -53,8 +53,8 @@ export class Tally {
 
 export class KeyRecord extends Tally {
   readonly nodes = new Map<NodeId, Tally>();
-  /** The nodes of the latest successes while no fault was active, the latest first. */
-  servers: readonly NodeId[] = [];
+  /** The two nodes that have served the key last, the latest first, in the time without faults that began then. */
+  servers = { nodes: [] as readonly (NodeId | undefined)[], calmSinceNs: 0 };
   /** When the first success ended. */
   firstServedNs = Infinity;
   /** The invocation of the latest final read that succeeded. */
@@ -87,12 +87,18 @@ export class Activity {
     return this.keys.get(nameKey(key));
   }
 
-  addCalmSuccess(record: KeyRecord, node: NodeId): void {
+  /**
+   * Call before the tallies get the success.
+   *
+   * @param calmSinceNs when the last fault ended
+   */
+  addCalmSuccess(record: KeyRecord, node: NodeId, calmSinceNs: number): void {
     this.#calmSuccesses++;
-    const [latest, previous] = record.servers;
+    const [latest, previous] = record.servers.calmSinceNs === calmSinceNs ? record.servers.nodes : [];
     if (node === latest) return;
-    record.servers = [node, ...record.servers.slice(0, 1)];
-    if (node === previous) this.#returns++;
+    record.servers = { nodes: [node, latest], calmSinceNs };
+    // A leader that was deposed and elected again has refused operations meanwhile.
+    if (node === previous && this.nodes.get(node)?.failing === undefined) this.#returns++;
     this.isShared ||= this.#returns >= Math.max(RETURNS.min, RETURNS.share * this.#calmSuccesses);
   }
 
@@ -230,6 +236,9 @@ export class ServiceRecord {
       for (const tally of tallies) tally.addFailure(invoke, completion, kind, isCalm);
       return;
     }
+    // The final operations go to chosen nodes, one node after another.
+    if (completion.type === 'ok' && node !== undefined && isCalm && !this.#isFinal)
+      activity.addCalmSuccess(record, node, this.#changedNs);
     for (const tally of tallies) tally.addSuccess(invoke);
     if (completion.type !== 'ok') return;
     record.firstServedNs = Math.min(record.firstServedNs, completion.time);
@@ -238,8 +247,6 @@ export class ServiceRecord {
     if (!reads && !this.#isFinal) this.#written.add(key);
     if (node === undefined || counts === undefined) return;
     activity.server = node;
-    // The final operations go to chosen nodes, one node after another.
-    if (isCalm && !this.#isFinal) activity.addCalmSuccess(record, node);
     if (isReadBack) counts.readBack.add(key);
     counts[this.#hasHadFault ? 'after' : 'before']++;
   }

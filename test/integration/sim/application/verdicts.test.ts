@@ -83,11 +83,11 @@ describe('the verdict on an application', () => {
     assert.match(notes, /Most operations "buy" were refused, and 60 succeeded: "sold out"/);
   });
 
-  it('should be unknown if refusals began after a fault, unless the workload allows them', async () => {
+  it('should fail if refusals began with a fault, unless the workload allows them', async () => {
     const options = { ...BREAKS, timeLimit: '4s' };
-    const { valid, unknown } = await run('tickets=120', options);
-    assert.equal(valid, 'unknown');
-    assert.match(unknown, /completed no buy.*sold out/);
+    const { valid, failure } = await run('tickets=120', options);
+    assert.equal(valid, false);
+    assert.match(failure.summary, /completed no buy.*sold out.*after the fault/);
     assert.equal((await run('tickets=120,mayFail=true', options)).valid, true);
   });
 

@@ -66,6 +66,27 @@ describe('the demands of the audit', () => {
     assert.deepEqual(run.listDemands({ hasFixedRoles: true }), ['write x n1', 'write x n2']);
   });
 
+  it('should spare leaders that took turns because of faults, or that refused in between', () => {
+    const betweenFaults = startRun();
+    const flapping = startRun();
+    flapping.injectAndHeal();
+    for (const [node, deposed] of Array(4)
+      .fill([
+        ['n1', 'n2'],
+        ['n2', 'n1'],
+      ])
+      .flat()) {
+      betweenFaults.perform('write', 'x', node);
+      betweenFaults.injectAndHeal();
+      flapping.perform('write', 'x', node);
+      flapping.perform('write', 'x', deposed, REFUSED);
+    }
+    for (const run of [betweenFaults, flapping]) {
+      run.injectAndHeal();
+      assert.deepEqual(run.listDemands(), ['write x anywhere']);
+    }
+  });
+
   it('should spare the replicas of a key if other nodes refused that key before any fault', () => {
     const run = startRun();
     writeSideBySide(run, ['n1', 'n2']);
