@@ -8,10 +8,10 @@ const BANK = 'test redis-two-reads.ts --runtime process --seed 1 --time-limit 5s
 
 describe('the verdict of a server on processes', () => {
   testCases('gate', {
-    'should not pass lost keys whose reads end in errors': {
-      command: `${KILLS} --final-timeout 1s`,
-      exit: [1, 2],
-      says: /by durability|"durability"/,
+    'should fail lost keys whose reads end in errors': {
+      command: `${KILLS} --final-timeout 1s --recovery-limit 6s`,
+      exit: 1,
+      says: /after acknowledged writes: "status 404/,
     },
     'should fail them if the client reads them as null': {
       command: `${KILLS} --param missing=null`,
