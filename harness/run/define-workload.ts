@@ -26,6 +26,8 @@ interface Declaration<Name, Declared, Checkers> extends Omit<Workload, 'name' | 
 
 /** By the list of checkers. Each workload has a list of its own. */
 const declarations = new WeakMap<object, { readonly generator: unknown; readonly signatures: Signatures }>();
+/** The generator that each list of `repeatable` operations was first declared with. */
+const repeatableWith = new WeakMap<object, unknown>();
 
 /**
  * Defines a workload with typed operations.
@@ -49,9 +51,10 @@ export function defineWorkload<
 >(
   declaration: Declaration<Name, Declared, Checkers>,
 ): TypedWorkload<Name, Declared, TagsOf<Checkers[number]['name']>> {
-  const { generator, operations: signatures } = declaration;
+  const { generator, repeatable, operations: signatures } = declaration;
   const checkers = [...declaration.checkers];
   declarations.set(checkers, { generator, signatures });
+  if (repeatable !== undefined && !repeatableWith.has(repeatable)) repeatableWith.set(repeatable, generator);
   const operations = Object.fromEntries(Object.entries(signatures).map(([f, { does }]) => [f, does]));
   const workload: Workload = { ...declaration, operations, checkers };
   return workload as TypedWorkload<Name, Declared, TagsOf<Checkers[number]['name']>>;
@@ -62,4 +65,12 @@ export function getSignatures(workload: Workload): Signatures | undefined {
   const declared = declarations.get(workload.checkers);
   if (declared === undefined) return undefined;
   return declared.generator === workload.generator ? declared.signatures : undefined;
+}
+
+/** Empty for a copy that has only inherited the list, and whose own generator may send values that work only once. */
+export function listRepeatable({
+  repeatable = [],
+  generator,
+}: Pick<Workload, 'repeatable' | 'generator'>): readonly string[] {
+  return (repeatableWith.get(repeatable) ?? generator) === generator ? repeatable : [];
 }

@@ -102,7 +102,8 @@ export interface Workload {
   /**
    * The operations that a healthy system accepts again with the same key and value, such as `write`. After the faults,
    * the recovery audit repeats them on old keys and at each node. No checker sees these repeats. Omit operations such
-   * as a `create` of a unique name, or the `release` of a lock. You need not list the final reads.
+   * as a `create` of a unique name, or the `release` of a lock. You need not list the final reads. A copy of a
+   * built-in workload that replaces `generator` does not inherit this list.
    */
   readonly repeatable?: readonly string[];
   /** Present if the workload checks the background work of an application. */

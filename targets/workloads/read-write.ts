@@ -77,5 +77,6 @@ export const readWriteDelete: Workload = {
   summary: 'read, write and delete registers, with a few large values; a deleted value must not reappear',
   operations: { ...readWrite.operations, delete: '{ key } removes the value' },
   generator: (options) => onManyKeys(options, (key) => ({ updates: withDeletes(key) }), BRIEFLY),
+  repeatable: ['write', 'delete'],
   checkers: [linearizable(models.kv), durability()],
 };

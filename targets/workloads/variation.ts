@@ -10,7 +10,7 @@ import {
   isOperation,
 } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { defineWorkload, getSignatures } from '../../harness/run/define-workload.ts';
+import { defineWorkload, getSignatures, listRepeatable } from '../../harness/run/define-workload.ts';
 import type { Workload, WorkloadOptions } from '../../harness/run/workload.ts';
 import { requireOptions } from './messages/common.ts';
 
@@ -105,6 +105,7 @@ export function withKeys<Given extends Workload>(
   const copy: Workload = {
     ...rest,
     generator: (options) => workload.generator(applySettings(options, settings)),
+    repeatable: [...listRepeatable(workload)],
   };
   const operations = getSignatures(workload);
   return (operations === undefined ? copy : defineWorkload({ ...copy, operations })) as Given;

@@ -20,6 +20,7 @@ import type { Cut } from '../../history/time-up.ts';
 import type { NodeId } from '../../node/program.ts';
 import { Instances, isMild } from '../application/instances.ts';
 import { ServiceRecord } from '../phases/audit/service-record.ts';
+import { listRepeatable } from '../define-workload.ts';
 import { type Clients, createClients } from './clients.ts';
 import { EarlyStopper } from './early-stop.ts';
 import { Failovers } from './failovers.ts';
@@ -102,8 +103,10 @@ export class LiveRun {
     this.finalPhase = new FinalPhase(plan, request.workload, this.kind);
     this.progress = planProgress(request);
     const isCalm = (): boolean => this.nemesis.inForce.length === 0;
+    const { mayFail = [] } = request.workload;
+    const repeatable = listRepeatable(request.workload);
     const hasHadFault = (): boolean => !this.nemesis.records.every(isMild);
-    this.service = plan.audit && new ServiceRecord(request.workload, { isCalm, hasHadFault });
+    this.service = plan.audit && new ServiceRecord({ mayFail, repeatable }, { isCalm, hasHadFault });
     const findLeader = plan.followsLeader === true ? () => this.failovers.leaders.find() : undefined;
     this.ledger = createLedger(cluster, target.membership, findLeader);
     this.failovers = new Failovers(request, {

@@ -2,9 +2,10 @@
  * Chooses what the audit asks of the system. A *demand* is an operation of the run that must succeed once more: at a
  * given node if every node serves that operation, and otherwise at any node.
  *
- * The audit knows no workload, so it repeats the run's own invocations. Only some operations must succeed a second
- * time: the final reads, and those that the workload calls `repeatable`. Any other operation is demanded only if the
- * clients' own attempts have kept failing, and it may then end in any other way, as a second `release` of a lock does.
+ * The audit knows no workload, so it repeats the run's own invocations. Only some invocations must succeed a second
+ * time: the final reads, and the successes of what the workload calls `repeatable`. Any other invocation is demanded
+ * only if the clients' own attempts have kept failing. It may then end in any other way, as a second `release` of a
+ * lock does.
  */
 import type { Random } from '../../../base/random.ts';
 import { describeErrorKind, isRefused } from '../../../history/errors.ts';
@@ -128,14 +129,12 @@ export class Demands {
     const place = { activity, tally, node };
     const { finalRead } = key ?? activity.findKey(served?.key) ?? {};
     if (finalRead !== undefined) return { ...place, invoke: finalRead, isFinalRead: true };
-    const isRepeatable = record.isRepeatable(activity);
-    if (isRepeatable && served !== undefined) return { ...place, invoke: served };
+    if (served !== undefined && record.isRepeatable(activity)) return { ...place, invoke: served };
     if (failing === undefined) return undefined;
     const { last, invoke, inCalm } = failing;
     // A key that was never written may rightly be missing.
     if (activity.isRead && !record.isWritten(invoke.key)) return undefined;
-    if (inCalm < SUSPECT_AFTER[isRefused(last) && !isRepeatable ? 'refusals' : 'errors']) return undefined;
-    if (isRepeatable) return { ...place, invoke };
+    if (inCalm < SUSPECT_AFTER[isRefused(last) ? 'refusals' : 'errors']) return undefined;
     return record.isAnswer(last) ? undefined : { ...place, invoke, symptom: describeErrorKind(last) };
   }
 }

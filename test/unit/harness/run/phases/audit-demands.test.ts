@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
+import { op, repeat } from '../../../../../harness/generator/index.ts';
+import { listRepeatable } from '../../../../../harness/run/define-workload.ts';
+import { readWrite, withKeys } from '../../../../../targets/workloads/index.ts';
 import { Demands } from '../../../../../harness/run/phases/audit/demands.ts';
 import { ServiceRecord } from '../../../../../harness/run/phases/audit/service-record.ts';
 
@@ -39,6 +42,16 @@ function startRun(workload = { repeatable: ['write'] }) {
 function writeSideBySide(run, nodes): void {
   for (let round = 0; round < 4; round++) for (const node of nodes) run.perform('write', 'x', node);
 }
+
+describe('the repeatable operations of a workload', () => {
+  it('should not pass to a copy with another generator, unless the copy lists them itself', () => {
+    const copy = { ...readWrite, generator: () => repeat(op('write', 1)) };
+    assert.deepEqual(listRepeatable(withKeys(readWrite, {})), ['write']);
+    assert.deepEqual(listRepeatable({ ...readWrite, checkers: [] }), ['write']);
+    assert.deepEqual(listRepeatable(copy), []);
+    assert.deepEqual(listRepeatable({ ...copy, repeatable: ['write'] }), ['write']);
+  });
+});
 
 describe('the demands of the audit', () => {
   it('should have each old key that no write has reached since the healing, and no other key', () => {
@@ -100,7 +113,7 @@ describe('the demands of the audit', () => {
     const run = startRun();
     run.injectAndHeal();
     run.perform('write', 'x', 'n1');
-    run.perform('write', 'y', 'n1', { ...REFUSED, times: 2 });
+    run.perform('write', 'y', 'n1', { ...REFUSED, times: 9 });
     assert.deepEqual(run.listDemands({ sample: 0 }), []);
     run.perform('write', 'y', 'n1', REFUSED);
     assert.deepEqual(run.listDemands({ sample: 0 }), ['write y anywhere']);
