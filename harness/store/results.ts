@@ -98,6 +98,8 @@ export type AuditPlan = {
   readonly sample: number;
   /** The share of seeds with which it also takes a minority away, from 0 to 1. */
   readonly removalShare: number;
+  /** Whether it may pause that minority although the run has no other pause. */
+  readonly mayPause?: boolean;
 };
 
 /** A plan's command as data: its name, and the flags that it has. The demo and searches stop early without a flag. */

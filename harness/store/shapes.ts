@@ -127,7 +127,12 @@ export const runFieldShapes = {
   finalTimeoutMs: z.number().positive().exactOptional(),
   recoveryLimitMs: z.number().min(0).exactOptional(),
   audit: z
-    .object({ limitMs: z.number().min(0), sample: z.int().min(0), removalShare: z.number().min(0).max(1) })
+    .object({
+      limitMs: z.number().min(0),
+      sample: z.int().min(0),
+      removalShare: z.number().min(0).max(1),
+      mayPause: z.boolean().exactOptional(),
+    })
     .exactOptional(),
   stallMs: z.number().min(0).exactOptional(),
   toleratedMs: z.number().min(0).exactOptional(),

@@ -85,12 +85,14 @@ function wasHit({ nemesis }: LiveRun, node: NodeId): boolean {
 }
 
 /**
- * A family that the run has used, so that the cluster is prepared for it. A kill comes last, because the restart could
- * cure what the rest of the audit looks for.
+ * A family that the run has used, so that the cluster is prepared for it, or else a pause, which needs no preparation.
+ * A kill comes last, because the restart could cure what the rest of the audit looks for.
  */
 function chooseTaker({ request }: LiveRun, random: Random): FaultFamily | undefined {
   const used = request.nemesis.map(({ family }) => family);
-  const takers = listTakers(used, request.target);
+  const pauses =
+    request.families?.filter(({ name }) => name === 'pause' && request.plan.audit?.mayPause) ?? [];
+  const takers = listTakers([...used, ...pauses], request.target);
   const gentle = takers.filter(({ name }) => name !== 'kill');
   return drawTaker(gentle, random) ?? takers.at(0);
 }

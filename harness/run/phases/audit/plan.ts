@@ -12,11 +12,15 @@ export function planAudit(run: {
   readonly isSimulatedSearch: boolean;
   /** Whether the user has listed the faults one by one. */
   readonly hasFixedFaults: boolean;
+  /** Whether the run belongs to a search on real clusters that picks its own faults. */
+  readonly isOpenRound: boolean;
 }): AuditPlan {
   return {
     limitMs: run.limitMs,
     sample: run.isSimulatedSearch ? SAMPLE.simulatedSearch : SAMPLE.otherwise,
     removalShare: run.hasFixedFaults || run.limitMs === 0 ? 0 : REMOVAL_SHARE,
+    // A round has few runs, and most of them have no fault that could take nodes away.
+    ...(run.isOpenRound && { mayPause: true }),
   };
 }
 
