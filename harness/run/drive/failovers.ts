@@ -144,7 +144,7 @@ function chooseSource({ plan, target }: DriveRequest, kind: Kind): LeaderWatchOp
 }
 
 /** The nodes that a fault takes away from the others. Of two equal sides, that is the side of the leader. */
-function findVictims({ sides, nodes }: FaultRecord, leaders: readonly NodeId[]): readonly NodeId[] {
+export function findVictims({ sides, nodes }: FaultRecord, leaders: readonly NodeId[]): readonly NodeId[] {
   if (sides === undefined) return nodes;
   const leads = (side: readonly NodeId[]): number => Number(side.some((node) => leaders.includes(node)));
   return sides

@@ -1,6 +1,6 @@
 /**
  * Makes a node necessary. A follower may refuse every request, so a damaged follower looks like a healthy one until the
- * cluster needs it. The audit therefore picks a node that a fault has hit, and takes the leader away, with as many
+ * cluster needs it. The audit therefore picks the node that faults have hit most, and takes the leader away, with as many
  * other nodes as the system can miss. The node must then vote, and the rest must serve the old keys. The idea is that
  * of the liveness mode of TigerBeetle's simulator.
  *
@@ -8,6 +8,7 @@
  * missed a term, so the picked node wins, and the final reads show its data. Many correct systems cannot fail over
  * twice in a row, so this second removal gets little time, and its silence never fails a run.
  */
+import { sum } from '../../../base/collections.ts';
 import type { Random } from '../../../base/random.ts';
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import { formatList } from '../../../base/words.ts';
@@ -15,6 +16,7 @@ import type { FaultFamily } from '../../../cluster/fault.ts';
 import { PROGRESS_START, PROGRESS_STOP, findProgress } from '../../../history/progress.ts';
 import { stallThresholdMs } from '../../../history/stalls.ts';
 import type { NodeId } from '../../../node/program.ts';
+import { findVictims } from '../failovers.ts';
 import type { LiveRun } from '../live-run.ts';
 import { heal } from '../phases.ts';
 import { countMinority, drawTaker, keepsToLast, listTakers, planRemoval } from '../../phases/removal.ts';
@@ -50,7 +52,8 @@ export async function makeNodeNecessary(options: NecessityOptions): Promise<Nece
   const { run, nodes, demands, random } = options;
   const { target, schedule } = run.request;
   const leaderships = run.failovers.listLeaders();
-  const minority = Math.min(countMinority(target, nodes.length), nodes.length - 1);
+  // Without a leader, each key may have its own few replicas, and two nodes may be most of them.
+  const minority = Math.min(countMinority(target, nodes.length), leaderships ? nodes.length - 1 : 1);
   const taker = chooseTaker(run, random);
   if (minority < 1 || taker === undefined || schedule.some(keepsToLast)) return { servedWithout: [] };
   const progress = run.progress && findProgress(run.recorder.operations);
@@ -65,8 +68,8 @@ export async function makeNodeNecessary(options: NecessityOptions): Promise<Nece
   if (work.reads.length + work.writes.length === 0) return { servedWithout: [] };
   const leader = leaderships && (await run.failovers.leaders.find())?.node;
   const followers = random.shuffle(nodes.filter((node) => node !== leader));
-  const needed = followers.find((node) => wasHit(run, node));
-  if (needed === undefined) return { servedWithout: [] };
+  const needed = followers.toSorted((a, b) => measureAbsence(run, b) - measureAbsence(run, a)).at(0);
+  if (needed === undefined || measureAbsence(run, needed) === 0) return { servedWithout: [] };
   const others = [...nodes.filter((node) => node === leader), ...followers.filter((node) => node !== needed)];
   const mustFailOver = minority === 1 && leader !== undefined && (leaderships?.length ?? 0) > 1;
   const removals = new Removals(options, taker, { functions, mustFailOver });
@@ -77,11 +80,10 @@ export async function makeNodeNecessary(options: NecessityOptions): Promise<Nece
   }
 }
 
-/** Whether the node has had to restart or to catch up. */
-function wasHit({ nemesis }: LiveRun, node: NodeId): boolean {
-  return nemesis.records.some(
-    ({ confirmed, nodes, sides = [] }) => confirmed && [nodes, ...sides].flat().includes(node),
-  );
+/** For how long faults have hit the node. The node that has missed most is the likeliest to have needed a snapshot. */
+function measureAbsence({ nemesis }: LiveRun, node: NodeId): number {
+  const hits = nemesis.records.filter((record) => record.confirmed && findVictims(record, []).includes(node));
+  return sum(hits.map(({ start, end = start }) => end - start));
 }
 
 /**

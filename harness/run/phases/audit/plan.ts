@@ -4,8 +4,11 @@ import type { AuditPlan, RunFields } from '../../../store/results.ts';
 
 /** A simulated operation of the audit costs as much CPU time as one of the workload. A real one costs next to none. */
 const SAMPLE = { simulatedSearch: 8, otherwise: 200 };
-/** A removal takes one or two failovers. Eight runs have at least one removal in 96% of all cases. */
-const REMOVAL_SHARE = 1 / 3;
+/**
+ * A removal takes one or two failovers. Eight runs, or four runs of a round, have at least one removal in 96% of all
+ * cases or more.
+ */
+const REMOVAL_SHARE = { round: 2 / 3, otherwise: 1 / 3 };
 
 export function planAudit(run: {
   readonly limitMs: number;
@@ -18,7 +21,8 @@ export function planAudit(run: {
   return {
     limitMs: run.limitMs,
     sample: run.isSimulatedSearch ? SAMPLE.simulatedSearch : SAMPLE.otherwise,
-    removalShare: run.hasFixedFaults || run.limitMs === 0 ? 0 : REMOVAL_SHARE,
+    removalShare:
+      run.hasFixedFaults || run.limitMs === 0 ? 0 : REMOVAL_SHARE[run.isOpenRound ? 'round' : 'otherwise'],
     // A round has few runs, and most of them have no fault that could take nodes away.
     ...(run.isOpenRound && { mayPause: true }),
   };
