@@ -1,8 +1,8 @@
 /**
  * Makes a node necessary. A follower may refuse every request, so a damaged follower looks like a healthy one until the
- * cluster needs it. The audit therefore picks the node that faults have hit most, and takes the leader away, with as many
- * other nodes as the system can miss. The node must then vote, and the rest must serve the old keys. The idea is that
- * of the liveness mode of TigerBeetle's simulator.
+ * cluster needs it. The audit therefore picks the node that faults have hit most, and takes the leader away, with as
+ * many other nodes as the system can miss. The node must then vote, and the rest must serve the old keys. The idea is
+ * that of the liveness mode of TigerBeetle's simulator.
  *
  * If another node has won the election, that node goes next, and the first minority returns. The returning nodes have
  * missed a term, so the picked node wins, and the final reads show its data. Many correct systems cannot fail over
@@ -10,7 +10,7 @@
  */
 import { sum } from '../../../base/collections.ts';
 import type { Random } from '../../../base/random.ts';
-import { NANOS_PER_MS } from '../../../base/time.ts';
+import { NANOS_PER_MS, formatDuration } from '../../../base/time.ts';
 import { formatList } from '../../../base/words.ts';
 import type { FaultFamily } from '../../../cluster/fault.ts';
 import { PROGRESS_START, PROGRESS_STOP, findProgress } from '../../../history/progress.ts';
@@ -145,8 +145,14 @@ class Removals {
       functions.includes(invoke.f) ? 'owed' : 'rest',
     );
     const needsOnlyOne = owed.length === 0 && mustFailOver;
-    const unmet = await this.#retry(needsOnlyOne ? rest : owed, away, { limitMs, needsOnlyOne });
-    if (unmet.length > 0) return { servedWithout: [], outage: { away, unmet } };
+    const limits = { limitMs, needsOnlyOne };
+    const due = needsOnlyOne ? rest : owed;
+    if ((await this.#retry(due, away, limits)).length > 0) {
+      // The removal may have come before the system had copied its data again, or had promoted a standby.
+      if (!(await this.#removeLater(away))) return { servedWithout: [] };
+      const unmet = await this.#retry(due, away, limits);
+      if (unmet.length > 0) return { servedWithout: [], outage: { away, unmet } };
+    }
     return { servedWithout: (await this.#isServedSoon(rest, away, 0)) ? [away] : [] };
   }
 
@@ -173,6 +179,18 @@ class Removals {
     // Without a leader, the nodes that are left may rightly respond with old data.
     const isRecorded = this.#hasLeader && demands.every(({ isFinalRead }) => isFinalRead);
     return this.#options.retries.retry(demands, { ...limits, nodes, isRecorded });
+  }
+
+  /** Leaves the cluster whole for the recovery limit, and then takes these nodes away once more. */
+  async #removeLater(away: readonly NodeId[]): Promise<boolean> {
+    const { run, limitMs } = this.#options;
+    await this.restore();
+    if (!run.isHealthy) return false;
+    run.request.observer.phase(
+      `giving the whole cluster ${formatDuration(limitMs)} to restore its redundancy`,
+    );
+    await run.time.sleep(limitMs, run.clientsStopped);
+    return this.#remove(away);
   }
 
   /** Takes these nodes away in place of the previous minority. Returns whether a probe has confirmed that. */
