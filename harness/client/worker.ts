@@ -153,10 +153,10 @@ export class ClientWorker {
     this.#reopen();
   }
 
-  /** From now on, this thread's clients talk only to this node. Without a node, they move as usual again. */
-  pin(node: NodeId | undefined): void {
+  /** From now on, this thread's clients talk only to this node. */
+  pin(node: NodeId): void {
     this.#pinned = node;
-    if (node !== undefined && this.#opened?.node !== node) this.#reopen();
+    if (this.#opened?.node !== node) this.#reopen();
   }
 
   /**

@@ -208,7 +208,10 @@ export class Recovery {
       if (waiting.stalled !== undefined || isShortOver || !isInDoubt())
         this.#endWait(waiting, now, { healed });
     } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded)) {
-      const isOwed = [...stuck, ...lags.map(({ f }) => f)].some((f) => this.#options.isOwed?.(f));
+      const named = [...stuck, ...lags.map(({ f }) => f)];
+      const isOwed = (named.length > 0 ? named : [...this.#tallies.keys()]).some((f) =>
+        this.#options.isOwed?.(f),
+      );
       const findings = { stuck, ...(lags.length > 0 && { lags }), ...(isOwed && { isOwed }) };
       if (this.#restartedNs >= healed) this.#giveUp();
       else this.#endWait(waiting, now, { healed, ...findings });

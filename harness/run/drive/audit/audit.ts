@@ -101,13 +101,12 @@ class Audit {
     const { target, plan } = run.request;
     const begunNs = run.time.now();
     const findLeftMs = (): number => this.#plan.limitMs - (run.time.now() - begunNs) / NANOS_PER_MS;
-    for (const worker of run.clients.workers) worker.pin(undefined);
     while (this.#listUnread().length > 0 && findLeftMs() > 0 && !run.clientsStopped.aborted) {
       const again = { keys: this.#listUnread().map(({ key }) => key), limitMs: findLeftMs() };
       const withoutClients = listNodesWithoutClients(target, plan.variant);
       const final = run.finalPhase.begin(run.ledger.members(), run.time.now(), withoutClients, again);
       if (final === undefined) break;
-      await run.interpret(final, run.finalPhase.timeoutMs);
+      await this.#retries.runAtAnyNode(final, this.#nodes);
       if (this.#listUnread().length > 0) await run.time.sleep(PAUSE_MS.most, run.clientsStopped);
     }
     return this.#listUnread().flatMap(({ key, failure }): Outage[] => {

@@ -5,9 +5,9 @@
  * a duplicate. So the audit repeats writes last, and outside the history.
  */
 import { NANOS_PER_MS, formatDuration } from '../../../base/time.ts';
-import { fromFunction, onThreads } from '../../../generator/index.ts';
+import { type Generator, fromFunction, onThreads } from '../../../generator/index.ts';
 import { describeErrorKind } from '../../../history/errors.ts';
-import type { Operation, ProcessId } from '../../../history/operation.ts';
+import { type Operation, type ProcessId, isClient } from '../../../history/operation.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { OperationSink } from '../interpreter.ts';
 import type { LiveRun } from '../live-run.ts';
@@ -44,6 +44,7 @@ export class Retries {
   attempts = 0;
   /** When the first operation outside the history began. */
   repeatedNs: number | undefined;
+  #rounds = 0;
   readonly #run: LiveRun;
   readonly #record: ServiceRecord;
 
@@ -63,6 +64,7 @@ export class Retries {
     let pauseMs = PAUSE_MS.first;
     while (!isOver()) {
       const { size } = open;
+      this.#rounds++;
       const isLast = time.now() - advancedNs >= options.limitMs * NANOS_PER_MS;
       const [first] = open.keys();
       const server = this.findServer(first.activity, options.nodes);
@@ -82,6 +84,21 @@ export class Retries {
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS.most);
     }
     return [];
+  }
+
+  /** Runs final operations. A client that fails goes on at the next node, because some clients never move. */
+  async runAtAnyNode(final: Generator, nodes: readonly NodeId[]): Promise<void> {
+    const run = this.#run;
+    const { workers } = run.clients;
+    const record: OperationSink['record'] = (entry) => {
+      const operation = run.sink.record(entry);
+      if (isClient(operation) && operation.type !== 'invoke' && !this.#record.isServed(operation)) {
+        const worker = workers[operation.process % workers.length];
+        worker.pin(nodes[(nodes.indexOf(operation.node ?? worker.node ?? '') + 1) % nodes.length]);
+      }
+      return operation;
+    };
+    await run.interpret(final, run.finalPhase.timeoutMs, { record });
   }
 
   /** The node that should serve the operation: the leader, or else the node that served it last. */
@@ -121,8 +138,10 @@ export class Retries {
       else if (demand !== undefined) settle(demand, operation);
       return operation;
     };
+    const pick = ({ invoke, control = invoke }: Demand): Operation =>
+      this.#rounds % 2 === 0 ? control : invoke;
     const attempts = fromFunction((index) =>
-      balance < 0 || index >= due.length ? undefined : toInvocation(due[index].invoke),
+      balance < 0 || index >= due.length ? undefined : toInvocation(pick(due[index])),
     );
     for (const worker of run.clients.workers.slice(0, THREADS_MAX)) worker.pin(node);
     // A final read may return all that the test has written.

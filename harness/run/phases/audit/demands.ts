@@ -13,8 +13,11 @@ import type { Operation } from '../../../history/operation.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { Activity, KeyRecord, ServiceRecord, Tally } from './service-record.ts';
 
-/** The failures in a row, while no fault is active, that make a suspect. A few refusals in a row are normal. */
-const SUSPECT_AFTER = { errors: 3, refusals: 10 };
+/**
+ * The failures in a row, while no fault is active, that make a suspect. A few refusals in a row are normal. So are a
+ * few errors where nothing has succeeded yet, because a workload may send bad values on purpose.
+ */
+const SUSPECT_AFTER = { errors: 3, otherwise: 10 };
 
 export interface Demand {
   readonly activity: Activity;
@@ -27,6 +30,8 @@ export interface Demand {
   readonly isFinalRead?: boolean;
   /** The kind of failure that the clients have met. Present if any other outcome meets the demand. */
   readonly symptom?: string;
+  /** An invocation that has succeeded. It takes turns with `invoke`, whose own value may be what fails. */
+  readonly control?: Operation | undefined;
 }
 
 export interface DemandOptions {
@@ -134,7 +139,10 @@ export class Demands {
     const { last, invoke, inCalm } = failing;
     // A key that was never written may rightly be missing.
     if (activity.isRead && !record.isWritten(invoke.key)) return undefined;
-    if (inCalm < SUSPECT_AFTER[isRefused(last) ? 'refusals' : 'errors']) return undefined;
-    return record.isAnswer(last) ? undefined : { ...place, invoke, symptom: describeErrorKind(last) };
+    const hasErred = !isRefused(last) && served !== undefined;
+    if (inCalm < SUSPECT_AFTER[hasErred ? 'errors' : 'otherwise']) return undefined;
+    return record.isAnswer(last)
+      ? undefined
+      : { ...place, invoke, symptom: describeErrorKind(last), control: served };
   }
 }

@@ -134,6 +134,16 @@ describe('the demands of the audit', () => {
       assert.equal(run.record.isOwed('buy'), true);
     });
 
+  it('should have a value that has succeeded beside a value that fails, which may be bad itself', () => {
+    const run = startRun({});
+    run.perform('write', 'x', 'n1');
+    run.injectAndHeal();
+    run.perform('write', 'x', 'n1', { ...TIMED_OUT, times: 3 });
+    const options = { record: run.record, nodes: NODES, sample: 0, random: createRandom('1') };
+    const [{ invoke, control }] = new Demands(options).listUnproven(0);
+    assert.deepEqual([control.index, invoke.index], [1, 9]);
+  });
+
   it('should accept the refusals of an operation in mayFail, but not its errors', () => {
     const run = startRun({ mayFail: ['buy'] });
     run.perform('buy', 'x', 'n1');
@@ -161,7 +171,7 @@ describe('the demands of the audit', () => {
     run.perform('read', 'x', 'n1');
     run.injectAndHeal();
     for (const key of ['x', 'y'])
-      run.perform('read', key, 'n1', { type: 'info', error: 'status 500', times: 3 });
+      run.perform('read', key, 'n1', { type: 'info', error: 'status 500', times: 10 });
     assert.deepEqual(run.listDemands(), ['read x anywhere']);
   });
 });
