@@ -73,7 +73,7 @@ export class Activity {
   server: NodeId | undefined;
   /** Whether several nodes have served the same key side by side. */
   isShared = false;
-  /** Whether a node kept refusing a key that another node served, before any fault. */
+  /** Whether, before any fault, a node only ever failed on a key that another node served. */
   hasRoles = false;
   #calmSuccesses = 0;
   #returns = 0;

@@ -13,13 +13,14 @@ const SERVER = './test/fixtures/external/tally/target.ts';
 const APPLICATION = './test/fixtures/external/app/tickets.ts';
 const SEEDS = Array.from({ length: 60 }, (_, at) => String(at + 1));
 
-/** The target in the simulator, with a claim about its first checker for each of these lists. */
+/** The target, with a claim about its first checker for each of these lists. */
 async function withClaims(
   file: string,
   unders: Claim['under'][],
   more: Partial<Target> = {},
 ): Promise<Subject> {
-  const subject = await loadSubject(file, { runtime: 'sim' });
+  // A simulated application needs the programs of its databases, which this machine may lack.
+  const subject = await loadSubject(file, { runtime: file === APPLICATION ? 'docker' : 'sim' });
   const { target } = subject.testbed;
   const checker = target.workloads[0].checkers.at(0)?.name ?? 'invariants';
   const claims = unders.map((under, at) => ({ property: `p${at}`, checker, under }));
