@@ -8,8 +8,12 @@ import { FULL_TAG } from '../../../support/size.ts';
 const OPTIONS =
   '--runtime sim --schedule kill.json --time-limit 4s --rate 60 --operation-timeout 1s --recovery-limit 5s --seed 1';
 const FAILURES = { errors: /broken|500/, refusals: /locked/, hangs: /no answer|timed out/ };
-/** Each damage that CI tests has another failure. */
-const IN_CI = ['one some write hangs', 'all some write refusals', 'one all all errors'];
+/** The kinds of system, each with the damages that CI tests. An application costs most. */
+const IN_CI = {
+  program: ['one all all errors', 'all some write refusals'],
+  server: ['one some write hangs', 'all some read errors'],
+  application: ['one some write refusals'],
+};
 
 const places = ['all', 'one'].flatMap((nodes) =>
   ['all', 'some'].flatMap((keys) =>
@@ -40,7 +44,7 @@ describe('the audit of a damaged system', () => {
     return { code, output: (stdout + stderr).replaceAll(/\s+/g, ' ') };
   }
 
-  for (const kind of ['program', 'server', 'application']) {
+  for (const [kind, inCi] of Object.entries(IN_CI)) {
     it(`should pass the ${kind} without damage`, async () => {
       const { code, output } = await test(kind, { failure: 'none' });
       assert.equal(code, 0, output);
@@ -49,7 +53,7 @@ describe('the audit of a damaged system', () => {
     for (const place of places)
       for (const [failure, error] of Object.entries(FAILURES)) {
         const { nodes, keys, operation } = place;
-        const tag = IN_CI.includes(`${nodes} ${keys} ${operation} ${failure}`) ? '' : ` ${FULL_TAG}`;
+        const tag = inCi.includes(`${nodes} ${keys} ${operation} ${failure}`) ? '' : ` ${FULL_TAG}`;
         it(`should fail the ${kind} with ${failure} of ${operation}, ${keys} keys, ${nodes} nodes${tag}`, async () => {
           const { code, output } = await test(kind, { ...place, failure });
           assert.equal(code, 1, output);
