@@ -54,7 +54,7 @@ export interface RecoveryOptions {
   /** Present for an application: each of its instances must recover. */
   readonly instances?: Pick<Instances, 'findLags' | 'needsMoreAttempts'> | undefined;
   /** Whether a function must succeed again although the system only refuses it. Absent in runs without an audit. */
-  readonly isOwed?: ((f: string) => boolean) | undefined;
+  readonly isOwed?: ((f: string, node?: string) => boolean) | undefined;
   /** Starts the members that healed faults have left down, and lets instances that lag get work. Never rejects. */
   readonly startMembers: (lags: readonly Lag[]) => Promise<unknown>;
   readonly record: (wait: Wait) => void;
@@ -208,14 +208,17 @@ export class Recovery {
       if (waiting.stalled !== undefined || isShortOver || !isInDoubt())
         this.#endWait(waiting, now, { healed });
     } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded)) {
-      const named = [...stuck, ...lags.map(({ f }) => f)];
-      const isOwed = (named.length > 0 ? named : [...this.#tallies.keys()]).some((f) =>
-        this.#options.isOwed?.(f),
-      );
+      const isOwed = this.#isOwed(stuck, lags);
       const findings = { stuck, ...(lags.length > 0 && { lags }), ...(isOwed && { isOwed }) };
       if (this.#restartedNs >= healed) this.#giveUp();
       else this.#endWait(waiting, now, { healed, ...findings });
     } else if (now - (waiting.started ?? healed) >= this.#stallNs) this.#startMembers(waiting, now, lags);
+  }
+
+  #isOwed(stuck: readonly string[], lags: readonly Lag[]): boolean {
+    const { isOwed = () => false } = this.#options;
+    if (lags.length > 0) return lags.some(({ f, node }) => isOwed(f, node));
+    return (stuck.length > 0 ? stuck : [...this.#tallies.keys()]).some((f) => isOwed(f));
   }
 
   /**

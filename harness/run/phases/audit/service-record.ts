@@ -169,10 +169,10 @@ export class ServiceRecord {
     return this.#repeatable.includes(f);
   }
 
-  /** Whether a function has worked before a fault, and must work again although the system only refuses it. */
-  isOwed(f: string): boolean {
+  /** Whether a function has worked, at that node or at any, and must work again although it is only refused. */
+  isOwed(f: string, node?: NodeId): boolean {
     return this.activities.some((activity) => {
-      const { served, failing } = activity.whole;
+      const { served, failing } = (node === undefined ? activity.whole : activity.nodes.get(node)) ?? {};
       if (!this.#hasHadFault || activity.f !== f || served === undefined || failing === undefined)
         return false;
       return this.isRepeatable(activity) || !this.isAnswer(failing.last);

@@ -12,7 +12,7 @@ const FAILURES = { errors: /broken|500/, refusals: /locked/, hangs: /no answer|t
 const IN_CI = {
   program: ['one all all errors', 'all some write refusals'],
   server: ['one some write hangs', 'all some read errors'],
-  application: ['one some write refusals'],
+  application: ['one all write refusals'],
 };
 
 const places = ['all', 'one'].flatMap((nodes) =>
