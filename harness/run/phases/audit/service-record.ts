@@ -175,7 +175,7 @@ export class ServiceRecord {
       const { served, failing } = (node === undefined ? activity.whole : activity.nodes.get(node)) ?? {};
       if (!this.#hasHadFault || activity.f !== f || served === undefined || failing === undefined)
         return false;
-      return this.isRepeatable(activity) || !this.isAnswer(failing.last);
+      return activity.isRead || this.isRepeatable(activity) || !this.isAnswer(failing.last);
     });
   }
 
