@@ -102,7 +102,7 @@ function describeTally({ failed, runs }: Tally): string {
   return `${failed} of ${plural(runs, 'run')} (${percent < 1 ? Number(percent.toPrecision(1)) : Math.floor(percent)}%)`;
 }
 
-/** Fisher's exact test, one-sided: would the change get so many of the failures if they fell on runs at random? */
+/** Whether the change fails more often than the base commit, by Fisher's one-sided exact test. */
 export function hasRisen(change: Tally, base: Tally): boolean {
   const failed = change.failed + base.failed;
   const logTotal = logChoose(change.runs + base.runs, failed);

@@ -63,7 +63,7 @@ export function drawTaker(takers: readonly FaultFamily[], random: Random): Fault
   return drawn.sort((a, b) => b.draw - a.draw)[0]?.family;
 }
 
-/** How many of so many nodes the target can do without. */
+/** The number of nodes that the target can lose from a cluster of this size. */
 export function countMinority({ mayMiss }: Target, nodes: number): number {
   return mayMiss?.(nodes) ?? Math.ceil(nodes / 2) - 1;
 }

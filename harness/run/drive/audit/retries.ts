@@ -27,7 +27,7 @@ export interface RetryOptions {
   readonly limitMs: number;
   /** Whether the operations join the history. */
   readonly isRecorded: boolean;
-  /** Whether the retries end as soon as any demand is met. */
+  /** Whether the first success ends the retries. One served key shows that a failover has happened. */
   readonly needsOnlyOne?: boolean;
 }
 
