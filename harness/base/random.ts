@@ -134,3 +134,10 @@ export class Sfc32 extends RandomStream {
 export function createRandom(seed: string | number, watch?: (bits: number) => void): Random {
   return new Sfc32(new SeedHash(String(seed)), watch);
 }
+
+export type LogRange = Readonly<Record<'low' | 'high', number>>;
+
+/** A number in the range. Each order of magnitude is equally likely. */
+export function logBetween(random: Random, { low, high }: LogRange): number {
+  return low * (high / low) ** random.next();
+}

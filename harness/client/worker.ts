@@ -90,6 +90,8 @@ export class ClientWorker {
   #key: Invocation['key'];
   #opened: OpenClient | undefined;
   #pinned: NodeId | undefined;
+  /** The node that was chosen for the latest operation. */
+  #chosen: NodeId | undefined;
   #avoided: readonly NodeId[] = [];
   /** Present during an operation. Ends it with an unknown outcome. */
   #giveUp: (() => void) | undefined;
@@ -115,14 +117,24 @@ export class ClientWorker {
     return this.#opened?.node;
   }
 
-  /** Performs one operation. Never rejects, and always ends. */
-  async perform(invocation: Invocation, timeoutMs = this.#chooseTimeout()): Promise<Completion> {
+  /**
+   * Performs one operation. Never rejects, and always ends.
+   *
+   * @param node the node to use. The caller then also decides when to try again, so the thread does not back off.
+   */
+  async perform(
+    invocation: Invocation,
+    timeoutMs = this.#chooseTimeout(),
+    node?: NodeId,
+  ): Promise<Completion> {
     const { cluster, mistakes, factory, routing } = this.#options;
     const { time } = cluster;
     const { f } = invocation;
     this.#disturbance = this.#options.impatience?.of(invocation);
     try {
-      this.#returnHomeIfDue(invocation);
+      this.#chosen = node;
+      if (node === undefined) this.#returnHomeIfDue(invocation);
+      else if (this.#opened !== undefined && this.#opened.node !== node) this.#reopen();
       const opened = (this.#opened ??= this.#open());
       const completion = parseCompletion(await this.#invokeWithTimeout(opened.client, invocation, timeoutMs));
       const { mistake } = opened;
@@ -135,7 +147,7 @@ export class ClientWorker {
         if (routing?.triesEveryNode !== true || completion.type !== 'info') this.#reopen();
         await time.sleep(PAUSE_MS);
       } else if (completion.type === 'ok') this.#refusals?.served();
-      else if (completion.type === 'fail' && this.#refusals !== undefined)
+      else if (completion.type === 'fail' && this.#refusals !== undefined && node === undefined)
         await this.#backOff(this.#refusals);
       // The recovery of each instance is judged, so a timeout must name its instance too.
       return routing?.staysWithNode ? { node: opened.node, ...completion } : completion;
@@ -170,7 +182,9 @@ export class ClientWorker {
   }
 
   get #mustLeave(): boolean {
-    return this.#opened !== undefined && this.#avoided.includes(this.#opened.node);
+    return (
+      this.#chosen === undefined && this.#opened !== undefined && this.#avoided.includes(this.#opened.node)
+    );
   }
 
   /** Lets the client release its connections. */
@@ -265,7 +279,8 @@ export class ClientWorker {
 
   /** The node for the next client. Clients go round the reachable members, starting at the thread's own node. */
   #pickNode(members: readonly NodeId[], near: readonly NodeId[]): NodeId {
-    if (this.#pinned !== undefined) return this.#pinned;
+    const fixed = this.#chosen ?? this.#pinned;
+    if (fixed !== undefined) return fixed;
     if (this.#options.routing?.staysWithNode) return members[this.#thread % members.length];
     const crowded = members.findIndex((node) => node === this.#options.crowded);
     const first =

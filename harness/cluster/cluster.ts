@@ -179,6 +179,26 @@ export interface ClusterPlan {
   readonly startTrouble?: StartTrouble;
   /** Whether an application's instance is restarted after a crash, which still fails the run. */
   readonly keepsGoing?: boolean;
+  /** The version of the run's rules (history/rules.ts). */
+  readonly rules?: number;
+}
+
+/** A change that a node has made to a file, or its death at a crash point. */
+export interface Activity {
+  /** The node that acted. */
+  readonly node: NodeId;
+  /** `replaced` stands for a rename and a removal too. */
+  readonly what: 'synced' | 'replaced' | 'died';
+  /** The name of the file, without its numbers. */
+  readonly file?: string;
+}
+
+/** What a simulator knows without asking the nodes. Reading it takes no time, so it can confirm the briefest fault. */
+export interface ClusterRecord {
+  /** Returns the present faults of the link, and how often its connections were reset. */
+  readLink(link: Link): { readonly isCut: boolean; readonly delayMs: number; readonly resets: number };
+  /** Calls `listener` after each activity of a node, in place of the previous listener. */
+  watch(listener: ((activity: Activity) => void) | undefined): void;
 }
 
 export function requireProgram({ nodeModule }: ClusterPlan): string {
@@ -223,6 +243,8 @@ export interface Cluster extends Partial<Parts> {
   readonly target?: unknown;
   /** Internal: whether something asks which operation the running code belongs to. Following that costs time. */
   readonly followsCallers?: boolean;
+  /** Internal: present if the simulator's record takes the place of probes in this run. */
+  readonly record?: ClusterRecord | undefined;
   /** Starts all nodes. Resolves when every node responds on its client port. */
   start(): Promise<void>;
   /**

@@ -10,7 +10,7 @@
  */
 import { fnv1a } from '../base/fnv.ts';
 import { defined } from '../base/json.ts';
-import type { Random } from '../base/random.ts';
+import { type Random, logBetween } from '../base/random.ts';
 import { requiredAbilities, splitKind } from '../cluster/fault.ts';
 import type { NodeId } from '../node/program.ts';
 import { MILD_FAULTS } from '../history/external/background.ts';
@@ -29,7 +29,7 @@ import {
   planStalls,
   rotateFamilies,
 } from './strategy.ts';
-import { type ApplicationTurn, WEIGHTS, logBetween } from './weights.ts';
+import { type ApplicationTurn, WEIGHTS } from './weights.ts';
 
 export function createApplicationTurns(
   space: SearchSpace,

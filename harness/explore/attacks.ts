@@ -1,19 +1,23 @@
 /**
  * Attacks on the leader. An attack is an ordinary cut, pause or kill that is held until another node has taken over
  * (run/faults/pace.ts), so claims, reports and shrinking treat it like any other fault. Tests and searches begin with
- * the attacks of this file, and attack-chain.ts strings more together.
+ * one such attack, and a round on real clusters has a chain of them.
  */
-import type { Random } from '../base/random.ts';
+import { type Random, logBetween } from '../base/random.ts';
 import type { NodeId } from '../node/program.ts';
 import { FAILOVER, type Requirement } from '../run/checks/requirements.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
-import { WEIGHTS } from './weights.ts';
 
-export const LEADER = 'leader';
+const LEADER = 'leader';
 /** Only a part with this kind may hit other nodes than the leader. The user may have named its kinds. */
-export const ANY_NODE = 'one';
+const ANY_NODE = 'one';
+/** The families that can take the leader away. A cut comes first, because its victim goes on serving. */
+const FAMILIES = ['partition', 'pause', 'kill', 'power'];
+const FIRST_ATTACK_MS = 400;
+/** The gaps suit a failover that takes `unitMs`. `restMs` follows the last attack. */
+const CHAIN = { attacks: 10, unitMs: 500, gapMs: { low: 50, high: 200 }, restMs: 600 };
 
 export interface AttackRequest {
   readonly parts: readonly NemesisPart[];
@@ -32,7 +36,7 @@ export interface Attacks {
 /** The parts with which the leader can be attacked. Empty if no other node could take over. */
 export function listAttackParts({ parts, nodes, hasNoElections }: AttackRequest): NemesisPart[] {
   if (nodes.length < 2 || hasNoElections === true) return [];
-  return Object.keys(WEIGHTS.attacks.included).flatMap((name) =>
+  return FAMILIES.flatMap((name) =>
     parts.filter(({ family, kinds }) => family.name === name && kinds.includes(LEADER)),
   );
 }
@@ -62,7 +66,7 @@ export function planFirstAttacks(request: AttackRequest, limitMs: number, random
   const part = listAttackParts(request).at(0);
   if (part === undefined) return { faults: [], endMs: 0 };
   const count = request.namesLeader === true ? 1 : request.nodes.length;
-  const stepMs = Math.min(WEIGHTS.attacks.firstStepMs, Math.floor(limitMs / (2 * count + 2)));
+  const stepMs = Math.min(FIRST_ATTACK_MS, Math.floor(limitMs / (2 * count + 2)));
   const faults = Array.from({ length: count }, (_, id) => ({
     id,
     start: (2 * id + 1) * stepMs,
@@ -70,6 +74,23 @@ export function planFirstAttacks(request: AttackRequest, limitMs: number, random
     ...planAttack(part, request, id, random),
   }));
   return { faults, endMs: (2 * count + 1) * stepMs };
+}
+
+/** One failover after another, each in a cluster whose nodes are all ready. The families take turns. */
+export function planChain(request: AttackRequest, limitMs: number, random: Random): Attacks {
+  const { attacks, unitMs, gapMs, restMs } = CHAIN;
+  const parts = listAttackParts(request);
+  const firstTurn = random.int(request.nodes.length);
+  const faults: ScheduledFault[] = [];
+  let start = Math.min(FIRST_ATTACK_MS, Math.floor(limitMs / 4));
+  do {
+    const id = faults.length;
+    const attack = planAttack(parts[id % parts.length], request, firstTurn + id, random);
+    const end = Math.min(limitMs, start + Math.round(logBetween(random, gapMs)));
+    faults.push({ ...attack, id, start, end, until: { event: 'failover', unitMs, needsAllReady: true } });
+    start = end + Math.round(logBetween(random, gapMs));
+  } while (faults.length < attacks && start < limitMs - restMs);
+  return { faults, endMs: Math.min(limitMs, start + restMs) };
 }
 
 /** @param turn the number of earlier attacks */

@@ -69,10 +69,14 @@ function generated({ rate, timeLimitMs }: Scenario): string {
   return `the workload's operations, ${pace}, until ${timeOf(timeLimitMs)}`;
 }
 
-function ofOperation({ at, thread, f, value, key }: ScheduledOperation): Row {
+function ofOperation({ at, thread, f, value, key, node }: ScheduledOperation): Row {
   const argument = value === null ? '' : ` ${JSON.stringify(value)}`;
   const place = key === undefined ? '' : `, key ${JSON.stringify(key)}`;
-  return { at, who: `client ${thread}`, what: `${f}${argument}${place}` };
+  return {
+    at,
+    who: `client ${thread}`,
+    what: `${f}${argument}${place}${node === undefined ? '' : `, at ${node}`}`,
+  };
 }
 
 function ofFault({ start, end, plan, trigger, until }: ScheduledFault): Row {

@@ -5,12 +5,12 @@
  * mostly runs at full speed.
  */
 import { defined } from '../base/json.ts';
-import type { Random } from '../base/random.ts';
+import { type Random, type LogRange, logBetween } from '../base/random.ts';
 import type { Habits } from '../history/habits.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import type { Conditions, SearchSpace } from './strategy.ts';
-import { type LogRange, WEIGHTS, logBetween } from './weights.ts';
+import { WEIGHTS } from './weights.ts';
 
 type Clients = Pick<Scenario, 'concurrency' | 'rate' | 'habits'>;
 
@@ -39,9 +39,9 @@ export function drawClients(
   return { concurrency, rate, ...(!hasNone && { habits: { untilMs: space.fixed.timeLimitMs, ...habits } }) };
 }
 
-/** A chain waits for successes, so its clients neither rest nor neglect a function. */
-export function drawChainClients(space: SearchSpace, nodes: readonly NodeId[], random: Random): Clients {
-  const { habits, ...clients } = drawClients(space, nodes, random, WEIGHTS.attacks.clients);
+/** Attacks and steps wait for successes, so their clients neither rest nor neglect a function. */
+export function drawFailoverClients(space: SearchSpace, nodes: readonly NodeId[], random: Random): Clients {
+  const { habits, ...clients } = drawClients(space, nodes, random, WEIGHTS.clients.ofFailovers);
   const kept = defined({ contention: habits?.contention, keyLife: habits?.keyLife });
   return { ...clients, habits: { untilMs: space.fixed.timeLimitMs, ...kept } };
 }

@@ -7,18 +7,17 @@
  * stretches hold a single long fault: only then does a follower need a snapshot, or a lease run out.
  */
 import assert from 'node:assert';
-import type { Random } from '../base/random.ts';
+import { type Random, logBetween } from '../base/random.ts';
 import { splitKind } from '../cluster/fault.ts';
 import type { NodeId } from '../node/program.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, generateSchedule } from '../run/faults/schedule.ts';
 import { parseSettings } from '../simulator/options.ts';
-import { drawChain } from './attack-chain.ts';
-import { type AttackRequest, followWith, listAttackParts, planFirstAttacks } from './attacks.ts';
-import { drawChainClients, drawServerClients } from './draw-clients.ts';
+import { type AttackRequest, followWith, listAttackParts, planFirstAttacks, planChain } from './attacks.ts';
+import { drawFailoverClients, drawServerClients } from './draw-clients.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
 import { forkSearch, mergeFaults, planStalls } from './strategy.ts';
-import { WEIGHTS, familyWeights, logBetween } from './weights.ts';
+import { WEIGHTS, familyWeights } from './weights.ts';
 
 interface Stretch {
   readonly part: NemesisPart;
@@ -88,7 +87,7 @@ export const drawServerLoad: DrawLoad = (space, run, random) => {
   const clients =
     run.chain === undefined
       ? drawServerClients(timely, run, random.fork('clients'))
-      : drawChainClients(timely, run.nodes, random.fork('clients'));
+      : drawFailoverClients(timely, run.nodes, random.fork('clients'));
   return { ...clients, ...planStalls(run.faults, space) };
 };
 
@@ -192,7 +191,7 @@ export function scheduleRun(
   random: Random,
 ): { faults: ScheduledFault[]; timeLimitMs: number } {
   if (run.chain !== undefined) {
-    const { faults, endMs } = drawChain({ ...run.chain, limitMs, isPlain: true }, random);
+    const { faults, endMs } = planChain(run.chain, limitMs, random);
     return { faults, timeLimitMs: endMs };
   }
   const { short, margin, runMsMin, besideChance } = WEIGHTS.round;

@@ -3,7 +3,7 @@
  * each seed. The strategies are swarm.ts, rounds.ts and application-turns.ts, and weights.ts has their probabilities.
  */
 import type { JsonObject } from '../base/json.ts';
-import { type Random, createRandom } from '../base/random.ts';
+import { type Random, createRandom, logBetween } from '../base/random.ts';
 import { stallThresholdMs } from '../history/stalls.ts';
 import { FAILOVER, type Requirement, requiredFaults, underFault } from '../run/checks/requirements.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
@@ -13,7 +13,7 @@ import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../run/search-options.ts';
 import type { SimSettings } from '../simulator/options.ts';
 import { type AttackRequest, hasFirstAttacks } from './attacks.ts';
-import { WEIGHTS, logBetween } from './weights.ts';
+import { WEIGHTS } from './weights.ts';
 
 export interface SearchSpace {
   readonly fixed: FixedFields;

@@ -7,7 +7,7 @@
  * fifth of the runs has one such sequence and nothing else. Alone, one run in two reproduces figure 8 of the Raft
  * paper; among all families, a hundred runs do not.
  *
- * Other runs are chains of attacks on the leader (attack-chain.ts). Random faults rarely cause failovers in a row.
+ * Other runs go in steps (draw-steps.ts). Random faults rarely cause failovers in a row.
  *
  * The search is not steered. Scenarios near a run that showed new behaviour, rare `sometimes` or rare code fail no more
  * often than fresh ones, and a seed alone would not repeat them.
@@ -15,24 +15,28 @@
 import { parseSettings, type Distribution, type LateRule, type SimSettings } from '../simulator/options.ts';
 import { requiredAbilities, type FaultFamily } from '../cluster/fault.ts';
 import type { NodeId } from '../node/program.ts';
-import type { Random } from '../base/random.ts';
+import { type Random, logBetween } from '../base/random.ts';
 import { sparesWanted, type NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { generateSchedule, listScheduledFamilies, type ScheduledFault } from '../run/faults/schedule.ts';
-import { drawChain } from './attack-chain.ts';
-import { followWith, listAttackParts, planFirstAttacks } from './attacks.ts';
+import { LATEST_RULES } from '../history/rules.ts';
+import { drawStepFaults, drawStepSettings } from './draw-steps.ts';
+import { planFirstAttacks } from './attacks.ts';
 import { coveringFamily, GOALS, partitionText } from './covering.ts';
-import { drawChainClients, drawClients } from './draw-clients.ts';
+import { drawClients, drawFailoverClients } from './draw-clients.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
 import { drawSegments, forkSearch, listParts, mergeFaults, planStalls, rotateFamilies } from './strategy.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { drawOptions, type OptionRanges } from '../run/search-options.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
-import { WEIGHTS, familyWeights, logBetween } from './weights.ts';
+import { WEIGHTS, familyWeights } from './weights.ts';
+
+/** One run in this number has the attack on the leader that a pass needs. */
+const ATTACK_EVERY = 32;
 
 export function createSwarm(space: SearchSpace): Strategy {
-  const { firstEvery, share } = WEIGHTS.attacks;
-  const draw = (seed: string): Scenario => withAttacks(drawScenario(space, seed), space, share.ofProgram);
-  return { turns: firstEvery, draw, hasFewRuns: false };
+  const draw = (seed: string): Scenario =>
+    withFailovers(drawScenario(space, seed), space, WEIGHTS.steps.share.ofProgram);
+  return { turns: ATTACK_EVERY, draw, hasFewRuns: false };
 }
 
 export function drawScenario(space: SearchSpace, seed: string): Scenario {
@@ -41,27 +45,47 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
   return { ...space.fixed, seed, ...conditions, ...drawProgramLoad(space, conditions, random) };
 }
 
-/** In the first run of each turn, and in this share of the others, attacks on the leader replace the faults. */
-function withAttacks(scenario: Scenario, space: SearchSpace, share: number): Scenario {
-  const { nodes, seed } = scenario;
-  const { timeLimitMs: limitMs } = space.fixed;
-  const random = forkSearch(seed).fork('attacks');
+/** An attack on the leader replaces the faults in the first run of each turn, and steps in this share of the others. */
+function withFailovers(scenario: Scenario, space: SearchSpace, share: number): Scenario {
+  const seed = Number(scenario.seed);
+  const random = forkSearch(scenario.seed).fork('attacks');
+  const isPicked = random.chance(share) && seed % WEIGHTS.faults.focus.every !== 0;
+  if (seed % ATTACK_EVERY === 1) return withAttack(scenario, space, random);
+  return isPicked && scenario.nodes.length > 1 ? withSteps(scenario, space, random) : scenario;
+}
+
+function withAttack(scenario: Scenario, space: SearchSpace, random: Random): Scenario {
+  const { spares: _spares, nodes, ...rest } = scenario;
   const request = { parts: [], ...space.attacks, nodes };
-  const isFirst = Number(seed) % WEIGHTS.attacks.firstEvery === 1;
-  const isPicked = random.chance(share) && Number(seed) % WEIGHTS.faults.focus.every !== 0;
-  if (listAttackParts(request).length === 0 || !(isPicked || isFirst)) return scenario;
-  const first = isFirst ? planFirstAttacks(request, limitMs, random) : { faults: [], endMs: 0 };
-  const chain = drawChain({ ...request, limitMs: limitMs - first.endMs }, random);
-  const timeLimitMs = first.endMs + chain.endMs;
-  const faults = followWith(first, chain.faults, timeLimitMs);
+  const { faults, endMs: timeLimitMs } = planFirstAttacks(request, space.fixed.timeLimitMs, random);
+  if (faults.length === 0) return scenario;
   const short = { ...space, fixed: { ...space.fixed, timeLimitMs } };
-  const { spares: _spares, ...rest } = scenario;
+  const clients = drawFailoverClients(short, nodes, random.fork('clients'));
+  return { ...rest, nodes, timeLimitMs, faults, ...clients, ...planStalls(faults, short) };
+}
+
+function withSteps(scenario: Scenario, space: SearchSpace, random: Random): Scenario {
+  // The loop itself heals a cluster that has stalled.
+  const {
+    spares: _spares,
+    stallMs: _stall,
+    toleratedMs: _tolerated,
+    overtimes: _overtimes,
+    ...rest
+  } = scenario;
+  const { nodes } = scenario;
+  const { timeLimitMs } = space.fixed;
+  const faults = drawStepFaults(space.parts, nodes, timeLimitMs, random.fork('faults'));
+  if (faults.length === 0) return scenario;
+  const settings = drawStepSettings(random.fork('settings'));
   return {
     ...rest,
+    ...drawFailoverClients(space, nodes, random.fork('clients')),
     timeLimitMs,
     faults,
-    ...drawChainClients(short, nodes, random.fork('clients')),
-    ...planStalls(faults, short),
+    // A user who names a rate wants the workload's own operations.
+    steps: { ...settings, isSteady: settings.isSteady || space.rate !== undefined },
+    rules: LATEST_RULES,
   };
 }
 
@@ -86,7 +110,7 @@ export function createServerSwarm(whole: SearchSpace, fixedNodes: readonly NodeI
       ...drawClients({ ...space, isTimely: true }, conditions.nodes, random.fork('clients')),
       ...planStalls(faults, space),
     };
-    return withAttacks(scenario, whole, WEIGHTS.attacks.share.ofServer);
+    return withFailovers(scenario, whole, WEIGHTS.steps.share.ofServer);
   };
   return { ...createSwarm(whole), draw, hasFewRuns: true };
 }

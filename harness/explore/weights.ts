@@ -2,7 +2,7 @@
  * All weights of a search, simulated or real. A number is a probability unless its name says otherwise. From a list,
  * one entry is picked. Between `low` and `high`, each order of magnitude is equally likely.
  */
-import type { Random } from '../base/random.ts';
+import type { LogRange } from '../base/random.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 
 type FamilyWeights = Pick<FaultFamily, 'searchShare' | 'intervalMsMin'>;
@@ -37,41 +37,6 @@ export interface ApplicationTurn {
   /** Operations in a second, if they are fewer than usual. */
   readonly rate?: LogRange;
 }
-
-/** What the steps of a chain of attacks may do. A style lists the shares of the steps from which a chain picks. */
-export interface ChainStyle {
-  /** The step hits a follower, which then lags behind. */
-  readonly follower?: readonly number[];
-  /** The step ends as soon as the successor is elected, or as soon as the others serve without the follower. */
-  readonly early?: readonly number[];
-  /** The victim returns only when the next step hits. */
-  readonly swap?: readonly number[];
-  /** Nodes crash while the victim catches up. */
-  readonly crash?: readonly number[];
-  /** Followers restart as the step hits. */
-  readonly restarts?: readonly number[];
-  /** A leader that was paused or killed is still cut off when it comes back. */
-  readonly cutOff?: readonly number[];
-  /** The leader's links become slow, and then a cut blocks only what the leader sends. */
-  readonly fade?: readonly number[];
-  /** In the whole chain, nodes die just after a sync or a message. */
-  readonly moments?: readonly number[];
-  /** In the whole chain, one node at a time is slow. */
-  readonly slowNode?: readonly number[];
-  /** In the whole chain, all links are slow. */
-  readonly slowLinks?: readonly number[];
-}
-
-const MIXED: ChainStyle = {
-  follower: [0, 0, 0.3, 0.5],
-  early: [0, 0, 0.3, 0.7],
-  swap: [0, 0.3, 0.7, 1],
-  crash: [0, 0, 0.3, 0.7],
-  restarts: [0, 0, 0.3, 0.7],
-  cutOff: [0, 0.3, 0.7],
-  moments: [0.45],
-  slowNode: [0.45],
-};
 
 const BRIEF = { intervalMs: { low: 600, high: 1500 } };
 const LIGHT = { rate: { low: 8, high: 20 } };
@@ -172,41 +137,48 @@ export const WEIGHTS = {
       ],
     },
   },
-  /** Chains of attacks on the leader (attack-chain.ts). Their times suit a failover that takes `unitMs`. */
-  attacks: {
+  /** Runs in steps (draw-steps.ts). history/steps.ts explains the settings from `dwell` on. */
+  steps: {
     /** The share of the simulated runs that have no focus. A node program has many more faults to meet. */
-    share: { ofServer: 0.9, ofProgram: 0.1 },
-    /** One simulated run in this number begins with the attack that a pass needs. */
-    firstEvery: 32,
-    unitMs: 500,
-    steps: 10,
-    firstStepMs: 400,
-    /** The families that can take the leader away. A cut comes first, because its victim goes on serving. */
-    included: { partition: 0.7, pause: 0.4, kill: 0.25, power: 0.3 } as Readonly<Record<string, number>>,
-    /** A chain picks a style. Features get in each other's way, so half of the chains have only a few that fit. */
-    styles: [
-      // The old leader goes on serving.
-      { fade: [0, 1, 1], cutOff: [0.5, 1] },
-      // The next step hits before the messages of the previous step have arrived.
-      { follower: [0, 0.5, 0.5], early: [0.6, 1], swap: [0.8, 1], restarts: [0, 0, 0.6], slowLinks: [1] },
-      MIXED,
-      MIXED,
-    ] as readonly ChainStyle[],
-    slowLinks: { delayMs: { low: 30, high: 100 } },
-    /** `leadMs` is the time from the delay to the cut. */
-    fade: { delayMs: { low: 300, high: 1000 }, leadMs: { low: 100, high: 500 } },
-    slowNode: { changes: 2, delayMs: { low: 40, high: 200 } },
-    moments: ['then-restart', 'then-every-moment', 'then-others', 'then-recovery'] as readonly string[],
-    crashed: ['one', 'follower', 'leader', 'majority', 'all'],
-    /** The time from a failover to the return of the old leader. */
-    dwellMs: { low: 10, high: 1200 },
-    earlyMs: { low: 1, high: 100 },
-    lagMs: { low: 50, high: 2000 },
-    catchUpMs: { low: 2, high: 150 },
-    restMs: { low: 20, high: 600 },
-    /** Replaces the dwell and the rest in a plain chain. */
-    plainMs: { low: 50, high: 200 },
-    clients: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 90 } },
+    share: { ofServer: 1, ofProgram: 0.1 },
+    /** A run has one step for each such part of its time limit. */
+    stepMs: 500,
+    /** A run takes its main faults from one of these lists. */
+    mains: [
+      ['isolate'],
+      ['isolate'],
+      ['kill', 'power'],
+      ['isolate', 'kill', 'pause'],
+      ['isolate', 'pause'],
+      ['mute', 'deafen', 'bridge'],
+      ['isolate', 'pause', 'mute', 'deafen', 'bridge'],
+    ],
+    /** The main fault hits the node that has just served. */
+    serverShare: 0.65,
+    extras: {
+      delay: [0, 0.5, 1, 1],
+      reset: [0, 0.3, 0.8],
+      restart: [0, 0.15, 0.5],
+      unsynced: [0, 0.3],
+      crash: [0, 0, 0.3],
+      disk: [0, 0, 0, 0.15],
+      clock: [0, 0.15],
+      maintenance: [0, 0.3, 0.8],
+      membership: [0, 0, 0.1],
+    },
+    crashes: [
+      ['crash-point', 'then-restart'],
+      ['crash-point', 'then-recovery'],
+      ['power', 'then-others'],
+    ],
+    delayMs: { least: 10, most: [100, 350, 350, 1500] },
+    diskMs: { low: 60, high: 500 },
+    steady: 0.05,
+    dwell: [0.02, 0.02, 0.3, 0.3, 2],
+    earlyShare: [0, 0, 0.3, 0.6],
+    newKeyShare: [0.3, 0.6, 1],
+    burstShare: [0, 0, 0.1, 0.3],
+    bulkWrites: [0, 0, 0, 0, 0, 0, 0, 300],
   },
   /** The runs on real clusters (rounds.ts). Lengths are shares of the time limit. */
   round: {
@@ -283,6 +255,7 @@ export const WEIGHTS = {
     rate: { low: 15, high: 140 },
     /** Operations of one client in a second. A slower client would lose every lease between two of its steps. */
     rateEachMin: 2,
+    ofFailovers: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 90 } },
     /** A fault of connections lasts about a second and holds up some clients. It needs other requests in that time. */
     ofApplication: { counts: [5, 10, 10, 20], rate: { low: 80, high: 160 }, countAtFullSpeed: 40 },
     /**
@@ -308,10 +281,4 @@ export const WEIGHTS = {
 /** A user's family can bring weights of its own. */
 export function familyWeights(family: FaultFamily): FamilyWeights {
   return { ...WEIGHTS.families[family.name], ...family };
-}
-
-export type LogRange = Readonly<Record<'low' | 'high', number>>;
-
-export function logBetween(random: Random, { low, high }: LogRange): number {
-  return low * (high / low) ** random.next();
 }

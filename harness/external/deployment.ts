@@ -61,7 +61,7 @@ export interface Deployment
   /** True if the cluster holds ports of the host or a subnet, for which a second one would wait. */
   readonly isExclusive?: boolean;
   /** Present in the simulator. All methods must then be called within `enter`. */
-  readonly simulation?: Pick<Simulation, 'time' | 'enter' | 'end'>;
+  readonly simulation?: Pick<Simulation, 'record' | 'time' | 'enter' | 'end'>;
   /** Present if the HTTP helpers can do without `node:http`. */
   readonly transport?: Transport | undefined;
   /** Present if the Node instances are traced. In the simulator, only from `start` on. */

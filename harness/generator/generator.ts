@@ -40,6 +40,8 @@ export interface PlannedOperation {
   readonly time: number;
   /** The idle thread that performs the operation. */
   readonly thread: Thread;
+  /** Internal: the node that a search in steps sends the operation to. */
+  readonly node?: string;
 }
 
 /** A step that invokes an operation. */

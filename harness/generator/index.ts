@@ -15,6 +15,8 @@ export { imperfectOutcomes, invocationsOf, perfectOutcomes, quickOutcomes, simul
 export type { Outcome, Outcomes, SimulationOptions } from './simulate.ts';
 export { isOperation, settle, timeOf } from './step.ts';
 export type { Settled } from './step.ts';
+export { steppable } from './steppable.ts';
+export type { KeyOperations } from './steppable.ts';
 export { seeded, stream } from './stream.ts';
 export { clients, clientsAndNemesis, nemesis, onThreads, processLimit } from './threads.ts';
 export { delay, rate, sleep, stagger, timeLimit } from './time.ts';

@@ -3,9 +3,9 @@
  * (moments.ts). A real node keeps it in a file instead (fault-state.ts).
  */
 import type { Ambush } from './fault-state.ts';
-import { Moments } from './moments.ts';
+import { Moments, type MomentsOptions } from './moments.ts';
 
-export interface AmbushesOptions {
+export interface AmbushesOptions extends Pick<MomentsOptions, 'hasUnsyncedData'> {
   /** Milliseconds on a monotonic clock. */
   now(): number;
   die(moment: string, byPowerFailure: boolean): void;
@@ -34,6 +34,7 @@ export class Ambushes {
     this.moments = new Moments({
       now: () => this.#options.now(),
       die: (moment, { torn }) => this.#die(moment, torn),
+      hasUnsyncedData: this.#options.hasUnsyncedData,
     });
     if (this.#laid?.ambush.on.includes('start') === true) this.moments.lay(this.#laid.ambush);
     return this.moments;

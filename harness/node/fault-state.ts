@@ -68,8 +68,19 @@ export interface ArmedCrash extends CrashPoint {
 /**
  * The classes of moments (moments.ts). `compaction`: a file was replaced or removed. `point`: a fail point. `role`: the
  * role or the epoch has changed. `lead`: the node leads. `start`: the first thing that the program does.
+ * `unsynced`: a message has just left, and a write is not synced.
  */
-const MOMENT_CLASSES = ['answer', 'send', 'disk', 'compaction', 'point', 'role', 'lead', 'start'] as const;
+const MOMENT_CLASSES = [
+  'answer',
+  'send',
+  'disk',
+  'compaction',
+  'point',
+  'role',
+  'lead',
+  'start',
+  'unsynced',
+] as const;
 /** A kind of moment at which a node can crash, such as `send` for a message or `disk` for a disk operation. */
 export type MomentClass = (typeof MOMENT_CLASSES)[number];
 

@@ -18,7 +18,12 @@ export interface MomentsOptions {
   now(): number;
   /** Ends the node. What has left it must still arrive. `moment` completes "The node died just after it …". */
   die(moment: string, ambush: Ambush): void;
+  /** For a program whose disk `watch` does not wrap. */
+  readonly hasUnsyncedData?: (() => boolean) | undefined;
 }
+
+/** A write that follows a message within this time belongs to the same piece of work. */
+const SAME_WORK_MS = 0.1;
 
 interface Waiting {
   readonly ambush: Ambush;
@@ -26,6 +31,10 @@ interface Waiting {
   readonly since: number;
   /** When each moment came last. */
   readonly seen: Map<string, number>;
+  /** The files that were appended to during this ambush, and not synced since. */
+  readonly unsynced: Set<string>;
+  /** When the latest message or response left. */
+  sentAt: number;
   status: Pick<NodeStatus, 'role' | 'epoch'> | undefined;
   /** Once a moment is chosen: that moment, and how many more pass until the node dies. */
   chosen?: { readonly moment: string; left: number };
@@ -48,6 +57,8 @@ export class Moments {
       random: createRandom(ambush.seed),
       since: this.#options.now(),
       seen: new Map(),
+      unsynced: new Set(),
+      sentAt: -Infinity,
       status: undefined,
       ...(ambush.on.includes('start') && { chosen: { moment: 'began to recover', left: ambush.later } }),
     };
@@ -86,11 +97,17 @@ export class Moments {
 
   #watchDisk(disk: NodeDisk): NodeDisk {
     const after = (work: Promise<void>, kind: MomentClass, done: string, file: string): Promise<void> =>
-      this.#waiting === undefined ? work : work.then(() => this.pass(kind, `${done} ${fileWords(file)}`));
+      this.#waiting === undefined
+        ? work
+        : work.then(() => {
+            this.#waiting?.unsynced.delete(file);
+            this.pass(kind, `${done} ${fileWords(file)}`);
+          });
     return {
       read: (name, range) => disk.read(name, range),
       append: (name, bytes) => {
         disk.append(name, bytes);
+        this.#waiting?.unsynced.add(name);
         if (this.#waiting !== undefined) this.pass('disk', `appended to ${fileWords(name)}`);
       },
       sync: (name) => after(disk.sync(name), 'disk', 'synced', name),
@@ -104,9 +121,12 @@ export class Moments {
     const waiting = this.#waiting;
     if (waiting === undefined) return;
     const { ambush } = waiting;
+    if (kind === 'send' || kind === 'answer') waiting.sentAt = this.#options.now();
     if (waiting.chosen === undefined) {
+      const isUnsynced = ambush.on.includes('unsynced') && this.#isAheadOfDisk(waiting);
       const chosen =
-        this.#changeOfRole(waiting) ?? (this.#isChosen(waiting, kind, moment) ? moment : undefined);
+        this.#changeOfRole(waiting) ??
+        (this.#isChosen(waiting, isUnsynced ? 'unsynced' : kind, moment) ? moment : undefined);
       if (chosen === undefined) return;
       waiting.chosen = { moment: chosen, left: ambush.later };
     }
@@ -115,6 +135,11 @@ export class Moments {
     this.#hasDied = true;
     const first = waiting.chosen.moment;
     this.#options.die(first === moment ? moment : `${first} and then ${moment}`, ambush);
+  }
+
+  #isAheadOfDisk({ sentAt, unsynced }: Waiting): boolean {
+    const hasJustSent = this.#options.now() - sentAt <= SAME_WORK_MS;
+    return hasJustSent && (this.#options.hasUnsyncedData?.() ?? unsynced.size > 0);
   }
 
   #isChosen({ ambush, random, since, seen }: Waiting, kind: MomentClass, moment: string): boolean {

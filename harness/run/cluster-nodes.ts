@@ -27,7 +27,11 @@ export function clusterNodes(
     rarePaths,
     startTrouble,
     keepsGoing,
-  }: Pick<TestPlan, 'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'startTrouble' | 'keepsGoing'>,
+    rules,
+  }: Pick<
+    TestPlan,
+    'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'startTrouble' | 'keepsGoing' | 'rules'
+  >,
   target: Target,
   abilities: ReadonlySet<Ability>,
 ): Omit<ClusterPlan, 'runId' | 'seed' | 'settings' | 'directory' | 'progress'> {
@@ -35,7 +39,7 @@ export function clusterNodes(
   return {
     nodes,
     options: withDrawn(target.options ?? {}, options),
-    ...defined({ nodeModule, rarePaths, startTrouble, keepsGoing }),
+    ...defined({ nodeModule, rarePaths, startTrouble, keepsGoing, rules }),
     abilities,
     // Preparing each version takes time, so only runs with upgrades do it.
     ...(abilities.has('upgrade') && { versions: listVersions(target, nodeModule) }),

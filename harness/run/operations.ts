@@ -13,6 +13,8 @@ import { type History, isClient } from '../history/operation.ts';
 import { atFunction, describeValue, describeThrown } from '../base/mistake.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Workload, WorkloadOptions } from './workload.ts';
+import { nothing } from '../generator/basic.ts';
+import { type Steppable, isSteppable, steppable } from '../generator/steppable.ts';
 
 type Options = Parameters<NonNullable<Workload['finalGenerator']>>[0];
 
@@ -45,11 +47,41 @@ export function createGenerator(
   } catch (error) {
     throw explain(error);
   }
-  if (isGenerator(made)) return validate(made, explain);
+  if (isGenerator(made)) {
+    const validated = validate(made, explain);
+    return isSteppable(made) ? steppable(validated, validateKeys(made, explain)) : validated;
+  }
   throw new UsageError(
     `${who} returned ${describeValue(made)}${atFunction(code)} instead of a generator: return one, such as ` +
       "repeat(op('read')), or fromFunction(…) around a function that returns operations",
   );
+}
+
+function validateKeys(
+  { operationsOnKey }: Steppable,
+  explain: (error: unknown) => unknown,
+): Steppable['operationsOnKey'] {
+  const explained = <Result>(call: () => Result): Result => {
+    try {
+      return call();
+    } catch (error) {
+      throw explain(error);
+    }
+  };
+  const check = (name: string, value: unknown): Generator => {
+    if (isGenerator(value)) return validate(value, explain);
+    const expected = "a generator, such as repeat(op('read'))";
+    throw explain(new UsageError(`steppable(): ${name}: expected ${expected}, got ${describeValue(value)}`));
+  };
+  return (index) => {
+    const { updates, reads, after, ...rest } = { ...explained(() => operationsOnKey(index)) };
+    return {
+      ...rest,
+      updates: check('updates', updates),
+      reads: check('reads', reads),
+      after: after && ((success) => check('after', explained(() => after(success)) ?? nothing)),
+    };
+  };
 }
 
 export interface ScheduledOperation extends Invocation {
@@ -57,19 +89,22 @@ export interface ScheduledOperation extends Invocation {
   readonly at: number;
   /** The number of the client thread that performs the operation, starting at 0. */
   readonly thread: number;
+  /** The node that the client sends the operation to. Default: the client's own node. */
+  readonly node?: string;
 }
 
 /** The operations of a history that were invoked before that time (in nanoseconds), each with its client thread. */
 export function operationsOf(history: History, concurrency: number, before: number): ScheduledOperation[] {
   return history
     .filter((entry) => entry.type === 'invoke' && isClient(entry) && entry.time < before)
-    .map(({ time, process, f, value, key }) => ({
+    .map(({ time, process, f, value, key, node }) => ({
       at: time / NANOS_PER_MS,
       // A crashed process is replaced on the same thread by one whose number is `concurrency` higher.
       thread: (process as number) % concurrency,
       f,
       value,
       ...(key !== undefined && { key }),
+      ...(node !== undefined && { node }),
     }));
 }
 

@@ -25,6 +25,8 @@ export interface WorkloadOptions {
    * search has time for only a few runs there.
    */
   readonly varies?: boolean | undefined;
+  /** True if refused operations should not use up a key. A search in steps sets it, so that keys outlast failovers. */
+  readonly sparesKeys?: boolean | undefined;
 }
 
 /** Describes the background work of an application's instances, for a workload that checks that work. */

@@ -32,6 +32,7 @@ import { drawMs, parseSettings, type SimSettings } from './options.ts';
 import type { MomentRandom } from './moment-random.ts';
 import type { SimObserver } from './observer.ts';
 import { EVENT, World } from './world.ts';
+import { createRecord } from './record.ts';
 
 /** From this share of lost messages on, a protocol of many steps may take seconds. */
 export const BAD_LOSS = 0.02;
@@ -56,6 +57,7 @@ export class SimCluster implements SimulatedCluster {
   readonly #plan: ClusterPlan;
   readonly #settings: SimSettings;
   readonly world: World;
+  readonly record: Cluster['record'];
   readonly #network: SimNetwork;
   /** Draws how long requests of clients travel. */
   readonly #random: MomentRandom;
@@ -119,13 +121,14 @@ export class SimCluster implements SimulatedCluster {
     this.versions = Object.keys(plan.versions ?? {});
     const settings = parseSettings(plan.settings);
     this.#settings = settings;
-    const world = new World(plan.seed);
+    const world = new World(plan.seed, plan);
     this.world = world;
     this.time = world.time;
     this.#random = world.place('clients');
     const all = [...plan.nodes, ...this.spares];
     const network = new SimNetwork(world, all, settings);
     this.#network = network;
+    this.record = createRecord(plan, world, network);
     const rarePaths = plan.rarePaths === undefined ? undefined : { seed: plan.seed, share: plan.rarePaths };
     const shared = { spares: this.spares, options: plan.options, world, settings, network, rarePaths };
     for (const id of all) {

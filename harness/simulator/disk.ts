@@ -33,11 +33,15 @@ import type { MomentRandom } from './moment-random.ts';
 import type { SimEntry } from './observer.ts';
 import { drawMs, type Distribution, type SimSettings } from './options.ts';
 import { EVENT, type World } from './world.ts';
+import { filePattern } from '../cluster/file-calls.ts';
 
 /** Called with the error of an operation, if any, and the bytes of a read. */
 export type DiskAnswer = (error: Error | undefined, bytes?: Uint8Array) => void;
 
 type DiskAction = Extract<SimEntry, { readonly what: 'disk' }>['action'];
+
+/** The lines that made the appends of a run that is being diagnosed. */
+const placesOfAppends = new WeakMap<Uint8Array, string>();
 
 /** An operation on a file. */
 interface Task {
@@ -113,7 +117,17 @@ class SimFile {
 
   append(bytes: Uint8Array): void {
     // A Buffer comes from a shared pool, so it is several times cheaper to create than a Uint8Array.
-    this.#unsynced.push(Buffer.from(bytes));
+    const copy = Buffer.from(bytes);
+    this.#unsynced.push(copy);
+    const place = this.#world.observer?.locateCaller?.();
+    if (place !== undefined) placesOfAppends.set(copy, place);
+  }
+
+  /** The latest unsynced append with its line. A crash that loses any bytes loses the end of that append. */
+  describeUnsynced(): string | undefined {
+    const last = this.#unsynced.at(-1) ?? this.#committing.at(-1);
+    const place = last && placesOfAppends.get(last);
+    return place && `a write to ${this.#name} at ${place}`;
   }
 
   sync(answer: DiskAnswer): void {
@@ -294,6 +308,10 @@ class SimFile {
   }
 
   #note(action: DiskAction, bytes: number | undefined, error?: Error): void {
+    if (error === undefined && action !== 'read' && action !== 'damage') {
+      const what = action === 'sync' ? 'synced' : 'replaced';
+      this.#world.onActivity?.({ node: this.#node, what, file: filePattern(this.#name) });
+    }
     if (this.#world.observer === undefined) return;
     const details = defined({ bytes, error: error?.message });
     const time = this.#world.now;
@@ -339,6 +357,11 @@ export class SimDisk {
   /** The node died and loses everything that was not synced; after a power failure, a part of it may be left. */
   crash(byPowerFailure = false): LostBytes[] {
     return [...this.#files.values()].flatMap((file) => file.crash(byPowerFailure) ?? []);
+  }
+
+  /** By the name of the file. Only a run that is being diagnosed has descriptions. */
+  describeUnsynced(): Map<string, string | undefined> {
+    return new Map([...this.#files].map(([name, file]) => [name, file.describeUnsynced()]));
   }
 
   flip(places: readonly number[]): readonly FlippedBit[] {

@@ -49,13 +49,13 @@ export class MomentRandom extends RandomStream {
 
   protected bits(): number {
     this.#state = (this.#state + 0x9e3779b9) | 0;
-    const word = mix(this.#state);
+    const word = mixBits(this.#state);
     this.#checksum.fold(word);
     return word >>> 0;
   }
 }
 
-function mix(state: number): number {
+export function mixBits(state: number): number {
   let word = state ^ (state >>> 16);
   word = Math.imul(word, 0x21f0aaad);
   word ^= word >>> 15;

@@ -11,7 +11,7 @@ import { FRAME_BYTES_MAX, frameSize, requireFitting } from '../node/network/fram
 import { QUEUE_MAX } from '../node/network/peer-link.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Random } from '../base/random.ts';
-import { linkName, type Link, type LinkShape } from '../cluster/cluster.ts';
+import { linkName, type ClusterRecord, type Link, type LinkShape } from '../cluster/cluster.ts';
 import { SimConnection } from './connection.ts';
 import { subjectOf, type Subject } from './event-queue.ts';
 import { LateMessages, type Lateness } from './late.ts';
@@ -102,6 +102,7 @@ interface SimLink {
   readonly to: NodeId;
   readonly subject: Subject;
   cut: boolean;
+  resets: number;
   shape: LinkShape;
   readonly connection: SimConnection;
   /** The time at which a rate-limited link will have sent its backlog. */
@@ -138,6 +139,7 @@ export class SimNetwork {
         to,
         subject: subjectOf(linkName({ from, to })),
         cut: false,
+        resets: 0,
         shape: {},
         connection: new SimConnection(),
         busyUntil: 0,
@@ -193,6 +195,11 @@ export class SimNetwork {
     };
   }
 
+  readLink(named: Link): ReturnType<ClusterRecord['readLink']> {
+    const { cut, shape, resets } = this.#find(named);
+    return { isCut: cut, delayMs: shape.delayMs ?? 0, resets };
+  }
+
   /** Cut links drop everything, including parcels on their way. */
   cut(links: readonly Link[]): void {
     for (const link of links.map((named) => this.#find(named))) {
@@ -208,6 +215,7 @@ export class SimNetwork {
   /** Breaks connections. Parcels on their way are lost. */
   reset(links: readonly Link[]): void {
     for (const link of links.map((named) => this.#find(named))) {
+      link.resets++;
       this.#lose(link, 'reset');
       link.connection.break(this.#nowMs);
     }

@@ -66,7 +66,10 @@ export class SimNode implements Receiver, Culprit {
   #armed: ArmedCrash | undefined;
   readonly ambushes = new Ambushes({
     now: () => this.now / NANOS_PER_MS,
-    die: (moment, torn) => this.#dieAfter(moment, torn),
+    die: (moment, torn) => {
+      this.#dieAfter(moment, torn);
+      this.#plan.world.onActivity?.({ node: this.id, what: 'died' });
+    },
     defer: (report) => this.#plan.world.after(0, EVENT.boot, report, this.subject),
   });
   #busyMs = 0;
@@ -235,12 +238,14 @@ export class SimNode implements Receiver, Culprit {
   #die(reason: string, byPowerFailure: boolean, isFault = true): void {
     const { network } = this.#plan;
     if (this.#incarnation === undefined) return;
-    this.#noteChange('down', reason);
     this.#incarnation.end();
     this.#incarnation = undefined;
     this.ambushes.end();
     this.#loop.forget();
+    const unsynced = this.disk.describeUnsynced();
     const lost = this.disk.crash(byPowerFailure);
+    const undone = lost.flatMap(({ file }) => unsynced.get(file) ?? []);
+    this.#noteChange('down', reason, undone.length === 0 ? undefined : undone);
     if (isFault) this.#plan.world.lostBytes.push(...lost);
     network.breakOff(this.id);
     this.#visits.breakOff();
@@ -374,8 +379,14 @@ export class SimNode implements Receiver, Culprit {
     world.note({ time: this.now, what: 'state', node: this.id, status });
   };
 
-  #noteChange(change: LifecycleChange, reason?: string): void {
-    this.#plan.world.note({ time: this.now, what: 'life', node: this.id, change, ...defined({ reason }) });
+  #noteChange(change: LifecycleChange, reason?: string, lost?: readonly string[]): void {
+    this.#plan.world.note({
+      time: this.now,
+      what: 'life',
+      node: this.id,
+      change,
+      ...defined({ reason, lost }),
+    });
   }
 
   #begin(): Incarnation {

@@ -81,6 +81,8 @@ export interface SimObserver {
   readonly rolesOnly?: boolean;
   /** If present, it collects the statements of an application, as a run's directory would. */
   readonly statements?: SavedStatement[];
+  /** Names the user's lines that are running now. If present, a lost write says where it was made. */
+  readonly locateCaller?: () => string | undefined;
   note(entry: SimEntry): void;
 }
 

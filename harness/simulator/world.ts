@@ -15,15 +15,16 @@
 import { NANOS_PER_MS, type Interruption, type ClusterTime } from '../base/time.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import type { UsageError } from '../base/errors.ts';
-import type { LostBytes } from '../cluster/cluster.ts';
+import type { Activity, LostBytes } from '../cluster/cluster.ts';
 import { beginEvent, holdErrors, releaseErrors, runForNobody } from './guard/blame.ts';
 import { Checksum } from './checksum.ts';
 import { EventQueue, subjectOf, type SimEvent, type Subject } from './event-queue.ts';
 import { holdBuiltins, releaseBuiltins } from './builtins/install.ts';
 import { drain, setRealImmediate } from './builtins/internals.ts';
-import { MomentRandom } from './moment-random.ts';
+import { MomentRandom, mixBits } from './moment-random.ts';
 import type { SimEntry, SimObserver } from './observer.ts';
 import { watchForRunAways } from './guard/run-away.ts';
+import { followsRule } from '../history/rules.ts';
 
 /** Kinds of events. They are part of the checksum, so a number never changes. */
 export const EVENT = {
@@ -111,6 +112,8 @@ export class World {
   readonly #checksum = new Checksum();
   readonly #random: Random;
   readonly #ties: Random;
+  /** Present if the order of simultaneous events does not depend on earlier events. */
+  readonly #tieKey: number | undefined;
   #now = 0;
   #events = 0;
   #sequence = 0;
@@ -130,6 +133,9 @@ export class World {
   /** What kills and power losses have destroyed. It is kept apart from logs and the history, which must not change. */
   readonly lostBytes: LostBytes[] = [];
 
+  /** Set while the harness watches the nodes (record.ts). */
+  onActivity: ((activity: Activity) => void) | undefined;
+
   /** Set to compare runs event by event. */
   journal: SimJournal | undefined;
 
@@ -139,9 +145,10 @@ export class World {
 
   #refusal: UsageError | undefined;
 
-  constructor(seed: string) {
+  constructor(seed: string, plan: { readonly rules?: number } = {}) {
     this.#random = createRandom(seed, (bits) => this.#checksum.fold(bits));
     this.#ties = this.random('order');
+    this.#tieKey = followsRule(plan, 'stableTies') ? this.#ties.int(2 ** 32) : undefined;
     this.time = {
       now: () => this.#now,
       wall: () => this.wall(),
@@ -251,7 +258,10 @@ export class World {
     // Rounded up, so that no timer fires early, and a positive delay always advances time.
     const wait = Math.max(ms > 0 ? 1 : 0, Math.ceil(ms * NANOS_PER_MS - ROUNDING_NS));
     const time = this.#now + wait;
-    const tie = (this.#ties.int(2 ** 32) - 2 ** 31) | 0;
+    const tie =
+      this.#tieKey === undefined
+        ? (this.#ties.int(2 ** 32) - 2 ** 31) | 0
+        : mixBits(mixBits(this.#tieKey ^ time) + subject.bits + kind);
     const parent = this.#events;
     const event = { time, tie, sequence: this.#sequence++, parent, kind, subject, content, run, place: -1 };
     if (this.#forked !== undefined) event.time += this.#forked.delay(event);

@@ -65,7 +65,7 @@ export const needShape = z.union([
     fault: count,
     /** If it stopped one node: the last thing that the node sent before, and the first after. */
     between: z.tuple([z.string(), z.string()]).exactOptional(),
-    /** If it cut the power of ordinary programs: the changes of their files that it undid. */
+    /** If it killed nodes: the changes of their files that it undid, with the lines that made them. */
     lost: z.array(z.string()).exactOptional(),
   }),
   /** Trouble that no schedule has: `lost messages`. */

@@ -55,7 +55,7 @@ function parseDescription({ description, nodes, sides }: Described): FaultEffect
  * and the record has them only in words.
  */
 export function listDeaths({ family, confirmed, description, evidence, nodes }: FaultRecord): string[] {
-  if (family !== 'crash-point' || !confirmed) return [];
+  if ((family !== 'crash-point' && family !== 'power') || !confirmed) return [];
   // A fault at marked points is confirmed only if each of its nodes has died there.
   if (description.includes(' to die at '))
     return description.replaceAll(' to die at ', ' died at ').split(', ');

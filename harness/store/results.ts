@@ -18,6 +18,7 @@ import type { Json, JsonObject } from '../base/json.ts';
 import { type Problem, STANDARD_CHECKER_NAMES, type Validity, type Verdict } from '../history/checker.ts';
 import type { Certain, Need } from './diagnosis.ts';
 import { failureName, messageTemplate } from '../history/failure-name.ts';
+import type { StepSettings } from '../history/steps.ts';
 
 /** The fields that a stored plan and a scenario share. */
 export interface RunFields extends RunKindSettings {
@@ -62,6 +63,10 @@ export interface RunFields extends RunKindSettings {
   readonly probesAside?: boolean;
   /** Whether the run tracks a server's leader, and keeps clients on both sides of a fault. Absent in old runs. */
   readonly followsLeader?: boolean;
+  /** The version of the rules by which splitbrain performs the run, so that it replays unchanged. Default: 1. */
+  readonly rules?: number;
+  /** Present if a search makes the run in steps. The run then chooses the times and the nodes of its faults. */
+  readonly steps?: StepSettings;
   /** The names of the suite's known failures. If this field is present, the run does not stop at a violation. */
   readonly known?: readonly string[];
   /** Whether checkers watch the run, and stop it at the first violation. */

@@ -18,6 +18,7 @@ import type { ClaimResult, Diagnosis, FaultRecord, Hold, RunResults, TestPlan } 
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
 import { tryParseJson, tryReadFile } from '../base/attempt.ts';
+import { stepSettingsShape } from '../history/steps.ts';
 
 /** Throws a UsageError that names the file and the field. */
 export function readPlan(directory: string): TestPlan {
@@ -139,6 +140,8 @@ export const runFieldShapes = {
   overtimes: z.int().min(0).exactOptional(),
   probesAside: z.boolean().exactOptional(),
   followsLeader: z.boolean().exactOptional(),
+  rules: z.int().exactOptional(),
+  steps: stepSettingsShape.exactOptional(),
   known: z.array(z.string()).exactOptional(),
   failFast: z.boolean().exactOptional(),
   keepsGoing: z.boolean().exactOptional(),

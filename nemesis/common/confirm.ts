@@ -59,7 +59,22 @@ const DOWN_MS = 500;
 
 /** True when the runtime says that the node is down, and the node does not answer. */
 export async function isDown(node: NodeId, cluster: Cluster): Promise<boolean> {
-  return (await cluster.state(node)) === 'down' && !(await probeHealth(cluster, node, DOWN_MS));
+  if ((await cluster.state(node)) !== 'down') return false;
+  return cluster.record !== undefined || !(await probeHealth(cluster, node, DOWN_MS));
+}
+
+/** Confirmed if the simulator's record shows each of these links in the expected state. */
+export function confirmByRecord(
+  links: readonly Link[],
+  state: string,
+  shows: (link: Link) => boolean,
+): Confirmation {
+  if (links.length === 0) return maskedBecause('other faults hold all of its links');
+  const count = links.filter(shows).length;
+  return {
+    confirmed: count === links.length,
+    evidence: `the simulator has ${count} of ${links.length} links ${state}`,
+  };
 }
 
 /**
@@ -119,7 +134,10 @@ export function confirmAnswering(
   ledger: FaultLedger,
   state = 'answering again',
 ): Promise<Confirmation> {
-  return confirmHealed(nodes, state, ledger, (node) => probeHealth(ledger.cluster, node, RECOVERY_MS));
+  const { cluster } = ledger;
+  if (cluster.record !== undefined)
+    return confirmHealed(nodes, 'running', ledger, async (node) => (await cluster.state(node)) === 'running');
+  return confirmHealed(nodes, state, ledger, (node) => probeHealth(cluster, node, RECOVERY_MS));
 }
 
 /** Whether these conditions may keep the node from reading its files. */
@@ -250,6 +268,12 @@ export async function confirmCarrying(
 ): Promise<Confirmation> {
   const slow = new Set(ledger.conditions().flatMap(slowedBy));
   const prompt = openLinks(links, ledger).filter((link) => !slow.has(linkName(link)));
+  const { record } = ledger.cluster;
+  if (record !== undefined)
+    return confirmByRecord(prompt, 'open again', (link) => {
+      const { isCut, delayMs } = record.readLink(link);
+      return !isCut && delayMs === 0;
+    });
   const silent = await silentLinks(ledger.cluster, prompt, CARRYING_MS, roundMs);
   const carrying = prompt.length - silent.length;
   const evidence = `${carrying} of ${prompt.length} links carry again`;

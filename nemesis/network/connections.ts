@@ -15,6 +15,7 @@ import type { NodeId } from '../../harness/node/program.ts';
 import { AIMED, AIMING, drawAim, linksAround } from '../common/aim.ts';
 import { BackgroundLoop } from '../common/background-loop.ts';
 import {
+  confirmByRecord,
   confirmCarrying,
   eventually,
   eventuallySeen,
@@ -142,10 +143,12 @@ function breakRepeatedly(
   const countEnds = ({ out }: LinkCounts): number => ends.reduce((sum, end) => sum + out.ended[end], 0);
   return (links, { waitsMs }, ledger) => {
     let wait = 0;
+    const record = how === 'reset' ? ledger.cluster.record : undefined;
+    const resetsBefore = new Map(links.map((link) => [link, record?.readLink(link).resets]));
     const loop = new BackgroundLoop(ledger.cluster.time, async ({ pause }) => {
       await ledger.cluster.links[how](links);
       // A sender notices a broken connection only when it sends, so there must be something to send.
-      await probeLinks(ledger.cluster, openLinks(links, ledger), 0);
+      if (record === undefined) await probeLinks(ledger.cluster, openLinks(links, ledger), 0);
       await pause(waitsMs[wait++ % waitsMs.length]);
     });
     return {
@@ -154,6 +157,10 @@ function breakRepeatedly(
         return loop.start();
       },
       async confirm() {
+        if (record !== undefined) {
+          const wasReset = (link: Link): boolean => record.readLink(link).resets !== resetsBefore.get(link);
+          return loop.between(() => Promise.resolve(confirmByRecord(links, 'reset', wasReset)));
+        }
         const seen = await watch(links, ledger, words, (now, before) => countEnds(now) > countEnds(before));
         return loop.failure ?? seen;
       },

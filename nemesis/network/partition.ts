@@ -11,6 +11,7 @@ import type { NodeId } from '../../harness/node/program.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { FAVOURITES, aimProblem, drawNodes, namesIn, strikeable } from '../common/aim.ts';
 import {
+  confirmByRecord,
   confirmCarrying,
   longestDelayMs,
   liveLinks,
@@ -154,6 +155,8 @@ export async function confirmSilence(links: readonly Link[], ledger: FaultLedger
   if (live.length === 0) return maskedBecause('no cut link had both its ends alive');
   const cut = live.filter((link) => !mayBeUnconnected(link, conditions));
   if (cut.length === 0) return maskedBecause('no cut link would have been connected without the cut');
+  const { record } = ledger.cluster;
+  if (record !== undefined) return confirmByRecord(cut, 'cut', (link) => record.readLink(link).isCut);
   const waitMs = SILENCE_MS + Math.max(...cut.map((link) => longestDelayMs(link, conditions)));
   const probes = await probeLinks(ledger.cluster, cut, waitMs, PINGS);
   const silent = count(probes, 'silent');

@@ -2,6 +2,8 @@
  * Delays every message to and from some nodes. Confirmed by pings between nodes, which arrive, but not before the
  * delay is over. A long delay keeps its pings away for longer than any normal ping takes. A short one does not, so its
  * pings are timed, and compared with those before the fault.
+ *
+ * With the parameter `to`, only the messages from those nodes to the listed nodes are delayed.
  */
 import { z } from 'zod';
 import type { Link } from '../../harness/cluster/cluster.ts';
@@ -13,6 +15,7 @@ import { AIMED_KINDS, drawNodes, linksAround, NODES } from '../common/aim.ts';
 import {
   LONG_DELAY_MS,
   SIZED,
+  confirmByRecord,
   confirmCarrying,
   longestDelayMs,
   markSized,
@@ -125,10 +128,13 @@ export const slowLink = defineNodeFamily({
   summary: 'adds network latency between some nodes and their peers',
   ...AIMED_KINDS,
   needs: ['delay'],
-  parameters: z.strictObject({ ...SIZED, delayMs: z.number(), nodes: NODES }),
+  parameters: z.strictObject({ ...SIZED, delayMs: z.number(), nodes: NODES, to: NODES.exactOptional() }),
   addedToGiven(given) {
     const delayMs = Number(given['delayMs']);
-    return markSized(given, delayMs < LONG_DELAY_MS || 2 * delayMs > IN_TIME_MS);
+    return {
+      ...markSized(given, delayMs < LONG_DELAY_MS || 2 * delayMs > IN_TIME_MS),
+      ...('to' in given && { to: [] }),
+    };
   },
   draw: (kind, nodes, random) => ({
     delayMs: 200 + random.int(400),
@@ -136,16 +142,29 @@ export const slowLink = defineNodeFamily({
   }),
   states: ['running', 'paused'],
 
-  strike(nodes, { parameters: { delayMs, sized = false } }, ledger) {
-    const links = linksAround(nodes, ledger.cluster.nodes);
+  strike(nodes, { parameters: { delayMs, sized = false, to } }, ledger) {
+    const links = linksAround(nodes, ledger.cluster.nodes).filter(
+      (link) => to === undefined || (nodes.includes(link.from) && to.includes(link.to)),
+    );
+    if (to !== undefined && links.length === 0)
+      return `no link leads from ${nodes.join(' ')} to ${to.join(' ')}`;
     const condition: Condition = { of: 'links', links, shape: { delayMs, jitterMs: delayMs / 4 } };
-    const state = inState(nodes, `slow by ${delayMs} ms`);
-    if (sized && delayMs < LONG_DELAY_MS) return { ...state, ...delayBriefly(condition, delayMs, ledger) };
+    const state = inState(
+      nodes,
+      `slow by ${delayMs} ms${to === undefined ? '' : ` towards ${to.join(' ')}`}`,
+    );
+    const { record } = ledger.cluster;
+    if (record === undefined && sized && delayMs < LONG_DELAY_MS)
+      return { ...state, ...delayBriefly(condition, delayMs, ledger) };
     const waitMs = IN_TIME_MS + (sized ? 2 * delayMs : 0);
     return {
       ...state,
       inject: () => ledger.impose(condition),
-      confirm: () => confirmSlow(links, delayMs, waitMs, ledger),
+      confirm() {
+        if (record === undefined) return confirmSlow(links, delayMs, waitMs, ledger);
+        const isDelayed = (link: Link): boolean => record.readLink(link).delayMs >= delayMs;
+        return Promise.resolve(confirmByRecord(openLinks(links, ledger), 'delayed', isDelayed));
+      },
       async heal() {
         await ledger.lift(condition);
         return confirmCarrying(links, ledger, TOO_EARLY_MS);

@@ -74,6 +74,8 @@ interface Kind {
   readonly words: string;
   /** True if the chain kills other nodes than those at which it is aimed. */
   readonly spreads?: boolean;
+  /** True if only a power failure makes the chain worth its time. */
+  readonly needsPower?: boolean;
   readonly steps: (chain: CrashChain) => Promise<void>;
 }
 
@@ -184,6 +186,19 @@ const KINDS = {
       }
     },
   },
+  'before-sync': {
+    summary: 'restarts it immediately; the event is a message that leaves while a write is not synced',
+    words: 'when a message has left before a write was synced, and restarts at once',
+    needsPower: true,
+    async steps(chain) {
+      const trigger = {
+        on: ['unsynced'],
+        patienceMs: 10_000,
+        meanMs: chain.random.pick([0, 0, 30]),
+      } as const;
+      await chain.death(await chain.candidates(false), trigger);
+    },
+  },
 } satisfies Record<string, Kind>;
 
 type KindName = keyof typeof KINDS;
@@ -194,7 +209,9 @@ export function withChains(
   { torn = false, only }: { readonly torn?: boolean; readonly only?: readonly KindName[] } = {},
 ): FaultFamily {
   const added = new Map<string, Kind>(
-    Object.entries(KINDS).filter(([name]) => only?.some((wanted) => wanted === name) ?? true),
+    Object.entries<Kind>(KINDS).filter(
+      ([name, { needsPower }]) => only?.some((wanted) => wanted === name) ?? !needsPower,
+    ),
   );
   const needs = [...new Set<Ability>([...requiredAbilities(family, ''), 'crash-point'])];
   return withKinds(family, { ...defineChains(family.name, added, torn), needs });

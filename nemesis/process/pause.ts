@@ -21,7 +21,9 @@ const PAST_LEASE = 'past-lease';
 async function isFrozen(node: NodeId, { cluster }: FaultLedger): Promise<Observation> {
   const state = await cluster.state(node);
   if (state === 'down') return undefined;
-  return state === 'paused' && !(await probeHealth(cluster, node, SILENCE_MS));
+  return (
+    state === 'paused' && (cluster.record !== undefined || !(await probeHealth(cluster, node, SILENCE_MS)))
+  );
 }
 
 export const pause = defineFamily({

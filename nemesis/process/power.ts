@@ -39,7 +39,7 @@ async function confirmLosses(died: readonly NodeId[], cluster: Cluster): Promise
   return joint(await Promise.all(died.toSorted().map((node) => confirmLoss(node, cluster))));
 }
 
-export const power: FaultFamily = withChains(
+const cuts = withChains(
   crashFamily({
     name: 'power',
     summary:
@@ -51,5 +51,8 @@ export const power: FaultFamily = withChains(
     die: (node, cluster, isDead) => cluster.power.cut(node, isDead),
     aftermath: (died, cluster) => cluster.system && confirmLosses(died, cluster),
   }),
-  { torn: true, only: ['then-others', 'then-recovery'] },
+  { torn: true, only: ['then-others', 'then-recovery', 'before-sync'] },
 );
+
+// Many systems never come to the moment of `before-sync`, and a test would then have fewer power failures.
+export const power: FaultFamily = { ...cuts, onRequest: () => ['before-sync'] };

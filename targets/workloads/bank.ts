@@ -3,7 +3,7 @@
  * same total. A read that sees half of a transfer shows another one.
  */
 import { bank as bankChecker } from '../../checkers/workloads/bank.ts';
-import { fromFunction, op, repeat, sequence } from '../../harness/generator/index.ts';
+import { fromFunction, op, repeat, sequence, steppable } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { defineWorkload, is } from '../../harness/run/define-workload.ts';
@@ -35,12 +35,14 @@ export const bank = defineWorkload({
       returns: is.record(is.either(is.number, is.null)),
     },
   },
-  generator: ({ contention }) =>
-    fromFunction((_index, { random }) =>
+  generator({ contention }) {
+    const updates = fromFunction((_index, { random }) =>
       random.chance(READ_SHARE)
         ? { f: 'read', value: null }
         : { f: 'transfer', value: transfer(random, contention) },
-    ),
+    );
+    return steppable(updates, () => ({ updates, reads: repeat(op('read')) }));
+  },
   progressGenerator: () =>
     sequence(attempts(op('transfer', (random) => transfer(random))), attempts(repeat(op('read')))),
   finalGenerator: () => attempts(op('read')),

@@ -5,7 +5,6 @@
 import {
   concurrentKeys,
   delay,
-  limit,
   processLimit,
   repeat,
   untilOk,
@@ -16,12 +15,14 @@ import {
   reserve,
   sequence,
   stagger,
+  steppable,
   weightedMix,
   type Generator,
 } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
 import type { WorkloadOptions } from '../../harness/run/workload.ts';
+import { limitKeyLife } from './key-life.ts';
 
 /** Limits the size of a resource's value, which grows with each update and is read whole. */
 const OPERATIONS_PER_LOCK = 150;
@@ -65,7 +66,7 @@ export function byContenders(
   return concurrentKeys(
     contendersOf(options, contenders),
     (index) => index,
-    () => processLimit(PROCESSES_PER_LOCK, limit(life, operations)),
+    () => processLimit(PROCESSES_PER_LOCK, limitKeyLife(options, life, operations)),
   );
 }
 
@@ -85,6 +86,25 @@ export function holdLock(acquire: Generator, work: Generator): Generator {
     once(weightedMix([3, work], [2, op('renew')])),
     once(weightedMix([5, op('release')], [1, work])),
   );
+}
+
+/** The final operations wait for each lock, so a run in steps uses only this many. */
+const LOCKS_IN_STEPS = 5;
+
+/**
+ * Lets a search in steps use locks. An `acquire` is also their read, because it succeeds at a node that has forgotten
+ * the holder.
+ *
+ * @param holding what a client does after it has acquired a lock
+ */
+export function withLockSteps(generator: Generator, holding: Generator): Generator {
+  const acquires = repeat(op('acquire'));
+  return steppable(generator, (index) => ({
+    key: index % LOCKS_IN_STEPS,
+    updates: acquires,
+    reads: acquires,
+    after: () => holding,
+  }));
 }
 
 /** Mean time between two queries of an observer. */

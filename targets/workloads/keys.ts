@@ -8,7 +8,6 @@ import {
   defer,
   delay,
   fromFunction,
-  limit,
   onKey,
   op,
   processLimit,
@@ -16,11 +15,13 @@ import {
   reserve,
   sequence,
   stagger,
+  steppable,
   untilOk,
 } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { WorkloadOptions } from '../../harness/run/workload.ts';
 import { varyByPhase } from './variation.ts';
+import { limitKeyLife } from './key-life.ts';
 
 const OPERATIONS_PER_KEY = 150;
 /** Limits the operations with unknown outcomes on a key. Each ends a process and makes checking harder. */
@@ -73,11 +74,12 @@ export function onManyKeys(
   options: KeyOptions = {},
 ): Generator {
   const { keyOf = (index: number): Json => index } = options;
-  return varyByPhase({
+  const generator = varyByPhase({
     options: typeof clients === 'number' ? { concurrency: clients } : clients,
     numberOf,
     build: (asked, firstKey) => shareKeys(asked, (index) => keyOf(firstKey + index), operationsOn, options),
   });
+  return steppable(generator, (index) => ({ key: keyOf(index), reads: READS, ...operationsOn(index) }));
 }
 
 function shareKeys(
@@ -103,7 +105,7 @@ function shareKeys(
         : reserve([[Math.min(readers, length - 1), stagger(READ_GAP_MS, reads)]], updates),
     );
     const mixed = readers === 0 ? updates : shared;
-    return processLimit(processes, limit(lifeOf(operations, asked), mixed));
+    return processLimit(processes, limitKeyLife(asked, lifeOf(operations, asked), mixed));
   });
 }
 

@@ -27,7 +27,14 @@ import {
   stagger,
 } from '../../harness/generator/index.ts';
 import type { Workload } from '../../harness/run/workload.ts';
-import { attempts, byContenders, RELEASED_WITHIN_MS, thought, holdLock } from './contention.ts';
+import {
+  attempts,
+  byContenders,
+  RELEASED_WITHIN_MS,
+  thought,
+  holdLock,
+  withLockSteps,
+} from './contention.ts';
 
 /**
  * Mean time between two updates without a lock, in milliseconds. A resource that is down refuses at once, so without
@@ -71,7 +78,11 @@ export const lock: Workload = {
       'writes; returns { id, token, base, version }',
     read: '{ key } returns the resource: { value, version, effects }',
   },
-  generator: (options) => byContenders(options, eachThread(holding)),
+  generator: (options) =>
+    withLockSteps(
+      byContenders(options, eachThread(holding)),
+      sequence(op('update', thought), op('renew'), op('release')),
+    ),
   progressGenerator: () => onKey('progress', attempts(op('acquire'), PROGRESS_GAP_MS)),
   finalGenerator: ({ keys }) => concurrentKeys(1, keys, () => lastly),
   checkers: [mutualExclusion, fencing, lostUpdate, eventualRelease(RELEASED_WITHIN_MS)],

@@ -20,7 +20,7 @@ import {
 import { type TypedWorkload, defineWorkload, is } from '../../harness/run/define-workload.ts';
 import type { Workload } from '../../harness/run/workload.ts';
 import { type Holders, type LockProtocol, holdersOf } from '../lib/guarded-resource/outside-holders.ts';
-import { RELEASED_WITHIN_MS, CONTENDERS, attempts } from './contention.ts';
+import { RELEASED_WITHIN_MS, CONTENDERS, attempts, withLockSteps } from './contention.ts';
 
 /** A holder's time between its read and its write, in lease lengths. A pause is long, as systems expire leases late. */
 const THINK = { usual: 0.02, paused: 2.5 };
@@ -31,11 +31,11 @@ const LEASE_MS_MAX = 5000;
 
 const acquire = attempts(op('acquire'));
 
-const holding = sequence(
-  acquire,
+const work = [
   op('update', (random) => ({ think: random.chance(PAUSED_SHARE) ? THINK.paused : THINK.usual })),
   op('release', (random) => ({ dies: random.chance(DYING_SHARE) })),
-);
+];
+const holding = sequence(acquire, ...work);
 
 const operations = {
   acquire: { does: '{ key } acquires the lock; returns { token, untilMs }' },
@@ -54,10 +54,13 @@ const steps: Omit<Workload, 'name' | 'operations' | 'checkers'> = {
     'acquire a lock, update the resource that it guards, and release the lock; ' +
     'some lock holders pause, and some crash',
   generator: () =>
-    concurrentKeys(
-      CONTENDERS,
-      (index) => index,
-      () => eachThread(cycle(holding)),
+    withLockSteps(
+      concurrentKeys(
+        CONTENDERS,
+        (index) => index,
+        () => eachThread(cycle(holding)),
+      ),
+      sequence(...work),
     ),
   // The last holders die, and each lock must become free all the same.
   finalGenerator: ({ keys }) =>

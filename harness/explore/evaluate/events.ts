@@ -3,7 +3,7 @@
  * and the node's status afterwards. A handler that waits for the disk takes several turns, which count as one event.
  * Each kind of system has its own log, because what causes an event differs.
  */
-import { isAbsolute } from 'node:path';
+import { basename, isAbsolute } from 'node:path';
 import { isJsonObject, type Json } from '../../base/json.ts';
 import { isOfHarness, isOfPackage, stackHere, type StackFrame } from '../../base/stack.ts';
 import type { SavedStatement } from '../../history/external/statement.ts';
@@ -107,6 +107,22 @@ export abstract class EventLog implements SimObserver, SimJournal {
       case 'state':
       case 'drop':
     }
+  }
+
+  /** The innermost line is often a helper that all writes share, so the first line in another file is named too. */
+  readonly locateCaller = (): string | undefined => {
+    const frames = stackHere().filter(isOfUser);
+    const callers = frames.filter(({ file }) => file !== frames[0].file);
+    const places = [...frames.slice(0, 1), ...callers.slice(0, 1)].map(
+      ({ file, line }) => `${basename(file)}:${line}`,
+    );
+    return places.length < 2 ? places.at(0) : `${places[0]} (from ${places[1]})`;
+  };
+
+  /** The changes of files that these nodes have lost by dying in this time. */
+  listLost(nodes: readonly string[], from: number, to: number): string[] {
+    const stops = this.#stops.filter(({ node, time }) => nodes.includes(node) && time >= from && time <= to);
+    return [...new Set(stops.flatMap(({ lost = [] }) => lost))];
   }
 
   findStop(node: string, from: number): Entry<'life'> | undefined {

@@ -120,10 +120,13 @@ function between(
     : undefined;
 }
 
-function listLost(fault: FaultRecord, { startedNs }: SimulatedRun, log: EventLog): string[] | undefined {
-  const stops =
-    fault.family === 'power' ? fault.nodes.map((node) => log.findStop(node, startedNs + fault.start)) : [];
-  const lost = [...new Set(stops.flatMap((stop) => stop?.lost ?? []))];
+function listLost(
+  { nodes, start, end = Infinity, effect }: FaultRecord,
+  { startedNs }: SimulatedRun,
+  log: EventLog,
+): string[] | undefined {
+  const kills = effect?.stops === true && effect.by !== 'pause';
+  const lost = kills ? log.listLost(nodes, startedNs + start, startedNs + end) : [];
   return lost.length === 0 ? undefined : lost;
 }
 

@@ -9,12 +9,11 @@
  * Only the kept run itself must replay exactly, so the faults of its neighbours reach as far as new ones do.
  */
 import { isJsonObject } from '../../base/json.ts';
-import { type Random, createRandom } from '../../base/random.ts';
+import { type Random, createRandom, logBetween } from '../../base/random.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import { defaultRecoveryMs } from '../../run/phases/recovery.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
-import { logBetween } from '../weights.ts';
 import { mapTimes } from '../shrink/simplify/times.ts';
 
 /** All neighbours together simulate about this long, which takes a few seconds. */

@@ -90,10 +90,12 @@ export class SimulatedNode implements GroupMember {
     const hadFiles = disk.contents.files.size > 0;
     this.#simulation.tcp.vanish(this.id);
     this.program.kill();
-    const lost = disk.cutPower();
+    const changes = disk.cutPower();
+    const lost = [...new Set(changes.map(({ words }) => words))];
     this.lastPowerCut = { hadFiles, lost };
     const reason = `its power failed${lost.length > 0 ? `, and it lost ${listFew(lost)}` : ''}`;
-    if (wasUp) this.#noteEnd(reason, lost);
+    const located = changes.map(({ words, place }) => (place === undefined ? words : `${words} at ${place}`));
+    if (wasUp) this.#noteEnd(reason, [...new Set(located)]);
   }
 
   breakDisk(trouble: DiskTrouble): void {

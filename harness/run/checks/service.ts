@@ -31,7 +31,7 @@ const CONFLICT = /^status 4(?:09|12|23)\b/;
 export interface ServiceRequest {
   readonly plan: Pick<
     TestPlan,
-    'timeLimitMs' | 'intervalMs' | 'operationTimeoutMs' | 'stallMs' | 'recoveryLimitMs'
+    'timeLimitMs' | 'intervalMs' | 'operationTimeoutMs' | 'stallMs' | 'recoveryLimitMs' | 'steps'
   >;
   readonly history: History;
   readonly faults: readonly FaultRecord[];
@@ -51,7 +51,7 @@ export function judgeService(run: ServiceRequest): { readonly service: Service; 
   const service = {
     successes,
     stalledNs: Math.max(...stalled.values()),
-    prolongedNs: Math.round(endNs - limitNs),
+    prolongedNs: plan.steps === undefined ? Math.round(endNs - limitNs) : 0,
   };
   const thin = findExcessiveStall(stalls, plan, endNs);
   if (thin !== undefined) {
@@ -104,7 +104,7 @@ export function findExcessiveStall(
   plan: ServiceRequest['plan'],
   endNs: number,
 ): readonly [f: Streak['f'], ns: number] | undefined {
-  const limitNs = plan.timeLimitMs * NANOS_PER_MS;
+  const limitNs = plan.steps === undefined ? plan.timeLimitMs * NANOS_PER_MS : endNs;
   return [...stalledTimes(stalls, plan, endNs)].find(([, ns]) => endNs - ns < SERVED_MIN * limitNs);
 }
 
@@ -114,7 +114,8 @@ function stalledTimes(stalls: Stalls, plan: ServiceRequest['plan'], endNs: numbe
   const lengthOf = ({ since, until }: Streak): number => Math.max(0, Math.min(until, endNs) - since);
   // Failures that last to the end of the run always count, even if they are too short to be a stall.
   const counted = [
-    ...stalls.ended.filter((each) => lengthOf(each) >= stallMs * NANOS_PER_MS),
+    // A run in steps consists of failovers, and goes on only while the system serves between them.
+    ...stalls.ended.filter((each) => plan.steps === undefined && lengthOf(each) >= stallMs * NANOS_PER_MS),
     ...stalls.open,
   ];
   const times = new Map<Streak['f'], number>([[undefined, 0]]);

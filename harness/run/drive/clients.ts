@@ -17,6 +17,7 @@ import { createGenerator } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
 import type { Target } from '../target.ts';
 import type { Workload } from '../workload.ts';
+import { followsRule } from '../../history/rules.ts';
 
 export interface Clients {
   readonly workers: readonly ClientWorker[];
@@ -65,7 +66,11 @@ export function createWork(
 ): Generator {
   const { concurrency, timeLimitMs, habits, rate } = plan;
   const options = { concurrency, timeLimitMs, contention: habits?.contention, keyLife: habits?.keyLife };
-  const work = createGenerator(workload, 'generator', { ...options, varies: variesData });
+  const work = createGenerator(workload, 'generator', {
+    ...options,
+    varies: variesData,
+    sparesKeys: followsRule(plan, 'freeRefusals'),
+  });
   const paced = rate === undefined ? work : staggerBy(() => (1000 * slowdown()) / rate, work);
   return habits === undefined ? paced : withHabits(habits, paced);
 }

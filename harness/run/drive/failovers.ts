@@ -17,6 +17,7 @@ import { type Kind, hasLeader } from '../kind.ts';
 import { createWork } from './clients.ts';
 import type { DriveRequest } from './request.ts';
 import { splitClients, withRests } from './sides.ts';
+import { followsRule } from '../../history/rules.ts';
 
 /** The time between two polls of the leader while a fault waits, by what a poll costs. */
 const POLL_MS = { read: 3, simulated: 20, real: 50 };
@@ -66,6 +67,7 @@ export class Failovers {
       timeoutMs: plan.operationTimeoutMs,
       hasHadFault: () => this.#hasHadFault,
       isCalm,
+      asksOncePerFault: followsRule(plan, 'quickFaults') && ledger.cluster.peek === undefined,
     });
     const askedMs = runtime.simulates === true ? POLL_MS.simulated : POLL_MS.real;
     this.pace = new Pace({

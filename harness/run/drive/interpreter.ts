@@ -181,9 +181,10 @@ class Interpreter {
   }
 
   #invoke(operation: PlannedOperation): void {
-    const { thread } = operation;
+    const { thread, node } = operation;
     this.#workers.occupy(thread);
-    const { index } = this.#record(operation, { type: thread === 'nemesis' ? 'info' : 'invoke' });
+    const type = thread === 'nemesis' ? 'info' : 'invoke';
+    const { index } = this.#record(operation, node === undefined ? { type } : { type, node });
     if (thread !== 'nemesis') this.#options.clients[thread].invocationIndex = index;
     this.#unsent.push(operation);
     // The generator's next answer depends on what the nemesis has begun.
@@ -197,12 +198,12 @@ class Interpreter {
 
   #send(operation: PlannedOperation): void {
     const { clients, nemesis, timeoutMs } = this.#options;
-    const { f, value, key, thread } = operation;
+    const { f, value, key, thread, node } = operation;
     const invocation = key === undefined ? { f, value } : { f, value, key };
     const performed: Promise<Outcome> =
       thread === 'nemesis'
         ? nemesis.perform(f, value).then((result): Outcome => ({ type: 'info', ...result }))
-        : clients[thread].perform(invocation, timeoutMs).then(identity);
+        : clients[thread].perform(invocation, timeoutMs, node).then(identity);
     const ended = performed.then((outcome) => {
       this.#finished.push({ operation, outcome, ended });
       this.#wake.ring();

@@ -33,6 +33,7 @@ import { type Kind, findKind } from '../kind.ts';
 import { FinalPhase } from '../phases/final.ts';
 import { planProgress, type ProgressPlan } from '../phases/progress.ts';
 import { Recovery } from '../phases/recovery.ts';
+import { listNodesWithoutClients } from '../target.ts';
 
 /** Milliseconds between two probes of a node whose state triggers a fault. A simulated probe costs no real time. */
 const POLL_MS = { real: 20, simulated: 3 };
@@ -74,6 +75,8 @@ export class LiveRun {
   /** Whether the members were then the original nodes, with no change pending. */
   hasOriginalMembers = true;
   watchedInvariants: readonly string[] | undefined;
+  /** Makes the present interpreter ask its generator again. */
+  wakeInterpreter = (): void => undefined;
   readonly #workers: Workers;
   readonly #stop = new AbortController();
   #succeeded = 0;
@@ -227,6 +230,7 @@ export class LiveRun {
           this.nemesis.perform(f, isJsonObject(value) && typeof value['id'] === 'number' ? value['id'] : -1),
       },
       listen: (wake) => {
+        this.wakeInterpreter = wake;
         this.nemesis.listen(wake);
         this.failovers.pace.listen(wake);
         return this.triggers.listen(wake);
@@ -234,6 +238,12 @@ export class LiveRun {
       signal: this.clientsStopped,
     });
     if (this.targetError !== undefined) throw this.targetError;
+  }
+
+  /** The members that clients send their requests to. */
+  listClientNodes(): readonly NodeId[] {
+    const without = listNodesWithoutClients(this.request.target, this.request.plan.variant);
+    return this.cluster.system?.entries ?? this.ledger.members().filter((node) => !without.includes(node));
   }
 
   get stopsAtExit(): boolean {

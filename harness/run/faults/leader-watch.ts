@@ -31,6 +31,8 @@ export interface LeaderWatchOptions {
   readonly mayFail: readonly string[];
   readonly hasHadFault: () => boolean;
   readonly isCalm: () => boolean;
+  /** Whether only the first success after each fault prompts a question. Otherwise most requests would be questions. */
+  readonly asksOncePerFault?: boolean;
 }
 
 export class LeaderWatch {
@@ -44,6 +46,7 @@ export class LeaderWatch {
   readonly #surveyNs: number;
   #surveyedNs = -Infinity;
   #isOver = false;
+  #mayHaveChanged = true;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
@@ -78,7 +81,13 @@ export class LeaderWatch {
   add(entry: Operation): void {
     if (this.#isOver) return;
     this.#inferred?.add(entry);
-    if (entry.time - this.#surveyedNs >= this.#surveyNs) this.survey();
+    if (this.#options.asksOncePerFault !== true) {
+      if (entry.time - this.#surveyedNs >= this.#surveyNs) this.survey();
+    } else if (entry.process === 'nemesis') this.#mayHaveChanged = true;
+    else if (this.#mayHaveChanged && entry.type === 'ok' && entry.node !== this.listLeading().at(0)) {
+      this.#mayHaveChanged = false;
+      this.survey();
+    }
   }
 
   /** Asks each node that has no open question, and does not wait for the responses. */

@@ -162,9 +162,9 @@ export class Nemesis {
     return [...this.#active].map(([id, { record }]) => ({ f: `stop-${record.family}`, id })).reverse();
   }
 
-  /** Adds a fault that no schedule could foresee, and returns its id. */
-  add(plan: FaultPlan): number {
-    const id = 1 + this.#schedule.keys().reduce((most, other) => Math.max(most, other), -1);
+  /** Adds a fault that no schedule could foresee, or replaces the plan of a scheduled fault. Returns its id. */
+  add(plan: FaultPlan, scheduledId?: number): number {
+    const id = scheduledId ?? 1 + this.#schedule.keys().reduce((most, other) => Math.max(most, other), -1);
     this.#schedule.set(id, { id, plan });
     return id;
   }

@@ -187,6 +187,11 @@ export function createDealer<Card>(deck: readonly Card[], random: Random): () =>
   };
 }
 
+/** The faults of a run in steps, step by step (drive/steps/faults.ts). */
+export function groupSteps(schedule: readonly ScheduledFault[]): ScheduledFault[][] {
+  return [...Map.groupBy(schedule, ({ start }) => start).values()].sort(([a], [b]) => a.start - b.start);
+}
+
 /** The families that occur in the schedule or in `names`, each with its kinds that occur in the schedule. */
 export function listScheduledFamilies(
   schedule: readonly ScheduledFault[],

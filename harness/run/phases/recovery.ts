@@ -98,6 +98,7 @@ export class Recovery {
   #overtimes = 0;
   #overtimeEndNs = 0;
   #isOver = false;
+  #workEndNs: number | undefined;
   #restartedNs = -Infinity;
 
   constructor(options: RecoveryOptions) {
@@ -115,8 +116,14 @@ export class Recovery {
     return this.#waiting !== undefined;
   }
 
+  /** Replaces the time limit. A run in steps lasts as long as its steps take. */
+  setWorkEnd(endNs: number): void {
+    this.#workEndNs = endNs;
+  }
+
   /** The time limit with its prolongation. */
   get endNs(): number {
+    if (this.#workEndNs !== undefined) return this.#workEndNs;
     const { timeLimitMs, toleratedMs = 0 } = this.#options.plan;
     const plannedNs = Math.round(timeLimitMs * NANOS_PER_MS);
     const owedNs = Math.max(0, this.delayNs - Math.round(toleratedMs * NANOS_PER_MS));

@@ -20,6 +20,7 @@ import { operationsOf, type ScheduledOperation } from '../operations.ts';
 import { untilShape } from '../faults/pace.ts';
 import { triggerShape } from '../faults/triggers.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
+import { runnableRulesShape } from '../../history/rules.ts';
 
 /** A complete description of a run, from which the simulator can repeat it. */
 export interface Scenario extends RunFields {
@@ -59,6 +60,7 @@ const shape = z.strictObject({
     .exactOptional(),
   concurrency: runFieldShapes.concurrency.max(...atMost(LIMITS.clients)),
   rate: z.number().positive().exactOptional(),
+  rules: runnableRulesShape.exactOptional(),
   timeLimitMs: ms.max(...atMost(LIMITS.duration)),
   operationTimeoutMs: ms,
   settings: z.custom<JsonObject>(
@@ -85,6 +87,7 @@ const shape = z.strictObject({
         f: z.string(),
         value: json,
         key: json.exactOptional(),
+        node: z.string().exactOptional(),
       }),
     )
     .exactOptional(),
@@ -218,6 +221,7 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
     toleratedMs: _tolerated,
     overtimes: _overtimes,
     recoveryLimitMs: _limit,
+    steps,
     ...rest
   } = withoutGenerator(withAuditAsItRan(scenario, history));
   // No fault and no operation has had a part in a failed start.
@@ -225,8 +229,8 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
     return { ...rest, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
   const last = waitsIn(history).at(-1);
   const delayNs = findFirstDelayNs(scenario, history);
-  const isPaced = scenario.faults.some(({ until }) => until !== undefined);
-  const plannedNs = scenario.timeLimitMs * NANOS_PER_MS + delayNs;
+  const isPaced = steps !== undefined || scenario.faults.some(({ until }) => until !== undefined);
+  const plannedNs = steps === undefined ? scenario.timeLimitMs * NANOS_PER_MS + delayNs : 0;
   const unmarkedNs = isPaced ? Math.max(plannedNs, findPacedEndNs(scenario, history)) : plannedNs;
   const endNs = last === undefined ? unmarkedNs : Math.max(last.time, last.value.limit);
   // Listed operations may end before the time limit. The final ones that follow must not join the list: shrinking would
@@ -236,10 +240,11 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
   const timeLimitMs = Math.ceil(endNs / NANOS_PER_MS);
   const spans = new Map(faultSpans(history).map((span) => [span.id, span]));
   const faults = scenario.faults.flatMap(({ id, plan, standIn }) => {
-    const { start, stop = Infinity } = spans.get(id) ?? {};
+    const { start, stop = Infinity, parameters = null } = spans.get(id) ?? {};
     if (start === undefined) return [];
     const end = Math.min(stop / NANOS_PER_MS, timeLimitMs);
-    return [{ id, start: start / NANOS_PER_MS, end, ...defined({ standIn }), plan }];
+    const aimed = steps === undefined ? plan : { ...plan, parameters };
+    return [{ id, start: start / NANOS_PER_MS, end, ...defined({ standIn }), plan: aimed }];
   });
   return { ...rest, timeLimitMs, faults, operations };
 }

@@ -12,6 +12,8 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Simulation } from './simulation.ts';
 
 interface Victim {
+  readonly id: string;
+  hasUnsyncedData(): boolean;
   /** Whether the program has finished its start. */
   isUp(): boolean;
   die(moment: string, byPowerFailure: boolean): void;
@@ -36,7 +38,11 @@ export class CrashPoints {
     this.#simulation = simulation;
     this.ambushes = new Ambushes({
       now: () => simulation.world.now / NANOS_PER_MS,
-      die: (moment, torn) => victim.die(moment, torn),
+      die(moment, torn) {
+        victim.die(moment, torn);
+        simulation.world.onActivity?.({ node: victim.id, what: 'died' });
+      },
+      hasUnsyncedData: () => victim.hasUnsyncedData(),
       defer: (report) => simulation.tellHarness(() => simulation.harness.after(0, report)),
     });
   }
@@ -75,6 +81,10 @@ export class CrashPoints {
     const pattern = filePattern(file);
     const name = namePoint(verb, pattern);
     this.#outOfReach.set(name, false);
+    if (verb === 'synced' || kind === 'compaction') {
+      const what = verb === 'synced' ? verb : 'replaced';
+      this.#simulation.world.onActivity?.({ node: this.#victim.id, what, file: pattern });
+    }
     this.passes[name] = (this.passes[name] ?? 0) + 1;
     if (this.#armed?.name === name && --this.#armed.left === 0) {
       this.#armed = undefined;

@@ -9,7 +9,7 @@ import { HarnessError } from '../../base/errors.ts';
 import type { JsonObject } from '../../base/json.ts';
 import { asPromise, within } from '../../base/settle.ts';
 import type { ClusterTime } from '../../base/time.ts';
-import type { ClusterPlan, Parts } from '../../cluster/cluster.ts';
+import type { ClusterPlan, ClusterRecord, Parts } from '../../cluster/cluster.ts';
 import { HeardProbes, numberNonces, tallyProbes } from '../../node/network/heard-probes.ts';
 import type { NodeId } from '../../node/program.ts';
 import { installBuiltins } from '../builtins/install.ts';
@@ -26,6 +26,7 @@ import { World } from '../world.ts';
 import { SimHost } from './host.ts';
 import { Routes } from './routes.ts';
 import { HARNESS, SimTcp } from './tcp.ts';
+import { createRecord } from '../record.ts';
 
 const SELF_TEST_MS = 500;
 
@@ -35,6 +36,7 @@ export class Simulation {
   readonly settings: SimSettings;
   readonly tcp: SimTcp;
   readonly harness: SimHost;
+  readonly record: ClusterRecord | undefined;
   readonly #network: SimNetwork;
   readonly #heard = new HeardProbes();
   readonly #ended = Promise.withResolvers<undefined>();
@@ -65,14 +67,16 @@ export class Simulation {
   };
 
   /** Throws a UsageError if the plan's simulator settings are invalid. */
-  constructor({ seed, nodes, settings }: Pick<ClusterPlan, 'seed' | 'nodes' | 'settings'>) {
+  constructor(plan: Pick<ClusterPlan, 'seed' | 'nodes' | 'settings' | 'rules'>) {
+    const { seed, nodes, settings } = plan;
     installBuiltins();
     installNetwork();
     this.settings = parseSettings(settings);
-    this.world = new World(seed);
+    this.world = new World(seed, plan);
     this.time = this.world.time;
     // These two settings are for datagrams. TCP hides them, so the pings must not suffer them either.
     this.#network = new SimNetwork(this.world, nodes, { ...this.settings, loss: 0, duplicates: 0 });
+    this.record = createRecord(plan, this.world, this.#network);
     this.tcp = new SimTcp(new Routes(this.world, this.#network, this.settings), nodes);
     this.harness = new SimHost({ id: HARNESS, world: this.world, tcp: this.tcp });
     this.harness.cleanups.add(holdStackLimit());

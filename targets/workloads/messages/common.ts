@@ -7,7 +7,6 @@ import {
   concurrentKeys,
   delay,
   eachThread,
-  limit,
   op,
   repeat,
   sequence,
@@ -15,6 +14,7 @@ import {
   untilOk,
 } from '../../../harness/generator/index.ts';
 import type { Workload, WorkloadOptions } from '../../../harness/run/workload.ts';
+import { limitKeyLife } from '../key-life.ts';
 
 /** The words that an option allows, its range, `ms` for a duration, or `any` if the caller checks it. */
 type Allowed =
@@ -69,10 +69,10 @@ export const settleMsOf = ({ settleMs = 1000 }: SettleOptions): number => settle
  * Splits the clients between two keys, and moves on to new ones after a while. Unlike `onManyKeys`, it sets no clients
  * aside for reads, and allows any number of unknown outcomes: these checkers need neither.
  */
-export function onTwoKeys({ concurrency }: WorkloadOptions, operations: Generator): Generator {
-  const onOneKey = limit(OPERATIONS_PER_KEY, operations);
+export function onTwoKeys(options: WorkloadOptions, operations: Generator): Generator {
+  const onOneKey = limitKeyLife(options, OPERATIONS_PER_KEY, operations);
   return concurrentKeys(
-    Math.ceil(concurrency / 2),
+    Math.ceil(options.concurrency / 2),
     (index) => index,
     () => onOneKey,
   );

@@ -9,12 +9,22 @@ import {
   type Step,
   type Thread,
   Wrapper,
+  op,
 } from '../../../harness/generator/index.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
 import { RETRY_MS } from './common.ts';
 
 /** The number of times that an empty queue is asked again before it counts as drained. */
 const POLLS = 4;
+
+function isDelivery(event: Operation): boolean {
+  return event.type === 'ok' && event.f === 'dequeue' && resultOf(event) !== null;
+}
+
+/** Undefined unless the operation has delivered a message. */
+export function ackDelivery(event: Operation): Generator | undefined {
+  return isDelivery(event) ? op('ack', event.value) : undefined;
+}
 
 class Acking extends Wrapper {
   readonly #droppedShare: number;
@@ -34,14 +44,8 @@ class Acking extends Wrapper {
 
   override update(context: GeneratorContext, event: Operation, thread: Thread): Generator {
     const inner = this.inner.update(context, event, thread);
-    const { type, f, key = null, value, time } = event;
-    if (
-      type !== 'ok' ||
-      f !== 'dequeue' ||
-      resultOf(event) === null ||
-      context.random.chance(this.#droppedShare)
-    )
-      return this.replaceInner(inner);
+    const { key = null, value, time } = event;
+    if (!isDelivery(event) || context.random.chance(this.#droppedShare)) return this.replaceInner(inner);
     return new Acking(inner, this.#droppedShare, [...this.#owed, { f: 'ack', key, value, time, thread }]);
   }
 

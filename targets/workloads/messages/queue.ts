@@ -3,10 +3,10 @@
  * survive later faults. In the end, all queues are drained.
  */
 import { delivery } from '../../../checkers/messages/delivery.ts';
-import { fromFunction, onKey } from '../../../harness/generator/index.ts';
+import { fromFunction, onKey, op, repeat, steppable } from '../../../harness/generator/index.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
 import { numbered, retried } from '../keys.ts';
-import { acking, drain } from './consumers.ts';
+import { ackDelivery, acking, drain } from './consumers.ts';
 import { FINAL_MS, RATE, type SettleOptions, onTwoKeys, requireOptions, settleMsOf } from './common.ts';
 
 /** The options of `queue.with()`. */
@@ -88,7 +88,12 @@ function workloadOf(options: QueueOptions): Queues<typeof PLAIN | typeof ACKED> 
     rate: RATE,
     generator(clients) {
       const work = onTwoKeys(clients, operations);
-      return acks ? acking(DROPPED_SHARE, work) : work;
+      return steppable(acks ? acking(DROPPED_SHARE, work) : work, (key) => ({
+        key,
+        updates: numbered('enqueue'),
+        reads: repeat(op('dequeue')),
+        after: acks ? ackDelivery : undefined,
+      }));
     },
     progressGenerator: () => onKey('progress', retried(numbered('enqueue'))),
     repeatable: ['enqueue', 'dequeue'],

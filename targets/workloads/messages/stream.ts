@@ -5,7 +5,7 @@
  * The read is called `scan`, so that one client can also serve a workload whose `read` returns something else.
  */
 import { streamOrder } from '../../../checkers/messages/stream.ts';
-import { fromFunction, op, repeat } from '../../../harness/generator/index.ts';
+import { fromFunction, op, repeat, steppable } from '../../../harness/generator/index.ts';
 import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
 import { numbered, updateAndRead } from '../keys.ts';
 import { RATE, type SettleOptions, finalReads, onTwoKeys, requireOptions } from './common.ts';
@@ -44,7 +44,12 @@ function workloadOf(options: SettleOptions): Streams {
       'publish messages to streams, and read the streams; acknowledged messages must be kept, in order',
     operations: OPERATIONS,
     rate: RATE,
-    generator: (clients) => onTwoKeys(clients, operations),
+    generator: (clients) =>
+      steppable(onTwoKeys(clients, operations), (key) => ({
+        key,
+        updates: operations,
+        reads: repeat(op('scan')),
+      })),
     progressGenerator: () => updateAndRead(numbered('publish'), repeat(op('scan'))),
     repeatable: ['publish'],
     ...finalReads('scan', FINAL_READERS_MAX, options),

@@ -8,6 +8,7 @@ import { type Scenario, withoutAudit } from '../../../run/repro/scenario.ts';
 import { leavesOf } from '../size.ts';
 import { withoutParts, type Cursor, type Pass } from './pass.ts';
 import { plansRemoval, withoutRemoval } from '../../../run/phases/audit/plan.ts';
+import type { ScheduledOperation } from '../../../run/operations.ts';
 
 /** Factors by which a delay is shortened. */
 const SHORTER = [0, 0.1, 0.5];
@@ -119,7 +120,7 @@ function rounded(ms: number): number {
 
 /** The same scenario on these nodes only, in their old order and with new names. */
 function onNodes(scenario: Scenario, kept: readonly NodeId[]): Scenario {
-  const { nodes, settings } = scenario;
+  const { nodes, settings, operations } = scenario;
   const left = nodes.filter((node) => kept.includes(node));
   const names = nodeNames(left.length);
   const rename: Rename = (node) => (nodes.includes(node) ? names[left.indexOf(node)] : node);
@@ -127,11 +128,14 @@ function onNodes(scenario: Scenario, kept: readonly NodeId[]): Scenario {
     const [from, to] = [rename(delay.from), rename(delay.to)];
     return from === undefined || to === undefined ? [] : [{ ...delay, from, to }];
   });
+  const moveOperation = (operation: ScheduledOperation): ScheduledOperation =>
+    operation.node === undefined ? operation : { ...operation, node: rename(operation.node) ?? names[0] };
   return {
     ...scenario,
     nodes: names,
     settings: { ...settings, delays },
     faults: scenario.faults.flatMap((fault) => faultOn(fault, rename)),
+    ...(operations && { operations: operations.map(moveOperation) }),
   };
 }
 

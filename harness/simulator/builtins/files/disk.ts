@@ -30,6 +30,8 @@ export interface Disk {
   /** Creates, removes or moves a name. The changes are atomic. */
   rename(changes: readonly NameChange[], apply: () => void): void;
   sync(inode: Inode, path: string): DiskWait;
+  /** For a call that takes effect later, when the line that made it has left the stack. `call` must not throw. */
+  bindCaller(call: () => void): () => void;
   /** A synchronous call has waited for the disk. */
   block(): void;
 }

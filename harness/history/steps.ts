@@ -1,0 +1,22 @@
+/** The settings of a run in steps (run/drive/steps/loop.ts), as its plan stores them. */
+import { z } from 'zod';
+
+const share = z.number().min(0).max(1);
+
+export const stepSettingsShape = z.strictObject({
+  /** Whether the workload's generator runs at the plan's rate, although the steps could choose the operations. */
+  isSteady: z.boolean(),
+  /** The longest time from a node's first success to the next step, as a multiple of the time of a failover. */
+  dwell: z.number().min(0),
+  /** The share of the steps that end when a node changes a file, which may be before any node serves. */
+  earlyShare: share,
+  /** The share of the writes that take a new key. */
+  newKeyShare: share,
+  /** The share of the steps in which several clients contend. */
+  burstShare: share,
+  /** The most writes that the run adds to make a node do something new, such as a compaction. */
+  bulkWrites: z.int().min(0),
+});
+
+/** How a run in steps times its faults and chooses its operations. */
+export type StepSettings = Readonly<z.infer<typeof stepSettingsShape>>;

@@ -1,0 +1,98 @@
+/** Performs one read or update of a key at a chosen node, on a client that is idle. */
+import { type Random, createRandom } from '../../../base/random.ts';
+import type { Invocation } from '../../../client/client.ts';
+import { isOperation, settle } from '../../../generator/step.ts';
+import type { Operation } from '../../../history/operation.ts';
+import type { NodeId } from '../../../node/program.ts';
+import type { LiveRun } from '../live-run.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import type { Draw, Key, Keys } from './keys.ts';
+
+export class StepClients {
+  readonly #run: LiveRun;
+  readonly #dispatcher: Dispatcher;
+  readonly #keys: Keys;
+  readonly #random: Random;
+  readonly #busy = new Set<number>();
+  #draws = 0;
+
+  constructor(run: LiveRun, dispatcher: Dispatcher, keys: Keys) {
+    this.#run = run;
+    this.#dispatcher = dispatcher;
+    this.#keys = keys;
+    this.#random = createRandom(run.request.plan.seed).fork('step-operations');
+  }
+
+  /** Returns whether the read succeeded. */
+  async read(node: NodeId, key: Key): Promise<boolean> {
+    const completion = await this.#perform(node, key, (draw) => key.takeRead(draw));
+    if (completion?.type === 'ok') this.#keys.noteShown(node, key);
+    return completion?.type === 'ok';
+  }
+
+  /** Returns the node that has acknowledged the update, if any. A client may follow a redirect to another node. */
+  async update(node: NodeId, key: Key, avoided: readonly string[] = []): Promise<NodeId | undefined> {
+    this.#keys.beginUpdate(key);
+    const completion = await this.#perform(node, key, (draw) => key.takeUpdate(draw, avoided));
+    this.#keys.endUpdate(key, completion?.type ?? 'fail');
+    return completion?.type === 'ok' ? (completion.node ?? node) : undefined;
+  }
+
+  /** Undefined if no client is idle, or if the key has no such operation. */
+  async #perform(
+    node: NodeId,
+    key: Key,
+    take: (draw: Draw) => Invocation | undefined,
+  ): Promise<Operation | undefined> {
+    const thread = this.#findIdleThread(node);
+    if (thread === undefined) return undefined;
+    const invocation = take(this.#createDraw(thread));
+    if (invocation === undefined) return undefined;
+    this.#busy.add(thread);
+    const completion = await this.#send(invocation, key, thread, node);
+    this.#dispatcher.spawn(this.#followUp(completion, key, thread, node));
+    return completion;
+  }
+
+  /** The step does not wait for these operations, so a lock is still held when the next fault hits. */
+  async #followUp(first: Operation, key: Key, thread: number, node: NodeId): Promise<void> {
+    const draw = this.#createDraw(thread);
+    const generator = first.type === 'ok' ? key.operations.after?.(first) : undefined;
+    for (let step = generator && draw(generator); step !== undefined; step = draw(step.next))
+      await this.#send(step.operation, key, thread, node);
+    this.#busy.delete(thread);
+  }
+
+  #send(
+    { f, value }: Invocation,
+    { operations: { key } }: Key,
+    thread: number,
+    node: NodeId,
+  ): Promise<Operation> {
+    return this.#dispatcher.perform({ f, value, thread, node, ...(key !== undefined && { key }) });
+  }
+
+  /** Prefers a client that is connected to the node, and then a client without a connection. */
+  #findIdleThread(node: NodeId): number | undefined {
+    const { workers } = this.#run.clients;
+    const idle = [...workers.keys()].filter((thread) => !this.#busy.has(thread));
+    const findAt = (wanted: NodeId | undefined): number | undefined =>
+      idle.find((thread) => workers[thread].node === wanted);
+    return findAt(node) ?? findAt(undefined) ?? idle.at(-1);
+  }
+
+  #createDraw(thread: number): Draw {
+    const { time, clients, request } = this.#run;
+    return (generator) => {
+      const { step } = settle(generator, {
+        time: time.now(),
+        threads: [thread],
+        free: [thread],
+        processOf: () => clients.workers[thread].process,
+        random: this.#random.fork(++this.#draws),
+        seed: `${request.plan.seed}/${this.#draws}`,
+      });
+      return isOperation(step) ? step : undefined;
+    };
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * The faults of a run in steps. They are in the schedule like any other faults, so claims, triage and shrinking know
+ * them before the run. But the loop reads the schedule in its own way:
+ *
+ * - The faults with the same `start` are one step. The planned times only give the order.
+ * - A fault is healed by the first step that starts at its `end` or later. With `keepsLength`, it lasts `end - start`.
+ * - In a fault's parameters, the cluster's first node stands for the node that the step attacks.
+ */
+import { type Json, isJsonObject } from '../../../base/json.ts';
+import { oneAtATime } from '../../../base/settle.ts';
+import type { NodeId } from '../../../node/program.ts';
+import type { FaultRecord } from '../../../store/results.ts';
+import type { ScheduledFault } from '../../faults/schedule.ts';
+import { findVictims } from '../failovers.ts';
+import type { LiveRun } from '../live-run.ts';
+import type { Dispatcher } from './dispatcher.ts';
+
+export class StepFaults {
+  readonly #run: LiveRun;
+  readonly #dispatcher: Dispatcher;
+  readonly #inTurn = oneAtATime();
+  readonly #active = new Map<ScheduledFault, FaultRecord>();
+
+  constructor(run: LiveRun, dispatcher: Dispatcher) {
+    this.#run = run;
+    this.#dispatcher = dispatcher;
+  }
+
+  /** The nodes that the active faults stop or cut off until a later step. */
+  listVictims(attacked: NodeId): NodeId[] {
+    return [...this.#active].flatMap(([{ keepsLength }, record]) => {
+      const takesAway = record.sides !== undefined || record.effect?.by !== undefined;
+      return takesAway && keepsLength !== true ? findVictims(record, [attacked]) : [];
+    });
+  }
+
+  /** Injects the step's faults before it heals earlier faults, so that the cluster has no moment to recover. */
+  async replace(step: readonly ScheduledFault[], attacked: NodeId): Promise<void> {
+    const outdated = [...this.#active.keys()].filter(
+      ({ keepsLength, end }) => !keepsLength && end <= step[0].start,
+    );
+    for (const fault of step) await this.#inject(fault, attacked);
+    // A restart takes time, so it comes last.
+    const restarts = (fault: ScheduledFault): number =>
+      Number(this.#active.get(fault)?.effect?.stops === true);
+    for (const fault of outdated.sort((a, b) => restarts(a) - restarts(b))) await this.#heal(fault);
+    for (const fault of step.filter(({ keepsLength }) => keepsLength)) {
+      if (fault.end <= fault.start) await this.#heal(fault);
+      else void this.#run.cluster.time.doze(fault.end - fault.start).then(() => this.#heal(fault));
+    }
+  }
+
+  async healAll(): Promise<void> {
+    for (const fault of [...this.#active.keys()].reverse()) await this.#heal(fault);
+  }
+
+  #inject(fault: ScheduledFault, attacked: NodeId): Promise<void> {
+    const { nemesis, cluster } = this.#run;
+    const { id, plan } = fault;
+    const parameters = swapNodes(plan.parameters, cluster.nodes[0], attacked);
+    nemesis.add({ ...plan, parameters }, id);
+    return this.#inTurn(async () => {
+      const { length } = nemesis.records;
+      const value = { id, kind: plan.kind, parameters };
+      await this.#dispatcher.perform({ thread: 'nemesis', f: `start-${plan.family}`, value });
+      // A skipped fault has no record.
+      if (nemesis.records.length > length) this.#active.set(fault, nemesis.records[length]);
+    });
+  }
+
+  #heal(fault: ScheduledFault): Promise<void> {
+    return this.#inTurn(async () => {
+      if (!this.#active.delete(fault)) return;
+      await this.#dispatcher.perform({
+        thread: 'nemesis',
+        f: `stop-${fault.plan.family}`,
+        value: { id: fault.id },
+      });
+    });
+  }
+}
+
+function swapNodes(value: Json, a: NodeId, b: NodeId): Json {
+  if (Array.isArray(value)) return value.map((item: Json) => swapNodes(item, a, b));
+  if (isJsonObject(value))
+    return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, swapNodes(field, a, b)]));
+  if (value === a) return b;
+  return value === b ? a : value;
+}

@@ -1,0 +1,196 @@
+/**
+ * The main phase of a run in steps. A *step* is a fault, a wait until some node serves, and a few operations that would
+ * show damage. The next step's fault replaces the previous fault, and mostly hits the node that has just served. So a
+ * run has dozens of failovers, and spends hardly any operation on a cluster in which nothing happens.
+ *
+ * The loop knows no protocol and needs no `leads`. It uses only the nemesis, the clients and the cluster's clock. If
+ * the cluster has a record, the loop also sees when a node changes a file.
+ */
+import { type Random, createRandom, logBetween } from '../../../base/random.ts';
+import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
+import type { Activity } from '../../../cluster/cluster.ts';
+import { isSteppable } from '../../../generator/steppable.ts';
+import type { StepSettings } from '../../../history/steps.ts';
+import type { NodeId } from '../../../node/program.ts';
+import { type ScheduledFault, groupSteps } from '../../faults/schedule.ts';
+import { createGenerator } from '../../operations.ts';
+import type { LiveRun } from '../live-run.ts';
+import { ChosenLoad } from './chosen-load.ts';
+import { Dispatcher } from './dispatcher.ts';
+import { StepFaults } from './faults.ts';
+import type { Load, ServiceWait } from './load.ts';
+import { SteadyLoad } from './steady-load.ts';
+
+/** A system that serves again sooner has needed no failover. Its timeouts are still about this long. */
+const FAILOVER_MS_MIN = 500;
+/** A step waits for a server this many times as long as a failover takes. */
+const PATIENCE = { low: 2, high: 4 };
+/** The wait before the first failover is known, and for a cluster without faults. */
+const LONG_WAIT_MS = 10_000;
+/** After this many steps in a row without a server, all faults are healed until a node serves. */
+const UNSERVED_STEPS_MAX = 3;
+/** No step begins later than this after the plan's time limit. */
+const PROLONGED_MS_MAX = 60_000;
+/** An early step ends at one of the first changes of files. */
+const EARLY_CHANGES = { low: 1, high: 8 };
+/** The time from an update to the fault that is to interrupt it. */
+const LEAD_MS = { low: 0.1, high: 8 };
+/** The first writes of a bulk show what the nodes usually do. */
+const USUAL_WRITES = 10;
+
+export class StepLoop {
+  readonly load: Load;
+  readonly dispatcher: Dispatcher;
+  readonly #run: LiveRun;
+  readonly #settings: StepSettings;
+  readonly #faults: StepFaults;
+  readonly #random: Random;
+  /** How long it took until another node served, for each step that took the server away. */
+  readonly #failoversMs: number[] = [];
+  /** The node that the next step attacks. */
+  #focus: NodeId;
+  #unservedSteps = 0;
+  #bulkWritesLeft: number;
+  /** Ends the loop's present wait. */
+  #interrupt = new Bell();
+  #isStopped = false;
+
+  constructor(run: LiveRun, settings: StepSettings) {
+    const { plan, workload } = run.request;
+    this.#run = run;
+    this.#settings = settings;
+    this.#random = createRandom(plan.seed).fork('steps');
+    this.#focus = run.cluster.nodes[0];
+    this.#bulkWritesLeft = settings.bulkWrites;
+    this.dispatcher = new Dispatcher(run.time, () => run.wakeInterpreter());
+    this.#faults = new StepFaults(run, this.dispatcher);
+    const { concurrency, timeLimitMs } = plan;
+    const work = createGenerator(workload, 'generator', { concurrency, timeLimitMs });
+    this.load =
+      isSteppable(work) && !settings.isSteady
+        ? new ChosenLoad(run, settings, this.dispatcher, work.operationsOnKey)
+        : new SteadyLoad(run, this.dispatcher);
+  }
+
+  /** Takes the steps, and then keeps the clients at work until the run has seen whether the system recovers. */
+  async run(): Promise<void> {
+    const { request, recovery, time } = this.#run;
+    const lastNs = (request.plan.timeLimitMs + PROLONGED_MS_MAX) * NANOS_PER_MS;
+    recovery.setWorkEnd(2 * lastNs);
+    let serves = await this.#awaitCalmService();
+    if (serves) await this.load.exercise(this.#focus);
+    for (const step of groupSteps(request.schedule)) {
+      if (!serves || this.#isStopped || time.now() > lastNs) break;
+      await this.#take(step, this.#random.fork(step[0].start));
+      if (this.#unservedSteps >= UNSERVED_STEPS_MAX) serves = await this.#awaitCalmService();
+    }
+    await this.#faults.healAll();
+    recovery.setWorkEnd(time.now());
+    this.#run.wakeInterpreter();
+    while (!this.#isStopped) {
+      if (await this.#awaitCalmService()) await this.load.exercise(this.#focus);
+      await this.#sleep(this.#failoverMs / 4);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#interrupt.ring();
+    this.#run.cluster.record?.watch(undefined);
+  }
+
+  get #failoverMs(): number {
+    const sorted = this.#failoversMs.toSorted((a, b) => a - b);
+    return Math.max(FAILOVER_MS_MIN, sorted.at(sorted.length / 2) ?? 0);
+  }
+
+  async #take(step: readonly ScheduledFault[], random: Random): Promise<void> {
+    const { time } = this.#run;
+    const attacked = this.#focus;
+    this.load.provoke?.(attacked, random.fork('provoke'));
+    if (random.chance(0.5)) await this.#sleep(logBetween(random, LEAD_MS));
+    const begunNs = time.now();
+    await this.#faults.replace(step, attacked);
+    const victims = this.#faults.listVictims(attacked);
+    const isFailover = victims.includes(attacked) && this.#unservedSteps === 0;
+    const isFirst = isFailover && this.#failoversMs.length === 0;
+    const limitMs = isFirst ? LONG_WAIT_MS : this.#failoverMs * logBetween(random, PATIENCE);
+    const isEarly = !isFirst && random.chance(this.#settings.earlyShare);
+    const changesMax = isEarly ? Math.floor(logBetween(random, EARLY_CHANGES)) : Infinity;
+    const server = await this.#awaitService(victims, limitMs, random, changesMax);
+    if (server === undefined) {
+      // A system that has no failover must not cost the long wait in each step.
+      if (isFirst) this.#failoversMs.push(0);
+      return;
+    }
+    if (isFailover) this.#failoversMs.push((time.now() - begunNs) / NANOS_PER_MS);
+    if (await this.#writeUntilNews(server)) return;
+    await this.#sleep(this.#settings.dwell * this.#failoverMs * logBetween(random, { low: 0.1, high: 1 }));
+  }
+
+  async #awaitCalmService(): Promise<boolean> {
+    await this.#faults.healAll();
+    const limitMs = Math.max(LONG_WAIT_MS, PATIENCE.high * this.#failoverMs);
+    return (await this.#awaitService([], limitMs, this.#random)) !== undefined;
+  }
+
+  /**
+   * Returns the node that serves, and chooses the focus of the next step. The wait ends without a server at its limit,
+   * when a node dies at a crash point, or when the nodes have changed their files `changesMax` times.
+   */
+  async #awaitService(
+    victims: readonly NodeId[],
+    limitMs: number,
+    random: Random,
+    changesMax = Infinity,
+  ): Promise<NodeId | undefined> {
+    const { cluster, ledger } = this.#run;
+    const wait: ServiceWait = {
+      victims,
+      failoverMs: this.#failoverMs,
+      random: random.fork(this.#run.time.now()),
+      ended: new Bell(),
+    };
+    let focus = random.pick(ledger.members());
+    let changes = 0;
+    cluster.record?.watch(({ node, what }) => {
+      if (what === 'synced' && !victims.includes(node)) {
+        this.load.noteActive?.(node);
+        if (++changes < changesMax) return;
+        focus = node;
+        wait.ended.ring();
+      } else if (what === 'died') wait.ended.ring();
+    });
+    this.load.seekServer(wait);
+    await this.#sleep(limitMs, wait.ended);
+    wait.ended.ring();
+    cluster.record?.watch(undefined);
+    this.#unservedSteps = wait.server === undefined ? this.#unservedSteps + 1 : 0;
+    this.#focus = wait.server ?? focus;
+    return wait.server;
+  }
+
+  /** Adds data until a node does something to its files that the first writes did not cause. Returns whether it did. */
+  async #writeUntilNews(server: NodeId): Promise<boolean> {
+    const { record } = this.#run.cluster;
+    if (this.#bulkWritesLeft === 0 || this.load.addData === undefined) return false;
+    const usual = new Set<string>();
+    const news: Activity[] = [];
+    let writes = 0;
+    record?.watch((activity) => {
+      const name = `${activity.what} ${activity.file}`;
+      if (writes < USUAL_WRITES) usual.add(name);
+      else if (!usual.has(name)) news.push(activity);
+    });
+    while (news.length === 0 && writes < this.#bulkWritesLeft && (await this.load.addData(server))) writes++;
+    record?.watch(undefined);
+    this.#bulkWritesLeft = news.length > 0 ? 0 : this.#bulkWritesLeft - writes;
+    this.#focus = news.at(0)?.node ?? server;
+    return news.length > 0;
+  }
+
+  async #sleep(ms: number, interrupt = new Bell()): Promise<void> {
+    this.#interrupt = interrupt;
+    if (!this.#isStopped) await this.#run.time.sleep(ms, interrupt);
+  }
+}
