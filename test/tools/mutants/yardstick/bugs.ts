@@ -12,7 +12,7 @@ import type { Subject } from '../catalogue/search.ts';
 
 export const SOURCES = join(import.meta.dirname, 'servers');
 
-export const SERVERS = ['consensus', 'primary-backup', 'quorum'] as const;
+export const SERVERS = ['consensus', 'primary-backup', 'quorum', 'sharded'] as const;
 
 /** The files of its patch are relative to servers/. */
 export interface Bug extends Omit<Mistake, 'witness'> {

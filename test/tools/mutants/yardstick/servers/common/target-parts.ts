@@ -1,4 +1,4 @@
-/** What the three targets share, because their servers start alike and have the same interface. */
+/** What the targets share, because their servers start alike and have the same interface. */
 import { HttpError, Refusal } from 'splitbrain';
 
 export const launch = (script: string) => ({
@@ -15,7 +15,7 @@ export const launch = (script: string) => ({
   ready: async ({ get }) => (await get('client', '/status')).isReady,
 });
 
-async function send({ post, key }, command: object) {
+export async function send({ post, key }, command: object) {
   try {
     return (await post('client', '/command', { ...command, key: String(key) })).result;
   } catch (error) {
