@@ -19,6 +19,8 @@ export interface Bug extends Omit<Mistake, 'witness'> {
   readonly target: (typeof SERVERS)[number];
   /** A simulated test in which clients see the bug. */
   readonly witness: {
+    /** The checker that fails. Default: `linearizable`. */
+    readonly checker?: 'linearizable' | 'isolation' | 'durability' | 'recovery';
     /** Arguments of `splitbrain test`. */
     readonly options: string;
     /** The content of `--schedule`. */

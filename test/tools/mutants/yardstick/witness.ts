@@ -10,15 +10,15 @@ import { type Outcome, outcomeOfTest } from '../outcome.ts';
 import { type Bug, copyServers } from './bugs.ts';
 
 const SEEDS_MAX = 20;
-const CHECKER = 'linearizable';
 
 export interface Demonstration {
   readonly isShown: boolean;
   readonly summary: string;
 }
 
-/** The patched server must fail the check of its history, and the correct server must pass with the same seed. */
+/** The patched server must fail the witness's checker, and the correct server must pass with the same seed. */
 export async function runWitness(bug: Bug, signal: AbortSignal): Promise<Demonstration> {
+  const { checker = 'linearizable' } = bug.witness;
   using store = mkdtempDisposableSync(join(tmpdir(), 'yardstick-'));
   const { target, removePatch } = copyServers(bug, join(store.path, 'servers'));
   const schedule = join(store.path, 'faults.json');
@@ -39,17 +39,17 @@ export async function runWitness(bug: Bug, signal: AbortSignal): Promise<Demonst
       signal,
     );
     const lines = stdout.trim().split('\n');
-    return lines.map((line, index) => outcomeOfTest(line, { seed: seed + index, caughtBy: CHECKER }, 0));
+    return lines.map((line, index) => outcomeOfTest(line, { seed: seed + index, caughtBy: checker }, 0));
   };
   // The command stops after a run that does not pass, also if that run is unknown.
   const outcomes: Outcome[] = [];
   while (outcomes.length < SEEDS_MAX && !outcomes.some(({ found }) => found))
     outcomes.push(...(await test(outcomes.length + 1, SEEDS_MAX - outcomes.length)));
   const seed = outcomes.find(({ found }) => found)?.seed;
-  if (seed === undefined) return { isShown: false, summary: `none of ${SEEDS_MAX} seeds fails ${CHECKER}` };
+  if (seed === undefined) return { isShown: false, summary: `none of ${SEEDS_MAX} seeds fails ${checker}` };
   removePatch();
   const [correct] = await test(seed, 1);
   const isShown = correct.failed + correct.notJudged === 0;
   const verdict = isShown ? 'passes' : 'DOES NOT PASS';
-  return { isShown, summary: `seed ${seed} fails ${CHECKER}, and the correct server ${verdict}` };
+  return { isShown, summary: `seed ${seed} fails ${checker}, and the correct server ${verdict}` };
 }
