@@ -4,7 +4,7 @@
  * chances, and most of them are 0, because a fault that is always there hides the bugs that show only without it.
  */
 import type { JsonObject } from '../base/json.ts';
-import { type Random, logBetween } from '../base/random.ts';
+import { type LogRange, type Random, logBetween } from '../base/random.ts';
 import { allLinks } from '../cluster/cluster.ts';
 import type { FaultPlan } from '../cluster/fault.ts';
 import type { StepSettings } from '../history/steps.ts';
@@ -31,8 +31,8 @@ interface Draft {
   readonly victim: NodeId;
   readonly others: readonly NodeId[];
   readonly random: Random;
-  /** The longest delay of a link in this run. */
-  readonly delayMsMax: number;
+  /** The delays of links in this run. */
+  readonly delayMs: LogRange;
 }
 
 interface Wanted {
@@ -71,11 +71,21 @@ function planAnyKind(draft: Draft, name: string, length?: Omit<StepFault, 'plan'
 
 const cut = (kind: string, spelled: string): Wanted => ({ family: 'partition', kind, spelled });
 
+function delay(node: NodeId, ms: number, towards?: NodeId): Wanted {
+  const parameters = {
+    delayMs: Math.round(ms),
+    sized: true,
+    ...(towards !== undefined && { to: [towards] }),
+  };
+  return { family: 'slow-link', kind: 'one', spelled: node, parameters };
+}
+
 const MAIN_FAULTS: Readonly<Record<MainFault, (draft: Draft) => Wanted>> = {
   isolate: ({ victim }) => cut('one', victim),
   mute: ({ victim, others }) => cut('one-way', others.map((to) => `${victim}>${to}`).join('/')),
   deafen: ({ victim, others }) => cut('one-way', others.map((from) => `${from}>${victim}`).join('/')),
   bridge: ({ victim, others: [peer] }) => cut('bridge', `${victim}>${peer}/${peer}>${victim}`),
+  slow: ({ victim, random }) => delay(victim, logBetween(random, WEIGHTS.steps.slowNodeMs)),
   kill: ({ victim }) => ({ family: 'kill', kind: 'one', spelled: victim }),
   power: ({ victim }) => ({ family: 'power', kind: 'one', spelled: victim }),
   pause: ({ victim }) => ({ family: 'pause', kind: 'one', spelled: victim }),
@@ -105,13 +115,16 @@ function planRestart(draft: Draft, { selector, group } = pickGroup(draft)): Step
 /** In the order of their injection. A restart comes last, because most faults skip a node that is down. */
 const EXTRAS: Readonly<Record<Extra, (draft: Draft) => StepFault[]>> = {
   delay(draft) {
-    const { nodes, random, delayMsMax } = draft;
+    const { nodes, random } = draft;
     const links = random.shuffle(allLinks(nodes)).slice(0, 1 + random.int(nodes.length + 1));
-    return links.flatMap(({ from, to }) => {
-      const delayMs = Math.round(logBetween(random, { low: WEIGHTS.steps.delayMs.least, high: delayMsMax }));
-      const parameters = { delayMs, to: [to], sized: true };
-      return planFault(draft, { family: 'slow-link', kind: 'one', spelled: from, parameters });
-    });
+    return links.flatMap(({ from, to }) =>
+      planFault(draft, delay(from, logBetween(random, draft.delayMs), to)),
+    );
+  },
+  // TCP delivers the link's messages when the cut ends, which may be several leaders later.
+  lateLink(draft) {
+    const { from, to } = draft.random.pick(allLinks(draft.nodes));
+    return planFault(draft, cut('one-way', `${from}>${to}`), { lastsSteps: 2 + draft.random.int(3) });
   },
   // Otherwise TCP delivers all that the previous cut has held back.
   reset: (draft) => planFault(draft, { family: 'connections', kind: 'reset', aim: 'all' }, { lastsMs: 0 }),
@@ -134,6 +147,11 @@ const EXTRAS: Readonly<Record<Extra, (draft: Draft) => StepFault[]>> = {
       ? [...errors, ...planRestart(draft, picked)]
       : errors;
   },
+  freeze(draft) {
+    const { selector, group } = pickGroup(draft);
+    const lastsMs = Math.round(logBetween(draft.random, WEIGHTS.steps.freezeMs));
+    return planFault(draft, { family: 'pause', kind: selector, spelled: group.join('-') }, { lastsMs });
+  },
   restart: (draft) => planRestart(draft),
 };
 
@@ -144,12 +162,12 @@ export function drawStepFaults(
   limitMs: number,
   random: Random,
 ): ScheduledFault[] {
-  const { stepMs, mains, extras, serverShare, delayMs } = WEIGHTS.steps;
-  const delayMsMax = random.pick(delayMs.most);
+  const { stepMs, mains, extras, serverShare } = WEIGHTS.steps;
+  const delayMs = random.pick(WEIGHTS.steps.delayMs);
   const createDraft = (): Draft => {
     const victim = random.chance(serverShare) ? nodes[0] : random.pick(nodes.slice(1));
     const others = random.shuffle(nodes.filter((node) => node !== victim));
-    return { parts, nodes, victim, others, random, delayMsMax };
+    return { parts, nodes, victim, others, random, delayMs };
   };
   // In a larger cluster, the victims of several steps make up the minority.
   const lastsSteps = 1 + random.int(Math.ceil(nodes.length / 2) - 1);
@@ -181,13 +199,14 @@ export function drawStepFaults(
 }
 
 export function drawStepSettings(random: Random): StepSettings {
-  const { steady, dwell, earlyShare, newKeyShare, burstShare, bulkWrites } = WEIGHTS.steps;
+  const { steady, dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare } = WEIGHTS.steps;
   return {
     isSteady: random.chance(steady),
     dwell: random.pick(dwell),
     earlyShare: random.pick(earlyShare),
+    overlapShare: random.pick(overlapShare),
     newKeyShare: random.pick(newKeyShare),
     burstShare: random.pick(burstShare),
-    bulkWrites: random.pick(bulkWrites),
+    bulkShare: random.pick(bulkShare),
   };
 }

@@ -142,7 +142,7 @@ export const WEIGHTS = {
     /** The share of the simulated runs that have no focus. A node program has many more faults to meet. */
     share: { ofServer: 1, ofProgram: 0.1 },
     /** A run has one step for each such part of its time limit. */
-    stepMs: 500,
+    stepMs: 400,
     /** A run takes its main faults from one of these lists. */
     mains: [
       ['isolate'],
@@ -150,19 +150,22 @@ export const WEIGHTS = {
       ['kill', 'power'],
       ['isolate', 'kill', 'pause'],
       ['isolate', 'pause'],
+      ['slow', 'mute'],
       ['mute', 'deafen', 'bridge'],
-      ['isolate', 'pause', 'mute', 'deafen', 'bridge'],
+      ['isolate', 'pause', 'slow', 'bridge'],
     ],
     /** The main fault hits the node that has just served. */
     serverShare: 0.65,
     extras: {
       delay: [0, 0.5, 1, 1],
-      reset: [0, 0.3, 0.8],
-      restart: [0, 0.15, 0.5],
-      unsynced: [0, 0.3],
-      crash: [0, 0, 0.3],
+      lateLink: [0, 0, 0.4],
+      freeze: [0, 0, 0.3],
+      reset: [0, 0, 0.3, 0.8],
+      restart: [0, 0, 0.15, 0.5, 0.9],
+      unsynced: [0, 0, 0.6],
+      crash: [0, 0, 0, 0.3],
       disk: [0, 0, 0, 0.15],
-      clock: [0, 0.15],
+      clock: [0, 0, 0.15],
       maintenance: [0, 0.3, 0.8],
       membership: [0, 0, 0.1],
     },
@@ -171,14 +174,20 @@ export const WEIGHTS = {
       ['crash-point', 'then-recovery'],
       ['power', 'then-others'],
     ],
-    delayMs: { least: 10, most: [100, 350, 350, 1500] },
+    delayMs: [
+      { low: 10, high: 100 },
+      { low: 10, high: 500 },
+    ],
+    slowNodeMs: { low: 200, high: 2000 },
+    freezeMs: { low: 100, high: 4000 },
     diskMs: { low: 60, high: 500 },
-    steady: 0.05,
-    dwell: [0.02, 0.02, 0.3, 0.3, 2],
-    earlyShare: [0, 0, 0.3, 0.6],
+    steady: 0.02,
+    dwell: [0.02, 0.02, 0.02, 0.3, 0.3, 2],
+    earlyShare: [0, 0, 0.4, 0.9],
+    overlapShare: [0, 0.5],
     newKeyShare: [0.3, 0.6, 1],
     burstShare: [0, 0, 0.1, 0.3],
-    bulkWrites: [0, 0, 0, 0, 0, 0, 0, 300],
+    bulkShare: [0, 0, 0, 0, 0.15],
   },
   /** The runs on real clusters (rounds.ts). Lengths are shares of the time limit. */
   round: {

@@ -10,12 +10,14 @@ export const stepSettingsShape = z.strictObject({
   dwell: z.number().min(0),
   /** The share of the steps that end when a node changes a file, which may be before any node serves. */
   earlyShare: share,
+  /** The share of the steps that heal the previous fault late, so that requests pile up without a majority. */
+  overlapShare: share,
   /** The share of the writes that take a new key. */
   newKeyShare: share,
   /** The share of the steps in which several clients contend. */
   burstShare: share,
-  /** The most writes that the run adds to make a node do something new, such as a compaction. */
-  bulkWrites: z.int().min(0),
+  /** The share of the steps that write until a node does something new, such as a compaction. */
+  bulkShare: share,
 });
 
 /** How a run in steps times its faults and chooses its operations. */

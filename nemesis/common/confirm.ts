@@ -266,14 +266,20 @@ export async function confirmCarrying(
   ledger: FaultLedger,
   roundMs?: number,
 ): Promise<Confirmation> {
+  const { record } = ledger.cluster;
+  if (record !== undefined) {
+    const stillCut = new Set(ledger.cutLinks().map(linkName));
+    const conditions = ledger.conditions();
+    return confirmByRecord(links, 'free of this fault', (link) => {
+      const { isCut, delayMs } = record.readLink(link);
+      return (
+        isCut === stillCut.has(linkName(link)) &&
+        delayMs === (effectOf('links', link, conditions).delayMs ?? 0)
+      );
+    });
+  }
   const slow = new Set(ledger.conditions().flatMap(slowedBy));
   const prompt = openLinks(links, ledger).filter((link) => !slow.has(linkName(link)));
-  const { record } = ledger.cluster;
-  if (record !== undefined)
-    return confirmByRecord(prompt, 'open again', (link) => {
-      const { isCut, delayMs } = record.readLink(link);
-      return !isCut && delayMs === 0;
-    });
   const silent = await silentLinks(ledger.cluster, prompt, CARRYING_MS, roundMs);
   const carrying = prompt.length - silent.length;
   const evidence = `${carrying} of ${prompt.length} links carry again`;

@@ -19,11 +19,11 @@ import type { Load, ServiceWait } from './load.ts';
  * The rounds and a read give each follower the three refusals that reveal a leader (faults/inferred-leader.ts). The
  * updates let an operation succeed that depends on an earlier update, such as a `cas`.
  */
-const EXERCISE = { rounds: 2, updates: 6 };
+const EXERCISE = { rounds: 2, updates: 4 };
 /** The number of requests that ask for a server in the time of one failover. */
-const POLLS_PER_FAILOVER = 3;
+const POLLS_PER_FAILOVER = 2.5;
 /** In one wait, a node is asked at most this often because it has changed a file. */
-const PROMPTS_MAX = 4;
+const PROMPTS_MAX = 2;
 /** The time from a fault to the read at its victim, and from a changed file to the request at its node. */
 const SOON_MS = { low: 0.5, high: 40 };
 const BURST = { operations: { low: 3, high: 16 }, gapMs: { low: 0.1, high: 10 }, readShare: 0.3 };
@@ -69,15 +69,19 @@ export class ChosenLoad implements Load {
     await Promise.all(others.map((node) => this.#clients.read(node, refused)));
     await this.#clients.update(server, refused, this.#mayFail);
     const key = this.#keys.pickNew();
-    for (let update = 0; update < EXERCISE.updates; update++) await this.#clients.update(server, key);
+    const succeeded: string[] = [];
+    for (let update = 0; update < EXERCISE.updates; update++) {
+      const success = await this.#clients.update(server, key, succeeded);
+      if (success !== undefined) succeeded.push(success.f);
+    }
   }
 
   provoke(node: NodeId, random: Random): void {
     const nodes = this.#run.listClientNodes();
     const entry = nodes.includes(node) ? node : random.pick(nodes);
-    const key = this.#pickForUpdate(random);
+    const key = this.#pickForUpdate(entry, random);
     if (random.chance(this.#settings.burstShare)) this.generator.spawn(this.#burst(entry, key, random));
-    else if (random.chance(0.5)) {
+    else {
       this.generator.spawn(this.#clients.update(entry, key));
       // The node may show the update although no other node has it.
       if (random.chance(0.5))
@@ -105,12 +109,13 @@ export class ChosenLoad implements Load {
   }
 
   async addData(node: NodeId): Promise<boolean> {
-    return (await this.#clients.update(node, this.#keys.pickNew(), this.#mayFail)) !== undefined;
+    // Each further key would cost a final read at each node.
+    return (await this.#clients.update(node, this.#keys.pickLatest(), this.#mayFail)) !== undefined;
   }
 
   async #poll(wait: ServiceWait, candidates: ReadonlyMap<NodeId, Candidate>): Promise<void> {
-    const { random, ended, failoverMs } = wait;
-    const order = [...candidates].sort(([a], [b]) => Number(b === this.#server) - Number(a === this.#server));
+    const { random, ended, failoverMs, firstAsked } = wait;
+    const order = [...candidates].sort(([a], [b]) => Number(b === firstAsked) - Number(a === firstAsked));
     for (let turn = 0; !ended.aborted && order.length > 0; turn++) {
       this.generator.spawn(this.#ask(...order[turn % order.length], wait));
       await this.#run.time.sleep((random.between(0.5, 1.5) * failoverMs) / POLLS_PER_FAILOVER, ended);
@@ -133,9 +138,11 @@ export class ChosenLoad implements Load {
 
   async #tryUpdate(node: NodeId, wait: ServiceWait): Promise<void> {
     if (wait.ended.aborted) return;
-    const key = this.#pickForUpdate(wait.random);
-    const server = await this.#clients.update(node, key, this.#mayFail);
-    if (server === undefined || wait.victims.includes(server)) return;
+    const key = this.#pickForUpdate(node, wait.random);
+    const success = await this.#clients.update(node, key, this.#mayFail);
+    // A client may have followed a redirect.
+    const server = success?.node ?? node;
+    if (success === undefined || wait.victims.includes(server)) return;
     const previous = this.#server ?? server;
     this.#server = server;
     const stale = this.#run
@@ -155,14 +162,17 @@ export class ChosenLoad implements Load {
     const nodes = random.chance(0.5) ? [node] : this.#run.listClientNodes();
     const gapMs = logBetween(random, BURST.gapMs);
     for (let left = logBetween(random, BURST.operations); left >= 1; left--) {
-      const key = contended.isUsedUp ? this.#pickForUpdate(random) : contended;
+      const key = contended.isUsedUp ? this.#pickForUpdate(node, random) : contended;
       if (random.chance(BURST.readShare)) this.generator.spawn(this.#clients.read(random.pick(nodes), key));
       else this.generator.spawn(this.#clients.update(random.pick(nodes), key));
       await this.#run.time.sleep(random.exponential(gapMs));
     }
   }
 
-  #pickForUpdate(random: Random): Key {
+  #pickForUpdate(node: NodeId, random: Random): Key {
+    // A node that has half done an update may confuse it with the next update of that key.
+    const unsettled = this.#keys.findUnsettled(node);
+    if (unsettled !== undefined && random.chance(0.5)) return unsettled;
     const recent = this.#keys.pickRecent(random);
     return recent.isUsedUp || random.chance(this.#settings.newKeyShare) ? this.#keys.pickNew() : recent;
   }

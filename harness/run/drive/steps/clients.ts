@@ -30,12 +30,12 @@ export class StepClients {
     return completion?.type === 'ok';
   }
 
-  /** Returns the node that has acknowledged the update, if any. A client may follow a redirect to another node. */
-  async update(node: NodeId, key: Key, avoided: readonly string[] = []): Promise<NodeId | undefined> {
-    this.#keys.beginUpdate(key);
+  /** Returns the completion if the update succeeded. */
+  async update(node: NodeId, key: Key, avoided: readonly string[] = []): Promise<Operation | undefined> {
+    this.#keys.beginUpdate(node, key);
     const completion = await this.#perform(node, key, (draw) => key.takeUpdate(draw, avoided));
-    this.#keys.endUpdate(key, completion?.type ?? 'fail');
-    return completion?.type === 'ok' ? (completion.node ?? node) : undefined;
+    this.#keys.endUpdate(node, key, completion?.type ?? 'fail');
+    return completion?.type === 'ok' ? completion : undefined;
   }
 
   /** Undefined if no client is idle, or if the key has no such operation. */

@@ -19,23 +19,21 @@ export class StepFaults {
   readonly #run: LiveRun;
   readonly #dispatcher: Dispatcher;
   readonly #inTurn = oneAtATime();
-  readonly #active = new Map<ScheduledFault, FaultRecord>();
+  /** A skipped fault has no record. It gets its `stop` all the same, as it does in a replay. */
+  readonly #active = new Map<ScheduledFault, FaultRecord | undefined>();
 
   constructor(run: LiveRun, dispatcher: Dispatcher) {
     this.#run = run;
     this.#dispatcher = dispatcher;
   }
 
-  /** The nodes that the active faults stop or cut off until a later step. */
-  listVictims(attacked: NodeId): NodeId[] {
-    return [...this.#active].flatMap(([{ keepsLength }, record]) => {
-      const takesAway = record.sides !== undefined || record.effect?.by !== undefined;
-      return takesAway && keepsLength !== true ? findVictims(record, [attacked]) : [];
-    });
-  }
-
-  /** Injects the step's faults before it heals earlier faults, so that the cluster has no moment to recover. */
-  async replace(step: readonly ScheduledFault[], attacked: NodeId): Promise<void> {
+  /**
+   * Injects the step's faults before it heals earlier faults, so that the cluster has no moment to recover. Returns the
+   * nodes that are stopped or cut off until a later step.
+   *
+   * @param overlapMs how much longer the earlier faults last
+   */
+  async replace(step: readonly ScheduledFault[], attacked: NodeId, overlapMs: number): Promise<NodeId[]> {
     const outdated = [...this.#active.keys()].filter(
       ({ keepsLength, end }) => !keepsLength && end <= step[0].start,
     );
@@ -43,15 +41,25 @@ export class StepFaults {
     // A restart takes time, so it comes last.
     const restarts = (fault: ScheduledFault): number =>
       Number(this.#active.get(fault)?.effect?.stops === true);
-    for (const fault of outdated.sort((a, b) => restarts(a) - restarts(b))) await this.#heal(fault);
-    for (const fault of step.filter(({ keepsLength }) => keepsLength)) {
-      if (fault.end <= fault.start) await this.#heal(fault);
-      else void this.#run.cluster.time.doze(fault.end - fault.start).then(() => this.#heal(fault));
-    }
+    for (const fault of outdated.sort((a, b) => restarts(a) - restarts(b)))
+      await this.#healAfter(overlapMs, fault);
+    for (const fault of step)
+      if (fault.keepsLength === true) await this.#healAfter(fault.end - fault.start, fault);
+    const victims = [...this.#active].flatMap(([fault, record]) => {
+      if (record === undefined || fault.keepsLength === true || outdated.includes(fault)) return [];
+      const takesAway = record.sides !== undefined || record.effect?.by !== undefined;
+      return takesAway ? findVictims(record, [attacked]) : [];
+    });
+    return this.#isMuted(attacked) ? [...victims, attacked] : victims;
   }
 
   async healAll(): Promise<void> {
     for (const fault of [...this.#active.keys()].reverse()) await this.#heal(fault);
+  }
+
+  #isMuted(node: NodeId): boolean {
+    const { ledger, cluster } = this.#run;
+    return ledger.cutLinks().filter(({ from }) => from === node).length >= cluster.nodes.length - 1;
   }
 
   #inject(fault: ScheduledFault, attacked: NodeId): Promise<void> {
@@ -63,9 +71,14 @@ export class StepFaults {
       const { length } = nemesis.records;
       const value = { id, kind: plan.kind, parameters };
       await this.#dispatcher.perform({ thread: 'nemesis', f: `start-${plan.family}`, value });
-      // A skipped fault has no record.
-      if (nemesis.records.length > length) this.#active.set(fault, nemesis.records[length]);
+      this.#active.set(fault, nemesis.records.at(length));
     });
+  }
+
+  /** Waits for the healing only if it is due at once. */
+  async #healAfter(ms: number, fault: ScheduledFault): Promise<void> {
+    if (ms <= 0) await this.#heal(fault);
+    else this.#dispatcher.spawn(this.#run.cluster.time.doze(ms).then(() => this.#heal(fault)));
   }
 
   #heal(fault: ScheduledFault): Promise<void> {

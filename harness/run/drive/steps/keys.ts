@@ -16,6 +16,8 @@ import type { NodeId } from '../../../node/program.ts';
 const KEY_LIFE = { updates: 30, unknown: 4 };
 /** A generator of updates may mix in reads, so it is asked this often for an operation that is not a read. */
 const DRAWS_MAX = 4;
+/** Keys skip up to this many updates, so that their first values differ, and a value of another key shows. */
+const SKIP_PERIOD = 4;
 /** After a restart, a node is asked again for this many of the latest keys. */
 const REREAD_KEYS = 4;
 
@@ -30,12 +32,15 @@ export class Key {
   /** Whether one of its generators has no more operations. */
   hasEnded = false;
 
-  constructor(operations: KeyOperations) {
+  #toSkip: number;
+
+  constructor(operations: KeyOperations, index: number) {
+    this.#toSkip = index % SKIP_PERIOD;
     this.operations = operations;
   }
 
   get isUsedUp(): boolean {
-    return this.updates >= KEY_LIFE.updates || this.unknown >= KEY_LIFE.unknown;
+    return this.hasEnded || this.updates >= KEY_LIFE.updates || this.unknown >= KEY_LIFE.unknown;
   }
 
   takeRead(draw: Draw): Invocation | undefined {
@@ -44,6 +49,7 @@ export class Key {
 
   /** @param avoided further functions to avoid, such as those that a serving node may refuse */
   takeUpdate(draw: Draw, avoided: readonly string[]): Invocation | undefined {
+    for (; this.#toSkip > 0; this.#toSkip--) this.#take('updates', draw(this.operations.updates));
     const { reads, updates } = this.operations;
     const read = draw(reads)?.operation;
     const isAvoided = ({ f, value }: Invocation): boolean =>
@@ -65,6 +71,7 @@ export class Keys {
   readonly #all: Key[] = [];
   /** The keys that may hold data, the latest update last. */
   readonly #updated = new Set<Key>();
+  readonly #unsettled = new Map<NodeId, Key>();
   readonly #shown = new Map<NodeId, Set<Key>>();
 
   constructor(operationsOnKey: (index: number) => KeyOperations) {
@@ -75,9 +82,14 @@ export class Keys {
   pickNew(): Key {
     const unused = this.#all.find(({ updates, hasEnded }) => updates === 0 && !hasEnded);
     if (unused !== undefined) return unused;
-    const key = new Key(this.#operationsOnKey(this.#all.length));
+    const key = new Key(this.#operationsOnKey(this.#all.length), this.#all.length);
     this.#all.push(key);
     return key;
+  }
+
+  pickLatest(): Key {
+    const latest = [...this.#updated].at(-1);
+    return latest?.isUsedUp === false ? latest : this.pickNew();
   }
 
   pickRecent(random: Random): Key {
@@ -91,14 +103,22 @@ export class Keys {
     return [...unshown.splice(-1), ...(unshown.length === 0 ? [] : [random.pick(unshown)])];
   }
 
-  beginUpdate(key: Key): void {
+  /** The key of the node's latest update, if that has no known outcome. */
+  findUnsettled(node: NodeId): Key | undefined {
+    const key = this.#unsettled.get(node);
+    return key?.isUsedUp === false ? key : undefined;
+  }
+
+  beginUpdate(node: NodeId, key: Key): void {
+    this.#unsettled.set(node, key);
     key.updates++;
     this.#updated.delete(key);
     this.#updated.add(key);
   }
 
-  endUpdate(key: Key, outcome: Operation['type']): void {
+  endUpdate(node: NodeId, key: Key, outcome: Operation['type']): void {
     if (outcome === 'info') key.unknown++;
+    else if (this.#unsettled.get(node) === key) this.#unsettled.delete(node);
     if (outcome !== 'fail') for (const shown of this.#shown.values()) shown.delete(key);
     else if (--key.updates === 0) this.#updated.delete(key);
   }

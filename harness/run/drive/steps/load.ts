@@ -9,6 +9,8 @@ import type { Operation } from '../../../history/operation.ts';
 export interface ServiceWait {
   /** The nodes that faults have taken from the others. A success there does not end the wait. */
   readonly victims: readonly NodeId[];
+  /** The previous server, or a node that has just died at a crash point. */
+  readonly firstAsked: NodeId | undefined;
   /** How long a failover of this system takes, as far as the run has shown. */
   readonly failoverMs: number;
   readonly random: Random;

@@ -25,18 +25,24 @@ import { SteadyLoad } from './steady-load.ts';
 const FAILOVER_MS_MIN = 500;
 /** A step waits for a server this many times as long as a failover takes. */
 const PATIENCE = { low: 2, high: 4 };
+/** How long the previous fault may go on, in the same unit. */
+const OVERLAP = { low: 0.1, high: 1.5 };
 /** The wait before the first failover is known, and for a cluster without faults. */
 const LONG_WAIT_MS = 10_000;
-/** After this many steps in a row without a server, all faults are healed until a node serves. */
-const UNSERVED_STEPS_MAX = 3;
+/** A system without failovers must not cost the long wait in each step. */
+const LONG_WAITS_MAX = 1;
+/** After so many steps without a server, or the time of so many failovers, all faults are healed until a node serves. */
+const UNSERVED_MAX = { steps: 8, failovers: 6 };
 /** No step begins later than this after the plan's time limit. */
-const PROLONGED_MS_MAX = 60_000;
-/** An early step ends at one of the first changes of files. */
-const EARLY_CHANGES = { low: 1, high: 8 };
+const PROLONGED_MS_MAX = 90_000;
+/** An early step ends at one of the first few syncs. Syncs in a row at one node count once. */
+const EARLY_SYNCS_MAX = 5;
 /** The time from an update to the fault that is to interrupt it. */
 const LEAD_MS = { low: 0.1, high: 8 };
 /** The first writes of a bulk show what the nodes usually do. */
-const USUAL_WRITES = 10;
+const BULK_WRITES = { usual: 5, most: 300 };
+/** The attack comes in the middle of the new work, or when the other nodes have followed. */
+const AFTER_NEWS_MS = { low: 1, high: 500 };
 
 export class StepLoop {
   readonly load: Load;
@@ -49,8 +55,13 @@ export class StepLoop {
   readonly #failoversMs: number[] = [];
   /** The node that the next step attacks. */
   #focus: NodeId;
+  /** The node that the next wait asks first. */
+  #firstAsked: NodeId | undefined;
   #unservedSteps = 0;
-  #bulkWritesLeft: number;
+  #servedNs = 0;
+  #longWaitsLeft = LONG_WAITS_MAX;
+  /** Whether a whole bulk has changed nothing in what the nodes do. */
+  #isBulkUseless = false;
   /** Ends the loop's present wait. */
   #interrupt = new Bell();
   #isStopped = false;
@@ -61,7 +72,6 @@ export class StepLoop {
     this.#settings = settings;
     this.#random = createRandom(plan.seed).fork('steps');
     this.#focus = run.cluster.nodes[0];
-    this.#bulkWritesLeft = settings.bulkWrites;
     this.dispatcher = new Dispatcher(run.time, () => run.wakeInterpreter());
     this.#faults = new StepFaults(run, this.dispatcher);
     const { concurrency, timeLimitMs } = plan;
@@ -77,18 +87,17 @@ export class StepLoop {
     const { request, recovery, time } = this.#run;
     const lastNs = (request.plan.timeLimitMs + PROLONGED_MS_MAX) * NANOS_PER_MS;
     recovery.setWorkEnd(2 * lastNs);
-    let serves = await this.#awaitCalmService();
-    if (serves) await this.load.exercise(this.#focus);
+    let serves = await this.#exercise();
     for (const step of groupSteps(request.schedule)) {
       if (!serves || this.#isStopped || time.now() > lastNs) break;
       await this.#take(step, this.#random.fork(step[0].start));
-      if (this.#unservedSteps >= UNSERVED_STEPS_MAX) serves = await this.#awaitCalmService();
+      if (this.#hasStalled) serves = await this.#awaitCalmService();
     }
-    await this.#faults.healAll();
+    if (serves) await this.#exercise();
     recovery.setWorkEnd(time.now());
     this.#run.wakeInterpreter();
     while (!this.#isStopped) {
-      if (await this.#awaitCalmService()) await this.load.exercise(this.#focus);
+      await this.#exercise();
       await this.#sleep(this.#failoverMs / 4);
     }
   }
@@ -101,31 +110,46 @@ export class StepLoop {
 
   get #failoverMs(): number {
     const sorted = this.#failoversMs.toSorted((a, b) => a - b);
-    return Math.max(FAILOVER_MS_MIN, sorted.at(sorted.length / 2) ?? 0);
+    return Math.max(FAILOVER_MS_MIN, sorted.at((sorted.length - 1) / 2) ?? 0);
+  }
+
+  get #hasStalled(): boolean {
+    const unservedMs = (this.#run.time.now() - this.#servedNs) / NANOS_PER_MS;
+    const isLong = this.#unservedSteps > 0 && unservedMs >= UNSERVED_MAX.failovers * this.#failoverMs;
+    return isLong || this.#unservedSteps >= UNSERVED_MAX.steps;
   }
 
   async #take(step: readonly ScheduledFault[], random: Random): Promise<void> {
     const { time } = this.#run;
     const attacked = this.#focus;
-    this.load.provoke?.(attacked, random.fork('provoke'));
-    if (random.chance(0.5)) await this.#sleep(logBetween(random, LEAD_MS));
+    const wasServing = this.#unservedSteps === 0;
+    // A node that has not served yet is in the middle of its work, so the fault must not wait.
+    if (!wasServing || random.chance(0.6)) this.load.provoke?.(attacked, random.fork('provoke'));
+    if (wasServing && random.chance(0.5)) await this.#sleep(logBetween(random, LEAD_MS));
     const begunNs = time.now();
-    await this.#faults.replace(step, attacked);
-    const victims = this.#faults.listVictims(attacked);
-    const isFailover = victims.includes(attacked) && this.#unservedSteps === 0;
-    const isFirst = isFailover && this.#failoversMs.length === 0;
-    const limitMs = isFirst ? LONG_WAIT_MS : this.#failoverMs * logBetween(random, PATIENCE);
-    const isEarly = !isFirst && random.chance(this.#settings.earlyShare);
-    const changesMax = isEarly ? Math.floor(logBetween(random, EARLY_CHANGES)) : Infinity;
+    const overlap = random.chance(this.#settings.overlapShare) ? logBetween(random, OVERLAP) : 0;
+    const victims = await this.#faults.replace(step, attacked, overlap * this.#failoverMs);
+    const isLearning = wasServing && this.#failoversMs.length === 0 && this.#longWaitsLeft > 0;
+    const limitMs = isLearning ? LONG_WAIT_MS : this.#failoverMs * logBetween(random, PATIENCE);
+    const isEarly = !isLearning && random.chance(this.#settings.earlyShare);
+    const changesMax = isEarly ? 1 + random.int(EARLY_SYNCS_MAX) : Infinity;
     const server = await this.#awaitService(victims, limitMs, random, changesMax);
-    if (server === undefined) {
-      // A system that has no failover must not cost the long wait in each step.
-      if (isFirst) this.#failoversMs.push(0);
+    const waitedMs = (time.now() - begunNs) / NANOS_PER_MS;
+    if (waitedMs >= LONG_WAIT_MS) this.#longWaitsLeft--;
+    if (server === undefined) return;
+    if (wasServing && server !== attacked) this.#failoversMs.push(waitedMs);
+    if (random.chance(this.#settings.bulkShare) && (await this.#writeUntilNews(server))) {
+      await this.#sleep(logBetween(random, AFTER_NEWS_MS));
       return;
     }
-    if (isFailover) this.#failoversMs.push((time.now() - begunNs) / NANOS_PER_MS);
-    if (await this.#writeUntilNews(server)) return;
     await this.#sleep(this.#settings.dwell * this.#failoverMs * logBetween(random, { low: 0.1, high: 1 }));
+  }
+
+  /** Returns whether a node serves once all faults are healed. */
+  async #exercise(): Promise<boolean> {
+    const serves = await this.#awaitCalmService();
+    if (serves) await this.load.exercise(this.#focus);
+    return serves;
   }
 
   async #awaitCalmService(): Promise<boolean> {
@@ -147,19 +171,26 @@ export class StepLoop {
     const { cluster, ledger } = this.#run;
     const wait: ServiceWait = {
       victims,
+      firstAsked: this.#firstAsked,
       failoverMs: this.#failoverMs,
       random: random.fork(this.#run.time.now()),
       ended: new Bell(),
     };
     let focus = random.pick(ledger.members());
-    let changes = 0;
+    const syncers: NodeId[] = [];
     cluster.record?.watch(({ node, what }) => {
       if (what === 'synced' && !victims.includes(node)) {
         this.load.noteActive?.(node);
-        if (++changes < changesMax) return;
+        if (syncers.at(-1) === node || syncers.push(node) < changesMax) return;
         focus = node;
         wait.ended.ring();
-      } else if (what === 'died') wait.ended.ring();
+      } else if (what === 'died') {
+        this.#firstAsked = node;
+        // Only the nodes that got its last message know what it has forgotten.
+        const witnesses = ledger.members().filter((other) => other !== node && !victims.includes(other));
+        if (witnesses.length > 0) focus = random.pick(witnesses);
+        wait.ended.ring();
+      }
     });
     this.load.seekServer(wait);
     await this.#sleep(limitMs, wait.ended);
@@ -167,24 +198,33 @@ export class StepLoop {
     cluster.record?.watch(undefined);
     this.#unservedSteps = wait.server === undefined ? this.#unservedSteps + 1 : 0;
     this.#focus = wait.server ?? focus;
+    this.#firstAsked = wait.server ?? this.#firstAsked;
+    if (wait.server !== undefined) this.#servedNs = this.#run.time.now();
     return wait.server;
   }
 
   /** Adds data until a node does something to its files that the first writes did not cause. Returns whether it did. */
   async #writeUntilNews(server: NodeId): Promise<boolean> {
-    const { record } = this.#run.cluster;
-    if (this.#bulkWritesLeft === 0 || this.load.addData === undefined) return false;
+    const { record, time } = this.#run.cluster;
+    if (this.#isBulkUseless || this.load.addData === undefined) return false;
+    const lastNs = time.now() + LONG_WAIT_MS * NANOS_PER_MS;
     const usual = new Set<string>();
     const news: Activity[] = [];
     let writes = 0;
     record?.watch((activity) => {
       const name = `${activity.what} ${activity.file}`;
-      if (writes < USUAL_WRITES) usual.add(name);
+      if (writes < BULK_WRITES.usual) usual.add(name);
       else if (!usual.has(name)) news.push(activity);
     });
-    while (news.length === 0 && writes < this.#bulkWritesLeft && (await this.load.addData(server))) writes++;
+    while (
+      news.length === 0 &&
+      time.now() < lastNs &&
+      writes < BULK_WRITES.most &&
+      (await this.load.addData(server))
+    )
+      writes++;
     record?.watch(undefined);
-    this.#bulkWritesLeft = news.length > 0 ? 0 : this.#bulkWritesLeft - writes;
+    this.#isBulkUseless = writes === BULK_WRITES.most;
     this.#focus = news.at(0)?.node ?? server;
     return news.length > 0;
   }

@@ -132,7 +132,7 @@ function promiseCall(host: Host, work: () => Called): Promise<unknown> {
 }
 
 function submitCall(host: Host, work: () => Called, done: AnyFunction): void {
-  const { threads, calls } = mounts.get(host) ?? {};
+  const { threads, disk } = mounts.get(host) ?? {};
   let called: Called = { result: undefined };
   let failure: unknown;
   const perform = (step: () => unknown): void => {
@@ -156,7 +156,7 @@ function submitCall(host: Host, work: () => Called, done: AnyFunction): void {
     else completeLater(host, finish, wait.ms);
   };
   if (threads !== undefined) {
-    threads.submit({ takeEffect: calls?.disk?.bindCaller(takeEffect) ?? takeEffect, complete });
+    threads.submit({ takeEffect: disk?.bindCaller(takeEffect) ?? takeEffect, complete });
     return;
   }
   takeEffect();
