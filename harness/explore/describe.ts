@@ -64,7 +64,8 @@ function headOf({ target, variant, param, workload, nodes, concurrency, seed }: 
   return `${of}${param === undefined ? '' : ` with ${param}`}: workload ${workload}, ${size}, seed ${seed}`;
 }
 
-function generated({ rate, timeLimitMs }: Scenario): string {
+function generated({ rate, timeLimitMs, steps }: Scenario): string {
+  if (steps !== undefined) return 'a run in steps, which chooses the times and the nodes of these faults';
   const pace = rate === undefined ? 'with no rate limit' : `${rate} per second`;
   return `the workload's operations, ${pace}, until ${timeOf(timeLimitMs)}`;
 }

@@ -71,13 +71,13 @@ function planAnyKind(draft: Draft, name: string, length?: Omit<StepFault, 'plan'
 
 const cut = (kind: string, spelled: string): Wanted => ({ family: 'partition', kind, spelled });
 
-function delay(node: NodeId, ms: number, towards?: NodeId): Wanted {
+function delay(nodes: readonly NodeId[], ms: number, towards?: NodeId): Wanted {
   const parameters = {
     delayMs: Math.round(ms),
     sized: true,
     ...(towards !== undefined && { to: [towards] }),
   };
-  return { family: 'slow-link', kind: 'one', spelled: node, parameters };
+  return { family: 'slow-link', kind: 'one', spelled: nodes.join('-'), parameters };
 }
 
 const MAIN_FAULTS: Readonly<Record<MainFault, (draft: Draft) => Wanted>> = {
@@ -85,7 +85,9 @@ const MAIN_FAULTS: Readonly<Record<MainFault, (draft: Draft) => Wanted>> = {
   mute: ({ victim, others }) => cut('one-way', others.map((to) => `${victim}>${to}`).join('/')),
   deafen: ({ victim, others }) => cut('one-way', others.map((from) => `${from}>${victim}`).join('/')),
   bridge: ({ victim, others: [peer] }) => cut('bridge', `${victim}>${peer}/${peer}>${victim}`),
-  slow: ({ victim, random }) => delay(victim, logBetween(random, WEIGHTS.steps.slowNodeMs)),
+  slow: ({ victim, random, delayMs }) => delay([victim], logBetween(random, delayMs)),
+  // If the next step mutes the node, it still gets responses while the other nodes replace it.
+  lag: ({ victim, others, random }) => delay(others, logBetween(random, WEIGHTS.steps.lagMs), victim),
   kill: ({ victim }) => ({ family: 'kill', kind: 'one', spelled: victim }),
   power: ({ victim }) => ({ family: 'power', kind: 'one', spelled: victim }),
   pause: ({ victim }) => ({ family: 'pause', kind: 'one', spelled: victim }),
@@ -118,7 +120,7 @@ const EXTRAS: Readonly<Record<Extra, (draft: Draft) => StepFault[]>> = {
     const { nodes, random } = draft;
     const links = random.shuffle(allLinks(nodes)).slice(0, 1 + random.int(nodes.length + 1));
     return links.flatMap(({ from, to }) =>
-      planFault(draft, delay(from, logBetween(random, draft.delayMs), to)),
+      planFault(draft, delay([from], logBetween(random, draft.delayMs), to)),
     );
   },
   // TCP delivers the link's messages when the cut ends, which may be several leaders later.
@@ -127,7 +129,12 @@ const EXTRAS: Readonly<Record<Extra, (draft: Draft) => StepFault[]>> = {
     return planFault(draft, cut('one-way', `${from}>${to}`), { lastsSteps: 2 + draft.random.int(3) });
   },
   // Otherwise TCP delivers all that the previous cut has held back.
-  reset: (draft) => planFault(draft, { family: 'connections', kind: 'reset', aim: 'all' }, { lastsMs: 0 }),
+  reset: (draft) =>
+    planFault(
+      draft,
+      { family: 'connections', kind: 'reset', aim: 'all', parameters: { waitsMs: [WEIGHTS.steps.stepMs] } },
+      { lastsMs: 0 },
+    ),
   clock: (draft) => planFault(draft, { family: 'clock', kind: 'jump', aim: 'one' }),
   maintenance: (draft) => planAnyKind(draft, 'maintenance', { lastsSteps: 2 }),
   membership: (draft) => planAnyKind(draft, 'membership'),
@@ -198,10 +205,11 @@ export function drawStepFaults(
   return faults;
 }
 
-export function drawStepSettings(random: Random): StepSettings {
-  const { steady, dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare } = WEIGHTS.steps;
+export function drawStepSettings(isSteady: boolean, random: Random): StepSettings {
+  const { dwell, earlyShare, overlapShare, newKeyShare, burstShare, bulkShare } = WEIGHTS.steps;
   return {
-    isSteady: random.chance(steady),
+    seed: random.int(2 ** 30),
+    isSteady,
     dwell: random.pick(dwell),
     earlyShare: random.pick(earlyShare),
     overlapShare: random.pick(overlapShare),

@@ -34,8 +34,10 @@ import { WEIGHTS, familyWeights } from './weights.ts';
 const ATTACK_EVERY = 32;
 
 export function createSwarm(space: SearchSpace): Strategy {
-  const draw = (seed: string): Scenario =>
-    withFailovers(drawScenario(space, seed), space, WEIGHTS.steps.share.ofProgram);
+  const draw = (seed: string): Scenario => {
+    const scenario = withFailovers(drawScenario(space, seed), space, WEIGHTS.steps.shareOfProgram);
+    return { ...scenario, ...planSpares(space, scenario) };
+  };
   return { turns: ATTACK_EVERY, draw, hasFewRuns: false };
 }
 
@@ -77,14 +79,13 @@ function withSteps(scenario: Scenario, space: SearchSpace, random: Random): Scen
   const { timeLimitMs } = space.fixed;
   const faults = drawStepFaults(space.parts, nodes, timeLimitMs, random.fork('faults'));
   if (faults.length === 0) return scenario;
-  const settings = drawStepSettings(random.fork('settings'));
   return {
     ...rest,
     ...drawFailoverClients(space, nodes, random.fork('clients')),
     timeLimitMs,
     faults,
     // A user who names a rate wants the workload's own operations.
-    steps: { ...settings, isSteady: settings.isSteady || space.rate !== undefined },
+    steps: drawStepSettings(space.rate !== undefined, random.fork('settings')),
     rules: LATEST_RULES,
   };
 }
@@ -110,7 +111,7 @@ export function createServerSwarm(whole: SearchSpace, fixedNodes: readonly NodeI
       ...drawClients({ ...space, isTimely: true }, conditions.nodes, random.fork('clients')),
       ...planStalls(faults, space),
     };
-    return withFailovers(scenario, whole, WEIGHTS.steps.share.ofServer);
+    return withFailovers(scenario, whole, 1);
   };
   return { ...createSwarm(whole), draw, hasFewRuns: true };
 }
@@ -134,14 +135,21 @@ export function drawProgramLoad(
   { workload, nodes, faults }: Conditions,
   random: Random,
 ): Load {
-  const families = listParts(space).map(({ family }) => family);
-  const spares = sparesWanted(listScheduledFamilies(faults, families));
   return {
-    ...(spares > 0 && { spares: nodeNames(spares, nodes.length) }),
+    ...planSpares(space, { nodes, faults }),
     ...drawClients(space, nodes, random.fork('clients')),
     ...planStalls(faults, space),
     ...drawProgram(space.options?.[workload] ?? {}, random.fork('program')),
   };
+}
+
+function planSpares(
+  space: SearchSpace,
+  { nodes, faults }: Pick<Scenario, 'nodes' | 'faults'>,
+): Pick<Scenario, 'spares'> {
+  const families = listParts(space).map(({ family }) => family);
+  const spares = sparesWanted(listScheduledFamilies(faults, families));
+  return spares > 0 ? { spares: nodeNames(spares, nodes.length) } : {};
 }
 
 function drawSimulated(

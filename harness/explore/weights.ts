@@ -139,8 +139,8 @@ export const WEIGHTS = {
   },
   /** Runs in steps (draw-steps.ts). history/steps.ts explains the settings from `dwell` on. */
   steps: {
-    /** The share of the simulated runs that have no focus. A node program has many more faults to meet. */
-    share: { ofServer: 1, ofProgram: 0.1 },
+    /** Of the runs without a focus. A server takes steps in all of them, but a node program has many more faults. */
+    shareOfProgram: 0.1,
     /** A run has one step for each such part of its time limit. */
     stepMs: 400,
     /** A run takes its main faults from one of these lists. */
@@ -150,7 +150,8 @@ export const WEIGHTS = {
       ['kill', 'power'],
       ['isolate', 'kill', 'pause'],
       ['isolate', 'pause'],
-      ['slow', 'mute'],
+      ['lag', 'mute'],
+      ['lag', 'mute'],
       ['mute', 'deafen', 'bridge'],
       ['isolate', 'pause', 'slow', 'bridge'],
     ],
@@ -178,10 +179,9 @@ export const WEIGHTS = {
       { low: 10, high: 100 },
       { low: 10, high: 500 },
     ],
-    slowNodeMs: { low: 200, high: 2000 },
+    lagMs: { low: 300, high: 2000 },
     freezeMs: { low: 100, high: 4000 },
     diskMs: { low: 60, high: 500 },
-    steady: 0.02,
     dwell: [0.02, 0.02, 0.02, 0.3, 0.3, 2],
     earlyShare: [0, 0, 0.4, 0.9],
     overlapShare: [0, 0.5],

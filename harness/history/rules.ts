@@ -13,10 +13,11 @@ const RULES = {
    */
   quickFaults: 2,
   /**
-   * The order of simultaneous events depends on their time and place, and not on the number of earlier events. So a run
-   * stays the same when a list of its operations replaces the loop that chose them.
+   * The order of simultaneous events, and a server's `Math.random`, depend on the time and the place, and not on the
+   * number of earlier draws. So a run stays the same when a list of its operations replaces the loop that chose them,
+   * and the same node wins an election when shrinking has removed an operation.
    */
-  stableTies: 2,
+  stableDraws: 2,
   /** An operation that the system refuses does not count towards the life of its key. */
   freeRefusals: 2,
 } as const;

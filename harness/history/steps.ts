@@ -4,6 +4,8 @@ import { z } from 'zod';
 const share = z.number().min(0).max(1);
 
 export const stepSettingsShape = z.strictObject({
+  /** Seeds the loop's choices, which therefore stay the same when shrinking gives the run another seed. */
+  seed: z.int(),
   /** Whether the workload's generator runs at the plan's rate, although the steps could choose the operations. */
   isSteady: z.boolean(),
   /** The longest time from a node's first success to the next step, as a multiple of the time of a failover. */

@@ -148,7 +148,7 @@ export class World {
   constructor(seed: string, plan: { readonly rules?: number } = {}) {
     this.#random = createRandom(seed, (bits) => this.#checksum.fold(bits));
     this.#ties = this.random('order');
-    this.#tieKey = followsRule(plan, 'stableTies') ? this.#ties.int(2 ** 32) : undefined;
+    this.#tieKey = followsRule(plan, 'stableDraws') ? this.#ties.int(2 ** 32) : undefined;
     this.time = {
       now: () => this.#now,
       wall: () => this.wall(),
@@ -165,6 +165,11 @@ export class World {
 
   get events(): number {
     return this.#events;
+  }
+
+  /** See the rule `stableDraws` in history/rules.ts. */
+  get hasStableDraws(): boolean {
+    return this.#tieKey !== undefined;
   }
 
   get isRunning(): boolean {

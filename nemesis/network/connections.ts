@@ -154,12 +154,15 @@ function breakRepeatedly(
     return {
       inject() {
         brokenLinks(ledger).add(links);
-        return loop.start();
+        // The record is read at once, which is before the loop's first step.
+        return record === undefined
+          ? loop.start()
+          : ledger.cluster.links.reset(links).then(() => loop.start());
       },
       async confirm() {
         if (record !== undefined) {
           const wasReset = (link: Link): boolean => record.readLink(link).resets !== resetsBefore.get(link);
-          return loop.between(() => Promise.resolve(confirmByRecord(links, 'reset', wasReset)));
+          return confirmByRecord(links, 'reset', wasReset);
         }
         const seen = await watch(links, ledger, words, (now, before) => countEnds(now) > countEnds(before));
         return loop.failure ?? seen;

@@ -55,8 +55,13 @@ export const pause = defineFamily({
       inject() {
         for (const node of nodes) ledger.strike(node);
         const freeze = (): Promise<void> => toEach(nodes, ['running'], ledger, (node) => cluster.pause(node));
-        const starts = startsOf(nodes, ledger);
-        return starts.length === 0 ? freeze() : Promise.all(starts).then(freeze);
+        const freezeWhenStarted = (): Promise<void> => {
+          const starts = startsOf(nodes, ledger);
+          // Among the dense faults of a run with a record, a further start may begin during the wait.
+          const next = cluster.record === undefined ? freeze : freezeWhenStarted;
+          return starts.length === 0 ? freeze() : Promise.all(starts).then(next);
+        };
+        return freezeWhenStarted();
       },
       confirm: () => confirmEach(nodes, 'frozen', (node) => isFrozen(node, ledger)),
       async heal() {

@@ -38,9 +38,20 @@ export abstract class Election extends Replica {
   private electionTimedOut(): void {
     this.electionTimer.reset();
     // Learners and removed servers do not become candidates (section 4.2).
-    const votes = this.electorate.voters.includes(this.context.id);
+    const votes = this.electorate.voters.includes(this.context.id) || this.isBeingRemoved();
     if (this.role !== 'leader' && votes)
       this.stand(rarely('skip the pre-vote') ? 'candidate' : 'pre-candidate');
+  }
+
+  /**
+   * Section 4.2.2: until its removal is committed, a server may have the only log that can win an election. Its own
+   * vote does not count.
+   */
+  private isBeingRemoved(): boolean {
+    const { membersIndex } = this.log;
+    if (membersIndex <= this.commitIndex) return false;
+    const { voters, outgoing } = this.log.membersAt(membersIndex - 1);
+    return [...voters, ...outgoing].includes(this.context.id);
   }
 
   /** Called for every valid message from the leader of this term. */

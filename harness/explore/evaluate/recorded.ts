@@ -1,9 +1,9 @@
 /** Scenarios that repeat a simulated run, and spell out what its own scenario has left to generators and triggers. */
-import { type Json, isJsonObject } from '../../base/json.ts';
+import { type Json, defined, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
-import type { History, Operation } from '../../history/operation.ts';
+import { type History, type Operation, pairCalls } from '../../history/operation.ts';
 import { operationsOf } from '../../run/operations.ts';
-import { asRecorded, type Scenario } from '../../run/repro/scenario.ts';
+import { asRecorded, namesNodes, type Scenario } from '../../run/repro/scenario.ts';
 import type { SimulatedRun } from './simulate.ts';
 
 type Run = Pick<SimulatedRun, 'scenario' | 'history'>;
@@ -16,7 +16,12 @@ export function recordedOf({ scenario, history }: Run): Scenario {
 /** The scenario with all operations of its run in the list, the final ones too. Its faults still end before those. */
 export function unrolledOf({ scenario, history }: Run): Scenario {
   const { concurrency, timeLimitMs } = scenario;
-  const operations = operationsOf(history, concurrency, Infinity);
+  // With its node, an operation no longer needs the refusals that have led its client there.
+  const calls = namesNodes(scenario) ? pairCalls(history) : [];
+  const operations = operationsOf(history, concurrency, Infinity).map((operation, index) => ({
+    ...defined({ node: calls.at(index)?.completion?.node }),
+    ...operation,
+  }));
   return {
     ...scenario,
     faults: scenario.faults

@@ -32,6 +32,14 @@ const PAUSE_MS = { low: 200, high: 2000 };
 /** One neighbour in this many has no two faults at once. Otherwise a fault that another masks would never occur. */
 const APART = { every: 6, gapMs: 100, longestMs: 1000 };
 
+/** In one neighbour in this many, a plain power failure stands in for a fault that needs the bug. */
+const STAND_IN_EVERY = 3;
+
+/** Whether a fix may remove the moment for which the fault waits, so that the fault never occurs again. */
+export function needsTheBug({ family, kind }: ScheduledFault['plan']): boolean {
+  return family === 'power' && kind === 'before-sync';
+}
+
 /** Depends on the scenario alone, so that shards agree on it, and a slow machine tests as much as a fast one. */
 export function countNeighbours({ timeLimitMs }: Scenario): number {
   return Math.min(COUNT.most, Math.max(COUNT.least, Math.round(TOTAL_MS / timeLimitMs)));
@@ -42,8 +50,15 @@ export function makeNeighbour(scenario: Scenario, number: number): Scenario {
   const seed = `${scenario.seed}-${number}`;
   const random = createRandom(seed).fork('neighbour');
   const settings = varySettings(scenario.settings, random);
+  const faults = scenario.faults.map((fault) =>
+    needsTheBug(fault.plan) && number % STAND_IN_EVERY === 0
+      ? { ...fault, plan: { family: 'power', kind: 'all', parameters: scenario.nodes } }
+      : widenFault(fault),
+  );
   // Shrinking may have removed the final operations, without which a fixed system gives some checks nothing to judge.
-  const base = { ...scenario, seed, settings, faults: scenario.faults.map(widenFault), final: true };
+  const base = { ...scenario, seed, settings, faults, final: true };
+  // Steps time themselves, and their planned times only give their order.
+  if (scenario.steps !== undefined) return base;
   const ordered = number % APART.every === 0 ? separateFaults(base) : base;
   const needsClients = scenario.operations?.length !== 0;
   return needsClients && number % LOAD_EVERY === 0 ? underLoad(ordered, random) : retime(ordered, random);

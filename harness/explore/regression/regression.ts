@@ -20,7 +20,7 @@ import type { Repro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Evaluator, Outcome } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/pool.ts';
-import { countNeighbours, makeNeighbour } from './neighbours.ts';
+import { countNeighbours, makeNeighbour, needsTheBug } from './neighbours.ts';
 
 export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & {
   readonly failure?: Repro['failure'] | undefined;
@@ -40,7 +40,9 @@ export function regressionRequirements({ scenario, failure, shrunk, kept }: Regr
   const occurred = shrunk?.faults.map((words) => words.split(':', 1)[0]);
   const faults = scenario.faults
     .filter(({ plan }) => occurred?.includes(plan.family) !== false)
-    .flatMap(({ plan }) => (isExact ? metByPlan(plan).slice(-1) : `fault ${plan.family}`));
+    .flatMap(({ plan }) =>
+      isExact && !needsTheBug(plan) ? metByPlan(plan).slice(-1) : `fault ${plan.family}`,
+    );
   const operations = (scenario.operations ?? []).map(({ f }) => `operation ${f}`);
   const steps = [...new Set([...faults, ...operations])].filter((one) => kept?.met?.includes(one) !== false);
   const invariant = VIOLATED_INVARIANT.exec(failure?.summary ?? '')?.[1];

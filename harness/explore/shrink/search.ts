@@ -1,7 +1,7 @@
 /** Decides whether a candidate fails as the given run did, and keeps the smallest. Each is evaluated only once. */
 import { createHash } from 'node:crypto';
 import { getOrInsert } from '../../base/collections.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import { type Scenario, namesNodes } from '../../run/repro/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { byName } from '../../simulator/late.ts';
 import type { Symptoms } from '../../store/results.ts';
@@ -14,6 +14,7 @@ import { type Performed, countPerformed, exceeds, stepsOf } from './size.ts';
 import { withoutEach } from './troubles.ts';
 import { type Leads, findLeads } from './zoom.ts';
 import { plansRemoval } from '../../run/phases/audit/plan.ts';
+import { listStepTries } from './steps.ts';
 
 /**
  * The removal of a fault shifts the rest of a run, and that alone can hide a failure. So a run without a fault is also
@@ -25,6 +26,9 @@ const UNFINISHED_FAULTS_MAX = 3;
 
 /** Shrinking begins again only within this share of its budget, because the second attempt must finish to count. */
 const RETRY_SHARE = 0.6;
+
+/** The share of the budget after which a run in steps is written out, however many steps are left. */
+const STEPS_SHARE = 0.6;
 
 /** The passes are quick enough for a scenario with this many operations and faults, so it needs no leads. */
 const FEW_STEPS = 12;
@@ -102,6 +106,7 @@ export class Search {
   /** Outcomes by digest of the scenario. */
   readonly #outcomes = new Map<string, Promise<Outcome | undefined>>();
   readonly #leads = new WeakMap<Outcome, Leads | undefined>();
+  readonly #stepTries = new WeakMap<Outcome, readonly Scenario[]>();
   readonly #underWay = new Set<Promise<unknown>>();
   readonly #aborted: Promise<undefined>;
   #best: Evaluated | undefined;
@@ -197,6 +202,12 @@ export class Search {
     return isAbove;
   }
 
+  /** Reduces a run in steps to fewer steps and faults (steps.ts). It does nothing to any other run. */
+  async dropSteps(): Promise<void> {
+    const deadline = this.#begun + STEPS_SHARE * this.#options.budgetMs;
+    while (await this.#takeFirst(this.#stepTries.get(this.state.outcome) ?? [], deadline)) this.#accepted++;
+  }
+
   /** Lists the generated operations, and names the types of the late messages. */
   async spellOut(): Promise<void> {
     const { scenario, outcome } = this.state;
@@ -240,7 +251,12 @@ export class Search {
     const { scenario, outcome } = this.state;
     const { workloads, checkers = [] } = this.#options.testbed.target;
     const all = [...checkers, ...(workloads.find(({ name }) => name === scenario.workload)?.checkers ?? [])];
-    const isAllowed = all.find(({ name }) => name === this.#first.failure.kind)?.needsNoFinal === true;
+    const { needsNoFinal, prefixClosed, online } = {
+      ...all.find(({ name }) => name === this.#first.failure.kind),
+    };
+    // Without its node, a listed read would search for the leader, as the final reads do.
+    const isAllowed =
+      needsNoFinal === true || (namesNodes(scenario) && (prefixClosed ?? online !== undefined));
     const hasFinal = outcome.operations > (scenario.operations?.length ?? Infinity);
     if (!isAllowed || !hasFinal || scenario.progressLimitMs > 0 || plansRemoval(scenario)) return false;
     const { unrolled } = (await this.#evaluate(scenario, { unrolled: true })) ?? {};
@@ -304,9 +320,11 @@ export class Search {
   #isLonger(scenario: Scenario, { operations }: Outcome): boolean {
     const best = this.state;
     if (countPorted(scenario, best.scenario, this.#options.processes) > 0) return false;
-    return (
-      !this.isGenerated && stepsOf(scenario) >= stepsOf(best.scenario) && operations > best.outcome.operations
-    );
+    // A read at the right node must not give way to final reads that search for that node.
+    const removesNothing = namesNodes(best.scenario)
+      ? scenario.faults.length >= best.scenario.faults.length
+      : stepsOf(scenario) >= stepsOf(best.scenario);
+    return !this.isGenerated && removesNothing && operations > best.outcome.operations;
   }
 
   /** Whether the run was made as planned, and the check that had failed passed in it. */
@@ -325,6 +343,7 @@ export class Search {
   /** All outcomes are kept, and their histories would fill the memory. */
   #takeLeads(scenario: Scenario, { evidence, ...outcome }: Outcome): Outcome {
     this.#leads.set(outcome, evidence && findLeads(scenario, evidence));
+    if (evidence && scenario.steps) this.#stepTries.set(outcome, listStepTries(scenario, evidence));
     return outcome;
   }
 

@@ -69,11 +69,13 @@ export async function shrink(
   const deadline = search.now() + options.budgetMs;
   const followed = options.leads && estimateCost(scenario, options.leads.performed.operations);
   const rules = { ...rulesOf(options.testbed), processes: options.processes, followed };
-  if (!(await search.follow(deadline))) await search.start(scenario);
+  const isInSteps = scenario.steps !== undefined;
+  if (isInSteps || !(await search.follow(deadline))) await search.start(scenario);
+  await search.dropSteps();
   // A failed start has no operations and no faults to remove, and each try may take a whole `readyTimeoutMs`.
   if (failure.kind === STARTUP) await search.spellOut();
   const finished = failure.kind === STARTUP || (await reduce(search, rules));
-  if (finished) await retryWithPortableFaults(search, scenario, rules);
+  if (finished && !isInSteps) await retryWithPortableFaults(search, scenario, rules);
   await search.time();
   search.stepBack();
   const isFew = finished || search.hasFewFaults;

@@ -76,7 +76,7 @@ export function zoomIn(clues: Clues, kind: Kind['name']): Leads {
     leads
       .filter(isSmall)
       .filter((lead, place, all) => all.findIndex((other) => isDeepStrictEqual(other, lead)) === place);
-  const generated = scenario.operations === undefined ? listGenerated(clues, kind) : [];
+  const generated = (scenario.operations ?? scenario.steps) === undefined ? listGenerated(clues, kind) : [];
   return {
     inPlace: select(inPlace),
     // The test of progress would add a fault.

@@ -180,6 +180,11 @@ export function withoutGenerator({ rate: _rate, habits, ...rest }: Scenario): Sc
   return (kept.crowd ?? kept.impatience ?? kept.patienceMs) === undefined ? rest : { ...rest, habits: kept };
 }
 
+/** Whether the scenario lists operations with their nodes, as that of a recorded run in steps does. */
+export function namesNodes({ operations = [] }: Scenario): boolean {
+  return operations.some(({ node }) => node !== undefined);
+}
+
 export function withoutAudit({ audit: _audit, ...rest }: Scenario): Scenario {
   return rest;
 }

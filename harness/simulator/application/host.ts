@@ -9,6 +9,7 @@ import { runForNobody } from '../guard/blame.ts';
 import type { NetworkHost } from '../builtins/network/handle.ts';
 import { type Host, runOnHost } from '../guard/host.ts';
 import { EVENT, type World, standStill } from '../world.ts';
+import type { MomentRandom } from '../moment-random.ts';
 
 export interface SimHostOptions {
   readonly id: string;
@@ -26,6 +27,7 @@ export class SimHost implements Host {
   readonly sent: NetworkHost['sent'];
   readonly id: string;
   readonly random: Random;
+  readonly momentRandom: MomentRandom | undefined;
   readonly handles = new Set<object>();
   readonly cleanups = new Set<() => void>();
   hasEnded = false;
@@ -45,6 +47,7 @@ export class SimHost implements Host {
     this.#subject = subjectOf(id);
     this.#bornNs = world.now;
     this.random = world.random(`host/${id}/${world.now}`);
+    this.momentRandom = world.hasStableDraws ? world.place(`math/${id}`) : undefined;
   }
 
   wall(): number {

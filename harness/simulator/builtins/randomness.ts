@@ -25,7 +25,8 @@ export function asBytes(data: unknown): Buffer {
 }
 
 /** 53 random bits. With only 32, identifiers made from `Math.random()` would collide where real ones do not. */
-function pickFraction({ random }: Host): number {
+function pickFraction(host: Host): number {
+  const random = host.momentRandom?.here() ?? host.random;
   return (random.int(2 ** 21) + random.next()) / 2 ** 21;
 }
 

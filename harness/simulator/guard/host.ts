@@ -17,6 +17,8 @@ export interface Host {
   /** Set while the top level of a node program's modules runs, which may read real files. */
   readonly isLoading?: boolean;
   readonly random: Random;
+  /** If present, `Math.random` uses it in place of `random`. */
+  readonly momentRandom?: { here(): Random } | undefined;
   /** Milliseconds since the epoch, on a clock that faults can skew. */
   wall(): number;
   /** Milliseconds since the host started. */

@@ -63,15 +63,19 @@ export class ChosenLoad implements Load {
   /** The other nodes get requests too, because the audit expects of each node only what it has served before. */
   async exercise(server: NodeId): Promise<void> {
     const others = this.#run.listClientNodes().filter((node) => node !== server);
-    const refused = this.#keys.pickNew();
-    for (let round = 0; round < EXERCISE.rounds; round++)
-      await Promise.all(others.map((node) => this.#clients.update(node, refused, this.#mayFail)));
-    await Promise.all(others.map((node) => this.#clients.read(node, refused)));
-    await this.#clients.update(server, refused, this.#mayFail);
     const key = this.#keys.pickNew();
+    for (let round = 0; round < EXERCISE.rounds; round++)
+      await Promise.all(others.map((node) => this.#clients.update(node, key, this.#mayFail)));
+    await Promise.all(others.map((node) => this.#clients.read(node, key)));
+    // A workload may alternate between two types of key.
+    await this.#tryEachUpdate(server, key);
+    await this.#tryEachUpdate(server, this.#keys.pickNew());
+  }
+
+  async #tryEachUpdate(server: NodeId, key: Key): Promise<void> {
     const succeeded: string[] = [];
     for (let update = 0; update < EXERCISE.updates; update++) {
-      const success = await this.#clients.update(server, key, succeeded);
+      const success = await this.#clients.update(server, key, update === 0 ? this.#mayFail : succeeded);
       if (success !== undefined) succeeded.push(success.f);
     }
   }

@@ -18,6 +18,8 @@ const KEY_LIFE = { updates: 30, unknown: 4 };
 const DRAWS_MAX = 4;
 /** Keys skip up to this many updates, so that their first values differ, and a value of another key shows. */
 const SKIP_PERIOD = 4;
+/** A new server is asked for this many of the latest keys that it has not shown. */
+const LATEST_READS = 3;
 /** After a restart, a node is asked again for this many of the latest keys. */
 const REREAD_KEYS = 4;
 
@@ -97,10 +99,10 @@ export class Keys {
     return recent.length === 0 ? this.pickNew() : random.pick(recent);
   }
 
-  /** The latest key that the node has not shown, and a random older key. */
+  /** The latest keys that the node has not shown, and a random older key. */
   pickUnshown(node: NodeId, random: Random): Key[] {
     const unshown = [...this.#updated].filter((key) => this.#shown.get(node)?.has(key) !== true);
-    return [...unshown.splice(-1), ...(unshown.length === 0 ? [] : [random.pick(unshown)])];
+    return [...unshown.splice(-LATEST_READS), ...(unshown.length === 0 ? [] : [random.pick(unshown)])];
   }
 
   /** The key of the node's latest update, if that has no known outcome. */

@@ -6,7 +6,7 @@
  * The loop knows no protocol and needs no `leads`. It uses only the nemesis, the clients and the cluster's clock. If
  * the cluster has a record, the loop also sees when a node changes a file.
  */
-import { type Random, createRandom, logBetween } from '../../../base/random.ts';
+import { type Random, createRandom } from '../../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
 import type { Activity } from '../../../cluster/cluster.ts';
 import { isSteppable } from '../../../generator/steppable.ts';
@@ -20,29 +20,18 @@ import { Dispatcher } from './dispatcher.ts';
 import { StepFaults } from './faults.ts';
 import type { Load, ServiceWait } from './load.ts';
 import { SteadyLoad } from './steady-load.ts';
+import { drawTiming } from './timing.ts';
 
 /** A system that serves again sooner has needed no failover. Its timeouts are still about this long. */
 const FAILOVER_MS_MIN = 500;
-/** A step waits for a server this many times as long as a failover takes. */
-const PATIENCE = { low: 2, high: 4 };
-/** How long the previous fault may go on, in the same unit. */
-const OVERLAP = { low: 0.1, high: 1.5 };
 /** The wait before the first failover is known, and for a cluster without faults. */
 const LONG_WAIT_MS = 10_000;
-/** A system without failovers must not cost the long wait in each step. */
-const LONG_WAITS_MAX = 1;
 /** After so many steps without a server, or the time of so many failovers, all faults are healed until a node serves. */
 const UNSERVED_MAX = { steps: 8, failovers: 6 };
 /** No step begins later than this after the plan's time limit. */
 const PROLONGED_MS_MAX = 90_000;
-/** An early step ends at one of the first few syncs. Syncs in a row at one node count once. */
-const EARLY_SYNCS_MAX = 5;
-/** The time from an update to the fault that is to interrupt it. */
-const LEAD_MS = { low: 0.1, high: 8 };
 /** The first writes of a bulk show what the nodes usually do. */
 const BULK_WRITES = { usual: 5, most: 300 };
-/** The attack comes in the middle of the new work, or when the other nodes have followed. */
-const AFTER_NEWS_MS = { low: 1, high: 500 };
 
 export class StepLoop {
   readonly load: Load;
@@ -59,7 +48,8 @@ export class StepLoop {
   #firstAsked: NodeId | undefined;
   #unservedSteps = 0;
   #servedNs = 0;
-  #longWaitsLeft = LONG_WAITS_MAX;
+  /** A system without failovers must not cost the long wait in each step. */
+  #mayWaitLong = true;
   /** Whether a whole bulk has changed nothing in what the nodes do. */
   #isBulkUseless = false;
   /** Ends the loop's present wait. */
@@ -70,7 +60,7 @@ export class StepLoop {
     const { plan, workload } = run.request;
     this.#run = run;
     this.#settings = settings;
-    this.#random = createRandom(plan.seed).fork('steps');
+    this.#random = createRandom(settings.seed);
     this.#focus = run.cluster.nodes[0];
     this.dispatcher = new Dispatcher(run.time, () => run.wakeInterpreter());
     this.#faults = new StepFaults(run, this.dispatcher);
@@ -121,28 +111,24 @@ export class StepLoop {
 
   async #take(step: readonly ScheduledFault[], random: Random): Promise<void> {
     const { time } = this.#run;
+    const timing = drawTiming(this.#settings, random);
     const attacked = this.#focus;
     const wasServing = this.#unservedSteps === 0;
-    // A node that has not served yet is in the middle of its work, so the fault must not wait.
-    if (!wasServing || random.chance(0.6)) this.load.provoke?.(attacked, random.fork('provoke'));
-    if (wasServing && random.chance(0.5)) await this.#sleep(logBetween(random, LEAD_MS));
+    // A node that has not served yet is in the middle of its work, so it always gets an update, and the fault at once.
+    if (timing.provokes || !wasServing) this.load.provoke?.(attacked, random.fork('provoke'));
+    if (timing.leadMs > 0 && wasServing) await this.#sleep(timing.leadMs);
     const begunNs = time.now();
-    const overlap = random.chance(this.#settings.overlapShare) ? logBetween(random, OVERLAP) : 0;
-    const victims = await this.#faults.replace(step, attacked, overlap * this.#failoverMs);
-    const isLearning = wasServing && this.#failoversMs.length === 0 && this.#longWaitsLeft > 0;
-    const limitMs = isLearning ? LONG_WAIT_MS : this.#failoverMs * logBetween(random, PATIENCE);
-    const isEarly = !isLearning && random.chance(this.#settings.earlyShare);
-    const changesMax = isEarly ? 1 + random.int(EARLY_SYNCS_MAX) : Infinity;
-    const server = await this.#awaitService(victims, limitMs, random, changesMax);
+    const victims = await this.#faults.replace(step, attacked, timing.overlap * this.#failoverMs);
+    const isLearning = wasServing && this.#failoversMs.length === 0 && this.#mayWaitLong;
+    const server = await (isLearning
+      ? this.#awaitService(victims, LONG_WAIT_MS, random)
+      : this.#awaitService(victims, timing.patience * this.#failoverMs, random, timing.syncsMax));
     const waitedMs = (time.now() - begunNs) / NANOS_PER_MS;
-    if (waitedMs >= LONG_WAIT_MS) this.#longWaitsLeft--;
+    if (waitedMs >= LONG_WAIT_MS) this.#mayWaitLong = false;
     if (server === undefined) return;
     if (wasServing && server !== attacked) this.#failoversMs.push(waitedMs);
-    if (random.chance(this.#settings.bulkShare) && (await this.#writeUntilNews(server))) {
-      await this.#sleep(logBetween(random, AFTER_NEWS_MS));
-      return;
-    }
-    await this.#sleep(this.#settings.dwell * this.#failoverMs * logBetween(random, { low: 0.1, high: 1 }));
+    const hasNews = timing.addsBulk && (await this.#writeUntilNews(server));
+    await this.#sleep(hasNews ? timing.afterNewsMs : timing.dwell * this.#failoverMs);
   }
 
   /** Returns whether a node serves once all faults are healed. */
@@ -154,26 +140,26 @@ export class StepLoop {
 
   async #awaitCalmService(): Promise<boolean> {
     await this.#faults.healAll();
-    const limitMs = Math.max(LONG_WAIT_MS, PATIENCE.high * this.#failoverMs);
+    const limitMs = Math.max(LONG_WAIT_MS, UNSERVED_MAX.failovers * this.#failoverMs);
     return (await this.#awaitService([], limitMs, this.#random)) !== undefined;
   }
 
   /**
    * Returns the node that serves, and chooses the focus of the next step. The wait ends without a server at its limit,
-   * when a node dies at a crash point, or when the nodes have changed their files `changesMax` times.
+   * when a node dies at a crash point, or when the nodes have synced `syncsMax` times.
    */
   async #awaitService(
     victims: readonly NodeId[],
     limitMs: number,
     random: Random,
-    changesMax = Infinity,
+    syncsMax = Infinity,
   ): Promise<NodeId | undefined> {
     const { cluster, ledger } = this.#run;
     const wait: ServiceWait = {
       victims,
       firstAsked: this.#firstAsked,
       failoverMs: this.#failoverMs,
-      random: random.fork(this.#run.time.now()),
+      random: random.fork(random.next()),
       ended: new Bell(),
     };
     let focus = random.pick(ledger.members());
@@ -181,7 +167,7 @@ export class StepLoop {
     cluster.record?.watch(({ node, what }) => {
       if (what === 'synced' && !victims.includes(node)) {
         this.load.noteActive?.(node);
-        if (syncers.at(-1) === node || syncers.push(node) < changesMax) return;
+        if (syncers.at(-1) === node || syncers.push(node) < syncsMax) return;
         focus = node;
         wait.ended.ring();
       } else if (what === 'died') {

@@ -1,6 +1,6 @@
 /**
- * The workload's own generator beside the steps. It serves the workloads that are not `steppable`, and finds bugs that
- * need a request at every moment, such as a lease that ends late. Clients keep to both sides of a fault (../sides.ts).
+ * The workload's own generator beside the steps. It serves a workload that is not `steppable`, and a user who has
+ * named a rate. Clients keep to both sides of a fault (../sides.ts).
  */
 import type { Generator } from '../../../generator/generator.ts';
 import { clientsAndNemesis } from '../../../generator/index.ts';

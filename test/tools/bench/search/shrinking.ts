@@ -20,9 +20,8 @@ import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { PROJECT, splitbrain } from '../../mutants/command.ts';
 import { type Benchmark, type Measurement, cpuMs } from '../benchmark.ts';
 
-const GOAL = { operations: 10, faults: 4, cpuMs: 60_000 };
-/** The last rounds of shrinking would use up the minute for little gain, so a result within the goal ends it here. */
-const ENOUGH_CPU_MS = 10_000;
+/** The last rounds of shrinking would use up the minute for little gain, so a result within the goal ends it early. */
+const GOAL = { operations: 10, faults: 4, cpuMs: 60_000, enoughMs: 10_000 };
 
 /** Each seed is the first that fails from a full thousand on. Equal seeds would draw equal faults for all targets. */
 const explore = (words: string, seed: number): string => `explore ${words} --jobs 1 --seeds ${seed}..${seed}`;
@@ -63,13 +62,13 @@ export const shrinking: Benchmark = {
       try {
         const flags = ['--runtime', 'sim', '--no-shrink', '--json', '--out', store.path];
         await splitbrain([...words, ...flags], new AbortController().signal);
-        measured.push(await measure(join(store.path, 'latest')));
+        measured.push(await measureShrinking(join(store.path, 'latest')));
       } finally {
         store.remove();
       }
       yield measured[measured.length - 1];
     }
-    yield total(measured);
+    yield sumUpShrinking(measured);
   },
 };
 
@@ -80,7 +79,7 @@ function startCpuClock(): () => number {
   return () => cpuMs() - begunMs + sum(children.map(({ pid }) => processorMsOf(pid)));
 }
 
-async function measure(path: string): Promise<Measurement> {
+export async function measureShrinking(path: string, goal = GOAL): Promise<Measurement> {
   const stored = await readStoredRun(path);
   const { scenario, failure } = stored;
   if (failure === undefined) throw new Error(`seed ${scenario.seed} of ${scenario.target} no longer fails`);
@@ -94,25 +93,26 @@ async function measure(path: string): Promise<Measurement> {
       const { operations, faults } = reproOf({ ...state, isProved: false } as Shrunk, failure).shrunk;
       return { operations, faults: faults.length };
     };
-    const isMet = ({ operations, faults }): boolean => operations <= GOAL.operations && faults <= GOAL.faults;
+    const isMet = ({ operations, faults }): boolean => operations <= goal.operations && faults <= goal.faults;
     let metMs: number | undefined;
     const prepared = await prepareShrinking({ scenario, failure, directory: stored.path, record }, testbed);
     const shrunk = await shrink(scenario, failure, evaluator, {
       ...prepared,
       testbed,
-      budgetMs: GOAL.cpuMs,
+      budgetMs: goal.cpuMs,
       now,
       signal: stop.signal,
       progress(state) {
         metMs = isMet(count(state)) ? (metMs ?? now()) : undefined;
-        if (metMs !== undefined && now() > ENOUGH_CPU_MS) stop.abort();
+        if (metMs !== undefined && now() > goal.enoughMs) stop.abort();
       },
     });
     const ms = now();
     const size = count(shrunk);
     const { variant, ...correct } = shrunk.scenario;
-    const notFixed = await runRegression({ ...reproOf(shrunk, failure), scenario: correct }, evaluator);
-    const met = isMet(size) && metMs !== undefined && metMs <= GOAL.cpuMs;
+    const notFixed =
+      variant && (await runRegression({ ...reproOf(shrunk, failure), scenario: correct }, evaluator));
+    const met = isMet(size) && metMs !== undefined && metMs <= goal.cpuMs;
     const { operations, faults } = prepared.leads?.performed ?? {};
     return {
       name: `${testbed.target.name} ${variant}, seed ${scenario.seed}`,
@@ -129,10 +129,10 @@ async function measure(path: string): Promise<Measurement> {
   }
 }
 
-function total(measured: readonly Measurement[]): Measurement {
+export function sumUpShrinking(measured: readonly Measurement[], goal = GOAL): Measurement {
   const met = measured.filter(({ values }) => values?.['met'] === 1).length;
   return {
-    name: `at most ${GOAL.operations} operations and ${GOAL.faults} faults`,
+    name: `at most ${goal.operations} operations and ${goal.faults} faults`,
     operations: measured.length,
     ms: sum(measured.map(({ ms }) => ms)),
     outcome: `${met} of ${measured.length} failures${met === measured.length ? '' : ', MISSED'}`,
