@@ -179,7 +179,7 @@ export interface ClusterPlan {
   readonly startTrouble?: StartTrouble;
   /** Whether an application's instance is restarted after a crash, which still fails the run. */
   readonly keepsGoing?: boolean;
-  /** The version of the run's rules (history/rules.ts). */
+  /** The version of the run's rules (rules.ts). */
   readonly rules?: number;
 }
 

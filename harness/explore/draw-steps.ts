@@ -7,7 +7,7 @@ import type { JsonObject } from '../base/json.ts';
 import { type LogRange, type Random, logBetween } from '../base/random.ts';
 import { allLinks } from '../cluster/cluster.ts';
 import type { FaultPlan } from '../cluster/fault.ts';
-import type { StepSettings } from '../history/steps.ts';
+import type { StepSettings } from '../store/step-settings.ts';
 import type { NodeId } from '../node/program.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, mergeParameters } from '../run/faults/schedule.ts';
@@ -58,15 +58,6 @@ function planFault(
   // The loop exchanges the nodes in the parameters, so the kind must not name any.
   const named = Object.hasOwn(part.family.kinds, spelled) ? spelled : kind;
   return [{ plan: { ...plan, kind: named, parameters: merged }, ...length }];
-}
-
-function planAnyKind(draft: Draft, name: string, length?: Omit<StepFault, 'plan'>): StepFault[] {
-  const { family, kinds = [] } = draft.parts.find((part) => part.family.name === name) ?? {};
-  // Other kinds name their nodes, or are sequences that a step would disturb.
-  const plain = kinds.filter(
-    (kind) => family?.kinds[kind] !== undefined && family.takesMs?.[kind] === undefined,
-  );
-  return plain.length === 0 ? [] : planFault(draft, { family: name, kind: draft.random.pick(plain) }, length);
 }
 
 const cut = (kind: string, spelled: string): Wanted => ({ family: 'partition', kind, spelled });
@@ -136,8 +127,19 @@ const EXTRAS: Readonly<Record<Extra, (draft: Draft) => StepFault[]>> = {
       { lastsMs: 0 },
     ),
   clock: (draft) => planFault(draft, { family: 'clock', kind: 'jump', aim: 'one' }),
-  maintenance: (draft) => planAnyKind(draft, 'maintenance', { lastsSteps: 2 }),
-  membership: (draft) => planAnyKind(draft, 'membership'),
+  maintenance(draft) {
+    const everyMs = Math.round(logBetween(draft.random, WEIGHTS.steps.maintenanceEveryMs));
+    // It outlasts its step, so that the next main fault can interrupt an action.
+    return planFault(
+      draft,
+      { family: 'maintenance', kind: 'any', parameters: { everyMs } },
+      { lastsSteps: 2 },
+    );
+  },
+  membership(draft) {
+    const kind = draft.random.pick(['join', 'leave', 'replace', 'swap']);
+    return planFault(draft, { family: 'membership', kind });
+  },
   unsynced: (draft) => planFault(draft, { family: 'power', kind: 'then-recovery', spelled: 'before-sync' }),
   crash(draft) {
     const [family, kind] = draft.random.pick(WEIGHTS.steps.crashes);

@@ -18,7 +18,7 @@ import type { NodeId } from '../node/program.ts';
 import { type Random, logBetween } from '../base/random.ts';
 import { sparesWanted, type NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { generateSchedule, listScheduledFamilies, type ScheduledFault } from '../run/faults/schedule.ts';
-import { LATEST_RULES } from '../history/rules.ts';
+import { LATEST_RULES } from '../cluster/rules.ts';
 import { drawStepFaults, drawStepSettings } from './draw-steps.ts';
 import { planFirstAttacks } from './attacks.ts';
 import { coveringFamily, GOALS, partitionText } from './covering.ts';

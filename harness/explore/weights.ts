@@ -137,7 +137,7 @@ export const WEIGHTS = {
       ],
     },
   },
-  /** Runs in steps (draw-steps.ts). history/steps.ts explains the settings from `dwell` on. */
+  /** Runs in steps (draw-steps.ts). store/step-settings.ts explains the settings from `dwell` on. */
   steps: {
     /** Of the runs without a focus. A server takes steps in all of them, but a node program has many more faults. */
     shareOfProgram: 0.1,
@@ -167,8 +167,8 @@ export const WEIGHTS = {
       crash: [0, 0, 0, 0.3],
       disk: [0, 0, 0, 0.15],
       clock: [0, 0, 0.15],
-      maintenance: [0, 0.3, 0.8],
-      membership: [0, 0, 0.1],
+      maintenance: [0, 0.3, 0.6],
+      membership: [0, 0, 0.15],
     },
     crashes: [
       ['crash-point', 'then-restart'],
@@ -181,6 +181,7 @@ export const WEIGHTS = {
     ],
     lagMs: { low: 300, high: 2000 },
     freezeMs: { low: 100, high: 4000 },
+    maintenanceEveryMs: { low: 20, high: 400 },
     diskMs: { low: 60, high: 500 },
     dwell: [0.02, 0.02, 0.02, 0.3, 0.3, 2],
     earlyShare: [0, 0, 0.4, 0.9],

@@ -32,7 +32,6 @@ import { drawMs, parseSettings, type SimSettings } from './options.ts';
 import type { MomentRandom } from './moment-random.ts';
 import type { SimObserver } from './observer.ts';
 import { EVENT, World } from './world.ts';
-import { createRecord } from './record.ts';
 
 /** From this share of lost messages on, a protocol of many steps may take seconds. */
 export const BAD_LOSS = 0.02;
@@ -128,7 +127,7 @@ export class SimCluster implements SimulatedCluster {
     const all = [...plan.nodes, ...this.spares];
     const network = new SimNetwork(world, all, settings);
     this.#network = network;
-    this.record = createRecord(plan, world, network);
+    this.record = network.createRecord(plan);
     const rarePaths = plan.rarePaths === undefined ? undefined : { seed: plan.seed, share: plan.rarePaths };
     const shared = { spares: this.spares, options: plan.options, world, settings, network, rarePaths };
     for (const id of all) {

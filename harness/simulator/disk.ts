@@ -308,9 +308,10 @@ class SimFile {
   }
 
   #note(action: DiskAction, bytes: number | undefined, error?: Error): void {
-    if (error === undefined && action !== 'read' && action !== 'damage') {
+    const hasChanged = error === undefined && action !== 'read' && action !== 'damage';
+    if (hasChanged && this.#world.onActivity !== undefined) {
       const what = action === 'sync' ? 'synced' : 'replaced';
-      this.#world.onActivity?.({ node: this.#node, what, file: filePattern(this.#name) });
+      this.#world.reportActivity({ node: this.#node, what, file: filePattern(this.#name) });
     }
     if (this.#world.observer === undefined) return;
     const details = defined({ bytes, error: error?.message });

@@ -19,6 +19,7 @@ import type { MomentRandom } from './moment-random.ts';
 import type { LossReason } from './observer.ts';
 import { drawMs, type SimSettings } from './options.ts';
 import { EVENT, type World } from './world.ts';
+import { followsRule } from '../cluster/rules.ts';
 
 /** A message of the program, or a probe of the harness that travels in line with the messages. */
 export type Parcel = { readonly message: Json; readonly bytes?: Uint8Array } | { readonly probe: string };
@@ -195,9 +196,16 @@ export class SimNetwork {
     };
   }
 
-  readLink(named: Link): ReturnType<ClusterRecord['readLink']> {
-    const { cut, shape, resets } = this.#find(named);
-    return { isCut: cut, delayMs: shape.delayMs ?? 0, resets };
+  /** Undefined unless the run's rules let the harness read what the simulator knows. */
+  createRecord(plan: { readonly rules?: number }): ClusterRecord | undefined {
+    if (!followsRule(plan, 'quickFaults')) return undefined;
+    return {
+      readLink: (link) => {
+        const { cut, shape, resets } = this.#find(link);
+        return { isCut: cut, delayMs: shape.delayMs ?? 0, resets };
+      },
+      watch: (listener) => (this.#world.onActivity = listener),
+    };
   }
 
   /** Cut links drop everything, including parcels on their way. */

@@ -68,7 +68,7 @@ export class SimNode implements Receiver, Culprit {
     now: () => this.now / NANOS_PER_MS,
     die: (moment, torn) => {
       this.#dieAfter(moment, torn);
-      this.#plan.world.onActivity?.({ node: this.id, what: 'died' });
+      this.#plan.world.reportActivity({ node: this.id, what: 'died' });
     },
     defer: (report) => this.#plan.world.after(0, EVENT.boot, report, this.subject),
   });

@@ -24,7 +24,7 @@ import { drain, setRealImmediate } from './builtins/internals.ts';
 import { MomentRandom, mixBits } from './moment-random.ts';
 import type { SimEntry, SimObserver } from './observer.ts';
 import { watchForRunAways } from './guard/run-away.ts';
-import { followsRule } from '../history/rules.ts';
+import { followsRule } from '../cluster/rules.ts';
 
 /** Kinds of events. They are part of the checksum, so a number never changes. */
 export const EVENT = {
@@ -133,7 +133,7 @@ export class World {
   /** What kills and power losses have destroyed. It is kept apart from logs and the history, which must not change. */
   readonly lostBytes: LostBytes[] = [];
 
-  /** Set while the harness watches the nodes (record.ts). */
+  /** Set while the harness watches the nodes (`ClusterRecord.watch`). */
   onActivity: ((activity: Activity) => void) | undefined;
 
   /** Set to compare runs event by event. */
@@ -167,7 +167,7 @@ export class World {
     return this.#events;
   }
 
-  /** See the rule `stableDraws` in history/rules.ts. */
+  /** See the rule `stableDraws` in cluster/rules.ts. */
   get hasStableDraws(): boolean {
     return this.#tieKey !== undefined;
   }
@@ -224,6 +224,12 @@ export class World {
   note(entry: SimEntry): void {
     const { observer } = this;
     if (observer !== undefined) runForNobody(() => observer.note(entry));
+  }
+
+  /** The listener runs in an event of its own, because the harness must not continue in the middle of a node's event. */
+  reportActivity(activity: Activity): void {
+    const listener = this.onActivity;
+    if (listener !== undefined) this.after(0, EVENT.wait, () => listener(activity));
   }
 
   /** Runs this after everything that the running event has caused, and before time passes. */

@@ -54,8 +54,10 @@ function parseDescription({ description, nodes, sides }: Described): FaultEffect
  * The deaths that a crash point has caused: `n2 died just after it sent vote-reply`. Its description is only its plan,
  * and the record has them only in words.
  */
-export function listDeaths({ family, confirmed, description, evidence, nodes }: FaultRecord): string[] {
-  if ((family !== 'crash-point' && family !== 'power') || !confirmed) return [];
+export function listDeaths(fault: FaultRecord): string[] {
+  const { family, confirmed, description, evidence, nodes } = fault;
+  const isChain = family === 'power' && readEffect(fault).by === undefined;
+  if (!(family === 'crash-point' || isChain) || !confirmed) return [];
   // A fault at marked points is confirmed only if each of its nodes has died there.
   if (description.includes(' to die at '))
     return description.replaceAll(' to die at ', ' died at ').split(', ');

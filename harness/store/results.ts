@@ -18,7 +18,7 @@ import type { Json, JsonObject } from '../base/json.ts';
 import { type Problem, STANDARD_CHECKER_NAMES, type Validity, type Verdict } from '../history/checker.ts';
 import type { Certain, Need } from './diagnosis.ts';
 import { failureName, messageTemplate } from '../history/failure-name.ts';
-import type { StepSettings } from '../history/steps.ts';
+import type { StepSettings } from './step-settings.ts';
 
 /** The fields that a stored plan and a scenario share. */
 export interface RunFields extends RunKindSettings {

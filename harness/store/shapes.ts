@@ -18,7 +18,7 @@ import type { ClaimResult, Diagnosis, FaultRecord, Hold, RunResults, TestPlan } 
 import { RUN_FILES } from './directory.ts';
 import type { RunFacts } from './running.ts';
 import { tryParseJson, tryReadFile } from '../base/attempt.ts';
-import { stepSettingsShape } from '../history/steps.ts';
+import { stepSettingsShape } from './step-settings.ts';
 
 /** Throws a UsageError that names the file and the field. */
 export function readPlan(directory: string): TestPlan {

@@ -17,7 +17,7 @@ import { createGenerator } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
 import type { Target } from '../target.ts';
 import type { Workload } from '../workload.ts';
-import { followsRule } from '../../history/rules.ts';
+import { followsRule } from '../../cluster/rules.ts';
 
 export interface Clients {
   readonly workers: readonly ClientWorker[];

@@ -17,7 +17,7 @@ import { type Kind, hasLeader } from '../kind.ts';
 import { createWork } from './clients.ts';
 import type { DriveRequest } from './request.ts';
 import { splitClients, withRests } from './sides.ts';
-import { followsRule } from '../../history/rules.ts';
+import { followsRule } from '../../cluster/rules.ts';
 
 /** The time between two polls of the leader while a fault waits, by what a poll costs. */
 const POLL_MS = { read: 3, simulated: 20, real: 50 };

@@ -20,7 +20,7 @@ import { operationsOf, type ScheduledOperation } from '../operations.ts';
 import { untilShape } from '../faults/pace.ts';
 import { triggerShape } from '../faults/triggers.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
-import { runnableRulesShape } from '../../history/rules.ts';
+import { runnableRulesShape } from '../../cluster/rules.ts';
 
 /** A complete description of a run, from which the simulator can repeat it. */
 export interface Scenario extends RunFields {

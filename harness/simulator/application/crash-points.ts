@@ -40,7 +40,7 @@ export class CrashPoints {
       now: () => simulation.world.now / NANOS_PER_MS,
       die(moment, torn) {
         victim.die(moment, torn);
-        simulation.world.onActivity?.({ node: victim.id, what: 'died' });
+        simulation.world.reportActivity({ node: victim.id, what: 'died' });
       },
       hasUnsyncedData: () => victim.hasUnsyncedData(),
       defer: (report) => simulation.tellHarness(() => simulation.harness.after(0, report)),
@@ -83,7 +83,7 @@ export class CrashPoints {
     this.#outOfReach.set(name, false);
     if (verb === 'synced' || kind === 'compaction') {
       const what = verb === 'synced' ? verb : 'replaced';
-      this.#simulation.world.onActivity?.({ node: this.#victim.id, what, file: pattern });
+      this.#simulation.world.reportActivity({ node: this.#victim.id, what, file: pattern });
     }
     this.passes[name] = (this.passes[name] ?? 0) + 1;
     if (this.#armed?.name === name && --this.#armed.left === 0) {

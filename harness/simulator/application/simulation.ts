@@ -26,7 +26,6 @@ import { World } from '../world.ts';
 import { SimHost } from './host.ts';
 import { Routes } from './routes.ts';
 import { HARNESS, SimTcp } from './tcp.ts';
-import { createRecord } from '../record.ts';
 
 const SELF_TEST_MS = 500;
 
@@ -76,7 +75,7 @@ export class Simulation {
     this.time = this.world.time;
     // These two settings are for datagrams. TCP hides them, so the pings must not suffer them either.
     this.#network = new SimNetwork(this.world, nodes, { ...this.settings, loss: 0, duplicates: 0 });
-    this.record = createRecord(plan, this.world, this.#network);
+    this.record = this.#network.createRecord(plan);
     this.tcp = new SimTcp(new Routes(this.world, this.#network, this.settings), nodes);
     this.harness = new SimHost({ id: HARNESS, world: this.world, tcp: this.tcp });
     this.harness.cleanups.add(holdStackLimit());

@@ -7,7 +7,7 @@ import { type Random, logBetween } from '../../../base/random.ts';
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { KeyOperations } from '../../../generator/steppable.ts';
 import { MAY_FAIL } from '../../../history/stalls.ts';
-import type { StepSettings } from '../../../history/steps.ts';
+import type { StepSettings } from '../../../store/step-settings.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { LiveRun } from '../live-run.ts';
 import { StepClients } from './clients.ts';
@@ -22,6 +22,8 @@ import type { Load, ServiceWait } from './load.ts';
 const EXERCISE = { rounds: 2, updates: 4 };
 /** The number of requests that ask for a server in the time of one failover. */
 const POLLS_PER_FAILOVER = 2.5;
+/** One request in this many is an update although no read has succeeded. A read may need more nodes, or a written key. */
+const BLIND_UPDATE_EVERY = 4;
 /** In one wait, a node is asked at most this often because it has changed a file. */
 const PROMPTS_MAX = 2;
 /** The time from a fault to the read at its victim, and from a changed file to the request at its node. */
@@ -33,6 +35,7 @@ interface Candidate {
   hasRead: boolean;
   /** Present while a request is open. */
   askedNs?: number | undefined;
+  asks: number;
   prompts: number;
 }
 
@@ -96,7 +99,7 @@ export class ChosenLoad implements Load {
   seekServer(wait: ServiceWait): void {
     const { victims, random } = wait;
     const spared = random.shuffle(this.#run.listClientNodes().filter((node) => !victims.includes(node)));
-    const candidates = new Map(spared.map((node) => [node, { hasRead: false, prompts: 0 }]));
+    const candidates = new Map(spared.map((node) => [node, { hasRead: false, asks: 0, prompts: 0 }]));
     for (const node of victims) this.#keys.distrust(node);
     this.#current = { wait, candidates };
     this.generator.spawn(this.#poll(wait, candidates));
@@ -131,13 +134,18 @@ export class ChosenLoad implements Load {
     const nowNs = this.#run.time.now();
     if (ended.aborted || nowNs - (candidate.askedNs ?? -Infinity) < failoverMs * NANOS_PER_MS) return;
     candidate.askedNs = nowNs;
-    if (!candidate.hasRead && (await this.#clients.read(node, this.#keys.pickRecent(random)))) {
-      candidate.hasRead = true;
-      for (const key of this.#keys.pickUnshown(node, random))
-        this.generator.spawn(this.#clients.read(node, key));
-    }
-    if (candidate.hasRead) await this.#tryUpdate(node, wait);
+    const skipsRead = ++candidate.asks % BLIND_UPDATE_EVERY === 0;
+    if (!candidate.hasRead && !skipsRead && (await this.#clients.read(node, this.#keys.pickRecent(random))))
+      this.#readOldKeys(node, candidate, random);
+    if (candidate.hasRead || skipsRead) await this.#tryUpdate(node, wait);
+    if (!candidate.hasRead && wait.server === node) this.#readOldKeys(node, candidate, random);
     candidate.askedNs = undefined;
+  }
+
+  #readOldKeys(node: NodeId, candidate: Candidate, random: Random): void {
+    candidate.hasRead = true;
+    for (const key of this.#keys.pickUnshown(node, random))
+      this.generator.spawn(this.#clients.read(node, key));
   }
 
   async #tryUpdate(node: NodeId, wait: ServiceWait): Promise<void> {

@@ -53,6 +53,14 @@ export class StepFaults {
     return this.#isMuted(attacked) ? [...victims, attacked] : victims;
   }
 
+  /** Heals the faults that stop nodes or cut links. */
+  async restoreNodes(): Promise<void> {
+    for (const [fault, record] of [...this.#active]) {
+      const { sides, links, by } = record?.effect ?? {};
+      if ((sides ?? links ?? by) !== undefined) await this.#heal(fault);
+    }
+  }
+
   async healAll(): Promise<void> {
     for (const fault of [...this.#active.keys()].reverse()) await this.#heal(fault);
   }

@@ -10,7 +10,7 @@ import { type Random, createRandom } from '../../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
 import type { Activity } from '../../../cluster/cluster.ts';
 import { isSteppable } from '../../../generator/steppable.ts';
-import type { StepSettings } from '../../../history/steps.ts';
+import type { StepSettings } from '../../../store/step-settings.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { type ScheduledFault, groupSteps } from '../../faults/schedule.ts';
 import { createGenerator } from '../../operations.ts';
@@ -42,6 +42,8 @@ export class StepLoop {
   readonly #random: Random;
   /** How long it took until another node served, for each step that took the server away. */
   readonly #failoversMs: number[] = [];
+  /** The steps in which the system served without a node, and the steps whose wait ran out. */
+  readonly #outages = { survived: 0, fatal: 0 };
   /** The node that the next step attacks. */
   #focus: NodeId;
   /** The node that the next wait asks first. */
@@ -109,6 +111,11 @@ export class StepLoop {
     return isLong || this.#unservedSteps >= UNSERVED_MAX.steps;
   }
 
+  /** Whether the system mostly stops serving when it loses a node, as a sharded store without replicas does. */
+  get #needsAllNodes(): boolean {
+    return this.#outages.fatal > 2 * this.#outages.survived;
+  }
+
   async #take(step: readonly ScheduledFault[], random: Random): Promise<void> {
     const { time } = this.#run;
     const timing = drawTiming(this.#settings, random);
@@ -119,16 +126,30 @@ export class StepLoop {
     if (timing.leadMs > 0 && wasServing) await this.#sleep(timing.leadMs);
     const begunNs = time.now();
     const victims = await this.#faults.replace(step, attacked, timing.overlap * this.#failoverMs);
+    const limitMs = timing.patience * this.#failoverMs;
     const isLearning = wasServing && this.#failoversMs.length === 0 && this.#mayWaitLong;
-    const server = await (isLearning
+    const survivor = await (isLearning
       ? this.#awaitService(victims, LONG_WAIT_MS, random)
-      : this.#awaitService(victims, timing.patience * this.#failoverMs, random, timing.syncsMax));
+      : this.#awaitService(victims, limitMs, random, timing.syncsMax));
     const waitedMs = (time.now() - begunNs) / NANOS_PER_MS;
     if (waitedMs >= LONG_WAIT_MS) this.#mayWaitLong = false;
+    if (wasServing && survivor !== undefined && survivor !== attacked) this.#failoversMs.push(waitedMs);
+    const hasRunOut = survivor === undefined && waitedMs >= limitMs;
+    if (victims.length > 0 && survivor !== undefined) this.#outages.survived++;
+    else if (hasRunOut) this.#outages.fatal++;
+    const server = hasRunOut && this.#needsAllNodes ? await this.#restoreNodes(limitMs, random) : survivor;
     if (server === undefined) return;
-    if (wasServing && server !== attacked) this.#failoversMs.push(waitedMs);
     const hasNews = timing.addsBulk && (await this.#writeUntilNews(server));
     await this.#sleep(hasNews ? timing.afterNewsMs : timing.dwell * this.#failoverMs);
+  }
+
+  /** Lets the step's extras and the next step meet a cluster that works. Returns the node that serves. */
+  async #restoreNodes(limitMs: number, random: Random): Promise<NodeId | undefined> {
+    await this.#faults.restoreNodes();
+    const server = await this.#awaitService([], limitMs, random);
+    if (server === undefined) return undefined;
+    this.load.provoke?.(server, random);
+    return server;
   }
 
   /** Returns whether a node serves once all faults are healed. */

@@ -3,7 +3,7 @@
  * when shrinking removes the steps around it.
  */
 import { type Random, logBetween } from '../../../base/random.ts';
-import type { StepSettings } from '../../../history/steps.ts';
+import type { StepSettings } from '../../../store/step-settings.ts';
 
 /** A time without a unit is a multiple of the time of a failover. */
 interface Timing {
@@ -30,7 +30,7 @@ export function drawTiming(
 ): Timing {
   return {
     provokes: random.chance(0.6),
-    leadMs: random.chance(0.5) ? logBetween(random, { low: 0.1, high: 8 }) : 0,
+    leadMs: random.chance(0.5) ? logBetween(random, { low: 0.1, high: 16 }) : 0,
     overlap: random.chance(overlapShare) ? logBetween(random, { low: 0.1, high: 1.5 }) : 0,
     patience: logBetween(random, { low: 2, high: 4 }),
     syncsMax: random.chance(earlyShare) ? 1 + random.int(5) : Infinity,

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { drawChain } from '../../../../harness/explore/attack-chain.ts';
-import { dropUnplannedAttack, planFirstAttacks } from '../../../../harness/explore/attacks.ts';
+import { dropUnplannedAttack, planChain, planFirstAttacks } from '../../../../harness/explore/attacks.ts';
 import { faults as families } from '../../../../nemesis/index.ts';
 
 const nodes = ['n1', 'n2', 'n3'];
@@ -50,35 +49,12 @@ describe('a chain of attacks', () => {
     const parts = [{ ...kill, kinds: ['leader'] }];
     for (let seed = 0; seed < 200; seed++) {
       const limitMs = [50, 1500, 20_000][seed % 3];
-      const { faults, endMs } = drawChain({ parts, nodes, limitMs }, createRandom(seed));
+      const { faults, endMs } = planChain({ parts, nodes }, limitMs, createRandom(seed));
       assert.ok(faults.length > 0 && endMs <= limitMs);
       for (const { start, end, plan } of faults) {
         assert.ok(start < end && end <= endMs, `seed ${seed}: ${start} to ${end} of ${endMs}`);
         assert.deepEqual([plan.family, plan.kind], ['kill', 'leader']);
       }
-    }
-  });
-
-  it('should let followers lag, crash nodes, and bring a victim back as it hits the next', () => {
-    const request = { parts: partsOf('partition', 'kill'), nodes, limitMs: 20_000 };
-    const chains = Array.from({ length: 30 }, (_, seed) => drawChain(request, createRandom(seed)).faults);
-    const has = (isWanted) =>
-      chains.some((faults) => faults.some((fault, at) => isWanted(fault, faults[at + 1])));
-    assert.ok(has(({ plan, until }) => plan.kind === 'follower' && until));
-    assert.ok(has(({ plan, until }) => plan.family === 'kill' && !until));
-    assert.ok(has(({ end }, next) => next?.until && next.start === end));
-  });
-
-  it('should slow a leader down before it mutes that leader, and only after an earlier failover', () => {
-    const request = { parts: partsOf('partition', 'slow-link'), nodes, limitMs: 20_000 };
-    const chains = Array.from({ length: 30 }, (_, seed) => drawChain(request, createRandom(seed)).faults);
-    const muting = chains.filter((faults) => faults.some(({ plan }) => plan.kind === 'muted-leader'));
-    assert.ok(muting.length > 0);
-    for (const faults of muting) {
-      const at = faults.findIndex(({ plan }) => plan.kind === 'muted-leader');
-      const [slow, mute] = faults.slice(at - 1);
-      assert.deepEqual([slow.plan.family, slow.plan.kind, slow.end], ['slow-link', 'leader', mute.end]);
-      assert.ok(slow.start < mute.start && faults[0].until !== undefined);
     }
   });
 });

@@ -72,6 +72,20 @@ describe('raft membership', () => {
     assert.equal(fabric.status(next).role, 'leader');
   });
 
+  it('should elect a server again whose own removal is not committed, because no other log can win', async () => {
+    const { fabric, leader } = await up(2, 0);
+    const other = pick(fabric, leader);
+    await fabric.ask(leader, 'write', { key: 'x', value: 1 });
+    fabric.isolate(other);
+    fabric.call(leader, 'members', { remove: leader }).catch(() => undefined);
+    await fabric.run(5000);
+    assert.deepEqual([votersOf(fabric, leader), votersOf(fabric, other)], [[other], ['n1', 'n2']]);
+    assert.notEqual(fabric.status(leader).role, 'leader');
+    fabric.heal();
+    await fabric.run(5000);
+    assert.deepEqual([fabric.status(other).role, votersOf(fabric, other)], ['leader', [other]]);
+  });
+
   it('should ignore a removed server that does not know of its removal', async () => {
     const { fabric, leader } = await up(5, 0);
     const gone = pick(fabric, leader);
