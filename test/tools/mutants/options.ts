@@ -19,7 +19,7 @@ continue with "--missing".
 With --catalogue, it searches once for each mutant (docs/mutants.md), and records that in
 test/tools/mutants/catalogue/results.json. --missing, --quick and --out work there too.
 
-With --yardstick, it searches once for each bug of three ordinary servers (docs/mutants.md), and records that in
+With --yardstick, it searches once for each bug of four ordinary servers (docs/mutants.md), and records that in
 test/tools/mutants/yardstick/results.json. --missing and --quick work there too.
 
 Examples:
@@ -50,6 +50,7 @@ export interface MutantsOptions extends Choice {
   readonly catalogue?: readonly string[];
   /** Names of the yardstick's bugs or servers; empty for all. */
   readonly yardstick?: readonly string[];
+  readonly repeat?: boolean;
   readonly witnesses?: boolean;
   readonly correct?: string | true;
   readonly checkout?: string;
@@ -63,7 +64,7 @@ export interface MutantsOptions extends Choice {
 
 const names = (text: string): string[] => text.split(',');
 
-const YARDSTICK_MODES = ['witnesses', 'correct', 'checkout', 'copy'];
+const YARDSTICK_MODES = ['repeat', 'witnesses', 'correct', 'checkout', 'copy'];
 
 function yardstickMode(flags: string, description: string): Option {
   const option = new Option(flags, `with --yardstick: ${description}`);
@@ -94,11 +95,12 @@ export function parseOptions(argv: readonly string[]): MutantsOptions {
         'measure the bugs of ordinary servers: all, or by name or server',
       ).conflicts(['target', 'only', 'runtime', 'catalogue', 'record']),
     )
+    .addOption(yardstickMode('--repeat', 'add one more search to the recorded searches of each bug'))
     .addOption(yardstickMode('--witnesses', 'run the schedule that shows each bug'))
     .addOption(yardstickMode('--correct [runs]', 'search the correct servers (default: 500 runs)'))
     .addOption(yardstickMode('--checkout <directory>', 'measure the search of this checkout as the baseline'))
     .addOption(yardstickMode('--copy <directory>', 'only write the patched servers, and print their targets'))
-    .option('--set <name>', 'with mutants or bugs: first, second or third (default: all)')
+    .option('--set <name>', 'with mutants or bugs: first, second, third or fourth (default: all)')
     .option('--budget <duration>', 'with mutants or bugs: real time for each search (default: 60s)')
     .option('--jobs <number>', 'with mutants or bugs: processes of each search (default: one for each core)')
     .option('--seed <number>', 'with mutants or bugs: the first seed (default: a random one)')

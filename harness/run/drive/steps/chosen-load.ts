@@ -22,6 +22,8 @@ import type { Load, ServiceWait } from './load.ts';
 const EXERCISE = { rounds: 2, updates: 4 };
 /** The number of requests that ask for a server in the time of one failover. */
 const POLLS_PER_FAILOVER = 2.5;
+/** After this many requests in one wait, the gaps grow. */
+const QUICK_POLLS = 6;
 /** One request in this many is an update although no read has succeeded. A read may need more nodes, or a written key. */
 const BLIND_UPDATE_EVERY = 4;
 /** In one wait, a node is asked at most this often because it has changed a file. */
@@ -125,7 +127,8 @@ export class ChosenLoad implements Load {
     const order = [...candidates].sort(([a], [b]) => Number(b === firstAsked) - Number(a === firstAsked));
     for (let turn = 0; !ended.aborted && order.length > 0; turn++) {
       this.generator.spawn(this.#ask(...order[turn % order.length], wait));
-      await this.#run.time.sleep((random.between(0.5, 1.5) * failoverMs) / POLLS_PER_FAILOVER, ended);
+      const gapMs = (failoverMs / POLLS_PER_FAILOVER) * Math.max(1, turn / QUICK_POLLS);
+      await this.#run.time.sleep(random.between(0.5, 1.5) * gapMs, ended);
     }
   }
 

@@ -21,11 +21,8 @@ import { StepFaults } from './faults.ts';
 import type { Load, ServiceWait } from './load.ts';
 import { SteadyLoad } from './steady-load.ts';
 import { drawTiming } from './timing.ts';
+import { LONG_WAIT_MS, Tempo } from './tempo.ts';
 
-/** A system that serves again sooner has needed no failover. Its timeouts are still about this long. */
-const FAILOVER_MS_MIN = 500;
-/** The wait before the first failover is known, and for a cluster without faults. */
-const LONG_WAIT_MS = 10_000;
 /** After so many steps without a server, or the time of so many failovers, all faults are healed until a node serves. */
 const UNSERVED_MAX = { steps: 8, failovers: 6 };
 /** No step begins later than this after the plan's time limit. */
@@ -40,18 +37,13 @@ export class StepLoop {
   readonly #settings: StepSettings;
   readonly #faults: StepFaults;
   readonly #random: Random;
-  /** How long it took until another node served, for each step that took the server away. */
-  readonly #failoversMs: number[] = [];
-  /** The steps in which the system served without a node, and the steps whose wait ran out. */
-  readonly #outages = { survived: 0, fatal: 0 };
+  readonly #tempo = new Tempo();
   /** The node that the next step attacks. */
   #focus: NodeId;
   /** The node that the next wait asks first. */
   #firstAsked: NodeId | undefined;
   #unservedSteps = 0;
   #servedNs = 0;
-  /** A system without failovers must not cost the long wait in each step. */
-  #mayWaitLong = true;
   /** Whether a whole bulk has changed nothing in what the nodes do. */
   #isBulkUseless = false;
   /** Ends the loop's present wait. */
@@ -90,7 +82,7 @@ export class StepLoop {
     this.#run.wakeInterpreter();
     while (!this.#isStopped) {
       await this.#exercise();
-      await this.#sleep(this.#failoverMs / 4);
+      await this.#sleep(this.#tempo.failoverMs / 4);
     }
   }
 
@@ -100,20 +92,10 @@ export class StepLoop {
     this.#run.cluster.record?.watch(undefined);
   }
 
-  get #failoverMs(): number {
-    const sorted = this.#failoversMs.toSorted((a, b) => a - b);
-    return Math.max(FAILOVER_MS_MIN, sorted.at((sorted.length - 1) / 2) ?? 0);
-  }
-
   get #hasStalled(): boolean {
     const unservedMs = (this.#run.time.now() - this.#servedNs) / NANOS_PER_MS;
-    const isLong = this.#unservedSteps > 0 && unservedMs >= UNSERVED_MAX.failovers * this.#failoverMs;
+    const isLong = this.#unservedSteps > 0 && unservedMs >= UNSERVED_MAX.failovers * this.#tempo.failoverMs;
     return isLong || this.#unservedSteps >= UNSERVED_MAX.steps;
-  }
-
-  /** Whether the system mostly stops serving when it loses a node, as a sharded store without replicas does. */
-  get #needsAllNodes(): boolean {
-    return this.#outages.fatal > 2 * this.#outages.survived;
   }
 
   async #take(step: readonly ScheduledFault[], random: Random): Promise<void> {
@@ -125,30 +107,33 @@ export class StepLoop {
     if (timing.provokes || !wasServing) this.load.provoke?.(attacked, random.fork('provoke'));
     if (timing.leadMs > 0 && wasServing) await this.#sleep(timing.leadMs);
     const begunNs = time.now();
-    const victims = await this.#faults.replace(step, attacked, timing.overlap * this.#failoverMs);
-    const limitMs = timing.patience * this.#failoverMs;
-    const isLearning = wasServing && this.#failoversMs.length === 0 && this.#mayWaitLong;
-    const survivor = await (isLearning
-      ? this.#awaitService(victims, LONG_WAIT_MS, random)
-      : this.#awaitService(victims, limitMs, random, timing.syncsMax));
+    const victims = await this.#faults.replace(step, attacked, timing.overlap * this.#tempo.failoverMs);
+    const limitMs = this.#tempo.chooseLimitMs(timing.patience);
+    const survivor = await this.#awaitService(victims, limitMs, random, timing.syncsMax);
     const waitedMs = (time.now() - begunNs) / NANOS_PER_MS;
-    if (waitedMs >= LONG_WAIT_MS) this.#mayWaitLong = false;
-    if (wasServing && survivor !== undefined && survivor !== attacked) this.#failoversMs.push(waitedMs);
-    const hasRunOut = survivor === undefined && waitedMs >= limitMs;
-    if (victims.length > 0 && survivor !== undefined) this.#outages.survived++;
-    else if (hasRunOut) this.#outages.fatal++;
-    const server = hasRunOut && this.#needsAllNodes ? await this.#restoreNodes(limitMs, random) : survivor;
+    const serves = survivor !== undefined;
+    const hasRunOut = !serves && waitedMs >= limitMs;
+    const hasFailedOver = wasServing && serves && survivor !== attacked;
+    this.#tempo.add({ waitedMs, hasRunOut, hasFailedOver, hasSurvived: serves && victims.length > 0 });
+    const server =
+      hasRunOut && this.#tempo.needsAllNodes ? await this.#restoreNodes(limitMs, random) : survivor;
     if (server === undefined) return;
     const hasNews = timing.addsBulk && (await this.#writeUntilNews(server));
-    await this.#sleep(hasNews ? timing.afterNewsMs : timing.dwell * this.#failoverMs);
+    await this.#sleep(hasNews ? timing.afterNewsMs : timing.dwell * this.#tempo.failoverMs);
+    if (!hasNews) this.#focus = this.#findLeader(server, victims);
+  }
+
+  /** The server may only have forwarded the request. That shows if the nodes say who leads. */
+  #findLeader(server: NodeId, victims: readonly NodeId[]): NodeId {
+    const leaders = this.#run.failovers.leaders.listLeading().filter((node) => !victims.includes(node));
+    return leaders.includes(server) ? server : (leaders.at(0) ?? server);
   }
 
   /** Lets the step's extras and the next step meet a cluster that works. Returns the node that serves. */
   async #restoreNodes(limitMs: number, random: Random): Promise<NodeId | undefined> {
     await this.#faults.restoreNodes();
     const server = await this.#awaitService([], limitMs, random);
-    if (server === undefined) return undefined;
-    this.load.provoke?.(server, random);
+    if (server !== undefined) this.load.provoke?.(server, random);
     return server;
   }
 
@@ -161,7 +146,7 @@ export class StepLoop {
 
   async #awaitCalmService(): Promise<boolean> {
     await this.#faults.healAll();
-    const limitMs = Math.max(LONG_WAIT_MS, UNSERVED_MAX.failovers * this.#failoverMs);
+    const limitMs = Math.max(LONG_WAIT_MS, UNSERVED_MAX.failovers * this.#tempo.failoverMs);
     return (await this.#awaitService([], limitMs, this.#random)) !== undefined;
   }
 
@@ -179,7 +164,7 @@ export class StepLoop {
     const wait: ServiceWait = {
       victims,
       firstAsked: this.#firstAsked,
-      failoverMs: this.#failoverMs,
+      failoverMs: this.#tempo.failoverMs,
       random: random.fork(random.next()),
       ended: new Bell(),
     };

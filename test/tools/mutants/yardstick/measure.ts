@@ -55,9 +55,15 @@ async function searchForBugs(
     const finding = { name: bug.name, version, ...result };
     say(`  ${findingWords(finding)}`);
     measured.push(finding);
-    if (!options.quick) await keepRow({ kind, ...finding });
+    const first = options.repeat ? readYardstick(kind).find(({ name }) => name === bug.name) : undefined;
+    const row = first && { ...first, repeats: [...(first.repeats ?? []), finding.search] };
+    if (!options.quick) await keepRow(row ?? { kind, ...finding });
   }
-  for (const line of rates(await readBugs(), options.quick ? measured : readYardstick(kind))) say(line);
+  for (const line of rates(
+    await readBugs(),
+    options.quick || options.repeat ? measured : readYardstick(kind),
+  ))
+    say(line);
   const verdicts = measured.map(({ search }) => search.verdict);
   const found = verdicts.filter((verdict) => verdict === 'found');
   return !verdicts.includes('fails-unpatched') && found.length >= GOAL * verdicts.length;

@@ -7,8 +7,11 @@ import { readRows } from '../results.ts';
 const RESULTS = new URL('./results.json', import.meta.url);
 
 const rowShape = z.discriminatedUnion('kind', [
-  // The baseline is the search of another checkout.
-  findingShape.extend({ kind: z.enum(['search', 'baseline']) }),
+  // The baseline is the search of another checkout. `repeats` are further searches with other seeds.
+  findingShape.extend({
+    kind: z.enum(['search', 'baseline']),
+    repeats: z.array(findingShape.shape.search).optional(),
+  }),
   z.strictObject({
     kind: z.literal('correct'),
     name: z.string(),
