@@ -11,9 +11,9 @@ import type { Generator } from './generator.ts';
 export interface KeyOperations {
   /** The key that each operation gets. Omit it if the workload has no keys. */
   readonly key?: Json;
-  /** Operations that change the key, without end. A node counts as serving when one of them succeeds. */
+  /** Operations that change the key. A node counts as serving when one of them succeeds. The search may skip some. */
   readonly updates: Generator;
-  /** Operations that would show a lost or stale update, without end. */
+  /** Operations that would show a lost or stale update. */
   readonly reads: Generator;
   /** Returns what the same client must do next after a success, such as the `release` of a lock. It must end. */
   readonly after?: ((success: Operation) => Generator | undefined) | undefined;

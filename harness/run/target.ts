@@ -60,8 +60,8 @@ export interface DefinedTarget {
    */
   readonly needsTimelyMessages?: boolean;
   /**
-   * Set to true if the system never replaces a leader. Tests and searches then do not try to force a failover. They
-   * also skip the sequences of faults that aim at leaders.
+   * Set to true if the system never replaces a leader. Tests and searches then skip the attacks on the leader, and the
+   * sequences of faults that aim at leaders.
    */
   readonly hasNoElections?: boolean;
   /**

@@ -2,7 +2,7 @@
  * The nemesis: injects and heals the faults of the schedule, and keeps a record of each. A fault counts only once a
  * probe from the nodes' side has seen that it holds, and is over only once a probe has seen its end. A fault without
  * such a confirmation makes the verdict `unknown`. A fault that other faults hide, because no node is left that
- * could see it, is *masked* and counts for nothing.
+ * could see it, is *masked* and counts for nothing. If the cluster has a `record`, some probes only read that.
  *
  * The nemesis injects and heals one fault at a time. With `probesAside`, it goes on while a probe confirms a fault.
  */

@@ -33,7 +33,7 @@ export const untilShape = z.strictObject({
 
 export type Until = z.infer<typeof untilShape>;
 
-const FAILOVER_LIMIT_MS = 60_000;
+export const FAILOVER_LIMIT_MS = 60_000;
 /** The limit of a wait as a multiple of the slowest failover so far, and its least value. */
 const LEARNED_LIMIT = { factor: 5, leastMs: 3000 };
 /** Once waits have prolonged a run by this time, it skips the further steps of a chain. */

@@ -19,7 +19,7 @@ import type { Load, ServiceWait } from './load.ts';
  * The rounds and a read give each follower the three refusals that reveal a leader (faults/inferred-leader.ts). The
  * updates let an operation succeed that depends on an earlier update, such as a `cas`.
  */
-const EXERCISE = { rounds: 2, updates: 4 };
+const EXERCISE = { rounds: 4, updates: 4 };
 /** The number of requests that ask for a server in the time of one failover. */
 const POLLS_PER_FAILOVER = 2.5;
 /** After this many requests in one wait, the gaps grow. */

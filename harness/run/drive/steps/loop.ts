@@ -70,6 +70,7 @@ export class StepLoop {
   async run(): Promise<void> {
     const { request, recovery, time } = this.#run;
     const lastNs = (request.plan.timeLimitMs + PROLONGED_MS_MAX) * NANOS_PER_MS;
+    // The steps end long before this time, unless the system is stuck.
     recovery.setWorkEnd(2 * lastNs);
     let serves = await this.#exercise();
     for (const step of groupSteps(request.schedule)) {
@@ -99,7 +100,7 @@ export class StepLoop {
   }
 
   async #take(step: readonly ScheduledFault[], random: Random): Promise<void> {
-    const { time } = this.#run;
+    const { time, nemesis, failovers } = this.#run;
     const timing = drawTiming(this.#settings, random);
     const attacked = this.#focus;
     const wasServing = this.#unservedSteps === 0;
@@ -108,7 +109,8 @@ export class StepLoop {
     if (timing.leadMs > 0 && wasServing) await this.#sleep(timing.leadMs);
     const begunNs = time.now();
     const victims = await this.#faults.replace(step, attacked, timing.overlap * this.#tempo.failoverMs);
-    const limitMs = this.#tempo.chooseLimitMs(timing.patience);
+    const hitsLeader = victims.includes(attacked) && failovers.leaders.listLeading().includes(attacked);
+    const limitMs = this.#tempo.chooseLimitMs(timing.patience, hitsLeader && nemesis.inForce.length === 1);
     const survivor = await this.#awaitService(victims, limitMs, random, timing.syncsMax);
     const waitedMs = (time.now() - begunNs) / NANOS_PER_MS;
     const serves = survivor !== undefined;
@@ -146,7 +148,7 @@ export class StepLoop {
 
   async #awaitCalmService(): Promise<boolean> {
     await this.#faults.healAll();
-    const limitMs = Math.max(LONG_WAIT_MS, UNSERVED_MAX.failovers * this.#tempo.failoverMs);
+    const limitMs = this.#run.request.plan.recoveryLimitMs ?? LONG_WAIT_MS;
     return (await this.#awaitService([], limitMs, this.#random)) !== undefined;
   }
 

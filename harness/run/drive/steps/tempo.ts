@@ -1,4 +1,5 @@
 /** What the steps so far have shown of a system's failovers. It decides how long the next step waits for a server. */
+import { FAILOVER_LIMIT_MS } from '../../faults/pace.ts';
 
 /** A system that serves again sooner has needed no failover. Its timeouts are still about this long. */
 const FAILOVER_MS_MIN = 500;
@@ -21,6 +22,7 @@ export class Tempo {
   #failoversMs: readonly number[] = [];
   #survivedSteps = 0;
   #runOutSteps = 0;
+  #longestWaitMs = 0;
 
   /** The usual time of a failover. */
   get failoverMs(): number {
@@ -32,14 +34,20 @@ export class Tempo {
     return this.#runOutSteps > 2 * this.#survivedSteps;
   }
 
-  /** @param patience a multiple of the usual time of a failover */
-  chooseLimitMs(patience: number): number {
+  /**
+   * @param patience a multiple of the usual time of a failover
+   * @param isPlainAttack whether the only active fault has taken a known leader away
+   */
+  chooseLimitMs(patience: number, isPlainAttack: boolean): number {
+    if (isPlainAttack && this.#failoversMs.length === 0 && this.#longestWaitMs < FAILOVER_LIMIT_MS)
+      return FAILOVER_LIMIT_MS;
     const { quantile, margin } = SLOW_FAILOVER;
     const leastMs = this.#runOutSteps === 0 ? LONG_WAIT_MS : margin * this.#findQuantile(quantile);
     return Math.max(leastMs, patience * this.failoverMs);
   }
 
   add({ waitedMs, hasRunOut, hasSurvived, hasFailedOver }: StepOutcome): void {
+    this.#longestWaitMs = Math.max(this.#longestWaitMs, waitedMs);
     if (hasRunOut) this.#runOutSteps++;
     if (hasSurvived) this.#survivedSteps++;
     if (hasFailedOver) this.#failoversMs = [...this.#failoversMs, waitedMs].sort((a, b) => a - b);
