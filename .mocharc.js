@@ -69,7 +69,7 @@ export const TIERS = {
         'e2e/gate/{false-passes,gate,gate-base,gate-shards,races,regressions}',
         'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads}}',
         'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
-        'integration/sim/audit/*',
+        'integration/sim/{audit,steps}/*',
         // The user's own data.
         'e2e/alone/in-tests/own-data',
         'integration/process/application/barrier',

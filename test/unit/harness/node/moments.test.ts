@@ -34,6 +34,25 @@ describe('moments', () => {
     assert.deepEqual(node.log, ['left', 'left', 'left', 'sent vote']);
   });
 
+  it('should end a node whose message leaves before its write is synced, and no node that syncs first', async () => {
+    const listDeaths = async (program) => {
+      const deaths = [];
+      const moments = new Moments({ now: () => 0, die: (moment) => deaths.push(moment) });
+      const { disk, network } = moments.watch({
+        network: { send() {} },
+        disk: { append() {}, async sync() {} },
+      });
+      moments.started({ status: () => ({}) });
+      moments.lay({ on: ['unsynced'], meanMs: 0, later: 0, torn: true, seed: '1' });
+      for (const call of program)
+        await (call === 'send' ? network.send('n2', { type: 'ack' }) : disk[call]('log'));
+      return deaths;
+    };
+    assert.deepEqual(await listDeaths(['append', 'send', 'sync']), ['sent ack']);
+    assert.deepEqual(await listDeaths(['send', 'append', 'sync']), ['appended to log']);
+    assert.deepEqual(await listDeaths(['append', 'sync', 'send']), []);
+  });
+
   it('should choose a rare moment about as often as one that comes fifty times as often', () => {
     let rare = 0;
     for (let seed = 0; seed < 100; seed++) {

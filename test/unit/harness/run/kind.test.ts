@@ -72,8 +72,8 @@ describe('the target of an external system', () => {
 /** Users keep seeds in commands and suites. `npm run tool -- scenarios` compares many more, with another checkout. */
 describe('the scenarios of 200 seeds', () => {
   const RECORDED = [
-    ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', '9ddf7ad60812']],
-    ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', 'dcf67034b098']],
+    ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', 'ec8aefef73b3']],
+    ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', 'efacf96c590a']],
     ['a server', TALLY, { runtime: 'process' }, ['1f7fe1ef965f', 'fa319db6819d']],
     ['an application', ...COMPOSED, ['8f644ec2bf27', '6a035d1bdabd']],
   ];
