@@ -16,6 +16,7 @@ import { reportPage } from './report-page.ts';
 import { racesInTests } from './search/races-in-tests.ts';
 import { races } from './search/races.ts';
 import { shrinking } from './search/shrinking.ts';
+import { steps } from './search/steps.ts';
 import { simulator } from './simulator.ts';
 import { applications } from './simulator/applications.ts';
 import { idleCluster } from './simulator/idle-cluster.ts';
@@ -30,6 +31,7 @@ const benchmarks = [
   applications,
   idleCluster,
   shrinking,
+  ...steps,
   ...races,
   racesInTests,
   faults,

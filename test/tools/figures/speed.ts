@@ -2,6 +2,7 @@
 import type { Measurement } from '../bench/benchmark.ts';
 import { type Tables, describeVersions, formatTable } from './markdown.ts';
 import { ResultFile } from './result-file.ts';
+import { SERVERS } from '../mutants/yardstick/bugs.ts';
 
 interface BenchResult {
   readonly name: string;
@@ -32,6 +33,20 @@ const defineTable =
         return [label, ...Object.values(columns).map((format) => format(matches[0])), `\`${benchmark}\``];
       }),
     );
+
+function describeShrinking(benchmark: string): string[] {
+  const failures = BENCH_RESULTS.find(benchmark).measurements.filter(({ name }) => name.includes(', seed '));
+  const times = failures
+    .flatMap(({ values }) => (values.met === 1 ? values.metMs : []))
+    .sort((a, b) => a - b);
+  const seconds = (ms: number): string => `${round(ms / 1000)} s`;
+  return [
+    `${times.length} of ${failures.length}`,
+    seconds(times[times.length >> 1]),
+    seconds(times.at(-1)),
+    `\`${benchmark}\``,
+  ];
+}
 
 export const SPEED_TABLES: Tables = {
   'speed-versions': () => describeVersions(BENCH_RESULTS.read()),
@@ -79,26 +94,19 @@ export const SPEED_TABLES: Tables = {
     ['isolation, on one core: a million transactions', 'isolation', /list-append, 1,000,000$/],
     ['causal consistency: five million transactions', 'isolation-weak', /^causal, 5,000,000/],
   ),
-  shrinking: () => {
-    const failures = BENCH_RESULTS.find('shrinking').measurements.filter(({ name }) =>
-      name.includes(', seed '),
-    );
-    const times = failures
-      .flatMap(({ values }) => (values.met === 1 ? values.metMs : []))
-      .sort((a, b) => a - b);
-    const seconds = (ms: number): string => `${round(ms / 1000)} s`;
-    return formatTable(
-      ['failures that reached this size', 'median CPU time', 'longest CPU time', 'benchmark'],
-      [
-        [
-          `${times.length} of ${failures.length}`,
-          seconds(times[times.length >> 1]),
-          seconds(times.at(-1)),
-          '`shrinking`',
-        ],
-      ],
-    );
-  },
+  steps: defineTable(
+    'server',
+    {
+      'CPU time of a step': ({ ms, operations }) => `${round(ms / operations)} ms`,
+      operations: ({ values, operations }) => `${round(values.requests / operations)}`,
+    },
+    ...SERVERS.map((name): Row => [`\`${name}\``, 'steps-cost', new RegExp(`^${name}$`)]),
+  ),
+  shrinking: () =>
+    formatTable(
+      ['failures that reached the size', 'median CPU time', 'longest CPU time', 'benchmark'],
+      ['shrinking', 'steps-shrinking'].map(describeShrinking),
+    ),
   reports: defineTable(
     'opening a report in Chromium',
     { time },

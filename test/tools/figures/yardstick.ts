@@ -1,22 +1,33 @@
 /** The tables that say how many bugs of the yardstick a search finds, and whether its correct servers pass. */
-import type { Finding } from '../mutants/catalogue/findings.ts';
+import { sum } from '../../../harness/base/collections.ts';
+import type { Finding, Search } from '../mutants/catalogue/findings.ts';
 import { readBugs } from '../mutants/yardstick/bugs.ts';
 import { readYardstick } from '../mutants/yardstick/results.ts';
 import { isFound, readUnseenMutants } from './finds.ts';
 import { type Tables, formatShare, formatTable } from './markdown.ts';
 
-/** A share of only the measured bugs would look like a share of all bugs. */
-export function formatFinds(bugs: readonly { name: string }[], findings: readonly Finding[]): string {
+const UNSEEN_SET = 'fourth';
+
+type Searched = Finding & { readonly repeats?: readonly Search[] };
+
+/** The mean over the searches that each bug has had. A share of only the measured bugs would look like a share of all. */
+export function formatFinds(bugs: readonly { name: string }[], findings: readonly Searched[]): string {
   const measured = findings.filter(({ name }) => bugs.some((bug) => bug.name === name));
-  return measured.length === 0 || measured.length < bugs.length
-    ? 'not measured'
-    : formatShare(measured, isFound);
+  if (measured.length === 0 || measured.length < bugs.length) return 'not measured';
+  const searches = measured.map(({ search, repeats = [] }) => [search, ...repeats]);
+  const rounds = Math.min(...searches.map(({ length }) => length));
+  const counts = Array.from(
+    { length: rounds },
+    (_, round) => searches.filter((own) => own[round].verdict === 'found').length,
+  );
+  const mean = `${Number((sum(counts) / rounds).toFixed(1))} of ${bugs.length}`;
+  return rounds === 1 ? mean : `${mean} (the mean of ${counts.join(', ')})`;
 }
 
 async function tabulateYardstick(): Promise<string> {
   const bugs = await readBugs();
-  const known = bugs.filter(({ set }) => set !== 'third');
-  const unseen = bugs.filter(({ set }) => set === 'third');
+  const known = bugs.filter(({ set }) => set !== UNSEEN_SET);
+  const unseen = bugs.filter(({ set }) => set === UNSEEN_SET);
   const baseline = readYardstick('baseline');
   const releases = new Set(baseline.map(({ version }) => version.split(' ')[0]));
   const searches = [
@@ -40,11 +51,11 @@ async function tabulateYardstick(): Promise<string> {
 }
 
 async function tabulateUnseen(): Promise<string> {
-  const unseen = (await readBugs()).filter(({ set }) => set === 'third');
+  const unseen = (await readBugs()).filter(({ set }) => set === UNSEEN_SET);
   return formatTable(
     ['planted bugs', 'found', 'in a search of'],
     [
-      ['in three small Node servers', formatFinds(unseen, readYardstick('search')), '1 minute'],
+      ['in four small Node servers', formatFinds(unseen, readYardstick('search')), '1 minute'],
       [
         'in the built-in primitives, which have assertions',
         formatShare(await readUnseenMutants(), isFound),

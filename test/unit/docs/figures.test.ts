@@ -28,6 +28,9 @@ describe('the figures of the manual', () => {
     }));
     assert.equal(formatFinds(bugs, findings), '1 of 2');
     assert.equal(formatFinds(bugs, findings.slice(0, 1)), 'not measured');
+    const repeated = findings.map((finding) => ({ ...finding, repeats: [{ verdict: 'found' }] }));
+    assert.equal(formatFinds(bugs, repeated), '1.5 of 2 (the mean of 1, 2)');
+    assert.equal(formatFinds(bugs, [repeated[0], findings[1]]), '1 of 2');
   });
 
   it('should count a bug only if most searches found it', () => {

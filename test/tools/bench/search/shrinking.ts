@@ -73,7 +73,7 @@ export const shrinking: Benchmark = {
 };
 
 /** The CPU time from now on, with all that the current child processes have used. */
-function startCpuClock(): () => number {
+export function startCpuClock(): () => number {
   const children = listProcesses().filter(({ parent }) => parent === process.pid);
   const begunMs = cpuMs();
   return () => cpuMs() - begunMs + sum(children.map(({ pid }) => processorMsOf(pid)));
