@@ -6,7 +6,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { requireNames } from '../row.ts';
 import type { Mistake } from './mistake.ts';
 
-export const SETS = ['first', 'second', 'third'] as const;
+export const SETS = ['first', 'second', 'third', 'fourth'] as const;
 
 export interface InSet {
   readonly set: (typeof SETS)[number];
