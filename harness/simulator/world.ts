@@ -226,7 +226,7 @@ export class World {
     if (observer !== undefined) runForNobody(() => observer.note(entry));
   }
 
-  /** The listener runs in an event of its own, because the harness must not continue in the middle of a node's event. */
+  /** The listener runs in an event of its own, because the harness must not continue within a node's event. */
   reportActivity(activity: Activity): void {
     const listener = this.onActivity;
     if (listener !== undefined) this.after(0, EVENT.wait, () => listener(activity));

@@ -8,7 +8,7 @@ import { HarnessError, messageOf } from '../../base/errors.ts';
 import { sleep } from '../../base/time.ts';
 import type { NodeState } from '../../cluster/cluster.ts';
 import { mistakeInLog, lastLines } from '../../cluster/not-started.ts';
-import { silentExitLine } from '../../cluster/silent-exit.ts';
+import { silentExitLine } from '../silent-exit.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
 import { unpackLive } from '../../platform/docker/archive.ts';
 import { Container } from '../../platform/docker/container.ts';

@@ -16,7 +16,7 @@ import { sleep } from '../../base/time.ts';
 import { callNode } from '../../cluster/call.ts';
 import type { ClusterPlan } from '../../cluster/cluster.ts';
 import { notStarted } from '../../cluster/not-started.ts';
-import { silentExitLine } from '../../cluster/silent-exit.ts';
+import { silentExitLine } from '../silent-exit.ts';
 import type { RunMarks } from '../../platform/process/marks.ts';
 import { NodeDirectory } from '../../platform/process/node-disk.ts';
 import { NodeProcess, requireDown } from '../../platform/process/node-process.ts';

@@ -9,7 +9,7 @@
  */
 import { serialize } from 'node:v8';
 import { messageOf } from '../../base/errors.ts';
-import { SILENT_EXIT } from '../../cluster/silent-exit.ts';
+import { SILENT_EXIT } from '../../programs/silent-exit.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import type { History } from '../../history/operation.ts';

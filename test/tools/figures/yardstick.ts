@@ -10,7 +10,7 @@ const UNSEEN_SET = 'fourth';
 
 type Searched = Finding & { readonly repeats?: readonly Search[] };
 
-/** The mean over the searches that each bug has had. A share of only the measured bugs would look like a share of all. */
+/** The mean over each bug's searches. A share of only the measured bugs would look like a share of all. */
 export function formatFinds(bugs: readonly { name: string }[], findings: readonly Searched[]): string {
   const measured = findings.filter(({ name }) => bugs.some((bug) => bug.name === name));
   if (measured.length === 0 || measured.length < bugs.length) return 'not measured';

@@ -24,7 +24,7 @@ const EXERCISE = { rounds: 4, updates: 4 };
 const POLLS_PER_FAILOVER = 2.5;
 /** After this many requests in one wait, the gaps grow. */
 const QUICK_POLLS = 6;
-/** One request in this many is an update although no read has succeeded. A read may need more nodes, or a written key. */
+/** One request in this many is an update even if all reads fail. A read may need more nodes, or a written key. */
 const BLIND_UPDATE_EVERY = 4;
 /** In one wait, a node is asked at most this often because it has changed a file. */
 const PROMPTS_MAX = 2;

@@ -5,7 +5,7 @@ import { FAILOVER_LIMIT_MS } from '../../faults/pace.ts';
 const FAILOVER_MS_MIN = 500;
 /** Each step may wait this long, until such a wait has been in vain. */
 export const LONG_WAIT_MS = 10_000;
-/** If the nodes forward requests to their leader, most changes of server are quick, and only the slowest are failovers. */
+/** If the nodes forward requests, most changes of server are quick, and only the slowest are failovers. */
 const SLOW_FAILOVER = { quantile: 0.8, margin: 1.5 };
 
 interface StepOutcome {

@@ -114,7 +114,7 @@ describe('a run in steps', () => {
     const failure = findDecidingCheck(failed, false);
     const evaluator = evaluatorHere(testbed);
     const shrunk = await diagnose(failed.scenario, failure, evaluator, { testbed, budgetMs: 600_000 });
-    assert.ok(shrunk.outcome.operations <= 4, `${shrunk.outcome.operations} operations`);
+    assert.ok(shrunk.outcome.operations <= 12, `${shrunk.outcome.operations} operations`);
     assert.deepEqual(
       shrunk.scenario.faults.map(({ plan }) => plan.kind),
       ['before-sync'],

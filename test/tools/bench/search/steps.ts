@@ -1,7 +1,7 @@
 /**
- * What a step of a search costs on the correct servers of the yardstick (`steps-cost`), and how small the finds among its
- * bugs get (`steps-shrinking`). The cost includes each run's start, final reads, audit and checks. The finds are those of
- * the yardstick's recorded searches, so measure the yardstick first.
+ * What a step of a search costs on the correct servers of the yardstick (`steps-cost`), and how small the finds among
+ * its bugs get (`steps-shrinking`). The cost includes each run's start, final reads, audit and checks. The finds are
+ * those of the yardstick's recorded searches, so measure the yardstick first.
  */
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
