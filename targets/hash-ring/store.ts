@@ -35,6 +35,8 @@ export class Store extends Registers {
   #moved = 0;
   /** The epoch of the last change during which a client wrote here. */
   #metEpoch = 0;
+  /** Whether too few owners stored the latest value. An owner may be down, so no other owner is spare. */
+  #lacksOwners = false;
 
   constructor(context: NodeContext, replica: Replica, placement: Placement, limits = DEFAULTS) {
     super(context, replica, (key) => placement.ownersOf(key));
@@ -84,6 +86,7 @@ export class Store extends Registers {
       const answers = await super.askOwners(request, isOutdated);
       sometimes(isOutdated() && request.type === 'keep', 'a value is stored again under a newer view');
       if (isOutdated()) continue;
+      if (request.type === 'keep') this.#lacksOwners = answers === undefined;
       always(view.epoch === this.#placement.view.epoch, 'a phase begins and ends under one view');
       const owners = Math.min(OWNERS, Math.max(view.members.length, view.next?.length ?? 0));
       always(answers === undefined || 2 * answers.length > owners, 'a phase has the answers of a majority');
@@ -114,7 +117,7 @@ export class Store extends Registers {
 
   /** Whether the other owners of the request's key are a majority. True of one owner at most. */
   #isSpare(node: NodeId, { key }: JsonObject): boolean {
-    return this.#placement.ownersOf(key as string)[0].at(OWNERS - 1) === node;
+    return !this.#lacksOwners && this.#placement.ownersOf(key as string)[0].at(OWNERS - 1) === node;
   }
 
   protected override async answer({ view, ...request }: JsonObject): Promise<JsonObject | undefined> {

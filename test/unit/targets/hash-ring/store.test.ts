@@ -1,5 +1,6 @@
 /** The store on the hash ring: members join, leave, die and return, and no value is lost. */
 import assert from 'node:assert/strict';
+import { hostAssertions, NodeAssertions } from '../../../../harness/node/assertions.ts';
 import { Replica } from '../../../../targets/abd-register/replica.ts';
 import { Store } from '../../../../targets/hash-ring/store.ts';
 import { PIECE_BYTES_MAX } from '../../../../targets/lib/sizes.ts';
@@ -29,6 +30,21 @@ describe('store on a hash ring', () => {
     const moved = fabric.lines.filter(({ event }) => event === 'moved').map(({ fields }) => fields.keys);
     assert.deepEqual(moved, [sharesOf('n6')]);
     assert.deepEqual(await world.values(), [1]);
+  });
+
+  it('should ask all owners again after its rare path has left a write without a majority', async () => {
+    const [first, second] = new HashRing(fabric.others('n6')).ownersOf('0', 3);
+    const write = [first, 'write', { key: 0, value: 1 }];
+    const assertions = new NodeAssertions({ log() {}, wall: () => 0 });
+    assertions.isRare = (name) => name === 'leave out an owner';
+    hostAssertions(() => assertions);
+    try {
+      fabric.crash(second);
+      await Promise.all([assert.rejects(fabric.call(...write), /too few owners/), fabric.run(4000)]);
+      assert.deepEqual(await fabric.ask(...write), {});
+    } finally {
+      hostAssertions(() => undefined);
+    }
   });
 
   it('should not bring a deleted value back when its key moves', async () => {
