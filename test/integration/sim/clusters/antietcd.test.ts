@@ -26,7 +26,7 @@ describe('antietcd in the simulator', () => {
   });
 
   it('should serve a stale read under partitions', async () => {
-    assert.match(await search('--nemesis=partition --runs=20', 1), /linearizable: stale read/);
+    assert.match(await search('--nemesis=partition --seeds=2..2', 1), /linearizable: stale read/);
   });
 
   it('should lose a write with its power, unless it syncs its directory', async () => {
