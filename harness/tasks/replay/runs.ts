@@ -11,6 +11,7 @@ import { type Diagnosis, type RunResults, findDecidingCheck } from '../../store/
 import { judge, simulate } from '../../explore/evaluate/simulate.ts';
 import type { WrittenRun } from '../../run/write-run.ts';
 import { findKind } from '../../run/kind.ts';
+import { namesNodes } from '../../run/repro/scenario.ts';
 import {
   type Comparison,
   type StoredRun,
@@ -107,6 +108,8 @@ export async function replayOnClusters(
     observer.phase('simulating the run once to determine each operation and its time', 'routine');
     scenario = recordedOf(await simulate(scenario, testbed, { signal }));
   }
+  // Shrinking may have listed the final reads at simulated times, at which a real node has not restarted yet.
+  if (namesNodes(scenario)) scenario = { ...scenario, final: true };
   const command = `npx splitbrain replay ${quoted(fromHere(path))} --runtime ${runtime.name} --runs ${times}`;
   const runs: (Judged & { readonly directory: string })[] = [];
   let error: HarnessError | undefined;

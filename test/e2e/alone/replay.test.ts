@@ -63,6 +63,20 @@ describe('splitbrain replay', function () {
     assert.match(stdout, /Failure +reproduced: linearizable fails/);
   });
 
+  it('should do the final reads on real nodes if a run in steps was shrunk to go without them', async () => {
+    const { scenario, failure } = await readStoredRun(first.directory);
+    const hasRead = async (chosen) => {
+      const operations = [{ at: 0, thread: 0, f: 'write', key: 0, value: 1, ...chosen }];
+      const small = { operations, faults: [], final: false, timeLimitMs: 1000, progressLimitMs: 0 };
+      const file = writeRepro(scratch.path, { scenario: { ...scenario, ...small }, failure });
+      await replay(file, '--runtime', 'process', '--runs', '1');
+      const { history } = await readHistory(join(store, 'latest/history.jsonl'));
+      return history.some(({ f }) => f === 'read');
+    };
+    assert.equal(await hasRead({ node: 'n1' }), true);
+    assert.equal(await hasRead({}), false);
+  });
+
   it('should trace the run into its directory and its report', async () => {
     const { directory, replay: told } = printed(await replay(first.directory, '--trace', '--json'));
     assert.equal(told.comparison?.same, true);
