@@ -105,7 +105,7 @@ export const SPEED_TABLES: Tables = {
   shrinking: () =>
     formatTable(
       ['failures that reached the size', 'median CPU time', 'longest CPU time', 'benchmark'],
-      ['shrinking'].map(describeShrinking),
+      ['shrinking', 'steps-shrinking'].map(describeShrinking),
     ),
   reports: defineTable(
     'opening a report in Chromium',
