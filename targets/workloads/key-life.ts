@@ -1,6 +1,6 @@
 /**
  * Limits the operations on one key. Nodes refuse many requests during a failover. If those requests used up the key,
- * the new leader would be asked only for keys that nobody has written.
+ * the clients would read only unwritten keys from the new leader, and would miss lost writes.
  */
 import {
   type Generator,

@@ -1,7 +1,7 @@
 /**
  * The keys of a run in steps: which key the next operation takes, and which operation that is. A later write hides the
- * loss of an earlier write, so many keys are written only once. Each node is asked for the keys that it has not shown
- * since their last update.
+ * loss of an earlier write, and therefore the loop often writes a key only once. At each node, the loop reads the keys
+ * that this node has not returned since their last update.
  */
 import { getOrInsert } from '../../../base/collections.ts';
 import { equal } from '../../../base/json.ts';

@@ -23,7 +23,7 @@ import { SteadyLoad } from './steady-load.ts';
 import { drawTiming } from './timing.ts';
 import { LONG_WAIT_MS, Tempo } from './tempo.ts';
 
-/** After so many steps without a server, or the time of so many failovers, the loop heals all faults. */
+/** The loop heals all faults if no node has served for `steps` steps, or for `failovers` times the failover time. */
 const UNSERVED_MAX = { steps: 8, failovers: 6 };
 /** No step begins later than this after the plan's time limit. */
 const PROLONGED_MS_MAX = 90_000;

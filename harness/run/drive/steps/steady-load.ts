@@ -12,7 +12,7 @@ import { createWork } from '../clients.ts';
 import { withRests } from '../sides.ts';
 
 const EXERCISE_MS = 400;
-/** Nothing tells which operations are updates. So many successes most likely include an update. */
+/** The workload does not mark its updates. This number of successes most likely includes an update. */
 const SUCCESSES_MIN = 4;
 /** Stale reads show only briefly after a failover, so the operations after a first success begin faster. */
 const HURRY = { operations: 16, speed: 5 };
