@@ -208,6 +208,8 @@ export interface RoleProbe {
   readonly leads: boolean;
   /** Term, ballot or epoch of the role, or 0. */
   readonly epoch: number;
+  /** Present if `leads` of an external system names the shards that the node leads. */
+  readonly shards?: readonly string[];
 }
 
 /** Undefined if the node does not answer. */
@@ -217,7 +219,8 @@ export async function probeRole(
   timeoutMs: number,
 ): Promise<RoleProbe | undefined> {
   const body = bodyOf(await ask(cluster, node, 'status', {}, timeoutMs));
-  return body && readRole(body);
+  const shards = cluster.system && body?.['shards'];
+  return body && { ...readRole(body), ...(Array.isArray(shards) && { shards: shards.map(String) }) };
 }
 
 export function readRole({ role, epoch }: { readonly role?: unknown; readonly epoch?: unknown }): RoleProbe {

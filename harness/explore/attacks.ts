@@ -1,9 +1,9 @@
 /**
  * Attacks on the leader. An attack is an ordinary cut, pause or kill that is held until another node has taken over
- * (run/faults/pace.ts), so claims, reports and shrinking treat it like any other fault. Tests and searches begin with
- * one such attack, and a round on real clusters has a chain of them.
+ * (run/faults/pace.ts), so claims, reports and shrinking treat it like any other fault. Tests and simulated searches
+ * begin with one such attack. On real clusters, a search attacks in steps (draw-real-steps.ts).
  */
-import { type Random, logBetween } from '../base/random.ts';
+import type { Random } from '../base/random.ts';
 import type { NodeId } from '../node/program.ts';
 import { FAILOVER, type Requirement } from '../run/checks/requirements.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
@@ -16,8 +16,6 @@ const ANY_NODE = 'one';
 /** The families that can take the leader away. A cut comes first, because its victim goes on serving. */
 const FAMILIES = ['partition', 'pause', 'kill', 'power'];
 const FIRST_ATTACK_MS = 400;
-/** The gaps suit a failover that takes `unitMs`. `restMs` follows the last attack. */
-const CHAIN = { attacks: 10, unitMs: 500, gapMs: { low: 50, high: 200 }, restMs: 600 };
 
 export interface AttackRequest {
   readonly parts: readonly NemesisPart[];
@@ -44,12 +42,17 @@ export function listAttackParts({ parts, nodes, hasNoElections }: AttackRequest)
 /** A user who names the seeds has chosen the faults. If those runs have no attack, a pass needs no attack. */
 export function dropUnplannedAttack(
   requirements: readonly Requirement[],
-  draw: (run: number) => Pick<Scenario, 'faults'>,
+  draw: (run: number) => Pick<Scenario, 'faults' | 'steps'>,
   runs: number,
 ): readonly Requirement[] {
   if (!requirements.includes(FAILOVER)) return requirements;
-  for (let run = 0; run < runs; run++) if (hasFirstAttacks(draw(run).faults)) return requirements;
+  for (let run = 0; run < runs; run++) if (attacksLeader(draw(run))) return requirements;
   return requirements.filter((requirement) => requirement !== FAILOVER);
+}
+
+/** Whether the run can meet the requirement `FAILOVER`. Only steps on real nodes have `stepsMin`, and hold their faults. */
+export function attacksLeader({ faults, steps }: Pick<Scenario, 'faults' | 'steps'>): boolean {
+  return steps?.stepsMin !== undefined || hasFirstAttacks(faults);
 }
 
 export function hasFirstAttacks(faults: readonly ScheduledFault[]): boolean {
@@ -74,23 +77,6 @@ export function planFirstAttacks(request: AttackRequest, limitMs: number, random
     ...planAttack(part, request, id, random),
   }));
   return { faults, endMs: (2 * count + 1) * stepMs };
-}
-
-/** One failover after another, each in a cluster whose nodes are all ready. The families take turns. */
-export function planChain(request: AttackRequest, limitMs: number, random: Random): Attacks {
-  const { attacks, unitMs, gapMs, restMs } = CHAIN;
-  const parts = listAttackParts(request);
-  const firstTurn = random.int(request.nodes.length);
-  const faults: ScheduledFault[] = [];
-  let start = Math.min(FIRST_ATTACK_MS, Math.floor(limitMs / 4));
-  do {
-    const id = faults.length;
-    const attack = planAttack(parts[id % parts.length], request, firstTurn + id, random);
-    const end = Math.min(limitMs, start + Math.round(logBetween(random, gapMs)));
-    faults.push({ ...attack, id, start, end, until: { event: 'failover', unitMs, needsAllReady: true } });
-    start = end + Math.round(logBetween(random, gapMs));
-  } while (faults.length < attacks && start < limitMs - restMs);
-  return { faults, endMs: Math.min(limitMs, start + restMs) };
 }
 
 /** @param turn the number of earlier attacks */

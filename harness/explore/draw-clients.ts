@@ -66,6 +66,16 @@ export function drawServerClients(
   };
 }
 
+/** Steps on real nodes give each node its own clients (run/drive/steps/real/bursts.ts). */
+export function drawStepClients(space: SearchSpace, { workload, nodes }: ServerRun): Clients {
+  const { perNode, most } = WEIGHTS.realSteps.clients;
+  const limited = space.rates?.[workload];
+  return {
+    concurrency: space.concurrency?.(nodes.length) ?? Math.min(most, perNode * nodes.length),
+    ...defined({ rate: space.rate ?? (limited && WEIGHTS.clients.ofServer.rateFactor * limited) }),
+  };
+}
+
 /** A race inside one statement lasts microseconds, and no delay can widen it. Only many attempts meet it. */
 export function drawFastClients(
   space: SearchSpace,

@@ -17,10 +17,11 @@ type MainFault = (typeof WEIGHTS.steps.mains)[number][number];
 type Extra = keyof typeof WEIGHTS.steps.extras;
 
 /** A fault of one step. By default, the next step heals it. */
-interface StepFault {
+export interface StepFault {
   readonly plan: FaultPlan;
   readonly lastsMs?: number;
   readonly lastsSteps?: number;
+  readonly keepsNodes?: boolean;
 }
 
 interface Draft {
@@ -35,7 +36,7 @@ interface Draft {
   readonly delayMs: LogRange;
 }
 
-interface Wanted {
+export interface Wanted {
   readonly family: string;
   readonly kind: string;
   /** The kind as the family is to plan it, if that differs: with its nodes spelled out. */
@@ -45,8 +46,8 @@ interface Wanted {
 }
 
 /** Empty if the search does not have this kind. */
-function planFault(
-  { parts, nodes, random }: Draft,
+export function planFault(
+  { parts, nodes, random }: Pick<Draft, 'parts' | 'nodes' | 'random'>,
   wanted: Wanted,
   length: Omit<StepFault, 'plan'> = {},
 ): StepFault[] {

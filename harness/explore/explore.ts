@@ -24,8 +24,8 @@ export interface ExploreRequest {
   readonly keepGoing: boolean;
   /** Gets every run. In the simulator, its reruns take turns with the search. */
   readonly triage?: Triage | undefined;
-  /** On real clusters a run takes its time limit, so none but the first begins unless that fits the budget. */
-  readonly takesRealTime?: boolean;
+  /** Present on real clusters, whose evaluator keeps the budget. Whether a further run has enough time. */
+  readonly fitsBudget?: ((scenario: Scenario) => boolean) | undefined;
   /** The checker that a broken variant exists to test. Failures of other checks count, but do not end the search. */
   readonly caughtBy?: string | undefined;
   /** The search gives up if the harness fails in all of its first runs, this many of them. Default: 10. */
@@ -82,8 +82,6 @@ const HOPELESS = 10;
 const GRACE_MS = { end: 5000, first: 15_000 };
 /** A simulated run may take this share of the budget, so that one which spins leaves time for others. */
 const FAIR_SHARE = { share: 1 / 3, leastMs: 30_000 };
-/** What a real run may need besides its time limit: its start, its recovery and its checks. */
-const REAL_OVERHEAD_MS = 120_000;
 
 /** The outcome of a run that the harness could not perform. */
 export const UNMADE = {
@@ -150,11 +148,10 @@ export class Explorer {
   }
 
   get #spent(): boolean {
-    const { runs = Infinity, signal, takesRealTime, draw, firstSeed } = this.#request;
+    const { runs = Infinity, signal, fitsBudget, draw, firstSeed } = this.#request;
     if (this.#over || signal.aborted || this.#started >= runs) return true;
-    const leftMs = this.#leftMs;
-    if (takesRealTime !== true) return leftMs <= 0;
-    return this.#started > 0 && leftMs <= draw(String(firstSeed + this.#started)).timeLimitMs;
+    if (fitsBudget === undefined) return this.#leftMs <= 0;
+    return this.#started > 0 && !fitsBudget(draw(String(firstSeed + this.#started)));
   }
 
   /** Whether a failure has ended the search and only longer runs remain, which the search abandons. */
@@ -164,7 +161,7 @@ export class Explorer {
   }
 
   async #lane(): Promise<void> {
-    const { draw, firstSeed, signal, ended, triage, takesRealTime } = this.#request;
+    const { draw, firstSeed, signal, ended, triage, fitsBudget } = this.#request;
     while (!this.#spent) {
       const features = this.#started % LOOK_AT === 0;
       const seed = firstSeed + this.#started++;
@@ -172,17 +169,18 @@ export class Explorer {
       this.#underWay.set(seed, scenario);
       try {
         const begun = performance.now();
-        const { limitMs, isLast } = this.#limitRun(scenario);
+        const { limitMs, isLast } = this.#limitRun();
         const outcome = await this.#evaluate(scenario, features, limitMs);
         if (this.#isDecided()) return;
         // The end of the budget says nothing about the system. A lone run stays, because it tells where the time went.
-        if (isLast && this.#runs > 0 && outcome.wasCutShort === true && outcome.valid !== false) return;
+        const hasMetEnd = fitsBudget === undefined ? isLast : this.#leftMs <= 0;
+        if (hasMetEnd && this.#runs > 0 && outcome.wasCutShort === true && outcome.valid !== false) return;
         this.#count(outcome.cut ?? scenario, outcome);
         triage?.add(scenario, outcome);
         ended?.(scenario, outcome, performance.now() - begun);
         this.#underWay.delete(seed);
         if (this.#isDecided()) this.#decided.resolve(undefined);
-        if (triage !== undefined && takesRealTime !== true) await this.#investigate(triage);
+        if (triage !== undefined && fitsBudget === undefined) await this.#investigate(triage);
       } catch (error) {
         if (signal.aborted) return;
         this.#over = true;
@@ -194,17 +192,16 @@ export class Explorer {
   async #investigate(triage: Triage): Promise<void> {
     const hasTime = (): boolean => this.#leftMs > 0 && !this.#request.signal.aborted;
     const rerun = async (scenario: Scenario): Promise<Outcome | undefined> =>
-      hasTime() ? this.#evaluate(scenario, false, this.#limitRun(scenario).limitMs) : undefined;
+      hasTime() ? this.#evaluate(scenario, false, this.#limitRun().limitMs) : undefined;
     while (hasTime() && (await triage.investigate(rerun)));
   }
 
-  /** The real time that a run may take, and whether the end of the budget sets that limit. */
-  #limitRun({ timeLimitMs }: Scenario): { limitMs: number | undefined; isLast: boolean } {
-    const { budgetMs, takesRealTime } = this.#request;
-    if (budgetMs === undefined) return { limitMs: undefined, isLast: false };
-    const usualMs = takesRealTime ? 2 * timeLimitMs + REAL_OVERHEAD_MS : FAIR_SHARE.leastMs;
-    const fairMs = Math.max(FAIR_SHARE.share * budgetMs, usualMs);
-    const leastMs = this.#runs > 0 ? 0 : takesRealTime ? usualMs : GRACE_MS.first;
+  /** The real time that a simulated run may take, and whether the end of the budget sets that limit. */
+  #limitRun(): { limitMs: number | undefined; isLast: boolean } {
+    const { budgetMs, fitsBudget } = this.#request;
+    if (budgetMs === undefined || fitsBudget !== undefined) return { limitMs: undefined, isLast: false };
+    const fairMs = Math.max(FAIR_SHARE.share * budgetMs, FAIR_SHARE.leastMs);
+    const leastMs = this.#runs > 0 ? 0 : GRACE_MS.first;
     const lastMs = Math.max(this.#leftMs + GRACE_MS.end, leastMs);
     return { limitMs: Math.ceil(Math.min(fairMs, lastMs)), isLast: lastMs < fairMs };
   }

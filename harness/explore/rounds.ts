@@ -3,18 +3,22 @@
  * chance. So the runs follow a round in which every workload meets every family, the most fruitful ones first. The seed
  * is the position in that round, and picks the details.
  *
- * A cluster takes seconds to start, so one run has several families, each in a stretch of time of its own. Some
- * stretches hold a single long fault: only then does a follower need a snapshot, or a lease run out.
+ * Most runs go in steps (draw-real-steps.ts). The other runs have a schedule, in which each family has a stretch of time
+ * of its own. They are for the faults that need a cluster of their own, and for systems without failovers.
  */
 import assert from 'node:assert';
+import { defined } from '../base/json.ts';
 import { type Random, logBetween } from '../base/random.ts';
-import { splitKind } from '../cluster/fault.ts';
+import { requiredAbilities, splitKind } from '../cluster/fault.ts';
+import { LATEST_RULES } from '../cluster/rules.ts';
 import type { NodeId } from '../node/program.ts';
 import type { NemesisPart } from '../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, generateSchedule } from '../run/faults/schedule.ts';
 import { parseSettings } from '../simulator/options.ts';
-import { type AttackRequest, followWith, listAttackParts, planFirstAttacks, planChain } from './attacks.ts';
-import { drawFailoverClients, drawServerClients } from './draw-clients.ts';
+import { listAttackParts } from './attacks.ts';
+import { drawServerClients, drawStepClients } from './draw-clients.ts';
+import { type Deck, type StepsRequest, drawRealSteps } from './draw-real-steps.ts';
+import { UNPREPARED } from './evaluate/kept-cluster.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
 import { forkSearch, mergeFaults, planStalls } from './strategy.ts';
 import { WEIGHTS, familyWeights } from './weights.ts';
@@ -25,13 +29,11 @@ interface Stretch {
   readonly length?: number | undefined;
   /** Whether a single fault fills it. */
   readonly isLong?: boolean | undefined;
-  /** Present if that fault hits the leader, and its time counts from the failover. */
-  readonly attack?: AttackRequest | undefined;
 }
 
 interface PlannedRun {
-  /** Present if the run is a chain of attacks on the leader. Its stretches then only name the families. */
-  readonly chain?: AttackRequest;
+  /** Present if the run goes in steps. Its stretches then only name the families. */
+  readonly inSteps?: StepsRequest;
   readonly workload: string;
   readonly nodes: readonly NodeId[];
   readonly stretches: readonly Stretch[];
@@ -70,43 +72,97 @@ export function createRounds(space: SearchSpace, request: RoundRequest, drawLoad
       const random = forkSearch(seed);
       const run = round.at((Number(seed) - 1) % round.length);
       assert(run !== undefined, 'a round has a run for each workload');
-      const { faults, timeLimitMs } = scheduleRun(run, space.fixed.timeLimitMs, random.fork('turn'));
-      const { workload, nodes } = run;
-      const conditions = { workload, nodes, settings: parseSettings({}), faults: mergeFaults(faults) };
+      const { workload, nodes, inSteps } = run;
+      const common = { ...space.fixed, seed, workload, nodes, settings: parseSettings({}), failFast: true };
+      const { timeLimitMs: limitMs } = space.fixed;
+      if (inSteps !== undefined) {
+        // A user who names a rate wants the workload's own operations.
+        const drawn = drawRealSteps(
+          inSteps,
+          { nodes, limitMs, isSteady: space.rate !== undefined },
+          random.fork('steps'),
+        );
+        const { options, rarePaths } = drawLoad(space, { ...run, ...common, ...drawn }, random);
+        return {
+          ...common,
+          ...drawn,
+          ...defined({ options, rarePaths }),
+          ...drawStepClients(space, run),
+          rules: LATEST_RULES,
+        };
+      }
+      const { faults, timeLimitMs } = scheduleRun(run, limitMs, random.fork('turn'));
+      const scheduled = { ...common, timeLimitMs, faults: mergeFaults(faults), awaitsInjections: true };
       const fixed = { ...space.fixed, timeLimitMs };
-      const load = drawLoad({ ...space, fixed }, { ...run, ...conditions }, random);
-      return { ...fixed, seed, ...conditions, failFast: true, ...load };
+      return { ...scheduled, ...drawLoad({ ...space, fixed }, { ...run, ...scheduled }, random) };
     },
   };
 }
 
 /** A server has no options and no rare paths, and the requests of its clients are lost only by faults. */
-export const drawServerLoad: DrawLoad = (space, run, random) => {
-  const timely = { ...space, isTimely: true };
-  // At full speed, the clients take the CPU time that a node needs to rejoin before the next failover.
-  const clients =
-    run.chain === undefined
-      ? drawServerClients(timely, run, random.fork('clients'))
-      : drawFailoverClients(timely, run.nodes, random.fork('clients'));
-  return { ...clients, ...planStalls(run.faults, space) };
-};
+export const drawServerLoad: DrawLoad = (space, run, random) => ({
+  ...drawServerClients({ ...space, isTimely: true }, run, random.fork('clients')),
+  ...planStalls(run.faults, space),
+});
 
 export function planRound(request: RoundRequest): PlannedRun[] {
   const { workloads, nodes, listRare } = request;
-  const { first, calm, others, last } = planThemes(request);
+  const { first, others, last } = planThemes(request);
+  const calm: Theme = { nodes, stretches: [], inner: [], beside: [] };
+  const later = WEIGHTS.realSteps.later.flatMap((deck) => planSteps(deck, request) ?? []);
+  const planRare = (part: NemesisPart): Theme =>
+    planSteps('mixed', { ...request, parts: [part], attacks: { ...request.attacks, parts: [part] } }) ?? {
+      ...calm,
+      stretches: [{ part }],
+    };
   const columns = workloads.map((workload, at) => {
-    const rare = listRare(workload).map((part) => ({ nodes, stretches: [{ part }], inner: [], beside: [] }));
     // Each workload begins with another theme, so that a short search has seen them all.
-    const faulty = [...rotate(first, at), ...rotate(others, at), ...rotate(rare, at), ...rotate(last, at)];
+    const rest = [others, listRare(workload).map(planRare), last].flatMap((themes) => rotate(themes, at));
+    const faulty = [...rotate(first, at), ...alternate(rotate(later, at), rest)];
     const hasCalm = !request.isNamed || faulty.length === 0;
-    const themes = hasCalm ? faulty.toSpliced(Math.max(1, first.length), 0, calm) : faulty;
+    const themes = hasCalm ? faulty.toSpliced(Math.max(1, first.length + later.length), 0, calm) : faulty;
     return themes.map((theme): PlannedRun => ({ ...theme, workload }));
   });
-  const depth = Math.max(...columns.map(({ length }) => length));
-  return Array.from({ length: depth }, (_, row) => columns.flatMap((column) => column.at(row) ?? [])).flat();
+  return alternate(...columns);
 }
 
-function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', Theme[]> & { calm: Theme } {
+/** The first item of each list, then the second item of each list, and so on. */
+function alternate<T>(...lists: (readonly T[])[]): T[] {
+  const depth = Math.max(...lists.map(({ length }) => length));
+  return Array.from({ length: depth }, (_, row) => lists.flatMap((list) => list.slice(row, row + 1))).flat();
+}
+
+/** Undefined if the search cannot attack a leader. */
+function planSteps(deck: Deck, request: RoundRequest): Theme | undefined {
+  const { nodes } = request;
+  const attacks = listAttackParts({ parts: [], ...request.attacks, nodes });
+  if (attacks.length === 0) return undefined;
+  const parts = selectKinds(request.parts, suitsSteps);
+  return {
+    nodes,
+    stretches: parts.map((part) => ({ part })),
+    inner: [],
+    beside: [],
+    inSteps: { deck, attacks, parts },
+  };
+}
+
+/** Whether the fault can hit a kept cluster, and leaves it whole. */
+function suitsSteps({ family }: NemesisPart, kind: string): boolean {
+  const isAlone = WEIGHTS.round.alone.some((name) => name === family.name);
+  return (
+    !isAlone &&
+    !requiredAbilities(family, splitKind(kind).kind).some((ability) => UNPREPARED.includes(ability))
+  );
+}
+
+function selectKinds(parts: readonly NemesisPart[], isWanted: typeof suitsSteps): NemesisPart[] {
+  return parts
+    .map((part) => ({ ...part, kinds: part.kinds.filter((kind) => isWanted(part, kind)) }))
+    .filter(({ kinds }) => kinds.length > 0);
+}
+
+function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', Theme[]> {
   const { parts, nodes, fewestNodes } = request;
   const { round } = WEIGHTS;
   const named = (names: readonly string[]): NemesisPart[] =>
@@ -121,44 +177,32 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
   const inSequence = (own: readonly NemesisPart[]): Theme => toTheme(own.map((part) => ({ part })));
   const resolve = (wanted: readonly WantedStretch[]): Theme =>
     toTheme(wanted.flatMap((stretch) => resolveStretch(stretch, request) ?? []));
+  const steps = (['opening', 'lagging'] as const).flatMap((deck) => planSteps(deck, request) ?? []);
+  const hasSteps = steps.length > 0;
   const isSmaller = fewestNodes.length < nodes.length;
-  const crashes = {
-    ...resolve(round.crashes),
-    ...(isSmaller && { nodes: fewestNodes, inner: [] }),
-  };
-  const attack = { parts: [], ...request.attacks, nodes };
-  const attacks = listAttackParts(attack);
-  const toAttack = (wanted: Omit<Stretch, 'part'>, part: NemesisPart): Theme =>
-    toTheme([{ ...wanted, part, attack: { ...attack, parts: [part] } }]);
-  /** A long fault of any node hits the leader, if an attack can find it. */
-  const resolveLong = (wanted: readonly WantedStretch[]): Theme => {
-    const part = attacks.find(({ family }) => family.name === wanted[0].family);
-    return part === undefined ? resolve(wanted) : toAttack(wanted[0], part);
-  };
-  const [cut, ...later] = round.first;
-  // If the leader cannot be cut off, the first run attacks it in another way.
-  const opening = attacks.slice(0, 1).map((part) => toAttack(cut[0], part));
-  const isCutReplaced = attacks.at(0)?.family.name === cut[0].family;
-  const first = [...opening, crashes, ...(isCutReplaced ? later : round.first).map(resolve)];
-  const chain = { ...toTheme(attacks.map((part) => ({ part, isLong: true }))), chain: attack };
-  const covered = first
-    .filter((theme) => !isSmaller || theme !== crashes)
+  const crashes = { ...resolve(round.crashes), ...(isSmaller && { nodes: fewestNodes, inner: [] }) };
+  const [cut, ...last] = round.long.map(resolve);
+  // Steps have the short faults already.
+  const addsToSteps = (theme: Theme): boolean =>
+    theme.nodes !== nodes || theme.stretches.some(({ length }) => length !== undefined);
+  const special = [crashes, ...round.first.map(resolve)];
+  const scheduled = hasSteps ? special.filter(addsToSteps) : special.toSpliced(1, 0, cut);
+  const covered = scheduled
+    .filter((theme) => theme.nodes === nodes)
     .flatMap(({ stretches }) => stretches.map(({ part }) => part));
   const share = ({ family }: NemesisPart): number => familyWeights(family).searchShare ?? 0;
-  const rest = parts
+  const rest = selectKinds(parts, (part, kind) => !hasSteps || !suitsSteps(part, kind))
     .filter((part) => ![...covered, ...alone].some(({ family }) => family === part.family))
     .sort((a, b) => share(b) - share(a));
   const groups = Map.groupBy(rest, (_, at) => Math.floor(at / round.stretchesMax)).values();
   const hasFaults = ({ stretches }: Theme): boolean => stretches.length > 0;
   return {
-    first: first.filter(hasFaults),
-    calm: { nodes, stretches: [], inner: [], beside: [] },
+    first: [...steps, ...scheduled.filter(hasFaults)],
     others: [
-      ...[chain].filter(hasFaults),
       ...alone.map((part) => toTheme([{ part, length: round.aloneLength }])),
       ...Array.from(groups, inSequence),
     ],
-    last: nodes.length === 1 ? [] : round.last.map(resolveLong).filter(hasFaults),
+    last: hasSteps || nodes.length === 1 ? [] : last.filter(hasFaults),
   };
 }
 
@@ -190,10 +234,6 @@ export function scheduleRun(
   limitMs: number,
   random: Random,
 ): { faults: ScheduledFault[]; timeLimitMs: number } {
-  if (run.chain !== undefined) {
-    const { faults, endMs } = planChain(run.chain, limitMs, random);
-    return { faults, timeLimitMs: endMs };
-  }
   const { short, margin, runMsMin, besideChance } = WEIGHTS.round;
   const total = run.stretches.reduce((sum, { length = short }) => sum + length, margin.before + margin.after);
   const timeLimitMs = Math.round(Math.min(limitMs, Math.max(runMsMin, total * limitMs)));
@@ -206,9 +246,11 @@ export function scheduleRun(
   const faults = run.stretches.flatMap((stretch, at) => {
     const span = { start: end, end: (end += (stretch.length ?? short) * unitMs) };
     const own = random.fork(`stretch ${at}`);
-    const outer = planStretch(stretch, span, run, own);
-    const around = stretch.isLong === true ? outer[outer.length - 1] : own.pick(outer);
-    return [...outer, ...nestFault(inner.at(at), around, run, own)];
+    const outer =
+      stretch.isLong === true
+        ? [planFault(stretch.part, span, run, own)]
+        : repeatFault(stretch.part, span, run, own);
+    return [...outer, ...nestFault(inner.at(at), own.pick(outer), run, own)];
   });
   const beside = run.beside
     .filter((part) => isFree(part) && random.chance(besideChance))
@@ -217,20 +259,6 @@ export function scheduleRun(
 }
 
 type Span = Pick<ScheduledFault, 'start' | 'end'>;
-
-function planStretch(
-  { part, isLong, attack }: Stretch,
-  span: Span,
-  run: PlannedRun,
-  random: Random,
-): ScheduledFault[] {
-  if (attack === undefined)
-    return isLong === true ? [planFault(part, span, run, random)] : repeatFault(part, span, run, random);
-  const { faults } = planFirstAttacks(attack, span.end - span.start, random);
-  const moved = followWith({ faults: [], endMs: Math.round(span.start) }, faults, Infinity);
-  // The last victim stays away, and so falls far behind.
-  return moved.with(-1, { ...moved[moved.length - 1], end: Math.round(span.end) });
-}
 
 function planFault(
   { family, kinds }: NemesisPart,

@@ -12,7 +12,7 @@ import { findLongestFaultMs } from '../run/faults/stretches.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../run/search-options.ts';
 import type { SimSettings } from '../simulator/options.ts';
-import { type AttackRequest, hasFirstAttacks } from './attacks.ts';
+import { type AttackRequest, attacksLeader } from './attacks.ts';
 import { WEIGHTS } from './weights.ts';
 
 export interface SearchSpace {
@@ -126,7 +126,7 @@ export function listRequirements(
   const long = space.hasDevices ? space.parts.filter(({ family }) => family.lastsMs !== undefined) : [];
   return [
     ...new Set([...faults, ...long.flatMap(({ family }) => requiredFaults(family.name))]),
-    ...(nemesis === undefined && hasFirstAttacks(strategy.draw('1').faults) ? [FAILOVER] : []),
+    ...(nemesis === undefined && attacksLeader(strategy.draw('1')) ? [FAILOVER] : []),
     ...each,
   ];
 }

@@ -190,6 +190,29 @@ export const WEIGHTS = {
     burstShare: [0, 0, 0.1, 0.3],
     bulkShare: [0, 0, 0, 0, 0.15],
   },
+  /** Runs in steps on real clusters (draw-real-steps.ts). */
+  realSteps: {
+    /**
+     * A run plays its deck in this order, and then shuffles it. A fault type attacks the leader. `strand` pauses the
+     * leader's majority, `blackout` and `restart` end all nodes at once, and `turn` is any fault of the search.
+     */
+    decks: {
+      // A pause comes first, because it shows how long a failover takes even if no leader is known.
+      opening: ['pause', 'partition', 'blackout', 'strand', 'kill'],
+      // A restart would clear what a node has got wrong in its memory.
+      alive: ['partition', 'pause', 'partition', 'pause', 'pause', 'strand'],
+      crashing: ['kill', 'restart', 'power', 'blackout', 'pause'],
+      mixed: ['pause', 'turn', 'partition', 'kill', 'turn', 'pause', 'restart'],
+      // The first victim falls far behind under the workload's own load, and the later steps make it the leader.
+      lagging: ['partition', 'pause', 'partition'],
+    },
+    /** The decks of the runs after the opening. */
+    later: ['alive', 'crashing', 'mixed'],
+    turnMs: 1000,
+    burstShare: 0.7,
+    bulkShare: 0.3,
+    clients: { perNode: 16, most: 64 },
+  },
   /** The runs on real clusters (rounds.ts). Lengths are shares of the time limit. */
   round: {
     /** Replicas hide what a crash has lost. So this run has the smallest cluster, and all of it loses power. */
@@ -200,12 +223,13 @@ export const WEIGHTS = {
     ],
     /** The next runs, each as its stretches. Then comes a run without faults, and then all other families. */
     first: [
-      [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
       [{ family: 'disk', kind: 'stuck-sync@leader', length: 0.45, isLong: true }, { family: 'pause' }],
       [{ family: 'bit-flip', kind: 'restart', length: 0.8 }],
       [{ family: 'scenario', kind: 'rolling-upgrade', length: 0.6, isLong: true }],
     ],
-    last: [
+    /** Only for a cluster that takes no steps. The first of these runs follows the crashes, and the others come last. */
+    long: [
+      [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
       [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],
       [{ family: 'pause', kind: 'leader', length: 0.6, isLong: true }],
     ],

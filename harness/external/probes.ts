@@ -80,6 +80,8 @@ export class Probes {
       return {};
     }
     const leads = await this.#parts.access.ask(this.#findFunction('leads', node), node, timeoutMs);
+    if (Array.isArray(leads))
+      return { role: leads.length > 0 ? 'leader' : 'follower', shards: leads.map(String) };
     if (typeof leads === 'number') return { role: 'leader', epoch: leads };
     return { role: leads ? 'leader' : 'follower' };
   }

@@ -40,9 +40,17 @@ export interface Protocol<Port extends string = string> {
   setup?(this: void, node: Access<Port>): unknown;
   /**
    * Returns whether the node is the leader. A leader may return its term instead of true. If several nodes return a
-   * term, the node with the highest term counts as the leader.
+   * term, the node with the highest term counts as the leader. In a sharded system, return the names or numbers of the
+   * shards that the node leads. A failover is then over when each shard of its victim has another leader.
    */
-  leads?(this: void, node: Access<Port>): boolean | number | Promise<boolean | number>;
+  leads?(
+    this: void,
+    node: Access<Port>,
+  ):
+    | boolean
+    | number
+    | readonly (string | number)[]
+    | Promise<boolean | number | readonly (string | number)[]>;
   /** Returns the program's own time, in milliseconds since the epoch. Clock faults are confirmed with this function. */
   clock?(this: void, node: Access<Port>): number | Promise<number>;
   /**

@@ -63,6 +63,8 @@ export interface RunFields extends RunKindSettings {
   readonly probesAside?: boolean;
   /** Whether the run tracks a server's leader, and keeps clients on both sides of a fault. Absent in old runs. */
   readonly followsLeader?: boolean;
+  /** Whether the clock of the schedule stops while a fault is injected, so that a slow fault displaces no other. */
+  readonly awaitsInjections?: boolean;
   /** The version of the rules by which splitbrain performs the run, so that it replays unchanged. Default: 1. */
   readonly rules?: number;
   /** Present if a search makes the run in steps. The run then chooses the times and the nodes of its faults. */
@@ -329,6 +331,10 @@ export interface Hold {
   readonly leader?: string | undefined;
   /** The node that began to lead during the wait, if any. */
   readonly successor?: string | undefined;
+  /** On real nodes: the nodes that the fault has taken away. */
+  readonly victims?: readonly string[] | undefined;
+  /** On real nodes: whether another node began to lead, or keys that had stopped working were served again. */
+  readonly isObserved?: boolean | undefined;
 }
 
 /** A node that was first seen to lead at that time, in nanoseconds since the start of the test. */

@@ -139,6 +139,7 @@ export const runFieldShapes = {
   toleratedMs: z.number().min(0).exactOptional(),
   overtimes: z.int().min(0).exactOptional(),
   probesAside: z.boolean().exactOptional(),
+  awaitsInjections: z.boolean().exactOptional(),
   followsLeader: z.boolean().exactOptional(),
   rules: z.int().exactOptional(),
   steps: stepSettingsShape.exactOptional(),
@@ -196,6 +197,8 @@ const faultShape = z.object({
       waitedMs: z.number(),
       leader: z.string().optional(),
       successor: z.string().optional(),
+      victims: z.array(z.string()).optional(),
+      isObserved: z.boolean().optional(),
     } satisfies FieldShapes<Hold>)
     .optional(),
   errors: z.array(z.string()).optional(),

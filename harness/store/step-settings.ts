@@ -16,10 +16,14 @@ export const stepSettingsShape = z.strictObject({
   overlapShare: share,
   /** The share of the writes that take a new key. */
   newKeyShare: share,
-  /** The share of the steps in which several clients contend. */
+  /** The share of the steps in which several clients contend, or on real nodes poll all through the election. */
   burstShare: share,
-  /** The share of the steps that write until a node does something new, such as a compaction. */
+  /** The share of the steps that write until a node does something new, such as a compaction, or on real nodes for seconds. */
   bulkShare: share,
+  /** On real nodes: the number of steps that are taken even after the time limit. */
+  stepsMin: z.int().min(0).exactOptional(),
+  /** On real nodes: the `start` of the step whose victim stays away until it needs a snapshot. */
+  longStep: z.number().min(0).exactOptional(),
 });
 
 /** How a run in steps times its faults and chooses its operations. */

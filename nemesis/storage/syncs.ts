@@ -31,8 +31,9 @@ function describe(rule: SyncRule): string {
 
 function disturbSyncs(nodes: readonly NodeId[], rule: SyncRule, ledger: FaultLedger): Fault {
   const interceptions = new Map<NodeId, Interception>();
-  // Even with syncs that are only slow, a node that another fault restarts may not come up in time.
-  const hold = holdDistrusted(nodes, ledger, true);
+  // Even with syncs that are only slow, a node that another fault restarts may not come up in time. But only a
+  // failed sync can end a node, so a slow or stuck leader is still found as the leader.
+  const hold = holdDistrusted(nodes, ledger, rule.effect === 'fail');
   const observe = async ([node, interception]: [NodeId, Interception]): Promise<Confirmation> => {
     const { count, file } = await interception.met();
     if (count === 0) return maskedBecause(`${node} began no sync`);

@@ -3,7 +3,7 @@
  * and not to starts.
  *
  * A failure on a used cluster counts like any other, because a rerun would often miss it. So what could make it false
- * is ruled out first. The earlier runs must have passed, under faults that do no damage and that every claim covers.
+ * is ruled out first. The earlier runs must have passed, under faults that destroy no data and that every claim covers.
  * And the client must keep the keys of runs apart, which a short trial shows once for each workload: it reads an
  * earlier run's keys with a new prefix before it writes anything, so the checkers would reject any old data. A client
  * that mixes keys up fails every trial. So if only the first of two trials fails, the system is to blame.
@@ -15,7 +15,6 @@ import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { type Json, canonical } from '../../base/json.ts';
 import { oneAtATime } from '../../base/settle.ts';
 import { fromHere } from '../../base/shell.ts';
-import { listAbilities } from '../../cluster/abilities.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { phases, timeLimit } from '../../generator/index.ts';
 import { type History, isClient } from '../../history/operation.ts';
@@ -31,17 +30,13 @@ import type { Workload } from '../../run/workload.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { type WrittenRun, writeRun } from '../../run/write-run.ts';
 import { markKnown } from './evaluate.ts';
-import { KeptCluster, leftClean, mayKeep, usedOnlyKeys } from './kept-cluster.ts';
+import { KeptCluster, SINGLE_USE, UNPREPARED, leftClean, mayKeep, usedOnlyKeys } from './kept-cluster.ts';
 import { outcomeOfRun } from './real-evaluator.ts';
 
 /** Data and logs add up on a cluster, and some bugs show only on a young one. */
-const RUNS_MAX = 8;
-/** A quicker start costs less than the trial that would save it. */
-const START_MS_MIN = 5000;
+const RUNS_MAX = 12;
 /** The old keys that a trial reads, the time of its load, and its time limit, which only ends a trial that hangs. */
-const TRIAL = { keys: 4, loadMs: 1500, limitMs: 20_000 };
-/** Faults with these abilities leave another cluster than the one that was started. */
-const LASTING = listAbilities('damaging', 'reshaping');
+const TRIAL = { keys: 4, loadMs: 700, limitMs: 20_000 };
 
 interface ReuseRequest {
   readonly testbed: Testbed;
@@ -52,8 +47,6 @@ interface ReuseRequest {
   readonly parts: readonly NemesisPart[];
   readonly observer: Pick<RunObserver, 'phase'>;
   readonly signal: AbortSignal;
-  /** A cluster that starts sooner is not kept. Default: 5 s. */
-  readonly startMsMin?: number;
 }
 
 /** The latest run on the kept cluster. */
@@ -87,10 +80,7 @@ export class ClusterReuse {
 
   constructor(request: ReuseRequest) {
     this.#request = request;
-    // Proxies slow the clients down, so a cluster gets them only for a run that needs them.
-    const prepared = [...collectAbilities(request.parts)].filter(
-      (ability) => ability !== 'client-proxy' && !LASTING.includes(ability),
-    );
+    const prepared = [...collectAbilities(request.parts)].filter((ability) => !UNPREPARED.includes(ability));
     this.#kept = new KeptCluster(request.runtime, this.#scratch, prepared);
   }
 
@@ -131,13 +121,13 @@ export class ClusterReuse {
     return (
       this.#trials.get(workload) !== false &&
       findWorkload(target, workload).finalGenerator !== undefined &&
-      !LASTING.some((ability) => abilities.has(ability)) &&
+      !SINGLE_USE.some((ability) => abilities.has(ability)) &&
       !parts.some(({ family }) => family.asks === 'membership')
     );
   }
 
   async #keepOrRelease(scenario: Scenario, { directory, record }: WrittenRun): Promise<void> {
-    const { testbed, observer, startMsMin = START_MS_MIN } = this.#request;
+    const { testbed, observer } = this.#request;
     const hasPassed = record.results.valid === true;
     if (!hasPassed)
       await this.#kept
@@ -146,8 +136,8 @@ export class ClusterReuse {
     // A fault can have late effects, such as a failover. They must not count against a claim that excepts that fault.
     const families = scenario.faults.map(({ plan }) => plan.family);
     const isCovered = testbed.target.claims.every((claim) => isClaimed(claim, families, scenario.claims));
-    const isWorthIt = this.#kept.startMs >= startMsMin && this.#kept.runs < RUNS_MAX;
-    if (hasPassed && isCovered && isWorthIt && leftClean(record) && usedOnlyKeys(record))
+    const isYoung = this.#kept.runs < RUNS_MAX;
+    if (hasPassed && isCovered && isYoung && leftClean(record) && usedOnlyKeys(record))
       this.#latest = { scenario, keys: listFirstKeys(record.history) };
     else await this.#release();
   }
@@ -194,7 +184,14 @@ export class ClusterReuse {
   async #runTrial({ scenario, keys }: LatestRun): Promise<TrialProblem | undefined> {
     const { testbed, store, signal } = this.#request;
     const workloads = [readFirst(findWorkload(testbed.target, scenario.workload), keys, scenario.nodes)];
-    const { habits: _habits, audit: _audit, known, operations: _operations, ...load } = scenario;
+    const {
+      habits: _habits,
+      audit: _audit,
+      steps: _steps,
+      known,
+      operations: _operations,
+      ...load
+    } = scenario;
     const { record, directory } = await writeRun(
       { ...load, faults: [], timeLimitMs: TRIAL.limitMs, progressLimitMs: 0 },
       { ...testbed, target: { ...testbed.target, workloads } },

@@ -24,7 +24,13 @@ import { collectWithDisks } from '../../store/stored-disks.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { type Snapshot, takeSnapshot } from './snapshot.ts';
 
-const DAMAGING = listAbilities('damaging');
+/**
+ * A cluster with these abilities serves only one run. Their faults destroy data or replace nodes, or they need the
+ * program on a small disk or under libfaketime.
+ */
+export const SINGLE_USE: readonly Ability[] = [...listAbilities('files', 'reshaping'), 'disk-full', 'clock'];
+/** A cluster gets these abilities only for a run that needs them. Proxies slow the clients down. */
+export const UNPREPARED: readonly Ability[] = [...SINGLE_USE, 'client-proxy'];
 
 const USED = 'The run reused the cluster of earlier runs, with new keys.';
 
@@ -35,7 +41,6 @@ interface Kept {
   /** How many bytes of each node's log belong to earlier runs. */
   readonly logged: Map<string, number>;
   runs: number;
-  startMs?: number;
   snapshot?: Snapshot | undefined;
 }
 
@@ -99,11 +104,6 @@ export class KeptCluster {
   /** The number of runs that the cluster has served, including the latest. */
   get runs(): number {
     return this.#kept?.runs ?? 0;
-  }
-
-  /** How long the start of the cluster took. */
-  get startMs(): number {
-    return this.#kept?.startMs ?? 0;
   }
 
   /** Takes an application back to its start. See `Snapshot.restore`. */
@@ -180,9 +180,7 @@ export class KeptCluster {
     await stop(replaced);
     // An interruption may have released the cluster meanwhile. Nothing would stop it then.
     if (this.#kept !== kept) return;
-    const begun = performance.now();
     await kept.cluster.start();
-    kept.startMs = performance.now() - begun;
     const { system } = kept.cluster;
     if (system?.application !== undefined) kept.snapshot = await takeSnapshot(system);
   }
@@ -199,8 +197,7 @@ function fits({ abilities = new Set(), nodes }: ClusterPlan, next: ClusterPlan):
   return (
     nodes.join() === next.nodes.join() &&
     [...(next.abilities ?? [])].every((ability) => abilities.has(ability) || ability === 'statements') &&
-    !abilities.has('upgrade') &&
-    !DAMAGING.some((ability) => abilities.has(ability))
+    !SINGLE_USE.some((ability) => abilities.has(ability))
   );
 }
 

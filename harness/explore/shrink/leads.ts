@@ -29,6 +29,7 @@ import { withFaults } from './simplify/faults.ts';
 import { sliceRecipe } from './simplify/load.ts';
 import { MARGIN_MS, endedAt } from './simplify/times.ts';
 import { leavesOf } from './size.ts';
+import { listRealStepTries } from './steps.ts';
 import { cutAtViolation, scheduleTries, zoomIn } from './zoom.ts';
 
 /** The timing of a careful lead. An election must fit into it. */
@@ -47,6 +48,7 @@ const SEEDS = 3;
 
 export function listLeads(run: FailedRun, kind: Kind['name'], runtime: Runtime): Scenario[] {
   const clues = readClues(run, kind);
+  if (run.scenario.steps !== undefined && !runtime.simulates) return listRealStepTries(clues);
   // Only further load shows that a system does not recover.
   const needsLoad = run.checker === RECOVERY;
   const leads = kind === 'application' && !needsLoad ? guessRequests(clues, runtime) : [];

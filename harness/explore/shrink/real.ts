@@ -9,6 +9,8 @@
  * A generated run begins as a recipe (repro/recipe.ts). While no short list of its operations fails, the recipe gets
  * shorter and lighter, and each of its failures gives new leads.
  *
+ * A run in steps stays a recipe. It loses steps, and keeps its load.
+ *
  * Only failures on fresh clusters count. So the smallest scenario so far is a true result whenever the user stops.
  */
 import { UsageError } from '../../base/errors.ts';
@@ -84,6 +86,8 @@ const LISTING_SHARE = { first: 0.25, later: 0.1 };
 const FIRST_LISTING_MS = 60_000;
 /** Tries of a lead before anything is measured, and the most tries of any candidate. */
 const TRIES = { first: 2, most: 6 };
+/** The tries of each candidate in steps. Costs count in steps. A run without faults seldom fails, so it counts as costly. */
+const STEP_TRIES = { each: 3, startCost: 4, calmCost: 12 };
 /** The accepted chance to miss a candidate that fails as often as the measured scenario. */
 const MISS = 0.15;
 /** Runs of a measurement. It goes on for twice as many while none has failed. */
@@ -134,7 +138,8 @@ class Shrinker {
 
   async run(): Promise<Shrunk> {
     this.#options.progress?.(this.#state);
-    if (this.#isRecipe) await this.#shrinkRecipe();
+    if (this.#best.scenario.steps !== undefined) await this.#shrinkSteps();
+    else if (this.#isRecipe) await this.#shrinkRecipe();
     if (!this.#isRecipe) await this.#shrinkList();
     await this.#measure(this.#isRecipe ? 2 * MEASURED.last : MEASURED.last, this.#deadline);
     while (this.#stepsBack(2 * MEASURED.last)) {
@@ -142,6 +147,16 @@ class Shrinker {
       await this.#measure(MEASURED.last, this.#deadline);
     }
     return this.#result;
+  }
+
+  /** The first lead is the run as far as it came (steps.ts). It has failed already, and so needs no try. */
+  async #shrinkSteps(): Promise<void> {
+    const [ran = this.#best.scenario, ...candidates] = this.#best.leads;
+    this.#path[this.#path.length - 1] = { ...this.#best, scenario: ran };
+    for (const { scenario, misses } of orderStepTries(candidates)) {
+      if (this.#isCutShort) return;
+      if (await this.#accepts(scenario, { failures: 1, misses })) return this.#shrinkSteps();
+    }
   }
 
   async #shrinkRecipe(): Promise<void> {
@@ -382,6 +397,21 @@ class Shrinker {
       return { outcome: { ...UNMADE, unknown: error.message, harnessFailed }, leads: [], isFresh: true };
     }
   }
+}
+
+/**
+ * Each try of each candidate. A failure in steps often needs luck, and more steps give it more chances. So each round
+ * tries one candidate of each size, and the next round takes the next candidate of that size.
+ */
+function orderStepTries(candidates: readonly Scenario[]): { scenario: Scenario; misses: number }[] {
+  const tries = [...Map.groupBy(candidates, ({ faults }) => faults.length)].flatMap(([size, alike]) =>
+    Array.from({ length: STEP_TRIES.each * alike.length }, (_, round) => ({
+      scenario: alike[round % alike.length],
+      misses: 1 + Math.floor(round / alike.length),
+      due: (round + 1) * (size === 0 ? STEP_TRIES.calmCost : Math.max(size, STEP_TRIES.startCost)),
+    })),
+  );
+  return tries.sort((a, b) => a.due - b.due);
 }
 
 function offer(scenarios: readonly Scenario[]): Simplification[] {

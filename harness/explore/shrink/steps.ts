@@ -7,12 +7,12 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import { listRequestedFaults } from '../../history/faults.ts';
 import { type ScheduledFault, groupSteps } from '../../run/faults/schedule.ts';
 import { withoutRemoval } from '../../run/phases/audit/plan.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import { type Scenario, withoutFaultsAfter } from '../../run/repro/scenario.ts';
 import type { Evidence } from '../evaluate/evaluate.ts';
-import { pickTimedProblem, readClues } from './excerpt.ts';
+import { type Clues, pickTimedProblem, readClues } from './excerpt.ts';
 import { withFaults } from './simplify/faults.ts';
 import { unscheduledOf } from './troubles.ts';
-import { RECOVERY } from '../../history/recovery.ts';
+import { RECOVERY, findAudit } from '../../history/recovery.ts';
 
 /** The numbers of steps that are tried alone. */
 const WINDOWS = [1, 2, 3, 4, 6, 9, 14, 22];
@@ -47,6 +47,24 @@ export function listStepTries(scenario: Scenario, evidence: Evidence): Scenario[
     }));
   });
   return tries.sort((a, b) => a.due - b.due).map((one) => one.scenario);
+}
+
+/**
+ * For real nodes: the run without the steps after its violation, and then fewer steps under the same load, the fewest
+ * first. A try takes seconds there, so the list is short.
+ */
+export function listRealStepTries({ scenario, history, from, to }: Clues): Scenario[] {
+  const ran = withoutFaultsAfter(to * NANOS_PER_MS, scenario, history);
+  const steps = groupSteps(ran.faults);
+  const first = groupSteps(withoutFaultsAfter(from * NANOS_PER_MS, scenario, history).faults).length - 1;
+  const audit = findAudit(history)?.value;
+  const needsRemoval = audit?.hadRemoval === true && audit.beganNs <= to * NANOS_PER_MS;
+  const base = needsRemoval ? ran : withoutRemoval(ran);
+  const lists = [...listWindows(steps, Math.max(0, first)), ...listRemovals(steps)]
+    .filter(({ length }) => length < ran.faults.length)
+    .sort((a, b) => a.length - b.length);
+  const distinct = new Map(lists.map((kept) => [kept.map(({ id }) => id).join(), kept]));
+  return [base, ...distinct.values().map((kept) => withFaults(base, kept))];
 }
 
 /** Every third try also times its steps anew, because fewer steps may need other operations between them. */

@@ -176,6 +176,9 @@ export class Pods implements Deployment {
     await this.#makePods(infra, images);
     await this.#proxyStatements();
     await launchInOrder([...images.keys()], (id) => this.#pod(id), this.#launchOptions);
+    // A power failure first holds back the node's syncs. The tracers start while the nodes get ready.
+    if (this.#marks !== undefined)
+      await Promise.all(this.#plan.nodes.map((node) => this.fileCalls.prepare(node)));
   }
 
   async settle(): Promise<void> {

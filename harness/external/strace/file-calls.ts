@@ -34,6 +34,13 @@ export class FileCalls {
     return { met: () => tracer('met', id), end };
   }
 
+  /** Starts the node's tracer now, which takes seconds on a busy Docker host. A fault reports any error later. */
+  async prepare(node: NodeId): Promise<void> {
+    await getOrInsert(this.#tracers, node, () => this.#createTracer(node))('restarted').catch(() =>
+      this.#tracers.delete(node),
+    );
+  }
+
   /** Call when the node has started again. */
   async restarted(node: NodeId): Promise<void> {
     await this.#tracers.get(node)?.('restarted');

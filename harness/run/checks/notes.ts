@@ -46,6 +46,7 @@ export function listNotes(run: NotedRun, valid: Validity): string[] {
       ? [NO_INNER_RACES]
       : []),
     ...describeMissedFailover(run),
+    ...describeUnobservedFailover(run),
     ...describeRestarts(logs),
     ...checks.flatMap(({ notes = [] }) => notes),
     ...unused.map(
@@ -93,6 +94,20 @@ function describeMissedFailover({ faults }: NotedRun): string[] {
   const outcome = successor === undefined ? 'no other node led' : `its successor ${successor} did not serve`;
   return [
     `No failover happened: ${formatDuration(waitedMs)} after a fault of the leader ${leader}, ${outcome}.`,
+  ];
+}
+
+/** For a run on real nodes whose attacks have found no leader. */
+function describeUnobservedFailover({ faults }: NotedRun): string[] {
+  const holds = faults.flatMap(({ hold }) => hold ?? []);
+  if (
+    holds.length === 0 ||
+    holds.some(({ leader, isObserved }) => leader !== undefined || isObserved !== false)
+  )
+    return [];
+  return [
+    `No failover was observed: in ${plural(holds.length, 'attack')} on single nodes, no key stopped working and was ` +
+      'then served by other nodes. Add `leads` to the system, or set `hasNoElections` if it has no leaders.',
   ];
 }
 

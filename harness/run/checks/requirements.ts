@@ -45,7 +45,7 @@ export const ANY_FAULT = 'fault';
 export const COMPLETE_RUN = 'run';
 /**
  * A fault of the leader was held until another node took over, or until its limit. If no node was seen to lead, each
- * node must have had such a fault.
+ * node must have had such a fault, unless the keys have shown a failover.
  */
 export const FAILOVER = 'failover';
 /** Met unless a run has an obstacle to it. No other run can read back the writes of that one. */
@@ -217,10 +217,16 @@ function collectFaultEvidence(history: History, faults: readonly FaultRecord[]):
   return { met: [...met], obstacles: Object.fromEntries(open) };
 }
 
-function collectFailoverEvidence({ history, faults, nodes }: CheckedRun): Shown {
+/** Whether these faults meet the requirement `FAILOVER`. */
+export function hasTestedFailover(faults: readonly FaultRecord[], nodes: readonly string[]): boolean {
   const held = faults.filter(({ confirmed, hold }) => confirmed && hold?.event === FAILOVER);
-  const hasHitEach = held.length > 0 && nodes.every((node) => held.some(({ kind }) => kind === node));
-  if (hasHitEach || held.some(({ hold }) => hold?.leader !== undefined)) return { met: [FAILOVER] };
+  const victims = held.flatMap(({ kind, hold }) => hold?.victims ?? kind);
+  const hasHitEach = held.length > 0 && nodes.every((node) => victims.includes(node));
+  return hasHitEach || held.some(({ hold }) => hold?.leader !== undefined || hold?.isObserved === true);
+}
+
+function collectFailoverEvidence({ history, faults, nodes }: CheckedRun): Shown {
+  if (hasTestedFailover(faults, nodes)) return { met: [FAILOVER] };
   const isLeaderless = listRequestedFaults(history).some(({ whySkipped }) => whySkipped === NO_LEADER);
   return { met: [], obstacles: isLeaderless ? { [FAILOVER]: SKIPPED + NO_LEADER } : {} };
 }

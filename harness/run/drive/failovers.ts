@@ -58,7 +58,9 @@ export class Failovers {
     this.#kind = kind;
     this.#workers = workers;
     this.#takesSides = plan.followsLeader === true && kind.routing.takesSides === true;
-    this.#waits = schedule.some(({ until }) => until !== undefined);
+    const isSimulated = runtime.simulates === true;
+    this.#waits =
+      (plan.steps !== undefined && !isSimulated) || schedule.some(({ until }) => until !== undefined);
     this.leaders = new LeaderWatch({
       ledger,
       time,
@@ -67,14 +69,16 @@ export class Failovers {
       timeoutMs: plan.operationTimeoutMs,
       hasHadFault: () => this.#hasHadFault,
       isCalm,
-      asksOncePerFault: followsRule(plan, 'quickFaults') && ledger.cluster.peek === undefined,
+      countsRestarts: isSimulated,
+      asksOncePerFault: isSimulated && followsRule(plan, 'quickFaults') && ledger.cluster.peek === undefined,
     });
-    const askedMs = runtime.simulates === true ? POLL_MS.simulated : POLL_MS.real;
+    const askedMs = isSimulated ? POLL_MS.simulated : POLL_MS.real;
     this.pace = new Pace({
       time,
       recovery,
       mayFail,
       leaders: this.leaders,
+      watchesKeys: !isSimulated,
       // The probes of the next fault report a runtime that has failed.
       awaitReady: async (signal) => ledger.cluster.awaitReady?.(signal).catch(() => undefined),
       pollMs: ledger.cluster.peek === undefined ? askedMs : POLL_MS.read,
@@ -91,6 +95,8 @@ export class Failovers {
 
   add(entry: Operation): void {
     this.leaders.add(entry);
+    const isInjection = entry.process === 'nemesis' && entry.f.startsWith('start-');
+    if (isInjection && this.#request.plan.awaitsInjections === true) this.pace.noteInjection();
     const hadServed = this.pace.hasServed;
     if (this.#waits) this.pace.add(entry);
     if (this.pace.hasServed && !hadServed) this.#burst = BURST.operations;

@@ -287,9 +287,10 @@ export class LiveRun {
   }
 
   liveCounts(): LiveCounts {
+    const { endNs } = this.recovery;
     return {
       elapsedMs: this.time.now() / NANOS_PER_MS,
-      limitMs: this.recovery.endNs / NANOS_PER_MS,
+      limitMs: endNs === Infinity ? this.request.plan.timeLimitMs : endNs / NANOS_PER_MS,
       succeeded: this.#succeeded,
       failed: this.#failed,
       faults: this.nemesis.inForce,

@@ -39,6 +39,8 @@ export interface RunSetup extends ProgressRequest {
   readonly signal: AbortSignal;
   /** Aborts when the run's real time is up. The run is then cut short, and checked as far as it came (cut.ts). */
   readonly timeUp?: AbortSignal | undefined;
+  /** Aborts when the clients' work on real nodes must end, so that the rest of the run fits a budget. */
+  readonly workUp?: AbortSignal | undefined;
   readonly observer: RunObserver;
 }
 

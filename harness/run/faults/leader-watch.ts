@@ -33,14 +33,22 @@ export interface LeaderWatchOptions {
   readonly isCalm: () => boolean;
   /** Whether only the first success after each fault prompts a question. Otherwise most requests would be questions. */
   readonly asksOncePerFault?: boolean;
+  /** Whether one of several leaders counts as a new leader after its restart, as it does in stored simulations. */
+  readonly countsRestarts?: boolean;
 }
 
 export class LeaderWatch {
   /** The first leader, and each node that took over. */
   readonly leaderships: Leadership[] = [];
+  /** Whether several nodes have led at once before any fault, or the nodes name their shards. */
+  hasManyLeaders = false;
   readonly #options: LeaderWatchOptions;
   /** The nodes that led at their latest response, in the order in which they began to. */
   readonly #leading = new Map<NodeId, { readonly epoch: number; readonly sinceNs: number }>();
+  /** The node that has most recently begun to lead each shard. */
+  readonly #shardLeaders = new Map<string, NodeId>();
+  /** Each node's latest response. */
+  readonly #roles = new Map<NodeId, RoleProbe>();
   readonly #asking = new Map<NodeId, Promise<void>>();
   readonly #inferred: InferredLeader | undefined;
   readonly #surveyNs: number;
@@ -58,6 +66,7 @@ export class LeaderWatch {
       isCalm,
       saw: (node, leads) => this.#saw(node, { leads, epoch: 0 }),
       retract: () => {
+        this.hasManyLeaders = false;
         this.#leading.clear();
         this.leaderships.length = 0;
       },
@@ -76,6 +85,12 @@ export class LeaderWatch {
   /** The nodes that lead as far as is known, and have begun to at that time or later. The latest comes first. */
   listLeading(sinceNs = -Infinity): NodeId[] {
     return [...this.#leading].flatMap(([node, role]) => (role.sinceNs >= sinceNs ? node : [])).reverse();
+  }
+
+  /** A node that has begun to lead since that time. Undefined while a shard of the victims has no other leader. */
+  findSuccessor(victims: readonly NodeId[], sinceNs: number): NodeId | undefined {
+    if (this.#shardLeaders.values().some((node) => victims.includes(node))) return undefined;
+    return this.listLeading(sinceNs).find((node) => !victims.includes(node));
   }
 
   add(entry: Operation): void {
@@ -151,14 +166,36 @@ export class LeaderWatch {
     return role?.leads === true;
   }
 
-  #saw(node: NodeId, { leads, epoch }: RoleProbe): void {
+  #saw(node: NodeId, role: RoleProbe): void {
+    const { leads, epoch, shards } = role;
+    const previous = this.#roles.get(node);
+    this.#roles.set(node, role);
+    if (leads && shards !== undefined) {
+      this.#sawShards(node, shards, previous?.shards ?? []);
+      return;
+    }
     if (leads && this.#leading.get(node)?.epoch === epoch) return;
     const hasLed = this.#leading.delete(node);
     if (!leads) return;
     const time = this.#options.time.now();
     // A system with several groups elects a leader for each group, and may elect the same node again.
     const isFurtherGroup = this.#leading.size > 0 && (hasLed || !this.#options.hasHadFault());
-    this.#leading.set(node, { epoch, sinceNs: time });
-    if (!isFurtherGroup && this.leaderships.at(-1)?.node !== node) this.leaderships.push({ node, time });
+    this.hasManyLeaders ||= this.#leading.size > 0 && !this.#options.hasHadFault();
+    const isBack = this.hasManyLeaders && previous?.leads === true && this.#options.countsRestarts !== true;
+    this.#leading.set(node, { epoch, sinceNs: isBack ? 0 : time });
+    if (!isFurtherGroup && !isBack && this.leaderships.at(-1)?.node !== node)
+      this.leaderships.push({ node, time });
+  }
+
+  /** A deposed leader may go on naming a shard, so a shard moves only to a node that did not name it before. */
+  #sawShards(node: NodeId, shards: readonly string[], previous: readonly string[]): void {
+    const time = this.#options.time.now();
+    const gained = [...new Set(shards).difference(new Set(previous))];
+    const hasTakenOver = gained.some((shard) => (this.#shardLeaders.get(shard) ?? node) !== node);
+    for (const shard of gained) this.#shardLeaders.set(shard, node);
+    this.hasManyLeaders = true;
+    if (hasTakenOver || !this.hasSeenLeader) this.leaderships.push({ node, time });
+    if (hasTakenOver) this.#leading.delete(node);
+    if (!this.#leading.has(node)) this.#leading.set(node, { epoch: 0, sinceNs: hasTakenOver ? time : 0 });
   }
 }

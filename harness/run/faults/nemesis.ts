@@ -28,7 +28,7 @@ import { PROGRESS } from '../../history/progress.ts';
 import { SKIPPED } from '../../history/faults.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { FaultRecord, Hold } from '../../store/results.ts';
-import type { Pace } from './pace.ts';
+import type { Pace, PlannedWait } from './pace.ts';
 import type { GivenFault, ScheduledFault } from './schedule.ts';
 import { describeTrigger } from './triggers.ts';
 
@@ -47,7 +47,8 @@ export type NemesisFamily = Pick<FaultFamily, 'name' | 'aim'> &
  * The part of a scheduled fault that the nemesis uses. The schedule's generator decides when a fault begins and ends.
  */
 export type PlannedFault = Pick<ScheduledFault, 'id' | 'plan'> &
-  Partial<Pick<ScheduledFault, 'start' | 'end' | 'trigger' | 'until' | 'standIn'>>;
+  Partial<Pick<ScheduledFault, 'start' | 'end' | 'trigger' | 'standIn'>> &
+  PlannedWait;
 
 type KnownFamily = NemesisFamily & Pick<FaultFamily, 'needs'>;
 type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
@@ -163,9 +164,9 @@ export class Nemesis {
   }
 
   /** Adds a fault that no schedule could foresee, or replaces the plan of a scheduled fault. Returns its id. */
-  add(plan: FaultPlan, scheduledId?: number): number {
+  add(plan: FaultPlan, scheduledId?: number, wait?: PlannedWait): number {
     const id = scheduledId ?? 1 + this.#schedule.keys().reduce((most, other) => Math.max(most, other), -1);
-    this.#schedule.set(id, { id, plan });
+    this.#schedule.set(id, { id, plan, ...wait });
     return id;
   }
 

@@ -12,6 +12,7 @@ import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Hold } from '../../store/results.ts';
+import { type KeyService, RecentKeys } from './key-service.ts';
 import type { LeaderWatch } from './leader-watch.ts';
 
 export const untilEventShape = z.enum(['failover', 'new-leader']);
@@ -40,16 +41,28 @@ const LEARNED_LIMIT = { factor: 5, leastMs: 3000 };
 const PROLONGED_MS_MAX = 45_000;
 /** Before the first attack, the clients give the system something to lose, and show whether it has a leader. */
 const WARM_UP = { successes: 10, leaderlessMs: 1000, limitMs: 10_000 };
-const ALL_READY_LIMIT_MS = 30_000;
+export const ALL_READY_LIMIT_MS = 30_000;
+/** The longest wait for some keys while other keys are served. Their shard may have no replica. */
+const KEYS_LIMIT_MS = 30_000;
 /** A failover need not serve the functions with a smaller share of the successes. */
 const COMMON_SHARE = 0.05;
 /** A long wait polls less often, because the same precision matters less. */
 const POLLS_PER_WAIT = 20;
 
-interface PacedFault {
-  readonly start?: number;
-  readonly plan?: { readonly kind: string };
+export interface PlannedWait {
   readonly until?: Until;
+  /** Replaces the limit that follows from the failovers so far. */
+  readonly limitMs?: number;
+  /**
+   * How long to hold the fault if a failover may be under way although no leader is known and nothing shows it. That is
+   * so while a node that is cut off goes on serving, and when the clients have left keys that fail.
+   */
+  readonly patienceMs?: number;
+}
+
+interface PacedFault extends PlannedWait {
+  readonly start?: number;
+  readonly plan?: { readonly family?: string; readonly kind: string };
   readonly standIn?: number;
 }
 
@@ -58,6 +71,8 @@ export interface PaceOptions {
   readonly time: Time;
   readonly leaders: LeaderWatch;
   readonly mayFail: readonly string[];
+  /** Whether a failover must also serve the recent keys. Stored simulations would not repeat with that condition. */
+  readonly watchesKeys?: boolean;
   /** The shortest time between two polls of the leader. */
   readonly pollMs: number;
   /** A function that no client has invoked for this long has gone out of use. */
@@ -85,6 +100,8 @@ interface Attack {
   /** The functions that have not succeeded at the other nodes yet. */
   readonly unserved: Set<string>;
   hasServed: boolean;
+  /** Absent if the system has a single leader, whose successor serves all keys. */
+  readonly keys: KeyService | undefined;
   readonly report: (hold: Hold) => void;
 }
 
@@ -95,6 +112,7 @@ export class Pace {
   readonly #functions = new Map<string, { successes: number; invokedNs: number }>();
   /** When each process has invoked its latest operation. */
   readonly #invokedNs = new Map<number, number>();
+  readonly #recentKeys = new RecentKeys();
   /** Of the failovers so far. */
   #slowestMs = 0;
   #fastestMs = Infinity;
@@ -106,6 +124,7 @@ export class Pace {
   #hasRunOut = false;
   /** When a fault was healed, if nothing has succeeded since. What was known of the leader before may be outdated. */
   #unprovenSinceNs: number | undefined;
+  #injectedSinceNs: number | undefined;
   #wake: (() => void) | undefined;
 
   constructor(options: PaceOptions) {
@@ -133,7 +152,9 @@ export class Pace {
   toActualNs(plannedNs: number): number | undefined {
     if (this.#wait !== undefined && plannedNs > toNs(this.#wait.fault.start ?? 0)) return undefined;
     const { plannedNs: fromNs, actualNs, stretch } = this.#clock;
-    return actualNs + Math.round((plannedNs - fromNs) * (plannedNs > fromNs ? stretch : 1));
+    return (
+      actualNs + this.#injectingNs + Math.round((plannedNs - fromNs) * (plannedNs > fromNs ? stretch : 1))
+    );
   }
 
   /** When that planned time comes, if the present wait lasts to its limit. */
@@ -160,15 +181,17 @@ export class Pace {
 
   /** Call when a fault with `until` has been injected. The clock stops, and `report` gets the outcome. */
   hold(fault: PacedFault, victims: readonly NodeId[], report: Attack['report']): void {
-    const { leaders, mayFail } = this.#options;
+    const { leaders, mayFail, watchesKeys, time } = this.#options;
     // A fault of a follower may hit a deposed leader, which still claims to lead and needs no further successor.
     const candidates = leaders.listLeading().slice(0, fault.plan?.kind === 'follower' ? 1 : undefined);
     const leader = candidates.find((node) => victims.includes(node));
     const common = [...this.#functions].flatMap(([f, { successes }]) =>
       successes >= COMMON_SHARE * this.#successes && !mayFail.includes(f) ? f : [],
     );
-    const attack = { victims, leader, unserved: new Set(common), hasServed: false, report };
-    this.#beginWait({ fault, limitMs: this.#chooseLimitMs(fault, attack), attack });
+    const hasOneLeader = leaders.hasSeenLeader && !leaders.hasManyLeaders;
+    const keys = watchesKeys && !hasOneLeader ? this.#recentKeys.watch(victims, time.now()) : undefined;
+    const attack = { victims, leader, unserved: new Set(common), hasServed: false, keys, report };
+    this.#beginWait({ fault, limitMs: fault.limitMs ?? this.#chooseLimitMs(fault, attack), attack });
   }
 
   add(entry: Operation): void {
@@ -176,7 +199,9 @@ export class Pace {
     const { process, type, f, time, node } = entry;
     const uses = getOrInsert(this.#functions, f, () => ({ successes: 0, invokedNs: time }));
     if (type === 'invoke') this.#invokedNs.set(process, (uses.invokedNs = time));
+    if (!this.#options.mayFail.includes(f)) this.#wait?.attack?.keys?.add(entry);
     if (type !== 'ok') return;
+    if (this.#options.watchesKeys) this.#recentKeys.addSuccess(entry);
     uses.successes++;
     this.#unprovenSinceNs = undefined;
     this.#successes++;
@@ -188,6 +213,23 @@ export class Pace {
       attack.unserved.delete(f);
     }
     this.#update();
+  }
+
+  /** Resolves when the present wait has ended, if there is any. */
+  async awaitEnd(): Promise<void> {
+    const ended = this.#wait?.ended;
+    if (ended !== undefined) await new Promise<void>((resolve) => ended.addEventListener('abort', resolve));
+  }
+
+  /** Call at the request of an injection, and again at its outcome. The clock stops in between. */
+  noteInjection(): void {
+    this.#clock = { ...this.#clock, actualNs: this.#clock.actualNs + this.#injectingNs };
+    this.#injectedSinceNs = this.#injectedSinceNs === undefined ? this.#options.time.now() : undefined;
+    this.version++;
+  }
+
+  get #injectingNs(): number {
+    return this.#injectedSinceNs === undefined ? 0 : this.#options.time.now() - this.#injectedSinceNs;
   }
 
   noteHealing(): void {
@@ -264,25 +306,45 @@ export class Pace {
   }
 
   #updateAttack(wait: Wait, attack: Attack, waitedMs: number): void {
-    const { leaders, time, idleMs } = this.#options;
-    const { victims, leader, unserved, hasServed } = attack;
+    const { leaders, time, idleMs, watchesKeys } = this.#options;
+    const { victims, leader, unserved, hasServed, keys } = attack;
     const { event = 'failover', unitMs } = wait.fault.until ?? {};
-    const successor = leaders.listLeading(wait.sinceNs).find((node) => !victims.includes(node));
+    const successor = leaders.findSuccessor(victims, wait.sinceNs);
     const isIdle = (f: string): boolean =>
       time.now() - (this.#functions.get(f)?.invokedNs ?? 0) > toNs(idleMs);
-    const serves = hasServed && [...unserved].every(isIdle);
-    const isReached =
-      leader === undefined ? serves : successor !== undefined && (serves || event === 'new-leader');
-    if (!isReached && waitedMs < wait.limitMs) return;
-    const isFailover = isReached && leader !== undefined;
+    const servesFunctions = hasServed && [...unserved].every(isIdle);
+    const serves = servesFunctions && keys?.isServed(time.now()) !== false;
+    // A node that leads some shard already shows no change when it takes over another shard.
+    const hasFailedOver = (leader !== undefined && successor !== undefined) || keys?.hasFailedOver === true;
+    const isReached = leader === undefined ? serves : hasFailedOver && (serves || event === 'new-leader');
+    const awaitsOnlyKeys = servesFunctions && leader === undefined;
+    if (!isReached && waitedMs < Math.min(wait.limitMs, awaitsOnlyKeys ? KEYS_LIMIT_MS : Infinity)) return;
+    if (isReached && !hasFailedOver && this.#mayFailOverUnseen(wait, waitedMs)) return;
+    const isFailover = isReached && hasFailedOver;
     if (isFailover) this.#slowestMs = Math.max(waitedMs, this.#slowestMs);
     this.#hasRunOut ||= !isReached;
-    attack.report({ event, isReached, waitedMs: Math.round(waitedMs), leader, successor });
+    attack.report({
+      event,
+      isReached,
+      waitedMs: Math.round(waitedMs),
+      leader,
+      successor,
+      ...(watchesKeys && { victims, isObserved: isFailover }),
+    });
     // A failover that other faults have delayed must not slow the whole chain down.
     if (isFailover) this.#fastestMs = Math.min(waitedMs, this.#fastestMs);
     this.#endWait(
       wait,
       unitMs === undefined || this.#fastestMs === Infinity ? 1 : Math.max(1, this.#fastestMs / unitMs),
+    );
+  }
+
+  #mayFailOverUnseen({ fault: { plan, patienceMs = 0 }, attack }: Wait, waitedMs: number): boolean {
+    const { leaders, time } = this.#options;
+    if (attack?.keys === undefined || leaders.hasSeenLeader || waitedMs >= patienceMs) return false;
+    // A client that routes by key also succeeds "at" a node that is down, so only a cut can leave its victim serving.
+    return (
+      attack.keys.hasFailingKey || (plan?.family === 'partition' && attack.keys.doesVictimServe(time.now()))
     );
   }
 

@@ -39,6 +39,8 @@ export interface ScheduledFault {
    * too. Otherwise, a fault that begins after its planned end is healed at once.
    */
   readonly keepsLength?: boolean;
+  /** In a run in steps: set to true to hit the planned nodes, whichever node the step attacks. */
+  readonly keepsNodes?: boolean;
   /** The fault's type, kind and parameters. */
   readonly plan: FaultPlan;
 }

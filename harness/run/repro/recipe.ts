@@ -19,7 +19,7 @@ export function isShortList({ operations }: Scenario): boolean {
 /** The repro of a real run: its operations if they are few, or if it had no generator. */
 export function asListOrRecipe(scenario: Scenario, history: History): Scenario {
   const listed = asItRan(scenario, history);
-  return isShortList(listed) || scenario.operations !== undefined ? listed : scenario;
+  return isShortList(listed) || (scenario.operations ?? scenario.steps) !== undefined ? listed : scenario;
 }
 
 /** Undefined if the scenario lists its operations. */

@@ -15,7 +15,7 @@ import { parseSettings, type SimSettings } from '../../simulator/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
 import type { RunFields, TestPlan } from '../../store/results.ts';
 import { runFieldShapes } from '../../store/shapes.ts';
-import type { ScheduledFault } from '../faults/schedule.ts';
+import { type ScheduledFault, groupSteps } from '../faults/schedule.ts';
 import { operationsOf, type ScheduledOperation } from '../operations.ts';
 import { untilShape } from '../faults/pace.ts';
 import { triggerShape } from '../faults/triggers.ts';
@@ -76,6 +76,7 @@ const shape = z.strictObject({
       until: untilShape.exactOptional(),
       standIn: z.int().min(0).exactOptional(),
       keepsLength: z.boolean().exactOptional(),
+      keepsNodes: z.boolean().exactOptional(),
       plan: z.strictObject({ family: z.string(), kind: z.string(), parameters: json }),
     }),
   ),
@@ -168,9 +169,19 @@ export function toScenario(plan: StoredPlan, file: string, history?: History): S
 /** The scenario that repeats a run on real nodes. */
 export function asItRan(scenario: Scenario, history: History): Scenario {
   if (!findRunTraits(scenario).hasClients) return scenario;
+  // Listed operations and faults would name the leaders of this run, but steps follow any leader.
+  if (scenario.steps !== undefined) return withoutFaultsAfter(Infinity, scenario, history);
   // A run that never recovered keeps its generator: recorded operations cannot go on until the system recovers.
   const isStuck = waitsIn(history).some(({ value }) => value.stuck !== undefined);
   return isStuck ? scenario : asRecorded(scenario, history);
+}
+
+/** The scenario with only the faults that had begun at that time of its run. A run in steps then takes all its steps. */
+export function withoutFaultsAfter(timeNs: number, scenario: Scenario, history: History): Scenario {
+  const begun = new Set(faultSpans(history).flatMap(({ id, start }) => (start <= timeNs ? id : [])));
+  const faults = scenario.faults.filter(({ id }) => begun.has(id));
+  const { steps } = scenario;
+  return { ...scenario, faults, ...(steps && { steps: { ...steps, stepsMin: groupSteps(faults).length } }) };
 }
 
 /** The scenario without the fields that only shape generated operations. The habits that concern requests stay. */
@@ -226,6 +237,7 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
     toleratedMs: _tolerated,
     overtimes: _overtimes,
     recoveryLimitMs: _limit,
+    awaitsInjections: _awaits,
     steps,
     ...rest
   } = withoutGenerator(withAuditAsItRan(scenario, history));
@@ -234,7 +246,10 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
     return { ...rest, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
   const last = waitsIn(history).at(-1);
   const delayNs = findFirstDelayNs(scenario, history);
-  const isPaced = steps !== undefined || scenario.faults.some(({ until }) => until !== undefined);
+  const isPaced =
+    steps !== undefined ||
+    scenario.awaitsInjections === true ||
+    scenario.faults.some(({ until }) => until !== undefined);
   const plannedNs = steps === undefined ? scenario.timeLimitMs * NANOS_PER_MS + delayNs : 0;
   const unmarkedNs = isPaced ? Math.max(plannedNs, findPacedEndNs(scenario, history)) : plannedNs;
   const endNs = last === undefined ? unmarkedNs : Math.max(last.time, last.value.limit);

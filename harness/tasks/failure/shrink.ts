@@ -23,6 +23,7 @@ import { findKind } from '../../run/kind.ts';
 import { listAdded } from '../../run/repro/added-faults.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { type KeptRepro, type Repro, nameSimulator } from '../../run/repro/repro.ts';
+import { withoutFaultsAfter } from '../../run/repro/scenario.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import { resolveRuntime } from '../../stock/registry.ts';
 import { loadRun } from '../../store/load.ts';
@@ -193,8 +194,9 @@ async function shrinkOnClusters(
         throw new NotRepeated(misses);
       first = await tries.attempt(given, true);
     }
+    const ran = isStored && misses.length === 0 ? withoutFaultsAfter(Infinity, given, record.history) : given;
     const options = { budgetMs: deadline - performance.now(), signal, progress };
-    const shrunk = await shrinkReal({ ...first, scenario: given }, tries, options);
+    const shrunk = await shrinkReal({ ...first, scenario: ran }, tries, options);
     if (shrunk.trouble !== undefined)
       observer.phase(`stopping, because the harness keeps failing: ${shrunk.trouble}`);
     if (runDirectory === undefined || shrunk.unchanged) return shrunk;

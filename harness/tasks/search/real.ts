@@ -4,17 +4,22 @@
  */
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { verdictWords } from '../../../reports/words.ts';
+import { sum } from '../../base/collections.ts';
 import { fromHere } from '../../base/shell.ts';
+import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { ClusterReuse } from '../../explore/evaluate/cluster-reuse.ts';
-import { type Evaluator, type Extras, type Outcome, markKnown } from '../../explore/evaluate/evaluate.ts';
+import { type Evaluator, type Outcome, markKnown } from '../../explore/evaluate/evaluate.ts';
 import { outcomeOfRun } from '../../explore/evaluate/real-evaluator.ts';
 import { isEvidence } from '../../explore/pairs.ts';
+import { RealBudget } from '../../explore/real-budget.ts';
 import { listParts } from '../../explore/strategy.ts';
+import { waitsIn } from '../../history/recovery.ts';
 import { explainLeftOut } from '../../plan/search.ts';
 import type { Missing } from '../../run/checks/requirements.ts';
+import { abortAfter } from '../../run/drive/cut.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { createRun } from '../../run/run.ts';
+import { CLIENTS_AND_NEMESIS, type Driver, createRun } from '../../run/run.ts';
 import type { WrittenRun } from '../../run/write-run.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { runAndStore } from '../common/runs.ts';
@@ -25,6 +30,7 @@ export class RealRuns implements Evaluator {
   readonly width = 1;
   /** The directory of each run, by its seed. */
   readonly directories = new Map<string, string>();
+  readonly budget: RealBudget | undefined;
   readonly #prepared: PreparedExploration;
   readonly #watch: Watch;
   readonly #clusters: ClusterReuse;
@@ -34,6 +40,7 @@ export class RealRuns implements Evaluator {
   constructor(prepared: PreparedExploration, watch: Watch) {
     this.#prepared = prepared;
     this.#watch = watch;
+    this.budget = prepared.budgetMs === undefined ? undefined : new RealBudget(prepared.budgetMs);
     this.#clusters = new ClusterReuse({
       ...prepared,
       ...watch,
@@ -42,11 +49,12 @@ export class RealRuns implements Evaluator {
     });
   }
 
-  async evaluate(scenario: Scenario, { realLimitMs }: Extras = {}): Promise<Outcome> {
+  async evaluate(scenario: Scenario): Promise<Outcome> {
     const { observer, signal } = this.#watch;
     const { directory, record } = await this.#clusters.run(scenario, (runtime) =>
-      this.#store(scenario, runtime, realLimitMs),
+      this.#store(scenario, runtime),
     );
+    this.budget?.noteClosing(measureClosingMs(record));
     const outcome = markKnown(outcomeOfRun(record), scenario.known);
     if (outcome.valid !== false) signal.throwIfAborted();
     if (isEvidence(outcome)) for (const family of outcome.confirmed ?? []) this.#confirmed.add(family);
@@ -54,7 +62,7 @@ export class RealRuns implements Evaluator {
     return outcome;
   }
 
-  #store(scenario: Scenario, runtime: Runtime, realLimitMs: number | undefined): Promise<WrittenRun> {
+  #store(scenario: Scenario, runtime: Runtime): Promise<WrittenRun> {
     const { testbed, flags, createScenario } = this.#prepared;
     const { seed, workload, faults } = scenario;
     const run = createRun(flags.out, testbed.target.name, seed);
@@ -67,8 +75,21 @@ export class RealRuns implements Evaluator {
     // The seed alone does not repeat a run that avoids the faults of a finding.
     const isAsDrawn = faults.length === createScenario(seed).faults.length;
     const destination = isAsDrawn ? seedDestination(this.#prepared, seed) : { store: flags.out };
-    const options = { ...destination, run, runtime, realLimitMs };
+    const options = { ...destination, run, runtime, driver: this.#createDriver(scenario) };
     return runAndStore(scenario, testbed, options, this.#watch);
+  }
+
+  /** A run's clock starts when its nodes are ready. */
+  #createDriver(scenario: Scenario): Driver {
+    return {
+      drive: (run, ...rest) => {
+        const { workMs, allMs } = this.budget?.limitRun(scenario) ?? {};
+        return CLIENTS_AND_NEMESIS.drive(
+          { ...run, workUp: abortAfter(workMs), timeUp: abortAfter(allMs) },
+          ...rest,
+        );
+      },
+    };
   }
 
   close(): Promise<void> {
@@ -94,6 +115,14 @@ export class RealRuns implements Evaluator {
       unconfirmed: families.filter((name) => !this.#confirmed.has(name)),
     };
   }
+}
+
+/** The time since the clients' work ended, without the audit's removals. 0 for a run that ended at a violation. */
+function measureClosingMs({ history, results: { startedMs, faults } }: WrittenRun['record']): number {
+  const endNs = waitsIn(history).at(-1)?.value.limit;
+  if (startedMs === undefined || endNs === undefined) return 0;
+  const removalsNs = sum(faults.map(({ start, end = start }) => (start > endNs ? end - start : 0)));
+  return Date.now() - startedMs - (endNs + removalsNs) / NANOS_PER_MS;
 }
 
 /** `real.missing` of the JSON report. Programs read it, so its words and their order do not change. */

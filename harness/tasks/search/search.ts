@@ -128,7 +128,7 @@ async function search(
     firstSeed,
     ...defined({ runs, budgetMs, hopeless: realRuns && REAL_HOPELESS }),
     keepGoing: context.flags.keepGoing === true,
-    takesRealTime: realRuns !== undefined,
+    fitsBudget: realRuns && ((scenario) => realRuns.budget?.fits(scenario) !== false),
     caughtBy: awaitedChecker(context),
     signal,
     counted: context.coverage?.program.counted,

@@ -15,6 +15,7 @@ import {
   reserve,
   sequence,
   sleep,
+  steppable,
   untilOk,
 } from '../../../harness/generator/index.ts';
 import { pairCalls } from '../../../harness/history/operation.ts';
@@ -65,6 +66,12 @@ const ROUNDS = {
   always: [[1, 1], [10, 100], [100, 1]],
 };
 
+/** Each request comes again and again, also after a failover. */
+const IN_STEPS = {
+  updates: repeat(op('request', (random) => random.pick(ROUNDS['after-unknown'].flat()))),
+  reads: repeat(op('read')),
+};
+
 function send(amount: number): Generator {
   const request = op('request', amount);
   return untilOk(phases(request, ...BACKOFF_MS.flatMap((ms) => [sleep(ms), request])));
@@ -86,16 +93,18 @@ function workloadOf(options: IdempotentOptions): Requests {
     ...rounds.map(round),
     op('read'),
   );
+  const accounts = concurrentKeys(
+    rounds[0].length,
+    (index) => index,
+    () => onAccount,
+  );
   return defineWorkload({
     name: 'idempotent',
     summary: 'repeat requests with the same idempotency key; each request must take effect only once',
     operations: OPERATIONS,
+    // Steps repeat requests that have succeeded, which a system may forbid.
     generator: () =>
-      concurrentKeys(
-        rounds[0].length,
-        (index) => index,
-        () => onAccount,
-      ),
+      options.repeat === 'after-unknown' ? accounts : steppable(accounts, (key) => ({ key, ...IN_STEPS })),
     progressGenerator: () => updateAndRead(repeat(op('request', 1))),
     // There are too many accounts to read each of them several times.
     ...finalReads('read', 1, options),

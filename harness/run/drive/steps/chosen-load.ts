@@ -6,6 +6,7 @@
 import { type Random, logBetween } from '../../../base/random.ts';
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { KeyOperations } from '../../../generator/steppable.ts';
+import type { Operation } from '../../../history/operation.ts';
 import { MAY_FAIL } from '../../../history/stalls.ts';
 import type { StepSettings } from '../../../store/step-settings.ts';
 import type { NodeId } from '../../../node/program.ts';
@@ -61,7 +62,7 @@ export class ChosenLoad implements Load {
     this.#run = run;
     this.#settings = settings;
     this.#keys = new Keys(operationsOnKey);
-    this.#clients = new StepClients(run, dispatcher, this.#keys);
+    this.#clients = new StepClients(run, dispatcher);
     this.#mayFail = [...MAY_FAIL, ...(run.request.workload.mayFail ?? [])];
   }
 
@@ -70,8 +71,8 @@ export class ChosenLoad implements Load {
     const others = this.#run.listClientNodes().filter((node) => node !== server);
     const key = this.#keys.pickNew();
     for (let round = 0; round < EXERCISE.rounds; round++)
-      await Promise.all(others.map((node) => this.#clients.update(node, key, this.#mayFail)));
-    await Promise.all(others.map((node) => this.#clients.read(node, key)));
+      await Promise.all(others.map((node) => this.#update(node, key, this.#mayFail)));
+    await Promise.all(others.map((node) => this.#read(node, key)));
     // A workload may alternate between two types of key.
     await this.#tryEachUpdate(server, key);
     await this.#tryEachUpdate(server, this.#keys.pickNew());
@@ -80,7 +81,7 @@ export class ChosenLoad implements Load {
   async #tryEachUpdate(server: NodeId, key: Key): Promise<void> {
     const succeeded: string[] = [];
     for (let update = 0; update < EXERCISE.updates; update++) {
-      const success = await this.#clients.update(server, key, update === 0 ? this.#mayFail : succeeded);
+      const success = await this.#update(server, key, update === 0 ? this.#mayFail : succeeded);
       if (success !== undefined) succeeded.push(success.f);
     }
   }
@@ -91,10 +92,10 @@ export class ChosenLoad implements Load {
     const key = this.#pickForUpdate(entry, random);
     if (random.chance(this.#settings.burstShare)) this.generator.spawn(this.#burst(entry, key, random));
     else {
-      this.generator.spawn(this.#clients.update(entry, key));
+      this.generator.spawn(this.#update(entry, key));
       // The node may show the update although no other node has it.
       if (random.chance(0.5))
-        this.generator.spawn(this.#waitBriefly(random).then(() => this.#clients.read(entry, key)));
+        this.generator.spawn(this.#waitBriefly(random).then(() => this.#read(entry, key)));
     }
   }
 
@@ -119,7 +120,7 @@ export class ChosenLoad implements Load {
 
   async addData(node: NodeId): Promise<boolean> {
     // Each further key would cost a final read at each node.
-    return (await this.#clients.update(node, this.#keys.pickLatest(), this.#mayFail)) !== undefined;
+    return (await this.#update(node, this.#keys.pickLatest(), this.#mayFail)) !== undefined;
   }
 
   async #poll(wait: ServiceWait, candidates: ReadonlyMap<NodeId, Candidate>): Promise<void> {
@@ -138,7 +139,7 @@ export class ChosenLoad implements Load {
     if (ended.aborted || nowNs - (candidate.askedNs ?? -Infinity) < failoverMs * NANOS_PER_MS) return;
     candidate.askedNs = nowNs;
     const skipsRead = ++candidate.asks % BLIND_UPDATE_EVERY === 0;
-    if (!candidate.hasRead && !skipsRead && (await this.#clients.read(node, this.#keys.pickRecent(random))))
+    if (!candidate.hasRead && !skipsRead && (await this.#read(node, this.#keys.pickRecent(random))))
       this.#readOldKeys(node, candidate, random);
     if (candidate.hasRead || skipsRead) await this.#tryUpdate(node, wait);
     if (!candidate.hasRead && wait.server === node) this.#readOldKeys(node, candidate, random);
@@ -147,14 +148,13 @@ export class ChosenLoad implements Load {
 
   #readOldKeys(node: NodeId, candidate: Candidate, random: Random): void {
     candidate.hasRead = true;
-    for (const key of this.#keys.pickUnshown(node, random))
-      this.generator.spawn(this.#clients.read(node, key));
+    for (const key of this.#keys.pickUnshown(node, random)) this.generator.spawn(this.#read(node, key));
   }
 
   async #tryUpdate(node: NodeId, wait: ServiceWait): Promise<void> {
     if (wait.ended.aborted) return;
     const key = this.#pickForUpdate(node, wait.random);
-    const success = await this.#clients.update(node, key, this.#mayFail);
+    const success = await this.#update(node, key, this.#mayFail);
     // A client may have followed a redirect.
     const server = success?.node ?? node;
     if (success === undefined || wait.victims.includes(server)) return;
@@ -170,7 +170,7 @@ export class ChosenLoad implements Load {
 
   /** A paused node gets the read as it wakes up. */
   async #readIfAlive(node: NodeId, key: Key): Promise<void> {
-    if ((await this.#run.cluster.state(node)) !== 'down') await this.#clients.read(node, key);
+    if ((await this.#run.cluster.state(node)) !== 'down') await this.#read(node, key);
   }
 
   async #burst(node: NodeId, contended: Key, random: Random): Promise<void> {
@@ -178,10 +178,25 @@ export class ChosenLoad implements Load {
     const gapMs = logBetween(random, BURST.gapMs);
     for (let left = logBetween(random, BURST.operations); left >= 1; left--) {
       const key = contended.isUsedUp ? this.#pickForUpdate(node, random) : contended;
-      if (random.chance(BURST.readShare)) this.generator.spawn(this.#clients.read(random.pick(nodes), key));
-      else this.generator.spawn(this.#clients.update(random.pick(nodes), key));
+      if (random.chance(BURST.readShare)) this.generator.spawn(this.#read(random.pick(nodes), key));
+      else this.generator.spawn(this.#update(random.pick(nodes), key));
       await this.#run.time.sleep(random.exponential(gapMs));
     }
+  }
+
+  /** Returns whether the read succeeded. */
+  async #read(node: NodeId, key: Key): Promise<boolean> {
+    const completion = await this.#clients.perform(node, key, (draw) => key.takeRead(draw));
+    if (completion?.type === 'ok') this.#keys.noteShown(node, key);
+    return completion?.type === 'ok';
+  }
+
+  /** Returns the completion if the update succeeded. */
+  async #update(node: NodeId, key: Key, avoided: readonly string[] = []): Promise<Operation | undefined> {
+    this.#keys.beginUpdate(node, key);
+    const completion = await this.#clients.perform(node, key, (draw) => key.takeUpdate(draw, avoided));
+    this.#keys.endUpdate(node, key, completion?.type ?? 'fail');
+    return completion?.type === 'ok' ? completion : undefined;
   }
 
   #pickForUpdate(node: NodeId, random: Random): Key {

@@ -6,40 +6,23 @@ import type { Operation } from '../../../history/operation.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Dispatcher } from './dispatcher.ts';
-import type { Draw, Key, Keys } from './keys.ts';
+import type { Draw, Key } from './keys.ts';
 
 export class StepClients {
   readonly #run: LiveRun;
   readonly #dispatcher: Dispatcher;
-  readonly #keys: Keys;
   readonly #random: Random;
   readonly #busy = new Set<number>();
   #draws = 0;
 
-  constructor(run: LiveRun, dispatcher: Dispatcher, keys: Keys) {
+  constructor(run: LiveRun, dispatcher: Dispatcher) {
     this.#run = run;
     this.#dispatcher = dispatcher;
-    this.#keys = keys;
     this.#random = createRandom(run.request.plan.seed).fork('step-operations');
   }
 
-  /** Returns whether the read succeeded. */
-  async read(node: NodeId, key: Key): Promise<boolean> {
-    const completion = await this.#perform(node, key, (draw) => key.takeRead(draw));
-    if (completion?.type === 'ok') this.#keys.noteShown(node, key);
-    return completion?.type === 'ok';
-  }
-
-  /** Returns the completion if the update succeeded. */
-  async update(node: NodeId, key: Key, avoided: readonly string[] = []): Promise<Operation | undefined> {
-    this.#keys.beginUpdate(node, key);
-    const completion = await this.#perform(node, key, (draw) => key.takeUpdate(draw, avoided));
-    this.#keys.endUpdate(node, key, completion?.type ?? 'fail');
-    return completion?.type === 'ok' ? completion : undefined;
-  }
-
   /** Undefined if no client is idle, or if the key has no such operation. */
-  async #perform(
+  async perform(
     node: NodeId,
     key: Key,
     take: (draw: Draw) => Invocation | undefined,

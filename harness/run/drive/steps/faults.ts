@@ -4,25 +4,37 @@
  *
  * - The faults with the same `start` are one step. The planned times only give the order.
  * - A fault is healed by the first step that starts at its `end` or later. With `keepsLength`, it lasts `end - start`.
- * - In a fault's parameters, the cluster's first node stands for the node that the step attacks.
+ * - In a fault's parameters, the cluster's first node stands for the node that the step attacks, unless the fault
+ *   has `keepsNodes`.
  */
 import { type Json, isJsonObject } from '../../../base/json.ts';
 import { oneAtATime } from '../../../base/settle.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { FaultRecord } from '../../../store/results.ts';
+import type { PlannedWait } from '../../faults/pace.ts';
 import type { ScheduledFault } from '../../faults/schedule.ts';
 import { findVictims } from '../failovers.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Dispatcher } from './dispatcher.ts';
 
+/** What the loop on real nodes adds to each fault. */
+interface FaultHooks {
+  /** The wait of the pace that begins with the first fault of a step, unless that fault has a length. */
+  readonly planWait: () => PlannedWait;
+  readonly injected: (victims: readonly NodeId[]) => void;
+  readonly healing: (victims: readonly NodeId[]) => Promise<void>;
+}
+
 export class StepFaults {
   readonly #run: LiveRun;
   readonly #dispatcher: Dispatcher;
+  readonly #hooks: FaultHooks | undefined;
   readonly #inTurn = oneAtATime();
   /** A skipped fault has no record. It gets its `stop` all the same, as it does in a replay. */
   readonly #active = new Map<ScheduledFault, FaultRecord | undefined>();
 
-  constructor(run: LiveRun, dispatcher: Dispatcher) {
+  constructor(run: LiveRun, dispatcher: Dispatcher, hooks?: FaultHooks) {
+    this.#hooks = hooks;
     this.#run = run;
     this.#dispatcher = dispatcher;
   }
@@ -37,7 +49,9 @@ export class StepFaults {
     const outdated = [...this.#active.keys()].filter(
       ({ keepsLength, end }) => !keepsLength && end <= step[0].start,
     );
-    for (const fault of step) await this.#inject(fault, attacked);
+    const main = step.find(({ keepsLength }) => keepsLength !== true);
+    for (const fault of step)
+      await this.inject(fault, attacked, fault === main ? this.#hooks?.planWait() : undefined);
     // A restart takes time, so it comes last.
     const restarts = (fault: ScheduledFault): number =>
       Number(this.#active.get(fault)?.effect?.stops === true);
@@ -70,16 +84,19 @@ export class StepFaults {
     return ledger.cutLinks().filter(({ from }) => from === node).length >= cluster.nodes.length - 1;
   }
 
-  #inject(fault: ScheduledFault, attacked: NodeId): Promise<void> {
+  inject(fault: ScheduledFault, attacked: NodeId, wait?: PlannedWait): Promise<void> {
     const { nemesis, cluster } = this.#run;
     const { id, plan } = fault;
-    const parameters = swapNodes(plan.parameters, cluster.nodes[0], attacked);
-    nemesis.add({ ...plan, parameters }, id);
+    const parameters =
+      fault.keepsNodes === true ? plan.parameters : swapNodes(plan.parameters, cluster.nodes[0], attacked);
+    nemesis.add({ ...plan, parameters }, id, wait);
     return this.#inTurn(async () => {
       const { length } = nemesis.records;
       const value = { id, kind: plan.kind, parameters };
       await this.#dispatcher.perform({ thread: 'nemesis', f: `start-${plan.family}`, value });
-      this.#active.set(fault, nemesis.records.at(length));
+      const record = nemesis.records.at(length);
+      this.#active.set(fault, record);
+      if (record !== undefined) this.#hooks?.injected(findVictims(record, [attacked]));
     });
   }
 
@@ -91,7 +108,10 @@ export class StepFaults {
 
   #heal(fault: ScheduledFault): Promise<void> {
     return this.#inTurn(async () => {
+      const record = this.#active.get(fault);
       if (!this.#active.delete(fault)) return;
+      if (record !== undefined && this.#hooks !== undefined)
+        await this.#hooks.healing(record.hold?.victims ?? findVictims(record, []));
       await this.#dispatcher.perform({
         thread: 'nemesis',
         f: `stop-${fault.plan.family}`,

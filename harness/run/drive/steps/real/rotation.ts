@@ -1,0 +1,74 @@
+/** Chooses the victim of each attack on real nodes, and how long the attack waits, from the outcomes of earlier attacks. */
+import type { Random } from '../../../../base/random.ts';
+import type { NodeId } from '../../../../node/program.ts';
+import type { FaultRecord } from '../../../../store/results.ts';
+import { hasTestedFailover } from '../../../checks/requirements.ts';
+import type { PlannedWait } from '../../../faults/pace.ts';
+import type { LiveRun } from '../../live-run.ts';
+
+/** How long a victim that goes on serving stays cut off, before any failover has shown the system's timeouts. */
+const FIRST_PATIENCE_MS = 10_000;
+/** Later waits are a multiple of the slowest failover, because an election may need several tries. */
+const PATIENCE = { factor: 2, leastMs: 4000 };
+/** The nodes get time to rejoin before each attack, if more than this share of the attacks have had no failover. */
+const MISSED_SHARE_MAX = 0.25;
+
+export class Rotation {
+  readonly #run: LiveRun;
+  /** The node that has been spared longest comes first. */
+  #order: readonly NodeId[];
+  /** The victims that the previous attack still holds. */
+  #away: readonly NodeId[] = [];
+  readonly #failoversMs: number[] = [];
+  #attacks = 0;
+  #missed = 0;
+
+  constructor(run: LiveRun, random: Random) {
+    this.#run = run;
+    this.#order = random.shuffle(run.cluster.nodes);
+  }
+
+  /** 0 before the first failover. */
+  get fastestMs(): number {
+    return this.#failoversMs.length === 0 ? 0 : Math.min(...this.#failoversMs);
+  }
+
+  /** A primary's standby can take over only when it has caught up, while a Raft follower can vote at once. */
+  get needsWholeCluster(): boolean {
+    return this.#missed > MISSED_SHARE_MAX * this.#attacks;
+  }
+
+  get hasTestedFailover(): boolean {
+    return hasTestedFailover(this.#run.nemesis.records, this.#run.cluster.nodes);
+  }
+
+  /** The leader. With several leaders or no known leader, the candidates take turns. */
+  pickVictim(): NodeId {
+    const { leaders } = this.#run.failovers;
+    const leading = leaders.listLeading().filter((node) => !this.#away.includes(node));
+    const candidates = leaders.hasManyLeaders ? leading : leading.slice(0, 1);
+    return this.#order.find((node) => candidates.includes(node)) ?? this.#order[0];
+  }
+
+  /** An attack on a whole cluster waits as long as the first attack of a test: a cut may take longer than a kill did. */
+  planWait(): PlannedWait {
+    const until = { event: 'failover' } as const;
+    if (this.#failoversMs.length === 0) return { until, patienceMs: FIRST_PATIENCE_MS };
+    const patienceMs = Math.max(PATIENCE.leastMs, PATIENCE.factor * Math.max(...this.#failoversMs));
+    return { until, patienceMs, ...(this.#away.length > 0 && { limitMs: patienceMs }) };
+  }
+
+  add({ hold }: FaultRecord): void {
+    if (hold === undefined) return;
+    const { victims = [], isReached, isObserved, waitedMs } = hold;
+    this.#away = victims;
+    this.#order = [...this.#order.filter((node) => !victims.includes(node)), ...victims];
+    this.#attacks++;
+    if (!isReached) this.#missed++;
+    else if (isObserved === true) this.#failoversMs.push(waitedMs);
+  }
+
+  noteRestored(): void {
+    this.#away = [];
+  }
+}
