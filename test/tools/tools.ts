@@ -18,6 +18,10 @@ export const TOOLS: ReadonlyMap<string, Tool> = new Map([
   ['mutants', { summary: 'measures how many deliberate bugs a search finds' }],
   ['pictures', { summary: "takes the manual's screenshots" }],
   ['planted-bugs', { summary: 'plants bugs in splitbrain, and names the tier of tests that catches each' }],
+  [
+    'real-search',
+    { summary: 'measures how many bugs a search finds in containers', folder: 'mutants/yardstick/real' },
+  ],
   ['reference', { summary: "writes the manual's reference from the help texts and the exports" }],
   ['scenarios', { summary: 'prints what 200 seeds give, to compare two checkouts' }],
   [

@@ -26,6 +26,21 @@ export function splitClients(workers: readonly ClientWorker[], victims: readonly
   for (const [thread, worker] of workers.entries()) if (hasRole(thread, 'leaves')) worker.avoid(victims);
 }
 
+/**
+ * Sends the threads that have left to these nodes, until the next call of `splitClients`. So a node that is behind gets
+ * clients that have seen newer data, as it does behind a load balancer.
+ */
+export function sendClientsTo(
+  workers: readonly ClientWorker[],
+  targets: readonly NodeId[],
+  all: readonly NodeId[],
+): void {
+  splitClients(
+    workers,
+    all.filter((node) => !targets.includes(node)),
+  );
+}
+
 /** @param findVictims returns the nodes whose successor is awaited, if any */
 export function withRests(
   work: Generator,

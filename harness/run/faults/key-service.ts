@@ -56,7 +56,7 @@ export class KeyService {
   readonly #servedKeys = new Set<string>();
   /** The invocations since the fault that have not ended, by their process. */
   readonly #open = new Map<Operation['process'], Operation>();
-  #victimServedNs = -Infinity;
+  readonly #outcomesAtVictims = new Set<Operation['type']>();
 
   constructor(servers: Servers, victims: readonly NodeId[], sinceNs: number) {
     this.#servers = servers;
@@ -66,7 +66,7 @@ export class KeyService {
 
   /** Takes each entry of a client, except for functions that a serving node may refuse. */
   add(entry: Operation): void {
-    const { type, process, node, time } = entry;
+    const { type, process, node } = entry;
     if (type === 'invoke') {
       this.#open.set(process, entry);
       return;
@@ -74,9 +74,8 @@ export class KeyService {
     const invokedNs = this.#open.get(process)?.time;
     if (invokedNs === undefined) return;
     this.#open.delete(process);
-    if (this.#victims.has(node)) {
-      if (type === 'ok') this.#victimServedNs = time;
-    } else if (type === 'ok' || this.#isOwed(entry)) this.#addOutcome(entry, invokedNs);
+    if (this.#victims.has(node)) this.#outcomesAtVictims.add(type);
+    else if (type === 'ok' || this.#isOwed(entry)) this.#addOutcome(entry, invokedNs);
   }
 
   /** Whether each recent key that the clients still ask for has been served without the victims. */
@@ -95,8 +94,11 @@ export class KeyService {
     return this.#tries.values().some(({ key }) => !this.#servedKeys.has(key));
   }
 
-  doesVictimServe(nowNs: number): boolean {
-    return nowNs - this.#victimServedNs < IDLE_NS;
+  /** Whether requests to the victims have failed or hang, and none has succeeded since the fault. */
+  get haveVictimsStopped(): boolean {
+    const wereAsked =
+      this.#outcomesAtVictims.size > 0 || this.#open.values().some(({ node }) => this.#victims.has(node));
+    return wereAsked && !this.#outcomesAtVictims.has('ok');
   }
 
   /** A node may always refuse the keys of other shards, so only its own keys and those of a victim count. */

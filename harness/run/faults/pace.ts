@@ -340,12 +340,10 @@ export class Pace {
   }
 
   #mayFailOverUnseen({ fault: { plan, patienceMs = 0 }, attack }: Wait, waitedMs: number): boolean {
-    const { leaders, time } = this.#options;
+    const { leaders } = this.#options;
     if (attack?.keys === undefined || leaders.hasSeenLeader || waitedMs >= patienceMs) return false;
     // A client that routes by key also succeeds "at" a node that is down, so only a cut can leave its victim serving.
-    return (
-      attack.keys.hasFailingKey || (plan?.family === 'partition' && attack.keys.doesVictimServe(time.now()))
-    );
+    return attack.keys.hasFailingKey || (plan?.family === 'partition' && !attack.keys.haveVictimsStopped);
   }
 
   #endWait({ fault, attack, ended }: Wait, stretch: number): void {

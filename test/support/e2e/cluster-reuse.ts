@@ -9,7 +9,7 @@ import { madeUp } from '../../unit/harness/explore/scenarios.ts';
 
 /** A step's `fault` is written as `family:kind`. `seen` has the verdict of each run, and the number of its cluster. */
 export async function runInTurn(steps: { fault?: string; operations: object[] }[], options) {
-  const { target, variant, workload, nodes, store, startMsMin = 0 } = options;
+  const { target, variant, workload, nodes, store } = options;
   const found = await findTestbed(target);
   const claims = [...found.target.claims, ...(options.moreClaims ?? [])];
   const testbed = { ...found, target: { ...found.target, claims } };
@@ -32,7 +32,6 @@ export async function runInTurn(steps: { fault?: string; operations: object[] }[
     parts: partsByStep.flat(),
     observer: { phase: () => undefined },
     signal: new AbortController().signal,
-    startMsMin,
   });
   const runs = [];
   const seen = [];

@@ -27,10 +27,10 @@ export class ResultFile<Row extends { readonly name: string }> {
     return row;
   }
 
-  keep(row: Row): Promise<void> {
+  keep(row: Row, checkout?: string): Promise<void> {
     const rows = [
       ...this.read().filter(({ name }) => name !== row.name),
-      { ...row, version: describeVersion() },
+      { ...row, version: describeVersion(checkout) },
     ];
     return writeRows(
       rows.sort((a, b) => (a.name < b.name ? -1 : 1)),

@@ -70,7 +70,7 @@ describe('the runs of a search on a real service', () => {
   it('should make the search unknown after such a violation, and let it pass without one @full', async () => {
     const explore = (...more: string[]) =>
       splitbrain([
-        ...['explore', TARGET, '--param', 'startMs=5000', '--nemesis', 'none', '--runs', '2'],
+        ...['explore', TARGET, '--nemesis', 'none', '--runs', '2'],
         ...['--time-limit', '2s', '--rate', '100', '--out', store.path, ...more],
       ]);
     assert.equal((await explore()).code, 0);
@@ -93,11 +93,6 @@ describe('the runs of a search on a real service', () => {
   it('should not go on with a cluster after a fault that a claim excepts @full', async () => {
     const moreClaims = [{ property: 'no errors', checker: 'log-patterns', under: { except: ['pause'] } }];
     const { seen } = await search([{ fault: 'pause:one' }, {}], { moreClaims });
-    assert.deepEqual(seen, ['true 1', 'true 2']);
-  });
-
-  it('should not keep a cluster that starts quickly @full', async () => {
-    const { seen } = await search([{}, {}], { startMsMin: Infinity });
     assert.deepEqual(seen, ['true 1', 'true 2']);
   });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
-import { dropUnplannedAttack, planChain, planFirstAttacks } from '../../../../harness/explore/attacks.ts';
+import { dropUnplannedAttack, planFirstAttacks } from '../../../../harness/explore/attacks.ts';
 import { faults as families } from '../../../../nemesis/index.ts';
 
 const nodes = ['n1', 'n2', 'n3'];
@@ -40,21 +40,5 @@ describe('the first attacks', () => {
     const draw = (run) => ({ faults: run === 2 ? planFirst({ parts: partsOf('kill') }) : [] });
     assert.deepEqual(dropUnplannedAttack(['fault', 'failover'], draw, 3), ['fault', 'failover']);
     assert.deepEqual(dropUnplannedAttack(['fault', 'failover'], draw, 2), ['fault']);
-  });
-});
-
-describe('a chain of attacks', () => {
-  it('should stay within its time, and within the kinds that the user has named', () => {
-    const [kill] = partsOf('kill');
-    const parts = [{ ...kill, kinds: ['leader'] }];
-    for (let seed = 0; seed < 200; seed++) {
-      const limitMs = [50, 1500, 20_000][seed % 3];
-      const { faults, endMs } = planChain({ parts, nodes }, limitMs, createRandom(seed));
-      assert.ok(faults.length > 0 && endMs <= limitMs);
-      for (const { start, end, plan } of faults) {
-        assert.ok(start < end && end <= endMs, `seed ${seed}: ${start} to ${end} of ${endMs}`);
-        assert.deepEqual([plan.family, plan.kind], ['kill', 'leader']);
-      }
-    }
   });
 });

@@ -117,14 +117,14 @@ describe('exploring', () => {
   });
 
   it('should begin no real run but the first that does not fit the budget', async () => {
-    const countRuns = async (budgetMs) =>
+    const countRuns = async (fits) =>
       (
         await explore(
           evaluatorOf(() => RIGHT),
-          { takesRealTime: true, budgetMs },
+          { fitsBudget: () => fits },
         )
       ).runs;
-    assert.deepEqual([await countRuns(1000), await countRuns(1e6)], [1, 20]);
+    assert.deepEqual([await countRuns(false), await countRuns(true)], [1, 20]);
   });
 
   it("should go on until a variant's own checker fails, and put that run first", async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../harness/base/random.ts';
 import { splitKind } from '../../../../harness/cluster/fault.ts';
+import { drawRealSteps } from '../../../../harness/explore/draw-real-steps.ts';
 import { Pairs } from '../../../../harness/explore/pairs.ts';
 import { planRound, scheduleRun } from '../../../../harness/explore/rounds.ts';
 import { WEIGHTS } from '../../../../harness/explore/weights.ts';
@@ -24,9 +25,9 @@ const schedule = (turn, limitMs = 25_000) =>
 
 describe('the round of a search on real clusters', () => {
   it('should name only families and kinds that exist', () => {
-    const { crashes, alone, inner, beside, first, last } = WEIGHTS.round;
+    const { crashes, alone, inner, beside, first, long } = WEIGHTS.round;
     for (const name of [...alone, ...inner, ...beside]) assert.equal(named(name).length, 1, name);
-    for (const { family, kind = 'one' } of [crashes, ...first, ...last].flat())
+    for (const { family, kind = 'one' } of [crashes, ...first, ...long].flat())
       assert.ok(named(family)[0].kinds.includes(splitKind(kind).kind), kind);
   });
 
@@ -85,6 +86,47 @@ describe('the round of a search on real clusters', () => {
           for (const own of byFamily.values())
             assert.ok(own.every(({ end }, at) => end <= (own[at + 1]?.start ?? run.timeLimitMs)));
         }
+  });
+});
+
+describe('the round of a cluster whose leader can be attacked', () => {
+  const planWith = (parts, changes = {}) => plan({ parts, attacks: { parts }, ...changes });
+  const draw = ({ inSteps }, seed, limitMs = 25_000) =>
+    drawRealSteps(inSteps, { nodes: NODES, limitMs, isSteady: false }, createRandom(seed));
+
+  it('should have only steps and a calm run, unless the system has no elections', () => {
+    const parts = named('partition', 'kill', 'pause', 'power');
+    assert.deepEqual(
+      planWith(parts).map(({ inSteps }) => inSteps?.deck),
+      ['opening', 'lagging', 'alive', 'crashing', 'mixed', undefined],
+    );
+    assert.ok(planWith(parts, { attacks: { parts, hasNoElections: true } }).every(({ inSteps }) => !inSteps));
+  });
+
+  it('should give each fault type a turn in the first run, except those that need a cluster of their own', () => {
+    const round = planWith(ALL);
+    assert.equal(new Set(round.flatMap(listFamilies)).size, ALL.length);
+    const { faults: planned, steps } = draw(round[0], 1, 1000);
+    const certain = planned.slice(0, steps.stepsMin).map((fault) => fault.plan.family);
+    const later = ALL.map(({ family }) => family.name).filter((name) => !certain.includes(name));
+    assert.deepEqual(later.sort(), ['bit-flip', 'clock', 'files', 'membership']);
+  });
+
+  it('should keep to the kinds and nodes that the user has named', () => {
+    const parts = [{ ...named('kill')[0], kinds: ['leader', 'n1'] }];
+    const planned = planWith(parts, { isNamed: true }).flatMap((run, seed) => draw(run, seed).faults);
+    const kinds = planned.map(
+      ({ plan: { family, kind }, keepsNodes }) => `${family}:${kind}${kind === 'n1' ? ` ${keepsNodes}` : ''}`,
+    );
+    assert.deepEqual(new Set(kinds), new Set(['kill:leader', 'kill:n1 true']));
+  });
+
+  it('should take the majority away from the leader in some steps', () => {
+    const { faults: planned } = draw(planWith(named('pause'))[0], 1);
+    assert.deepEqual(planned.find((fault) => fault.plan.kind === 'majority').plan.parameters.toSorted(), [
+      'n2',
+      'n3',
+    ]);
   });
 });
 

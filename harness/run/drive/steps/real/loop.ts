@@ -15,6 +15,7 @@ import { ALL_READY_LIMIT_MS, FAILOVER_LIMIT_MS } from '../../../faults/pace.ts';
 import { type ScheduledFault, groupSteps } from '../../../faults/schedule.ts';
 import { createGenerator } from '../../../operations.ts';
 import type { LiveRun } from '../../live-run.ts';
+import { sendClientsTo } from '../../sides.ts';
 import { Dispatcher } from '../dispatcher.ts';
 import { StepFaults } from '../faults.ts';
 import { BurstLoad, CLIENTS_PER_NODE_MIN } from './bursts.ts';
@@ -25,7 +26,7 @@ const WARM_UP_MS = 500;
 /** The load from a failover to the next fault. A bulk outlasts the usual timers of flushes and snapshots. */
 const DWELL_MS = { brief: { low: 100, high: 400 }, bulk: { low: 1200, high: 2500 } };
 /** The long step ends after this many successes, or after this share of the time limit. */
-const LONG_STEP = { successes: 20_000, share: 0.8, pollMs: 100 };
+const LONG_STEP = { successes: 20_000, share: 0.8, pollMs: 100, visitMs: 500 };
 /** The reads that a candidate gets in the time of one failover, if the step watches the election closely. */
 const POLLS_PER_FAILOVER = 2000;
 
@@ -93,10 +94,12 @@ export class RealStepLoop {
   /** Returns whether the system serves after the step. */
   async #take(step: readonly ScheduledFault[], random: Random): Promise<boolean> {
     const { burstShare, bulkShare, longStep } = this.#settings;
-    const dwellMs = logBetween(random, random.chance(bulkShare) ? DWELL_MS.bulk : DWELL_MS.brief);
     const isTurn = step.every(({ keepsLength }) => keepsLength);
+    // A turn with a length has had its load already.
+    const isBulk = random.chance(bulkShare) && !(isTurn && step[0].end > step[0].start);
+    const dwellMs = logBetween(random, isBulk ? DWELL_MS.bulk : DWELL_MS.brief);
     // Faults that destroy or hide data must not meet a cluster that lacks a node.
-    if (isTurn || this.#rotation.needsWholeCluster) {
+    if (this.#rotation.away.length > 0 && (isTurn || this.#rotation.needsWholeCluster)) {
       if (!(await this.#restoreCluster())) return false;
       await this.#burst(DWELL_MS.brief.low);
     }
@@ -126,7 +129,7 @@ export class RealStepLoop {
       await this.#run.time.sleep(Math.max(plannedMs, this.#rotation.fastestMs / 2), this.#over);
     await this.#faults.healAll();
     this.#beginElection(watchesClosely);
-    return this.#awaitService();
+    return this.#restoreCluster();
   }
 
   #beginElection(watchesClosely: boolean): void {
@@ -140,13 +143,16 @@ export class RealStepLoop {
     return this.#run.time.sleep(ms, this.#over);
   }
 
-  /** Lets the victim fall so far behind that it needs a snapshot. */
+  /** Lets the victim fall so far behind that it needs a snapshot, and then sends clients to it. */
   async #outrunVictim(): Promise<void> {
     const { time, request } = this.#run;
     const enough = this.#run.liveCounts().succeeded + LONG_STEP.successes;
     const lastNs = time.now() + LONG_STEP.share * request.plan.timeLimitMs * NANOS_PER_MS;
     while (this.#run.liveCounts().succeeded < enough && time.now() < lastNs && !this.#over.aborted)
       await this.#burst(LONG_STEP.pollMs);
+    if (this.#run.kind.routing.takesSides !== true) return;
+    sendClientsTo(this.#run.clients.workers, this.#rotation.away, this.#run.listClientNodes());
+    await this.#burst(LONG_STEP.visitMs);
   }
 
   /** Heals all faults, and waits for all nodes. Returns whether the system serves. */

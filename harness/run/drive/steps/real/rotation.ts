@@ -12,6 +12,8 @@ const FIRST_PATIENCE_MS = 10_000;
 const PATIENCE = { factor: 2, leastMs: 4000 };
 /** The nodes get time to rejoin before each attack, if more than this share of the attacks have had no failover. */
 const MISSED_SHARE_MAX = 0.25;
+/** They also get that time after slower failovers than this, because a wait in vain would cost more. */
+const SLOW_FAILOVER_MS = 5000;
 
 export class Rotation {
   readonly #run: LiveRun;
@@ -28,6 +30,10 @@ export class Rotation {
     this.#order = random.shuffle(run.cluster.nodes);
   }
 
+  get away(): readonly NodeId[] {
+    return this.#away;
+  }
+
   /** 0 before the first failover. */
   get fastestMs(): number {
     return this.#failoversMs.length === 0 ? 0 : Math.min(...this.#failoversMs);
@@ -35,7 +41,8 @@ export class Rotation {
 
   /** A primary's standby can take over only when it has caught up, while a Raft follower can vote at once. */
   get needsWholeCluster(): boolean {
-    return this.#missed > MISSED_SHARE_MAX * this.#attacks;
+    const isSlow = this.fastestMs > SLOW_FAILOVER_MS && !this.#run.failovers.leaders.hasManyLeaders;
+    return isSlow || this.#missed > MISSED_SHARE_MAX * this.#attacks;
   }
 
   get hasTestedFailover(): boolean {
@@ -60,9 +67,11 @@ export class Rotation {
 
   add({ hold }: FaultRecord): void {
     if (hold === undefined) return;
-    const { victims = [], isReached, isObserved, waitedMs } = hold;
+    const { victims = [], isReached, isObserved, waitedMs, successor } = hold;
     this.#away = victims;
-    this.#order = [...this.#order.filter((node) => !victims.includes(node)), ...victims];
+    // The successor's only replica may be the victim, which has to catch up first.
+    const spared = [...victims, ...(successor === undefined ? [] : [successor])];
+    this.#order = [...this.#order.filter((node) => !spared.includes(node)), ...spared];
     this.#attacks++;
     if (!isReached) this.#missed++;
     else if (isObserved === true) this.#failoversMs.push(waitedMs);

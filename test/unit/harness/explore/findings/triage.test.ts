@@ -153,7 +153,7 @@ describe('sorting failures into findings', () => {
   });
 
   it('should take the faults that all runs had, on real clusters and when reruns have had their share', async () => {
-    for (const request of [{ takesRealTime: true }, { budgetMs: 0 }]) {
+    for (const request of [{ fitsBudget: () => true }, { budgetMs: 0 }]) {
       const { findings, evaluated } = await search((has) => [has(REPLY) && STALE], request);
       assert.deepEqual(
         findings.map(({ needs, isProved }) => ({ needs, isProved })),

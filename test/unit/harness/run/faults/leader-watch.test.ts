@@ -39,6 +39,21 @@ describe('LeaderWatch', () => {
       assert.deepEqual(listLeaders(), ['n1']);
     });
 
+    it('should find a successor only when each shard of the victim has moved', async () => {
+      const { cluster, watch, listLeaders } = createWatch('roles');
+      const lead = async (node, shards) => {
+        cluster.statuses.set(node, { role: 'leader', shards });
+        await cluster.time.sleep(1);
+        await watch.find();
+        return watch.findSuccessor(['n1'], 1);
+      };
+      await lead('n1', ['a', 'b']);
+      await lead('n2', ['c']);
+      assert.equal(await lead('n2', ['a', 'c']), undefined);
+      assert.equal(await lead('n3', ['b']), 'n3');
+      assert.deepEqual(listLeaders(), ['n1', 'n2', 'n3']);
+    });
+
     it('should not offer a leader that a fault has stopped', async () => {
       const { cluster, ledger, watch } = createWatch('roles');
       cluster.statuses.set('n1', { role: 'leader' });

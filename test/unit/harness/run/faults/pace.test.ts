@@ -13,6 +13,7 @@ function createPace(options = {}) {
   const leaders = {
     hasSeenLeader: true,
     survey: () => undefined,
+    findSuccessor: (victims, sinceNs) => leaders.listLeading(sinceNs).find((node) => !victims.includes(node)),
     listLeading: (fromNs = -Infinity) =>
       leading.filter(({ sinceNs }) => sinceNs >= fromNs).map(({ node }) => node),
   };
@@ -43,6 +44,16 @@ async function failOver({ time, hold, elect, succeed }, fault, tookMs) {
 }
 
 describe('Pace', () => {
+  it('should stop the clock during an injection, and only then', async () => {
+    const { time, pace, toActualMs } = createPace();
+    pace.noteInjection();
+    await time.sleep(9000);
+    assert.equal(toActualMs(100), 9100);
+    pace.noteInjection();
+    await time.sleep(500);
+    assert.equal(toActualMs(100), 9100);
+  });
+
   it('should stop the clock until another node leads, and has served each common operation', async () => {
     const { time, pace, holds, hold, elect, succeed, toActualMs } = createPace();
     hold(ATTACK);
@@ -149,4 +160,55 @@ describe('Pace', () => {
       await time.sleep(200);
       assert.equal(pace.mayBegin(ATTACK), true);
     });
+});
+
+describe('Pace on a sharded system without a known leader', () => {
+  /** Clients write the keys a and b at n1 and n2, until the wait ends. `serves` decides each outcome after the fault. */
+  async function attack(family, serves, servedBefore = (_key, _node) => true) {
+    const leaders = {
+      hasSeenLeader: false,
+      survey: () => undefined,
+      listLeading: () => [],
+      findSuccessor: () => undefined,
+    };
+    const { time, pace, holds, hold } = createPace({ leaders, watchesKeys: true, idleMs: 50 });
+    const write = (isServed) => {
+      for (const key of ['a', 'b'])
+        for (const node of ['n1', 'n2'])
+          for (const type of ['invoke', isServed(key, node, time.now() / NANOS_PER_MS) ? 'ok' : 'fail'])
+            pace.add({ process: 0, time: time.now(), type, f: 'write', key, node });
+    };
+    write(servedBefore);
+    hold({ ...ATTACK, plan: { family, kind: 'one' }, patienceMs: 10_000 });
+    while (holds.length === 0) await time.sleep(100).then(() => write(serves));
+    const [{ isReached, isObserved, waitedMs }] = holds;
+    return { isReached, isObserved, seconds: Math.floor(waitedMs / 1000) };
+  }
+
+  it("should wait for the victim's keys, although other keys are served all the time", async () => {
+    assert.deepEqual(await attack('kill', (key, _, ms) => key === 'a' || ms > 7000), {
+      isReached: true,
+      isObserved: true,
+      seconds: 7,
+    });
+    assert.deepEqual(await attack('kill', () => true), { isReached: true, isObserved: false, seconds: 0 });
+  });
+
+  it('should give up on a shard that has no replica', async () => {
+    assert.deepEqual(await attack('kill', (key) => key === 'a'), {
+      isReached: false,
+      isObserved: false,
+      seconds: 30,
+    });
+  });
+
+  it('should not wait for a key that neither the victim nor the refusing node has served', async () => {
+    const isOwn = (key) => key === 'a';
+    assert.equal((await attack('kill', isOwn, isOwn)).seconds, 0);
+  });
+
+  it('should hold a cut for as long as its patience, unless the victim stops serving', async () => {
+    assert.equal((await attack('partition', () => true)).seconds, 10);
+    assert.equal((await attack('partition', (_, node) => node !== 'n1')).seconds, 0);
+  });
 });
