@@ -67,7 +67,7 @@ export const TIERS = {
         'e2e/commands/{claims,target-mistakes}',
         'e2e/search/{failovers,final-reads}',
         'e2e/gate/{false-passes,gate,gate-base,gate-shards,races,regressions}',
-        'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads}}',
+        'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads,steps}}',
         'integration/sim/{application/{devices,verdicts},assertions,claims,damage/damage,deaths,evidence,progress}',
         'integration/sim/{audit,steps}/*',
         // The user's own data.

@@ -12,8 +12,10 @@ const FAIR_SHARE = 1 / 3;
 const WORK_MS_MIN = 8000;
 /** The time that is set aside for the end of the last run: at first, and at most as a share of the budget. */
 const CLOSING = { firstMs: 3000, shareMax: 1 / 4 };
-/** How long the end of the last run may outlast the budget, if it takes longer than the ends of earlier runs. */
+/** How long a last run with a schedule may outlast the budget. */
 const GRACE_MS = 15_000;
+
+type Run = Pick<Scenario, 'steps' | 'timeLimitMs' | 'recoveryLimitMs'>;
 
 export class RealBudget {
   readonly #budgetMs: number;
@@ -29,18 +31,20 @@ export class RealBudget {
   }
 
   /** Whether a further run has enough time. Steps can end at any moment, but a schedule needs its time limit. */
-  fits(scenario: Pick<Scenario, 'steps' | 'timeLimitMs'>): boolean {
+  fits(scenario: Run): boolean {
     return this.#workLeftMs > findLeastWorkMs(scenario);
   }
 
   /** Call when the run's nodes are ready. The first run gets its work and its verdict, however slow its start was. */
-  limitRun(scenario: Pick<Scenario, 'steps' | 'timeLimitMs'>): { workMs: number; allMs: number } {
-    const { steps, timeLimitMs } = scenario;
+  limitRun(scenario: Run): { workMs: number; allMs: number } {
+    const { steps, timeLimitMs, recoveryLimitMs = 0 } = scenario;
     const fairMs = Math.max(FAIR_SHARE * this.#budgetMs, 2 * timeLimitMs + OVERHEAD_MS);
     const leastMs = this.#isFirst && steps === undefined ? fairMs : findLeastWorkMs(scenario);
     const workMs = Math.min(fairMs, Math.max(this.#workLeftMs, leastMs));
     const lastMs = Math.max(workMs + this.#closingMs, this.#endMs - this.#now()) + GRACE_MS;
-    const allMs = Math.min(workMs + OVERHEAD_MS, this.#isFirst ? Infinity : lastMs);
+    // A run in steps has ended its work in time. It is late only if the system is slow to recover, which may be a bug.
+    const mayBeLate = this.#isFirst || steps !== undefined;
+    const allMs = Math.min(workMs + OVERHEAD_MS + recoveryLimitMs, mayBeLate ? Infinity : lastMs);
     this.#isFirst = false;
     return { workMs, allMs };
   }
@@ -55,6 +59,6 @@ export class RealBudget {
   }
 }
 
-function findLeastWorkMs({ steps, timeLimitMs }: Pick<Scenario, 'steps' | 'timeLimitMs'>): number {
+function findLeastWorkMs({ steps, timeLimitMs }: Run): number {
   return steps === undefined ? timeLimitMs : Math.min(timeLimitMs, WORK_MS_MIN);
 }

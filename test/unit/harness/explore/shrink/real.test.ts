@@ -71,6 +71,24 @@ describe('shrinking on real clusters', () => {
     assert.ok(counts.size > 1 && !counts.has(0));
   });
 
+  it('should keep the fewest steps that fail, and drop the steps that never ran without a try', async () => {
+    const withSteps = (count) => ({
+      ...FIRST,
+      operations: undefined,
+      steps: {},
+      faults: FIRST.faults.slice(0, count),
+    });
+    const given = { scenario: withSteps(Infinity), leads: [3, 0, 1, 2].map(withSteps) };
+    const countLeft = async (needed) =>
+      (
+        await shrunkBy(
+          failing(({ faults }) => faults.length >= needed),
+          given,
+        )
+      ).scenario.faults.length;
+    assert.deepEqual([await countLeft(2), await countLeft(Infinity)], [2, 3]);
+  });
+
   it('should give a rarer failure more tries', () => {
     assert.deepEqual(
       [5, 3, 1, 0].map((times) => triesFor({ times, of: 5 })),
