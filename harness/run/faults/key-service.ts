@@ -22,6 +22,7 @@ type Servers = Map<string, Set<NodeId | undefined>>;
 interface Tries {
   readonly key: string;
   readonly firstNs: number;
+  /** The end of the latest failure. */
   lastNs: number;
   isServed: boolean;
 }
@@ -95,9 +96,10 @@ export class KeyService {
   }
 
   /** Whether requests to the victims have failed or hang, and none has succeeded since the fault. */
-  get haveVictimsStopped(): boolean {
+  haveVictimsStopped(nowNs: number): boolean {
     const wereAsked =
-      this.#outcomesAtVictims.size > 0 || this.#open.values().some(({ node }) => this.#victims.has(node));
+      this.#outcomesAtVictims.size > 0 ||
+      this.#open.values().some(({ node, time }) => this.#victims.has(node) && nowNs - time > IDLE_NS);
     return wereAsked && !this.#outcomesAtVictims.has('ok');
   }
 
@@ -112,7 +114,7 @@ export class KeyService {
     const { type, time } = entry;
     const key = canonical(entry.key ?? null);
     if (!this.#servers.has(key)) return;
-    const create = (): Tries => ({ key, firstNs: invokedNs, lastNs: time, isServed: false });
+    const create = (): Tries => ({ key, firstNs: invokedNs, lastNs: invokedNs, isServed: false });
     const tries = getOrInsert(this.#tries, nameTries(entry), create);
     if (tries.isServed) return;
     if (type !== 'ok') {
@@ -121,8 +123,8 @@ export class KeyService {
     }
     tries.isServed = true;
     this.#servedKeys.add(key);
-    // A key that fails once and is tried again much later may have worked all the time in between.
-    this.hasFailedOver ||= Math.max(tries.lastNs - tries.firstNs, time - invokedNs) >= INTERRUPTION_NS;
+    // Only the time until the last failure counts. A busy machine causes slow successes without any failover.
+    this.hasFailedOver ||= tries.lastNs - tries.firstNs >= INTERRUPTION_NS;
   }
 }
 

@@ -319,7 +319,7 @@ export class Pace {
     const isReached = leader === undefined ? serves : hasFailedOver && (serves || event === 'new-leader');
     const awaitsOnlyKeys = servesFunctions && leader === undefined;
     if (!isReached && waitedMs < Math.min(wait.limitMs, awaitsOnlyKeys ? KEYS_LIMIT_MS : Infinity)) return;
-    if (isReached && !hasFailedOver && this.#mayFailOverUnseen(wait, waitedMs)) return;
+    if (isReached && this.#mayFailOverUnseen(wait, waitedMs)) return;
     const isFailover = isReached && hasFailedOver;
     if (isFailover) this.#slowestMs = Math.max(waitedMs, this.#slowestMs);
     this.#hasRunOut ||= !isReached;
@@ -340,10 +340,13 @@ export class Pace {
   }
 
   #mayFailOverUnseen({ fault: { plan, patienceMs = 0 }, attack }: Wait, waitedMs: number): boolean {
-    const { leaders } = this.#options;
+    const { leaders, time } = this.#options;
     if (attack?.keys === undefined || leaders.hasSeenLeader || waitedMs >= patienceMs) return false;
     // A client that routes by key also succeeds "at" a node that is down, so only a cut can leave its victim serving.
-    return attack.keys.hasFailingKey || (plan?.family === 'partition' && !attack.keys.haveVictimsStopped);
+    return (
+      attack.keys.hasFailingKey ||
+      (plan?.family === 'partition' && !attack.keys.haveVictimsStopped(time.now()))
+    );
   }
 
   #endWait({ fault, attack, ended }: Wait, stretch: number): void {

@@ -2,9 +2,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { findStraceObstacle } from '../../../../harness/external/strace/abilities.ts';
 import { testCases } from '../../../support/e2e/cases.ts';
+import { skip } from '../../../support/skip.ts';
 
-const SEARCH = 'explore ./target.ts --runtime process --runs 1';
+const SEARCH = 'explore ./target.ts --runtime process --runs 1 --concurrency 16 --operation-timeout 10s';
 const readLatest = (store, file) => JSON.parse(readFileSync(join(store, 'latest', file), 'utf8'));
 
 describe('a search of a sharded server without `leads`', () => {
@@ -46,6 +48,11 @@ describe('a search of a server with a leader', () => {
 });
 
 describe('a leader with slow syncs', () => {
+  before(function () {
+    const obstacle = findStraceObstacle();
+    if (obstacle !== undefined) skip(this, obstacle);
+  });
+
   testCases('slow-leader', {
     'should still be found by a fault of the leader @full': {
       command: 'test ./target.ts --schedule faults.json --time-limit 6s --rate 100 --seed 1',

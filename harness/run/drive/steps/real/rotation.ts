@@ -6,10 +6,10 @@ import { hasTestedFailover } from '../../../checks/requirements.ts';
 import type { PlannedWait } from '../../../faults/pace.ts';
 import type { LiveRun } from '../../live-run.ts';
 
-/** How long a victim that goes on serving stays cut off, before any failover has shown the system's timeouts. */
-const FIRST_PATIENCE_MS = 10_000;
+/** How long a victim that goes on serving stays cut off, unless failovers have shown longer timeouts. */
+const PATIENCE_MS_MIN = 10_000;
 /** Later waits are a multiple of the slowest failover, because an election may need several tries. */
-const PATIENCE = { factor: 2, leastMs: 4000 };
+const LEARNED = { factor: 2, leastMs: 4000 };
 /** The nodes get time to rejoin before each attack, if more than this share of the attacks have had no failover. */
 const MISSED_SHARE_MAX = 0.25;
 /** They also get that time after slower failovers than this, because a wait in vain would cost more. */
@@ -60,12 +60,16 @@ export class Rotation {
   /** An attack on a whole cluster waits as long as the first attack of a test: a cut may take longer than a kill did. */
   planWait(): PlannedWait {
     const until = { event: 'failover' } as const;
-    if (this.#failoversMs.length === 0) return { until, patienceMs: FIRST_PATIENCE_MS };
-    const patienceMs = Math.max(PATIENCE.leastMs, PATIENCE.factor * Math.max(...this.#failoversMs));
-    return { until, patienceMs, ...(this.#away.length > 0 && { limitMs: patienceMs }) };
+    const learnedMs = Math.max(LEARNED.leastMs, LEARNED.factor * Math.max(...this.#failoversMs));
+    const mayLackSuccessor = this.#away.length > 0 && this.#failoversMs.length > 0;
+    return {
+      until,
+      patienceMs: Math.max(PATIENCE_MS_MIN, learnedMs),
+      ...(mayLackSuccessor && { limitMs: learnedMs }),
+    };
   }
 
-  add({ hold }: FaultRecord): void {
+  add({ hold, family }: FaultRecord): void {
     if (hold === undefined) return;
     const { victims = [], isReached, isObserved, waitedMs, successor } = hold;
     this.#away = victims;
@@ -74,7 +78,9 @@ export class Rotation {
     this.#order = [...this.#order.filter((node) => !spared.includes(node)), ...spared];
     this.#attacks++;
     if (!isReached) this.#missed++;
-    else if (isObserved === true) this.#failoversMs.push(waitedMs);
+    // Without a known leader, a cut may have been held for longer than its failover took.
+    else if (isObserved === true && (hold.leader !== undefined || family !== 'partition'))
+      this.#failoversMs.push(waitedMs);
   }
 
   noteRestored(): void {
