@@ -7,8 +7,9 @@ import { capitalized, formatList, listFew } from '../../harness/base/words.ts';
 import type { Problem } from '../../harness/history/checker.ts';
 import type { Cell } from '../../harness/history/figure.ts';
 import type { Call } from '../../harness/history/operation.ts';
-import { nodeOf, show, showAround } from '../../harness/history/words.ts';
+import { nodeOf, show } from '../../harness/history/words.ts';
 import { type DeviceHistory, type Read, findStart } from './checker.ts';
+import { showAround } from '../common/excerpt.ts';
 
 const ROWS_MAX = 8;
 

@@ -19,7 +19,7 @@ import { ASKING } from '../../harness/history/formats/independent.ts';
 import { pairCalls, type Call, type History } from '../../harness/history/operation.ts';
 import { type Json, canonical } from '../../harness/base/json.ts';
 import { entriesOf, getKey } from '../common/calls.ts';
-import { callWords, show } from '../../harness/history/words.ts';
+import { show } from '../../harness/history/words.ts';
 import type { Named } from '../../harness/history/tag.ts';
 import { addKeyMoves, type Damage, type Locator } from '../placement/key-moves.ts';
 import { blame, labelledCalls } from '../common/blame.ts';
@@ -34,6 +34,7 @@ import { lossesAmongSiblings } from './siblings.ts';
 import { judgeFinalReads } from './transactions.ts';
 import { examinedWrites, explain, isRead, Value, type Loss, type LossFound, type Read } from './values.ts';
 import { commonestError } from '../standard/errors.ts';
+import { showElements } from '../common/excerpt.ts';
 
 export interface DurabilityOptions {
   /**
@@ -96,12 +97,14 @@ function judge(calls: readonly Call[], options: DurabilityOptions, quietFrom: nu
 }
 
 function duplicated({ value, read }: { readonly value: Json; readonly read: Read }): Problem {
+  const label = `read → ${showElements(read.completion.value, [value])}`;
   return {
     title: `Value ${show(value)} was duplicated`,
     explanation: `The read at operation ${read.invoke.index} returned the value more than once.`,
     operations: entriesOf([read]),
     ...blame('duplicated value', read, `returned ${show(value)} more than once`),
-    figures: [labelledCalls('A read that repeats a value', [read, callWords(read)])],
+    figures: [labelledCalls('A read that repeats a value', [read, label])],
+    labels: { [read.invoke.index]: label },
   };
 }
 

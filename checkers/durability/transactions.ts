@@ -20,6 +20,7 @@ import { blame, earlierWords, labelledCalls, labelRead } from '../common/blame.t
 import { returnOf } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { examinedWrites } from './values.ts';
+import { showElements } from '../common/excerpt.ts';
 
 /** A step of a transaction on one key. */
 interface Access {
@@ -159,7 +160,8 @@ function disregardedBy(read: Access, due: readonly Write[], all: readonly Write[
 }
 
 function explain({ call, value, key, read }: Loss): Problem {
-  const [name, got] = [nameOfKey(key.name), show(read.value)];
+  const name = nameOfKey(key.name);
+  const got = key.isList ? showElements(read.value, [value]) : show(read.value);
   const change = `${key.isList ? 'append' : 'write'} of ${show(value)} to ${name}`;
   const why = key.isList ? 'The element is missing.' : 'No later or concurrent write explains that value.';
   return {

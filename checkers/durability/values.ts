@@ -9,6 +9,7 @@ import { entriesOf, leftOutOf } from '../common/calls.ts';
 import { show } from '../../harness/history/words.ts';
 import { Element, returnOf } from '../common/elements.ts';
 import { blame, earlierWords, labelledCalls } from '../common/blame.ts';
+import { isShort, showElements } from '../common/excerpt.ts';
 
 /** A read that succeeded. It can show that there is no value. */
 export type Read = Call & { readonly completion: Operation };
@@ -82,7 +83,8 @@ export function explainRead({ kind, value, write, read, hasSiblings }: LossFound
   const { f, index, value: written } = write.invoke;
   const what = f === 'write' ? `write of ${show(written)}` : f;
   const change = f === 'write' ? `write ${show(written)}` : f;
-  const got = show(read.completion.value);
+  const result = read.completion.value;
+  const got = hasSiblings ? showElements(result, [value]) : show(result);
   const isBack = kind === 'resurrected';
   const did = isBack ? `still returned ${show(value)} after ${change}` : `missed ${change}`;
   const expected = hasSiblings
@@ -97,6 +99,7 @@ export function explainRead({ kind, value, write, read, hasSiblings }: LossFound
     operations: entriesOf([write, read]),
     ...blame(KINDS[kind], read, `${did}, which had been acknowledged ${earlierWords(write, read)}`),
     mismatch: { expected, got },
+    ...(!isShort(result) && { labels: { [read.invoke.index]: `read → ${got}` } }),
     figures: [
       labelledCalls(
         `An acknowledged change, and the ${reader} of its key`,

@@ -1,6 +1,6 @@
 /** Puts into words why one transaction comes before another, and what each one did. */
 import { formatCount } from '../../harness/base/words.ts';
-import { equal, type Json } from '../../harness/base/json.ts';
+import { asList, equal, type Json } from '../../harness/base/json.ts';
 import { show } from '../../harness/history/words.ts';
 import { assert } from '../common/assert.ts';
 import type { VersionPair } from './graph/assumptions.ts';
@@ -13,6 +13,7 @@ import { describeWrite } from './versions/predicate-findings.ts';
 import { nameOfKey } from './versions/read-findings.ts';
 import { ABORTED, ASKED, NEVER, WRITE, type Contents, type Transactions } from './versions/transactions.ts';
 import type { Conclusion } from './visibility/conclusions.ts';
+import { insertExcerpt, isShort, showElements } from '../common/excerpt.ts';
 
 export interface TransactionEvidence {
   /** The name by which the explanation refers to the transaction: `T1`, `T2` and so on. */
@@ -97,6 +98,21 @@ export class Explainer {
       outcome: end === ABORTED ? 'fail' : end === NEVER ? 'info' : 'ok',
       text: this.#stepsOf(transaction, about).join(', '),
     };
+  }
+
+  /** The step that read this element in a long list, and a count of the other steps. Undefined if the list is short. */
+  quoteRead(transaction: number, key: number, element: Json): string | undefined {
+    const { firstStep, endStep, steps } = this.#transactions;
+    const [first, end] = [firstStep.at(transaction), endStep.at(transaction)];
+    for (let step = first; step < end; step++) {
+      const f = steps.f.at(step);
+      if (steps.key.at(step) !== key || f === ASKED || f === WRITE) continue;
+      const list = asList(this.#contents.valueOf(step));
+      if (isShort(list) || !list.some((item) => equal(item, element))) continue;
+      const rest = end - first > 1 ? `, … ${formatCount(end - first - 1)} more` : '';
+      return insertExcerpt(this.#step(step), list, showElements(list, [element])) + rest;
+    }
+    return undefined;
   }
 
   #stepsOf(transaction: number, about: readonly Json[]): readonly string[] {

@@ -7,11 +7,12 @@ import { callMark, type LanesFigure, type RingFigure } from '../../harness/histo
 import type { Call, History } from '../../harness/history/operation.ts';
 import { equal, asList } from '../../harness/base/json.ts';
 import { capitalized } from '../../harness/base/words.ts';
-import { nodeOf, showAround, showKey } from '../../harness/history/words.ts';
+import { nodeOf, showKey } from '../../harness/history/words.ts';
 import { callAt } from '../common/blame.ts';
 import { isCycle, orderIn, plainName } from './anomalies.ts';
 import type { AnomalyExample } from './report.ts';
 import { forkOf } from './versions/read-findings.ts';
+import { isShort, showAround } from '../common/excerpt.ts';
 
 const LANES_MAX = 6;
 
@@ -78,8 +79,22 @@ export function pictureOf(
     })),
   };
   const figures = cycle.length === 0 ? [lanes] : [ringOf(example), lanes];
-  if (!isMutual) return { kind, sentence, figures, culprit: transactions[0].invoked };
-  return { kind, sentence, figures, nodes: [...new Set(calls.flatMap((call) => nodeOf(call) ?? []))] };
+  // A table of operations would cut a long transaction before the step that matters.
+  const labels = Object.fromEntries(
+    transactions.flatMap(({ invoked, text, outcome }, place) =>
+      outcome !== 'ok' || isShort(calls[place].completion?.value ?? null)
+        ? []
+        : [[invoked, reads.at(place) ?? text]],
+    ),
+  );
+  if (!isMutual) return { kind, sentence, figures, labels, culprit: transactions[0].invoked };
+  return {
+    kind,
+    sentence,
+    figures,
+    labels,
+    nodes: [...new Set(calls.flatMap((call) => nodeOf(call) ?? []))],
+  };
 }
 
 /** The reads in which two transactions disagree, in words. Their other steps would bury the difference. */

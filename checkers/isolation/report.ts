@@ -60,10 +60,12 @@ export class AnomalyReport {
   addFindings({ name, excludes, count, examples }: FindingKind): void {
     const all = this.#kind(name, excludes);
     all.count += count;
-    for (const { transactions, explanation } of examples) {
+    for (const { transactions, explanation, read } of examples) {
       const evidence = transactions.map((transaction, place) =>
         this.#explainer.transaction(transaction, `T${place + 1}`),
       );
+      const excerpt = read && this.#explainer.quoteRead(transactions[0], read.key, read.value);
+      if (excerpt !== undefined) evidence[0] = { ...evidence[0], text: excerpt };
       if (all.examples.length < EXPLAINED)
         all.examples.push({ explanation, transactions: evidence, cycle: [] });
     }

@@ -2,7 +2,7 @@
  * The answer of `checkLinearizable`, and its wording for people. Outcomes of searches name calls by position; the
  * evidence here names operations by their indices in the history.
  */
-import type { Json } from '../../harness/base/json.ts';
+import { defined, type Json } from '../../harness/base/json.ts';
 import type { Examined, Problem, Validity } from '../../harness/history/checker.ts';
 import { guarded } from '../models/guard.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
@@ -163,7 +163,10 @@ export function keyResult(model: Model, part: Part, outcome: PartOutcome): KeyRe
 
 function withEvidence(bare: KeyResult, model: Model, calls: Calls, outcome: PartOutcome): KeyResult {
   const { order, stuck, core, valid, failedAt, failedAtIsExact, reason } = outcome;
-  const inWords = (call: number): OperationEvidence => evidence(model, calls, call);
+  const inWords = (call: number): OperationEvidence => {
+    const operation = evidence(model, calls, call);
+    return { ...operation, text: outcome.diagnosis?.labels?.[operation.invoked] ?? operation.text };
+  };
   const { invoked, returned } = calls.columns;
   // If the step budget cut the order short, its stuck calls are not to blame.
   const isReached = stuck.some(({ call }) => invoked[call] === outcome.diagnosis?.culprit.invoked);
@@ -257,13 +260,13 @@ function invalid(key: KeyResult): Problem {
 }
 
 function diagnosed(diagnosis: Diagnosis, core: KeyResult['core']): Partial<Problem> {
-  const { kind, culprit, subject, predicate, mismatch, shown } = diagnosis;
+  const { kind, culprit, subject, predicate, mismatch, shown, labels } = diagnosis;
   return {
     kind,
     sentence: `${capitalized(subject)} by process ${culprit.process} ${predicate}.`,
     culprit: culprit.invoked,
     operations: indicesOf([...core, ...shown]),
-    ...(mismatch === undefined ? {} : { mismatch }),
+    ...defined({ mismatch, labels }),
   };
 }
 

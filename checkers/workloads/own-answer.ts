@@ -13,6 +13,7 @@ import { show } from '../../harness/history/words.ts';
 import { blame } from '../common/blame.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 import { workloadChecker } from '../common/known-functions.ts';
+import { showDifference } from '../common/excerpt.ts';
 
 interface Answered {
   readonly call: Call;
@@ -25,7 +26,7 @@ const wrongAnswer = ({ call, value, got }: Answered): Problem => ({
   explanation: `Operation ${call.invoke.index} sent ${show(value)}, and its response has ${show(got)}.`,
   operations: [call.invoke.index],
   ...blame('wrong answer', call, 'did not get the response to its own request'),
-  mismatch: { expected: show(value), got: show(got) },
+  mismatch: { expected: showDifference(value, got), got: showDifference(got, value) },
 });
 
 const notPassedOn = ({ call, value }: Answered): Problem => ({

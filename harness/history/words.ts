@@ -7,8 +7,6 @@ import { hideSecrets } from '../base/passwords.ts';
 /** Number of items or characters shown at both ends of a long value. Mistakes usually show at the end. */
 const LIST_ENDS = { first: 2, last: 8 } as const;
 const TEXT_ENDS = { first: 8, last: 40 } as const;
-/** Number of items shown on each side of the one that matters. */
-const AROUND = 3;
 
 /**
  * A value as people write it: `nil` for null, `#{1,2}` for a set, otherwise JSON. The middle of a long value is
@@ -23,14 +21,6 @@ export function show(given: Json | undefined): string {
   if (Array.isArray(value)) return `[${showItems(value as readonly Json[])}]`;
   const elements = isJsonObject(value) ? setElements(value) : undefined;
   return elements === undefined ? JSON.stringify(value) : `#{${showItems(elements)}}`;
-}
-
-/** Like `show`, but a long list keeps the items around this place instead of its ends. */
-export function showAround(items: readonly Json[], place: number): string {
-  if (items.length <= LIST_ENDS.first + LIST_ENDS.last) return show(items);
-  const [from, to] = [Math.max(0, place - AROUND), place + AROUND + 1];
-  const more = (count: number): string[] => (count > 0 ? [`… ${count} more …`] : []);
-  return `[${[...more(from), showItems(items.slice(from, to)), ...more(items.length - to)].join(', ')}]`;
 }
 
 /** An error's text with short durations. A history keeps all digits of the time that was left for a request. */

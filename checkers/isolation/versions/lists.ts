@@ -15,6 +15,7 @@ import type { List, ReadList, ReadLists } from './read-lists.ts';
 import { nameOfKey } from './read-findings.ts';
 import { READ, WRITE, type Contents, type Transactions } from './transactions.ts';
 import type { Versions } from './versions.ts';
+import { showDifference, showElements } from '../../common/excerpt.ts';
 
 const EMPTY: List = [];
 /** Shared, and never changed. */
@@ -122,7 +123,7 @@ export class Lists implements Contents, ReadLists {
   #missed(transaction: number, key: number, { own }: ListState, list: List): void {
     this.#transactions.findings.add('internal', ['monotonic-atomic-view'], [transaction], () => {
       const name = nameOfKey(this.#transactions.keys.at(key));
-      return `T1 appended ${show(own.at(-1))} to ${name}, and then read ${show(list)}`;
+      return `T1 appended ${show(own.at(-1))} to ${name}, and then read ${showElements(list, own.slice(-1))}`;
     });
   }
 
@@ -132,7 +133,8 @@ export class Lists implements Contents, ReadLists {
       const before = this.valueOf(state.step);
       if (equal(before, list))
         return `T1 read ${show(list)} from ${name} both before and after it appended ${show(state.own.at(-1))}`;
-      return `T1 read ${show(before)} from ${name}, and later in the same transaction ${show(list)}`;
+      const later = showDifference(list, before);
+      return `T1 read ${showDifference(before, list)} from ${name}, and later in the same transaction ${later}`;
     });
   }
 }

@@ -1,8 +1,9 @@
 /** Reads that no order of the transactions explains, in words. Lists and registers have most of them in common. */
 import { equal, type Json } from '../../../harness/base/json.ts';
-import { show, showAround } from '../../../harness/history/words.ts';
+import { show } from '../../../harness/history/words.ts';
 import type { Level } from '../levels.ts';
 import { NEVER, type Transactions } from './transactions.ts';
+import { showAround } from '../../common/excerpt.ts';
 
 const NO_STEP = -1;
 
@@ -27,20 +28,26 @@ export class ReadFindings {
     if (step === NO_STEP) {
       const why = (): string => `T1 read ${what}, which no transaction ${this.#wrote}`;
       // Even a dirty read shows only what some transaction wrote.
-      findings.add('garbage-read', ['read-uncommitted'], [reader], why);
+      findings.add('garbage-read', ['read-uncommitted'], [reader], why, { key, value });
       return;
     }
     const writer = steps.transaction.at(step);
     const why = (): string => `T1 read ${what}, which T2 ${this.#wrote}, but T2 aborted`;
-    findings.add('G1a', ['read-committed'], [reader, writer], why);
+    findings.add('G1a', ['read-committed'], [reader, writer], why, { key, value });
   }
 
   /** An intermediate read (G1b): the writer itself later replaced the value, or appended more. */
   halfway(key: number, reader: number, writer: number, value: Json): void {
     const next = this.#wrote === 'appended' ? 'appended more' : 'replaced it';
-    this.#transactions.findings.add('G1b', ['read-committed'], [reader, writer], () => {
-      return `T1 read ${show(value)} from ${this.#name(key)} before T2, which ${this.#wrote} it, ${next}`;
-    });
+    this.#transactions.findings.add(
+      'G1b',
+      ['read-committed'],
+      [reader, writer],
+      () => {
+        return `T1 read ${show(value)} from ${this.#name(key)} before T2, which ${this.#wrote} it, ${next}`;
+      },
+      { key, value },
+    );
     if (this.#wrote !== 'appended') return;
     // As in Elle, each element counts as a version. So the reader comes both after the writer and before it.
     this.#transactions.findings.add(
@@ -54,9 +61,15 @@ export class ReadFindings {
   }
 
   future(key: number, reader: number, value: Json): void {
-    this.#transactions.findings.add('future-read', ['read-committed'], [reader], () => {
-      return `T1 read ${show(value)} from ${this.#name(key)} before T1 itself ${this.#wrote} it`;
-    });
+    this.#transactions.findings.add(
+      'future-read',
+      ['read-committed'],
+      [reader],
+      () => {
+        return `T1 read ${show(value)} from ${this.#name(key)} before T1 itself ${this.#wrote} it`;
+      },
+      { key, value },
+    );
   }
 
   /** `isCommitted`: whether the lists still disagree without the elements that may have been aborted. */
@@ -89,9 +102,15 @@ export class ReadFindings {
   }
 
   repeated(key: number, reader: number, value: Json): void {
-    this.#transactions.findings.add('duplicate-elements', ['read-uncommitted'], [reader], () => {
-      return `T1 read a list from ${this.#name(key)} with ${show(value)} more often than it was appended`;
-    });
+    this.#transactions.findings.add(
+      'duplicate-elements',
+      ['read-uncommitted'],
+      [reader],
+      () => {
+        return `T1 read a list from ${this.#name(key)} with ${show(value)} more often than it was appended`;
+      },
+      { key, value },
+    );
   }
 
   dirtyUpdate(key: number, aborted: number, value: Json, writer: number, next: Json): void {

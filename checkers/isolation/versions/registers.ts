@@ -17,6 +17,7 @@ import {
   type Transactions,
 } from './transactions.ts';
 import type { Versions } from './versions.ts';
+import { showDifference } from '../../common/excerpt.ts';
 
 /** No value has this code. */
 const UNSEEN = -(2 ** 30);
@@ -93,8 +94,10 @@ export class Registers implements Contents {
     const level = isOwn ? 'monotonic-atomic-view' : 'read-atomic';
     this.#transactions.findings.add('internal', [level], [transaction], () => {
       const name = nameOfKey(this.#transactions.keys.at(key));
-      if (isOwn) return `T1 wrote ${show(known)} to ${name}, and then read ${show(found)}`;
-      return `T1 read ${show(known)} from ${name}, and later in the same transaction ${show(found)}`;
+      const before = showDifference(known, found);
+      const later = showDifference(found, known);
+      if (isOwn) return `T1 wrote ${before} to ${name}, and then read ${later}`;
+      return `T1 read ${before} from ${name}, and later in the same transaction ${later}`;
     });
   }
 }

@@ -12,8 +12,9 @@ import { canonical, equal, isJsonObject, setElements, type Json } from '../../..
 import { guarded } from '../../models/guard.ts';
 import { describeOperation, type CellAccess } from '../../models/model.ts';
 import type { Calls } from '../calls.ts';
-import { statesAlong } from './longest-order.ts';
+import { contrastState, plainState, statesAlong } from './longest-order.ts';
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
+import { insertExcerpt, isShort, showDifference, showElements } from '../../common/excerpt.ts';
 
 /** What is wrong with a history, in words. Operations are named by the indices of their invocations. */
 export interface Diagnosis {
@@ -31,6 +32,8 @@ export interface Diagnosis {
   readonly inForce?: { readonly since: number; readonly words: string };
   /** The number of further updates that ran between the operations in `shown` and may have changed the state. */
   readonly hidden?: number;
+  /** Excerpts of the long reads in `shown` that keep the offending element, by the index of the invocation. */
+  readonly labels?: Readonly<Record<number, string>>;
   /** Up to five operations that show the failure. */
   readonly shown: readonly {
     readonly invoked: number;
@@ -54,6 +57,8 @@ interface Finding extends Pick<Diagnosis, 'kind' | 'subject' | 'predicate' | 'mi
   readonly witness?: number | undefined;
   readonly source?: number | undefined;
   readonly inForce?: string;
+  /** The element that the culprit repeats or lacks. */
+  readonly element?: Step;
 }
 
 /** What an operation, or one step of a transaction, added or read. Only steps of transactions have a `list`. */
@@ -71,7 +76,7 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
   const { culprit, core } = evidence;
   const { invoked, returned, process } = calls.columns;
   const rules = new Rules(calls, machine, evidence);
-  const { witness, source, inForce, ...words } =
+  const { witness, source, inForce, element, ...words } =
     rules.duplicatedElement() ??
     rules.missingElement() ??
     rules.earlierState() ??
@@ -89,8 +94,11 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
   ]
     .filter((call) => call !== undefined)
     .slice(0, SHOWN_MAX);
+  const longReads = shown.filter((call) => rules.listLongReads(call).length > 0);
+  const labels = Object.fromEntries(longReads.map((call) => [invoked[call], rules.text(call, element)]));
   return {
     ...words,
+    ...(longReads.length > 0 && { labels }),
     culprit: { invoked: invoked[culprit], process: process[culprit] },
     ...(witness === undefined || inForce === undefined
       ? {}
@@ -99,7 +107,7 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
     shown: shown.map((call) => ({
       invoked: invoked[call],
       returned: calls.hasCrashed(call) ? null : returned[call],
-      text: rules.text(call),
+      text: rules.text(call, element),
     })),
   };
 }
@@ -153,6 +161,7 @@ class Rules {
         predicate: `saw ${elementWords(element)} ${times}, though it was added only once`,
         mismatch: { expected: `${show(element.value)} once`, got: `${show(element.value)} ${times}` },
         witness: adders[0],
+        element,
       };
     }
     return undefined;
@@ -180,7 +189,8 @@ class Rules {
     // Only a collection has elements. Any other object, such as a string or a user's counter, misses an operation.
     if (added !== undefined && (result === null || typeof result === 'string')) {
       const expected = `a result that includes ${this.text(witness)}`;
-      return { ...this.#stale(witness, expected), mismatch: { expected, got: valueWords(result) }, kind };
+      const got = result === null ? valueWords(result) : showElements(result, [element.value]);
+      return { ...this.#stale(witness, expected), mismatch: { expected, got }, kind, element };
     }
     const by = added === undefined ? 'which another read had seen' : 'which had been added';
     return {
@@ -189,6 +199,7 @@ class Rules {
       predicate: `missed ${elementWords(element)}, ${by} ${this.#earlier(witness)}`,
       mismatch: { expected: `a result with ${elementWords(element)}`, got: 'a result without it' },
       witness,
+      element,
       inForce: `has ${elementWords(element)}`,
     };
   }
@@ -225,7 +236,7 @@ class Rules {
     if (witness === undefined || core.length === 1) return undefined;
     const after = this.#states[order.indexOf(witness) + 1];
     const value = this.#valueAfter(witness);
-    const state = value === undefined ? stateWords(this.#machine, after) : valueWords(value);
+    const state = value === undefined ? this.#contrast(after) : valueWords(value);
     const expected = after === this.#states.at(-1) ? state : `${state} or a later value`;
     return { ...this.#stale(witness, expected), source: needs === undefined ? undefined : source };
   }
@@ -266,12 +277,13 @@ class Rules {
     const { f, argument, result = null } = this.#calls.operation(culprit);
     const { needs, lacks } = this.#cell(culprit) ?? {};
     if (lacks !== undefined) return { expected: `a match with ${state}`, got: 'no match' };
-    if (needs !== undefined)
+    const long = f === 'txn' ? undefined : this.listLongReads(culprit).at(0);
+    if (needs !== undefined && long === undefined)
       return { expected: state, got: `${f === 'cas' ? 'a match with ' : ''}${valueWords(needs)}` };
     const isPlainRead = READS.includes(f) && argument === null;
     return {
       expected: isPlainRead ? state : `a result that fits the state ${state}`,
-      got: shorten(valueWords(result)),
+      got: long === undefined ? shorten(valueWords(result)) : this.#excerpt(culprit, long),
     };
   }
 
@@ -310,7 +322,7 @@ class Rules {
     const last = this.#states.at(-1);
     if (last === undefined || this.#allows(last))
       return { ...base, predicate: `is impossible in any order of the operations${reason && `: ${reason}`}` };
-    const state = stateWords(this.#machine, last);
+    const state = this.#contrast(last);
     const needs = this.#cell(culprit)?.needs;
     const isSwap = needs !== undefined && !this.#isPure(culprit);
     const alone = core.length === 1 ? ', or in any other state possible at that time' : '';
@@ -344,7 +356,45 @@ class Rules {
     return this.#all().filter((call) => isAmong(call) && !shown.includes(call) && !this.#isPure(call)).length;
   }
 
-  text(call: number): string {
+  /** The call in words. A long read keeps `element`, or else the part that contradicts the other calls. */
+  text(call: number, element?: Step): string {
+    return this.listLongReads(call).reduce(
+      (text, read) => insertExcerpt(text, read.value, this.#excerpt(call, read, element)),
+      this.#describe(call),
+    );
+  }
+
+  listLongReads(call: number): Step[] {
+    return this.#steps(call, READS).filter(({ value }) => !isShort(value));
+  }
+
+  #excerpt(call: number, { list, value }: Step, element?: Step): string {
+    if (element !== undefined)
+      return element.list === list ? showElements(value, [element.value]) : show(value);
+    const listValues = (calls: readonly number[], functions: readonly string[]): Json[] =>
+      calls
+        .flatMap((other) => this.#steps(other, functions))
+        .filter((step) => step.list === list)
+        .map((step) => step.value);
+    const others = this.#evidence.core.filter((other) => other !== call);
+    const addedInCore = listValues(others, ADDS).slice(-SHOWN_MAX);
+    if (addedInCore.length > 0) return showElements(value, addedInCore);
+    const otherRead = listValues(others, READS).at(-1);
+    if (otherRead !== undefined) return showDifference(value, otherRead);
+    const begun = this.#all().filter((other) => !this.#precedes(call, other));
+    const initial = elementsOf(plainState(this.#machine, this.#machine.initial));
+    const added = new Set([...initial, ...listValues(begun, ADDS)].map(canonical));
+    const unexpected = elementsOf(value).find((item) => !added.has(canonical(item)));
+    if (unexpected !== undefined && added.size > 0) return showElements(value, [unexpected]);
+    return showDifference(value, plainState(this.#machine, this.#states.at(-1) ?? this.#machine.initial));
+  }
+
+  /** A state in words that show how it differs from the culprit's result. */
+  #contrast(state: number): string {
+    return shorten(contrastState(this.#machine, state, this.#calls.operation(this.#evidence.culprit).result));
+  }
+
+  #describe(call: number): string {
     const [{ model }, operation] = [this.#machine, this.#calls.operation(call)];
     // An object with one value has one key, which would only lengthen the sentence.
     const { key: _, ...keyless } = operation;

@@ -94,7 +94,10 @@ function walk(
     linearization: {
       order: found.order.map((call) => invoked[call]),
       states: statesAlong(calls, machine, found.order).map((state) => stateWords(machine, state)),
-      stuck: found.stuck.map(({ call, why }) => ({ operation: invoked[call], why })),
+      stuck: found.stuck.map(({ call, why }) => {
+        const label = key.diagnosis?.labels?.[invoked[call]];
+        return { operation: invoked[call], why: label === undefined ? why : `${label} is ${why}` };
+      }),
     },
   };
 }

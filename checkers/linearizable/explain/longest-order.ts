@@ -1,6 +1,7 @@
 /**
  * Finds how far an order of the calls can get in a failing history, and which calls cannot follow it.
  */
+import type { Json } from '../../../harness/base/json.ts';
 import { type Calls, NEVER } from '../calls.ts';
 import type { Decider } from '../decide.ts';
 import type { FailingPrefix } from './failing-prefix.ts';
@@ -8,6 +9,7 @@ import { DepthFirst } from '../frontier/depth-first.ts';
 import type { Reduction, SearchLimits } from '../search.ts';
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
 import type { Found } from './trials.ts';
+import { insertExcerpt, showDifference } from '../../common/excerpt.ts';
 
 /** An operation that could come next in real time, and why it cannot. */
 export interface Stuck {
@@ -108,13 +110,27 @@ export function afterOrder(calls: Calls, machine: StateMachine, found: readonly 
     next = nextCalls(calls, order);
     idle = next.find((call) => step(state, call) === state);
   }
-  const inWords = machine.describe(state);
   const forbidden = next.filter((call) => step(state, call) === ILLEGAL);
+  const result = forbidden.length > 0 ? calls.operation(forbidden[0]).result : undefined;
+  const inWords = contrastState(machine, state, result);
   const [stuck, why] =
     forbidden.length > 0
       ? [forbidden, `not allowed in the state ${inWords}`]
       : [next, 'allowed here, but does not lead to a longer valid order'];
   return { order: [...order], state: inWords, stuck: stuck.map((call) => ({ call, why })) };
+}
+
+/** A state in words. A long list or string keeps the part in which it differs from a call's result. */
+export function contrastState(machine: StateMachine, state: number, result: Json = null): string {
+  const value = plainState(machine, state);
+  return insertExcerpt(machine.describe(state), value, showDifference(value, result));
+}
+
+/** The state if the model describes it as a plain list or string, and otherwise null. */
+export function plainState(machine: StateMachine, state: number): Json {
+  const [value] = machine.valuesOf(state);
+  const isSequence = typeof value === 'string' || Array.isArray(value);
+  return isSequence && machine.model.describeState === undefined ? (value as Json) : null;
 }
 
 /** The initial state, and the state after each call. Empty if the calls cannot have had their answers in this order. */

@@ -3,7 +3,7 @@
  * value that only a failed operation wrote. Searches leave out failed operations, so both start from the history.
  */
 import type { Decimal } from '../../../harness/base/decimal.ts';
-import { canonical, type Json } from '../../../harness/base/json.ts';
+import { canonical, equal, type Json } from '../../../harness/base/json.ts';
 import type { Problem } from '../../../harness/history/checker.ts';
 import { pairCalls, type Call, type History } from '../../../harness/history/operation.ts';
 import { callWords, show, subjectOf, withRoundedMs } from '../../../harness/history/words.ts';
@@ -15,6 +15,7 @@ import { counter } from '../../models/counter.ts';
 import type { KeyResult } from '../result.ts';
 import type { StartedModel } from '../split.ts';
 import { elementsOf, READS } from './diagnose.ts';
+import { insertExcerpt, showElements } from '../../common/excerpt.ts';
 
 const WRITES = ['write', 'put', 'append', 'add', 'cas'];
 
@@ -78,10 +79,11 @@ function failedWrite(read: Answered, calls: readonly Call[]): Partial<Problem> {
   if (write === undefined) return {};
   const { invoke, completion } = write;
   const seen = show(writtenBy(write));
+  const got = equal(value, writtenBy(write)) ? seen : showElements(value, [writtenBy(write)]);
   const error = completion?.error === undefined ? '' : ` with ${withRoundedMs(show(completion.error))}`;
   return {
     sentence: `${subjectOf(read)} saw ${seen}, though the ${invoke.f} of that value had failed.`,
-    mismatch: { expected: `no trace of the failed ${invoke.f}`, got: show(value) },
+    mismatch: { expected: `no trace of the failed ${invoke.f}`, got },
     explanation:
       `The ${invoke.f} at operation ${invoke.index} failed${error}, and no other operation wrote ${seen}. An ` +
       'operation that fails must have no effect. If its outcome is unknown, the client must record it as "info".',
@@ -90,7 +92,7 @@ function failedWrite(read: Answered, calls: readonly Call[]): Partial<Problem> {
       labelledCalls(
         'A failed operation, and one that saw its effect',
         [write, callWords(write)],
-        [read, callWords(read)],
+        [read, insertExcerpt(callWords(read), value, got)],
       ),
     ],
   };

@@ -133,11 +133,15 @@ const otherInitialState: Hint = (calls, { model, init = null, isInitGiven }) => 
   if (isInitGiven || !REGISTERS.includes(model)) return undefined;
   const overwritten = new Map<string, number>();
   const written = new Map<string, number>();
+  const appended = new Map<string, number>();
   for (const call of calls) {
+    const { invoke, completion } = call;
     const left = getWrittenValue(call);
-    if (left === undefined || call.completion?.type === 'fail') continue;
+    if (completion?.type === 'fail') continue;
     const key = getKey(call);
-    const done = call.completion?.type === 'ok' ? call.completion.index : Infinity;
+    if (invoke.f === 'append' && !appended.has(key)) appended.set(key, invoke.index);
+    if (left === undefined) continue;
+    const done = completion?.type === 'ok' ? completion.index : Infinity;
     overwritten.set(key, Math.min(overwritten.get(key) ?? Infinity, done));
     const name = `${key} ${canonical(left)}`;
     if (!written.has(name)) written.set(name, call.invoke.index);
@@ -146,6 +150,8 @@ const otherInitialState: Hint = (calls, { model, init = null, isInitGiven }) => 
   for (const call of calls) {
     const value = getReadValue(call);
     if (value === undefined || (overwritten.get(getKey(call)) ?? Infinity) < call.invoke.index) continue;
+    // Appends build values that no single operation wrote.
+    if ((appended.get(getKey(call)) ?? Infinity) < (call.completion?.index ?? 0)) continue;
     const wroteAt = written.get(`${getKey(call)} ${canonical(value)}`) ?? Infinity;
     if (wroteAt < (call.completion?.index ?? 0) || beginnings.has(canonical(value))) continue;
     beginnings.set(canonical(value), { value, index: call.invoke.index });

@@ -332,6 +332,11 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [json(...done(0, 'cas', [0, 1]), ...done(1, 'read', null, 1)), '--model cas-register --init 0', 0],
     [json(...done(0, 'cas', [0, 1]), ...done(1, 'read', null, 0)), '--model cas-register --init 0', 1],
   ],
+  'a list that is read before or after its first append': [
+    [json(...done(0, 'read', null, [7]), ...done(0, 'append', 1)), '--model kv', 1, /add --init/],
+    [json(...done(0, 'append', 1), ...done(0, 'read', null, [1, 1])), '--model kv', 1, /^(?!.*--init)/s],
+    [json(...done(0, 'append', 1), ...done(0, 'read', null, [1])), '--model kv', 0],
+  ],
   'registers that began with something': [
     [
       json(...done(0, 'read', null, 0), ...done(0, 'write', 1)),
