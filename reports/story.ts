@@ -82,7 +82,11 @@ export function groupProblems(results: RunResults): ProblemGroup[] {
     !decides ? 3 : valid === false ? 0 : foundBy === 'stats' ? 1 : 2;
   found.sort((a, b) => rank(a) - rank(b));
   return found.flatMap((all) =>
-    [...Map.groupBy(all.problems, problemKind)].map(([kind, problems]) => ({ ...all, kind, problems })),
+    [...Map.groupBy(all.problems, problemKind)].map(([kind, problems]) => ({
+      ...all,
+      kind: problems[0].kind ?? kind,
+      problems,
+    })),
   );
 }
 

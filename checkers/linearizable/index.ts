@@ -20,7 +20,7 @@ import { guarded, ModelError, withPlace, type PlacedOperation } from '../models/
 import { loadModel, type LoadedModel, type ModelSource } from '../models/load.ts';
 import type { Model } from '../models/model.ts';
 import { examinedAnswers } from '../models/observing.ts';
-import { pictureOf, proofOf } from './explain/illustrate.ts';
+import { confirmLoss, pictureOf, proofOf } from './explain/illustrate.ts';
 import { wrongReads } from './explain/wrong-read.ts';
 import { OnlineLinearizability } from './online.ts';
 import { searchParts, type Progress } from './parts.ts';
@@ -223,7 +223,8 @@ async function verdictOn(history: History, options: CheckOptions): Promise<Verdi
   const kinds = new Set<string>();
   const wrongRead = wrongReads(history, { model: loaded.model, init });
   const problems = problemsOf(result, (key) => {
-    const problem = { ...problemOf(key), ...pictureOf(key, history), ...wrongRead(key) };
+    const confirmed = confirmLoss(key, history);
+    const problem = { ...problemOf(confirmed), ...pictureOf(confirmed, history), ...wrongRead(key) };
     if (problem.kind === undefined || kinds.has(problem.kind)) return problem;
     kinds.add(problem.kind);
     return {

@@ -9,7 +9,7 @@ import { capitalized, plural } from '../../harness/base/words.ts';
 import { show } from '../../harness/history/words.ts';
 import { describeOperation, type Model } from '../models/model.ts';
 import type { Calls } from './calls.ts';
-import type { Diagnosis } from './explain/diagnose.ts';
+import { formatDiagnosis, type Diagnosis } from './explain/diagnose.ts';
 import type { PartOutcome } from './part-search.ts';
 import type { Algorithm } from './search.ts';
 import { sizeOf, type Part } from './split.ts';
@@ -260,13 +260,15 @@ function invalid(key: KeyResult): Problem {
 }
 
 function diagnosed(diagnosis: Diagnosis, core: KeyResult['core']): Partial<Problem> {
-  const { kind, culprit, subject, predicate, mismatch, shown, labels } = diagnosis;
+  const { kind, culprit, subject, mismatch, shown, labels, missed, missedAgain } = diagnosis;
   return {
     kind,
-    sentence: `${capitalized(subject)} by process ${culprit.process} ${predicate}.`,
+    // The name must not depend on later reads: shrinking drops them, and users' files have the released name.
+    ...(missedAgain && { kind: 'lost write', namedAs: kind }),
+    sentence: formatDiagnosis(`${capitalized(subject)} by process ${culprit.process}`, diagnosis),
     culprit: culprit.invoked,
     operations: indicesOf([...core, ...shown]),
-    ...defined({ mismatch, labels }),
+    ...defined({ mismatch, labels, missed }),
   };
 }
 

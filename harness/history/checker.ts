@@ -27,6 +27,8 @@ export interface Problem {
   readonly sentence?: string;
   /** The category in reports, such as `stale read`. Default: the title without its numbers and values. */
   readonly kind?: string;
+  /** A broader kind that replaces `kind` in the failure's name. Known failures and shrinking match that name. */
+  readonly namedAs?: string;
   /**
    * A text that tells unrelated bugs of the same `kind` apart, such as an error message or a code location. Leave out
    * values that vary between runs. The text becomes part of the failure's name, which `--known-failure` takes.
@@ -40,6 +42,8 @@ export interface Problem {
   readonly key?: Json;
   /** The history index of the operation that violates the property. It may be the invocation or the completion. */
   readonly culprit?: number;
+  /** The history index of the write that `culprit` missed. Reports name the faults between the two operations. */
+  readonly missed?: number;
   /** The expected and the actual result of the `culprit` operation, in a few words each. */
   readonly mismatch?: { readonly expected: string; readonly got: string };
   /**

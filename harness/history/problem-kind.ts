@@ -7,8 +7,9 @@ const VALUES = /"(?:[^"\\]|\\.)*"|\[.*\]|\{.*\}|-?\bn?\d+(?:[.,]\d+)*/g;
 /** A problem that may not be explained yet. */
 export type Titled = Pick<Problem, 'title'> & Partial<Problem>;
 
-/** The kind that the checker gave, or else the title without its values. */
-export function problemKind({ kind, title, nodes = [] }: Titled): string {
+/** The kind that names the failure: the one that the checker gave, or else the title without its values. */
+export function problemKind({ namedAs, kind, title, nodes = [] }: Titled): string {
+  if (namedAs !== undefined) return namedAs;
   if (kind !== undefined) return kind;
   const nameless = title.replaceAll(/\w+(?:[.-]+\w+)*/g, (word) => (nodes.includes(word) ? '…' : word));
   return nameless.replaceAll(VALUES, '…').replaceAll(/…(?:(?:,| and)? …)+/g, '…');

@@ -6,7 +6,7 @@
  *
  * The rules only choose words. The verdict and the core do not depend on them.
  */
-import { spanWords } from '../../../harness/base/words.ts';
+import { plural, spanWords } from '../../../harness/base/words.ts';
 import { show } from '../../../harness/history/words.ts';
 import { canonical, equal, isJsonObject, setElements, type Json } from '../../../harness/base/json.ts';
 import { guarded } from '../../models/guard.ts';
@@ -32,6 +32,10 @@ export interface Diagnosis {
   readonly inForce?: { readonly since: number; readonly words: string };
   /** The number of further updates that ran between the operations in `shown` and may have changed the state. */
   readonly hidden?: number;
+  /** The write that the culprit missed. If that write is unknown, a read that saw its effect. */
+  readonly missed?: number;
+  /** For a stale read of a write that never came back: the later reads, which all missed the write too. */
+  readonly missedAgain?: readonly number[];
   /** Excerpts of the long reads in `shown` that keep the offending element, by the index of the invocation. */
   readonly labels?: Readonly<Record<number, string>>;
   /** Up to five operations that show the failure. */
@@ -94,11 +98,16 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
   ]
     .filter((call) => call !== undefined)
     .slice(0, SHOWN_MAX);
+  const isMiss = witness !== undefined && (words.kind === 'stale read' || words.kind === 'lost write');
+  const missed = isMiss ? (rules.writerOf(witness) ?? witness) : undefined;
+  const missedAgain = missed === undefined ? [] : rules.listLaterMisses(missed).map((call) => invoked[call]);
   const longReads = shown.filter((call) => rules.listLongReads(call).length > 0);
   const labels = Object.fromEntries(longReads.map((call) => [invoked[call], rules.text(call, element)]));
   return {
     ...words,
     ...(longReads.length > 0 && { labels }),
+    ...(missed !== undefined && { missed: invoked[missed] }),
+    ...(missedAgain.length > 0 && { missedAgain }),
     culprit: { invoked: invoked[culprit], process: process[culprit] },
     ...(witness === undefined || inForce === undefined
       ? {}
@@ -110,6 +119,13 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
       text: rules.text(call, element),
     })),
   };
+}
+
+/** The headline of a diagnosis. `actor` is its subject with a node or a process, such as `Read on n5`. */
+export function formatDiagnosis(actor: string, { predicate, missedAgain }: Diagnosis): string {
+  const loss =
+    missedAgain && ` The write was lost: ${plural(missedAgain.length, 'later read')} missed it too.`;
+  return `${actor} ${predicate}.${loss ?? ''}`;
 }
 
 /** A state in words, without the middle if it is long. */
@@ -347,6 +363,27 @@ class Rules {
         this.#precedes(reader, call) || this.#isPure(call) ? undefined : this.#cell(call)?.leaves;
       return leaves !== undefined && equal(leaves, needs);
     });
+  }
+
+  /**
+   * The reads after the culprit, if they show that this acknowledged write is lost: all of them found the culprit's old
+   * value, and no call can have written that value again. Otherwise empty, because the write may have survived.
+   */
+  listLaterMisses(write: number): number[] {
+    const { culprit } = this.#evidence;
+    const old = this.#cell(culprit)?.needs;
+    if (old === undefined || this.#cell(write)?.leaves === undefined || !this.#precedes(write, culprit))
+      return [];
+    const isOld = (value: Json | undefined): boolean => value !== undefined && equal(value, old);
+    const reads: number[] = [];
+    for (const call of this.#all().filter((other) => !this.#precedes(other, write))) {
+      const { needs, lacks, leaves } = this.#cell(call) ?? {};
+      if (!this.#isPure(call) && isOld(leaves)) return [];
+      if (this.#calls.hasCrashed(call) || this.#precedes(call, culprit)) continue;
+      if (isOld(lacks) || (needs !== undefined && !isOld(needs))) return [];
+      if (isOld(needs) && this.#precedes(culprit, call)) reads.push(call);
+    }
+    return reads;
   }
 
   /** The number of other calls that may have changed the state from the first of these calls to the culprit. */

@@ -5,17 +5,18 @@
 import type { Problem } from '../../../harness/history/checker.ts';
 import { callMark, processLanes, type Lane } from '../../../harness/history/figure.ts';
 import { callsAt, type Call, type History } from '../../../harness/history/operation.ts';
-import { show, subjectOf } from '../../../harness/history/words.ts';
+import { nodeOf, show, subjectOf } from '../../../harness/history/words.ts';
 import { ModelError } from '../../models/guard.ts';
 import type { Calls } from '../calls.ts';
 import { Decider } from '../decide.ts';
-import { stateWords, type Diagnosis } from './diagnose.ts';
+import { formatDiagnosis, stateWords, type Diagnosis } from './diagnose.ts';
 import { longestOrder, statesAlong, type LongestOrder } from './longest-order.ts';
 import type { KeyResult } from '../result.ts';
 import type { SearchLimits } from '../search.ts';
 import { modelOfPart, type Part, type StartedModel } from '../split.ts';
 import { isFailure, Trials } from './trials.ts';
 import { plural } from '../../../harness/base/words.ts';
+import { callAt } from '../../common/blame.ts';
 
 type Order = Pick<LongestOrder, 'order' | 'stuck'>;
 
@@ -23,6 +24,21 @@ type Order = Pick<LongestOrder, 'order' | 'stuck'>;
 const STEPS = { base: 500_000, opinionACall: 100, orderACall: 400 };
 /** Algorithms for a second opinion. `wgl` shares no search code with the others, but is too slow for long histories. */
 const SECOND_ALGORITHMS = ['wgl', 'stream', 'frontier'] as const;
+
+/**
+ * Calls a write lost only if the node that acknowledged it, or a majority of the nodes, has missed it. A run may stop
+ * while only a deposed leader or a lagging replica has been read.
+ */
+export function confirmLoss(key: KeyResult, history: History): KeyResult {
+  if (key.diagnosis === undefined) return key;
+  const { missedAgain, ...diagnosis } = key.diagnosis;
+  if (missedAgain === undefined || diagnosis.missed === undefined) return key;
+  const readers = new Set(callsAt([diagnosis.culprit.invoked, ...missedAgain], history).map(nodeOf));
+  if (readers.has(nodeOf(callAt(diagnosis.missed, history)))) return key;
+  const nodes = new Set<string>();
+  for (const { node } of history) if (node !== undefined) nodes.add(node);
+  return 2 * readers.size > nodes.size ? key : { ...key, diagnosis };
+}
 
 /** The diagnosis as a sentence that names the node that answered, and as a figure with a lane for each process. */
 export function pictureOf(
@@ -42,7 +58,7 @@ export function pictureOf(
     (key === null ? '' : `, on key ${show(key)}`) +
     (hidden === 0 ? '' : ` (not shown: ${plural(hidden, 'other update')} in this period)`);
   return {
-    sentence: `${subjectOf(culprit, diagnosis.subject)} ${diagnosis.predicate}.`,
+    sentence: formatDiagnosis(subjectOf(culprit, diagnosis.subject), diagnosis),
     figures: [{ shape: 'lanes', title, lanes: [...lanes, ...valueLane(diagnosis, calls, culprit)] }],
   };
 }

@@ -168,7 +168,7 @@ export function surpriseIn({ finding }: Case, results: RunResults): string | und
       (check) => check.checker === finding.checker && check.valid === false && decides(check.checker, claims),
     )
     .flatMap((check) => check.problems);
-  if (!problems.some(({ kind = '' }) => finding.kind.test(kind)))
+  if (!problems.some(({ namedAs, kind = '' }) => finding.kind.test(namedAs ?? kind)))
     return `${finding.checker} did not report ${String(finding.kind)}. ${summary}`;
   return harnessProblems.map(({ title, explanation }) => `${title}: ${explanation}`).at(0);
 }
