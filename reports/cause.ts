@@ -13,6 +13,7 @@ import { type Period, type Scene, periodOf } from './scene.ts';
 import { describeLostBytes } from './words.ts';
 
 const SUSPECTS_MAX = 2;
+const FAMILIES_MAX = 4;
 const NEEDS_MAX = 4;
 const DEATHS_MAX = 3;
 const LOSSES_MAX = 1;
@@ -20,13 +21,17 @@ const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'
 
 /**
  * The faults that may have caused a problem, the likeliest first. These are the faults active during the scene. A fault
- * that had ended counts only if none was active, or if shrinking has left a fault of its family.
+ * that had ended counts only if shrinking has left a fault of its family, or if none was active and no write was
+ * missed.
  *
  * A scene can span a whole run, from a write to the final read that misses it. So the faults that met its calls come
  * first, and those that followed a call next, which may have destroyed what it wrote.
  */
 export function findSuspects(scene: Scene, { results, repro }: RunRecord): FaultRecord[] {
-  const { nodes, calls } = scene;
+  const { missed, culprit } = scene;
+  const calls = missed && culprit ? [missed, culprit] : scene.calls;
+  const writer = missed && nodeOf(missed);
+  const nodes = writer === undefined ? scene.nodes : [...scene.nodes, writer];
   const period = findExposure(scene);
   if (period === undefined) return [];
   const begun = results.faults.filter(({ start, masked }) => start <= period[1] && masked !== true);
@@ -45,6 +50,10 @@ export function findSuspects(scene: Scene, { results, repro }: RunRecord): Fault
     // The progress check ends every run with a fault, which therefore overlaps every long scene.
     ({ family }) => family !== PROGRESS,
     (fault) => readEffect(fault).stops === true || fault.family === 'partition',
+    // A node that acknowledges a write or serves a read during its own fault is the likeliest to be wrong.
+    (fault) =>
+      missed !== undefined &&
+      calls.some((call) => isDuring(fault, spanOfCall(call)) && strikes(fault, nodeOf(call) ?? '')),
     (fault) => next.has(fault) || calls.some((call) => isDuring(fault, spanOfCall(call))),
     (fault) => nodes.some((node) => strikes(fault, node)),
     (fault) => (readEffect(fault).stops === true ? fault.nodes.length : 0),
@@ -52,7 +61,7 @@ export function findSuspects(scene: Scene, { results, repro }: RunRecord): Fault
   ];
   const before = begun.filter((fault) => !isDuring(fault, period)).sort((a, b) => endOf(b) - endOf(a));
   const needed = during.some(isNeeded) ? undefined : before.find(isNeeded);
-  const past = needed ?? (during.length === 0 ? before.at(0) : undefined);
+  const past = needed ?? (during.length === 0 && missed === undefined ? before.at(0) : undefined);
   const ranked = during.toSorted(
     (a, b) => criteria.map((rate) => Number(rate(b)) - Number(rate(a))).find((order) => order !== 0) ?? 0,
   );
@@ -75,10 +84,12 @@ function interrupts(fault: FaultRecord, calls: readonly Call[]): boolean {
 
 /**
  * The time in which a fault can have caused the problem. It includes the start of each call, and the end of each failed
- * one: others may see half of a transaction before its client learns that it has failed.
+ * one: others may see half of a transaction before its client learns that it has failed. For a missed write, it is the
+ * time from that write to the read. The other calls only show where the old value came from.
  */
-function findExposure({ period, calls }: Scene): Period | undefined {
+function findExposure({ period, calls, missed, culprit }: Scene): Period | undefined {
   if (period === undefined) return undefined;
+  if (missed && culprit) return periodOf([missed.invoke.time, ...spanOfCall(culprit)]);
   const begun = calls.filter(({ invoke }) => invoke.time <= period[1]);
   return periodOf([
     ...period,
@@ -97,18 +108,32 @@ export function describeSuspects(
   const answering = culprit?.completion?.type === 'ok' ? nodeOf(culprit) : undefined;
   const exposure = findExposure(scene) ?? period;
   const during = results.faults.filter((fault) => fault.masked !== true && isDuring(fault, exposure));
-  const more = during.filter((fault) => !suspects.includes(fault)).length;
+  const more = during.filter((fault) => !suspects.includes(fault));
+  const hasBegun = results.faults.some(({ start, masked }) => start <= exposure[1] && masked !== true);
   return [
     answering === undefined
       ? `It happened ${nodes.length === 0 ? '' : `on ${formatList(nodes.toSorted())} `}${periodWords(period)}.`
       : `${answering} responded at ${secondsWords(culprit?.completion?.time ?? period[1])}.`,
-    ...(during.length > 0
-      ? []
-      : [suspects.length > 0 ? 'No fault was active then.' : 'No fault had begun by then.']),
+    ...(during.length > 0 ? [] : [hasBegun ? 'No fault was active then.' : 'No fault had begun by then.']),
     ...suspects.map((fault) => faultSentence(fault, nodes)),
     ...suspects.flatMap((fault) => describeLostBytes(fault, LOSSES_MAX)),
-    ...(more === 0 ? [] : [`${plural(more, 'more fault')} ${more === 1 ? 'was' : 'were'} active.`]),
+    ...(more.length === 0 ? [] : [describeOtherFaults(more, scene)]),
   ];
+}
+
+/** Minutes and a hundred faults may lie between a write and a read, so the faults of one family are only counted. */
+function describeOtherFaults(faults: readonly FaultRecord[], { missed }: Scene): string {
+  const count = `${plural(faults.length, 'more fault')} ${faults.length === 1 ? 'was' : 'were'} active`;
+  if (missed === undefined) return `${count}.`;
+  const families = [...Map.groupBy(faults, ({ family }) => family)].map(([family, members]) => {
+    if (family === PROGRESS) return 'the progress check';
+    if (members.length > 1) return `${family} (${members.length} times)`;
+    const [fault] = members;
+    const victims = fault.nodes.filter((node) => strikes(fault, node)).toSorted();
+    return victims.length === 0 ? family : `${family} (${victims.join(' ')})`;
+  });
+  const named = families.length > FAMILIES_MAX ? [...families.slice(0, FAMILIES_MAX), 'others'] : families;
+  return `${count} between the write and the read: ${formatList(named)}.`;
 }
 
 /** The faults that the small run needs. Undefined unless experiments have proved each of them. */

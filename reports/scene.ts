@@ -17,6 +17,8 @@ export interface Scene {
   /** In order of invocation. */
   readonly calls: readonly Call[];
   readonly culprit: Call | undefined;
+  /** The write that the culprit missed. */
+  readonly missed?: Call | undefined;
   readonly labels?: Problem['labels'];
   readonly key: Json | undefined;
   readonly nodes: readonly string[];
@@ -58,6 +60,7 @@ export function buildScene(problem: Problem, run: Run): Scene {
   return {
     calls,
     culprit,
+    missed: problem.missed === undefined ? undefined : callsAt([problem.missed], run.history).at(0),
     labels,
     key: problem.key ?? (keys.size === 1 ? calls[0].invoke.key : undefined),
     nodes: problem.nodes ?? [...new Set(answering)],

@@ -170,6 +170,7 @@ function explain({ call, value, key, read }: Loss): Problem {
       `The transaction at operation ${call.invoke.index} had committed the ${change}. The final read, at operation ` +
       `${read.call.invoke.index}, began later and returned ${got}. ${why}`,
     operations: entriesOf([call, read.call]),
+    missed: call.invoke.index,
     ...blame(
       'lost write',
       read.call,

@@ -97,6 +97,7 @@ export function explainRead({ kind, value, write, read, hasSiblings }: LossFound
       `The ${what} at operation ${index} had succeeded. The ${reader}, at operation ${read.invoke.index}, began ` +
       `later and returned ${got}. ${why}`,
     operations: entriesOf([write, read]),
+    missed: index,
     ...blame(KINDS[kind], read, `${did}, which had been acknowledged ${earlierWords(write, read)}`),
     mismatch: { expected, got },
     ...(!isShort(result) && { labels: { [read.invoke.index]: `read → ${got}` } }),

@@ -128,6 +128,7 @@ export function missedBy(
       `The ${f} at operation ${index} proved that the element was in the set. ` +
       `The read at operation ${read.invoke.index} began later and did not return it.`,
     operations: entriesOf([proof, read]),
+    missed: (element.confirmed ?? proof).invoke.index,
     ...blame(kind, read, `missed element ${value}, which had been ${known} ${earlierWords(proof, read)}`),
     mismatch: { expected: `a set with ${value}`, got: 'a set without it' },
     labels: {

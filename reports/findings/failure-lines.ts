@@ -7,7 +7,7 @@ import { debugLines, labelled, wrap } from '../terminal/layout.ts';
 import { cut } from '../words.ts';
 import type { FoundFailure } from './finding.ts';
 
-const LINES_MAX = { failures: 3, summary: 3, reason: 2, drawn: 4, code: 4, event: 4 } as const;
+const LINES_MAX = { failures: 3, summary: 3, reason: 2, drawn: 4, code: 4, event: 4, cause: 4 } as const;
 const FAULTS_NAMED = 3;
 const UNREPEATABLE =
   'The run did not fail when it was repeated, so the program depends on something besides the seed. ' +
@@ -23,7 +23,7 @@ export function listFailures(found: readonly FoundFailure[], linesMax: number, r
     ...labelled('', others === 0 ? [] : [`… and ${plural(others, 'failure')} of other kinds`]),
     ...shown.slice(0, 1).flatMap(({ repro }) => (repro === undefined ? [] : debugLines(repro))),
   ];
-  // The code and what was drawn get the spare lines, in equal shares. The first failures get the odd ones.
+  // The code, the faults and the settings get the spare lines, in equal shares. The first failures get the odd ones.
   return linesWith(linesMax - linesWith(0).length);
 }
 
@@ -34,8 +34,11 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
   const recipe = shrunk?.recipe ? wrap(`${describeRecipe(shrunk.recipe)}. ${WHY_RECIPE}`, room, 2) : [];
   const code = placeLines(found.place, room, Math.min(spare, isOnly ? LINES_MAX.code : 1));
   const { evidence = [] } = found;
-  const table = isOnly && evidence.length < spare - code.length ? evidence.map((row) => cut(row, room)) : [];
-  const left = spare - code.length - table.length;
+  const causeMax = Math.max(0, Math.min(spare - code.length, LINES_MAX.cause));
+  const cause = wrap(found.cause?.join(' ') ?? '', room, causeMax);
+  const tableMax = spare - code.length - cause.length;
+  const table = isOnly && evidence.length < tableMax ? evidence.map((row) => cut(row, room)) : [];
+  const left = tableMax - table.length;
   // One line stays for what was drawn, and an event does not fit on a single one.
   const eventMax = Math.min(left - 1, LINES_MAX.event);
   const certain = wrap(found.certain ?? '', room, isOnly && eventMax > 1 ? eventMax : 0);
@@ -46,6 +49,7 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
     ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
     ...labelled('Evidence', table),
     ...labelled('Code', code),
+    ...labelled('At the time', cause),
     ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),
     ...labelled(
       shrunk?.unchanged ? 'Not shrunk' : 'Shrunk',

@@ -29,6 +29,8 @@ export interface FoundFailure {
   readonly sentence?: string;
   /** The operations that prove the failure, as the lines of a table. */
   readonly evidence?: readonly string[];
+  /** Sentences about the faults at the time of the failure. Absent if shrinking has found a smaller run. */
+  readonly cause?: readonly string[];
   /** The line of code at which the failure was detected. */
   readonly place?: CodePlace | undefined;
   /** A sentence that names the event after which nearly all reruns fail. */

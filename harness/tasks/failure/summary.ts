@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { formatProofTable } from '../../../reports/proof-table.ts';
-import { describeDecidingEvent, buildStory } from '../../../reports/story.ts';
+import { describeDecidingEvent, buildGroupStory, buildStory } from '../../../reports/story.ts';
 import { defined } from '../../base/json.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -34,6 +34,10 @@ export function summarizeFailure(
     ...defined({
       sentence: story?.problem.sentence,
       evidence: story && formatProofTable(story.scene, TABLE.columns, TABLE.lines),
+      cause:
+        shrunk === undefined || shrunk.unchanged
+          ? story && buildGroupStory(story.group, story.run).cause
+          : undefined,
       place: story?.problem.place,
       certain: describeDecidingEvent(story).at(0),
       report: record && fromHere(join(directory, 'report.html')),
