@@ -237,7 +237,7 @@ export function problemOf(key: KeyResult): Problem {
 
 function invalid(key: KeyResult): Problem {
   // The strongest evidence comes first, because the rest is cut off where there is little room.
-  const quote = createQuoter();
+  const quote = createQuoter(key.diagnosis?.labels);
   const culprit = forbidden(key, quote);
   const evidence = [
     ...culprit,
@@ -344,10 +344,10 @@ function others(beside: readonly OperationEvidence[], quote: Quoter): string {
 type Quoter = (operation: OperationEvidence) => string;
 
 /** Names the operations of one explanation, for example `process 4's read → 5 (index 86–88)`. */
-function createQuoter(): Quoter {
+function createQuoter(excerpts: Diagnosis['labels'] = {}): Quoter {
   let longTexts = 0;
   return ({ process, text, invoked, returned }) => {
-    const isOmitted = text.length > QUOTED_MAX && ++longTexts > 1;
+    const isOmitted = (text.length > QUOTED_MAX || invoked in excerpts) && ++longTexts > 1;
     const where = returned === null ? `${invoked}, crashed` : `${invoked}–${returned}`;
     return `process ${process}'s ${isOmitted ? 'operation' : text} (index ${where})`;
   };

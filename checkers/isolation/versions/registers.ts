@@ -5,7 +5,6 @@
  */
 import type { Json } from '../../../harness/base/json.ts';
 import { Values } from '../../common/values.ts';
-import { show } from '../../../harness/history/words.ts';
 import { nameOfKey } from './read-findings.ts';
 import { registerVersions } from './register-versions.ts';
 import {

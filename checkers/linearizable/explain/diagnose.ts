@@ -12,7 +12,7 @@ import { canonical, equal, isJsonObject, setElements, type Json } from '../../..
 import { guarded } from '../../models/guard.ts';
 import { describeOperation, type CellAccess } from '../../models/model.ts';
 import type { Calls } from '../calls.ts';
-import { contrastState, plainState, statesAlong } from './longest-order.ts';
+import { contrastState, findCounterpart, statesAlong } from './longest-order.ts';
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
 import { insertExcerpt, isShort, showDifference, showElements } from '../../common/excerpt.ts';
 
@@ -252,7 +252,7 @@ class Rules {
     if (witness === undefined || core.length === 1) return undefined;
     const after = this.#states[order.indexOf(witness) + 1];
     const value = this.#valueAfter(witness);
-    const state = value === undefined ? this.#contrast(after) : valueWords(value);
+    const state = value === undefined || !isShort(value) ? this.#contrast(after) : valueWords(value);
     const expected = after === this.#states.at(-1) ? state : `${state} or a later value`;
     return { ...this.#stale(witness, expected), source: needs === undefined ? undefined : source };
   }
@@ -419,11 +419,12 @@ class Rules {
     const otherRead = listValues(others, READS).at(-1);
     if (otherRead !== undefined) return showDifference(value, otherRead);
     const begun = this.#all().filter((other) => !this.#precedes(call, other));
-    const initial = elementsOf(plainState(this.#machine, this.#machine.initial));
+    const initial = elementsOf(findCounterpart(this.#machine, this.#machine.initial, value));
     const added = new Set([...initial, ...listValues(begun, ADDS)].map(canonical));
     const unexpected = elementsOf(value).find((item) => !added.has(canonical(item)));
     if (unexpected !== undefined && added.size > 0) return showElements(value, [unexpected]);
-    return showDifference(value, plainState(this.#machine, this.#states.at(-1) ?? this.#machine.initial));
+    const state = this.#states.at(-1) ?? this.#machine.initial;
+    return showDifference(value, findCounterpart(this.#machine, state, value));
   }
 
   /** A state in words that show how it differs from the culprit's result. */

@@ -1,7 +1,8 @@
 /**
  * Finds how far an order of the calls can get in a failing history, and which calls cannot follow it.
  */
-import type { Json } from '../../../harness/base/json.ts';
+import { asList, type Json } from '../../../harness/base/json.ts';
+import { show } from '../../../harness/history/words.ts';
 import { type Calls, NEVER } from '../calls.ts';
 import type { Decider } from '../decide.ts';
 import type { FailingPrefix } from './failing-prefix.ts';
@@ -9,7 +10,10 @@ import { DepthFirst } from '../frontier/depth-first.ts';
 import type { Reduction, SearchLimits } from '../search.ts';
 import { ILLEGAL, type StateMachine } from '../state-machine.ts';
 import type { Found } from './trials.ts';
-import { insertExcerpt, showDifference } from '../../common/excerpt.ts';
+import { insertExcerpt, isShort, showDifference } from '../../common/excerpt.ts';
+
+/** The state of a key-value store has its values two objects deep. */
+const STATE_DEPTH = 2;
 
 /** An operation that could come next in real time, and why it cannot. */
 export interface Stuck {
@@ -122,15 +126,29 @@ export function afterOrder(calls: Calls, machine: StateMachine, found: readonly 
 
 /** A state in words. A long list or string keeps the part in which it differs from a call's result. */
 export function contrastState(machine: StateMachine, state: number, result: Json = null): string {
-  const value = plainState(machine, state);
+  if (isShort(result)) return machine.describe(state);
+  const value = findCounterpart(machine, state, result);
   return insertExcerpt(machine.describe(state), value, showDifference(value, result));
 }
 
-/** The state if the model describes it as a plain list or string, and otherwise null. */
-export function plainState(machine: StateMachine, state: number): Json {
-  const [value] = machine.valuesOf(state);
-  const isSequence = typeof value === 'string' || Array.isArray(value);
-  return isSequence && machine.model.describeState === undefined ? (value as Json) : null;
+/** The list or string of the state that a read with this result should have returned. Null if that is unclear. */
+export function findCounterpart(machine: StateMachine, state: number, result: Json): Json {
+  const words = machine.describe(state);
+  const quoted = listSequences(machine.valuesOf(state)[0], STATE_DEPTH).filter((value) =>
+    words.includes(show(value)),
+  );
+  if (quoted.length === 1) return quoted[0];
+  const start = typeof result === 'string' ? result.at(0) : asList(result).at(0);
+  return quoted.find((value) => value[0] === start) ?? null;
+}
+
+/** A user's state need not be JSON, so only strings and lists of numbers or strings count. */
+function listSequences(value: unknown, depth: number): (string | readonly Json[])[] {
+  if (typeof value === 'string') return [value];
+  if (Array.isArray(value))
+    return value.every((item) => typeof item === 'number' || typeof item === 'string') ? [value] : [];
+  if (depth === 0 || typeof value !== 'object' || value === null) return [];
+  return Object.values(value).flatMap((field) => listSequences(field, depth - 1));
 }
 
 /** The initial state, and the state after each call. Empty if the calls cannot have had their answers in this order. */

@@ -160,7 +160,7 @@ describe('diagnosis of a history without an order', () => {
     const start = [...list.flatMap((at) => alone(0, 'append', at)), ...read(list)];
     for (const wrong of [[...list, 59], list.slice(0, -1)]) {
       const [{ explanation }] = await problemsOf('list-append', history(...start, ...read(wrong)));
-      assert.equal(explanation.match(/56,57,58/g).length, 2, explanation);
+      assert.equal(explanation.match(/56,57,58|elements without 59/g).length, 2, explanation);
       assert.match(explanation, /process 9's operation \(index 122–123\)/);
     }
   });
