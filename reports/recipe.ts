@@ -2,10 +2,16 @@
 import { formatCount, plural } from '../harness/base/words.ts';
 import type { Recipe, RunRepro } from '../harness/store/reporter.ts';
 
-export const WHY_RECIPE = 'No short list of operations was found to fail, so the repro generates load.';
+export function explainRecipe({ isInSteps }: Recipe): string {
+  return isInSteps
+    ? 'The repro generates its load, and follows whichever node leads.'
+    : 'No short list of operations was found to fail, so the repro generates load.';
+}
 
 /** `workload list-append, 10 clients at full speed for 3 s, 0 faults`. */
-export function describeRecipe({ workload, clients, rate, seconds, faults }: Recipe): string {
+export function describeRecipe({ workload, clients, rate, seconds, faults, isInSteps }: Recipe): string {
+  if (isInSteps)
+    return `workload ${workload}, ${plural(clients, 'client')}, ${plural(faults, 'fault')} in steps`;
   const pace = rate === null ? 'full speed' : `${formatCount(rate)} operations a second`;
   return `workload ${workload}, ${plural(clients, 'client')} at ${pace} for ${seconds} s, ${plural(faults, 'fault')}`;
 }

@@ -21,7 +21,7 @@ import {
 import { describeAdded, describeNeeds, describeShrunk, describeSuspects, findSuspects } from './cause.ts';
 import { describeCertain } from './certain.ts';
 import { describeExamined, frequentErrors, listOpenClaims, describeService } from './evidence.ts';
-import { WHY_RECIPE } from './recipe.ts';
+import { explainRecipe } from './recipe.ts';
 import { buildScene, type Scene } from './scene.ts';
 import { type ToldRun, countOperations, isLarge, selectToldRun } from './shrunk-run.ts';
 import { describeLeaderChanges, isDecisive, tallyFaults } from './words.ts';
@@ -117,7 +117,7 @@ function addReproCause(story: Story, repro: RunRepro | undefined): Story {
   const cause = [
     ...story.cause.slice(0, isProved ? 1 : undefined),
     added.at(0) ?? describeShrunk(repro.shrunk),
-    ...(recipe ? [WHY_RECIPE] : []),
+    ...(recipe ? [explainRecipe(recipe)] : []),
   ];
   return { ...story, cause, isProved, ...(faults.length === 0 && { suspects: [] }) };
 }

@@ -196,8 +196,13 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
     .sort((a, b) => share(b) - share(a));
   const groups = Map.groupBy(rest, (_, at) => Math.floor(at / round.stretchesMax)).values();
   const hasFaults = ({ stretches }: Theme): boolean => stretches.length > 0;
+  // The opening gives most faults their turn. The faults that it lacks come next.
+  const { lacking = [], deeper = [] } = Object.groupBy(
+    scheduled.filter(hasFaults),
+    ({ stretches: [{ part }] }) => (hasSteps && !suitsSteps(part, part.kinds[0]) ? 'lacking' : 'deeper'),
+  );
   return {
-    first: [...steps, ...scheduled.filter(hasFaults)],
+    first: [...steps.toSpliced(1, 0, ...lacking), ...deeper],
     others: [
       ...alone.map((part) => toTheme([{ part, length: round.aloneLength }])),
       ...Array.from(groups, inSequence),

@@ -44,6 +44,8 @@ export interface Recipe {
   readonly seconds: number;
   /** The number of faults in the repro. */
   readonly faults: number;
+  /** Whether the run goes in steps. It then ends with its last step, and `seconds` does not apply. */
+  readonly isInSteps?: boolean;
 }
 
 export interface RunRecord {

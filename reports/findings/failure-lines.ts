@@ -2,7 +2,7 @@
 import { formatDuration } from '../../harness/base/time.ts';
 import { formatCount, plural } from '../../harness/base/words.ts';
 import { placeLines } from '../../harness/history/code-place.ts';
-import { WHY_RECIPE, describeFailureRate, describeRecipe } from '../recipe.ts';
+import { describeFailureRate, describeRecipe, explainRecipe } from '../recipe.ts';
 import { debugLines, labelled, wrap } from '../terminal/layout.ts';
 import { cut } from '../words.ts';
 import type { FoundFailure } from './finding.ts';
@@ -31,7 +31,9 @@ export function listFailures(found: readonly FoundFailure[], linesMax: number, r
 function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: number): string[] {
   const { kind, summary, seed, after, directory, report, command, shrunk, further, drawn = [] } = found;
   const words = `${kind} in run ${formatCount(after)}, seed ${seed}: ${found.sentence ?? summary}`;
-  const recipe = shrunk?.recipe ? wrap(`${describeRecipe(shrunk.recipe)}. ${WHY_RECIPE}`, room, 2) : [];
+  const recipe = shrunk?.recipe
+    ? wrap(`${describeRecipe(shrunk.recipe)}. ${explainRecipe(shrunk.recipe)}`, room, 2)
+    : [];
   const code = placeLines(found.place, room, Math.min(spare, isOnly ? LINES_MAX.code : 1));
   const { evidence = [] } = found;
   const causeMax = Math.max(0, Math.min(spare - code.length, LINES_MAX.cause));

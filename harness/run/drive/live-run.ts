@@ -74,6 +74,8 @@ export class LiveRun {
   isHealthy = true;
   /** Whether the members were then the original nodes, with no change pending. */
   hasOriginalMembers = true;
+  /** Whether the audit should take a minority away. Undefined unless the steps have shown that; chance decides then. */
+  needsRemoval: boolean | undefined;
   watchedInvariants: readonly string[] | undefined;
   /** Makes the present interpreter ask its generator again. */
   wakeInterpreter = (): void => undefined;

@@ -26,7 +26,14 @@ export function asListOrRecipe(scenario: Scenario, history: History): Scenario {
 export function summarizeRecipe(scenario: Scenario): Recipe | undefined {
   const { operations, workload, concurrency: clients, rate = null, timeLimitMs, faults } = scenario;
   if (operations !== undefined) return undefined;
-  return { workload, clients, rate, seconds: Math.round(timeLimitMs / 100) / 10, faults: faults.length };
+  return {
+    workload,
+    clients,
+    rate,
+    seconds: Math.round(timeLimitMs / 100) / 10,
+    faults: faults.length,
+    ...(scenario.steps && { isInSteps: true }),
+  };
 }
 
 /** The runs that all miss a failure only by this chance. A few measured runs never count as always, or as never. */

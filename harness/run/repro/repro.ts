@@ -87,6 +87,7 @@ const shape = z.looseObject({
           rate: z.number().nullable(),
           seconds: z.number(),
           faults: z.int(),
+          isInSteps: z.boolean().exactOptional(),
         })
         .exactOptional(),
     })

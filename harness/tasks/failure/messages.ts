@@ -18,7 +18,7 @@ import {
   describeEvent,
   describeFutures,
 } from '../../../reports/certain.ts';
-import { WHY_RECIPE, describeFailureRate, describeRecipe } from '../../../reports/recipe.ts';
+import { describeFailureRate, describeRecipe, explainRecipe } from '../../../reports/recipe.ts';
 import { isLarge } from '../../../reports/shrunk-run.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 
@@ -66,7 +66,7 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
     unchanged
       ? `Not shrunk: no smaller run failed in ${seconds} s. The repro has ${size}; ${tries}.`
       : `Shrunk in ${seconds} s to ${size}; ${tries}.`,
-    ...(recipe === undefined ? [] : [WHY_RECIPE]),
+    ...(recipe === undefined ? [] : [explainRecipe(recipe)]),
     ...(runtime === undefined ? [] : [`${subject} ${describeFailureRate(shrunk.fails)}.`]),
     ...(shrunk.finished
       ? isLarge(countPerformed(shrunk)) && !unchanged && recipe === undefined

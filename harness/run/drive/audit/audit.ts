@@ -135,8 +135,9 @@ class Audit {
     const reads = unproven.filter(({ isFinalRead }) => isFinalRead);
     const failedReads = await retries.retry(reads, { nodes, limitMs, isRecorded: true });
     if (failedReads.length > 0) return failedReads.map(describeOutage);
+    const isDue = this.#plan.removalShare > 0 && (run.needsRemoval ?? plansRemoval(plan));
     // A removal takes one or two failovers, for which a search has set no time aside.
-    if (plansRemoval(plan) && run.hasOriginalMembers && run.request.workUp?.aborted !== true) {
+    if (isDue && run.hasOriginalMembers && run.request.workUp?.aborted !== true) {
       const { servedWithout, outage } = await makeNodeNecessary({
         run,
         nodes,

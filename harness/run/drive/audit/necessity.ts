@@ -164,16 +164,17 @@ class Removals {
   ): Promise<boolean> {
     const { run, limitMs } = this.#options;
     const stallMs = stallThresholdMs({ ...run.request.plan, intervalMs: 0 });
-    const unmet = await this.#retry(demands, away, {
-      limitMs: Math.min(limitMs, Math.max(stallMs, leastMs)),
-    });
+    const briefMs = Math.min(limitMs, Math.max(stallMs, leastMs));
+    // The failover may take that time, and the reads get as long again.
+    const lastNs = run.time.now() + 2 * briefMs * NANOS_PER_MS;
+    const unmet = await this.#retry(demands, away, { limitMs: briefMs, lastNs });
     return unmet.length === 0 && !run.clientsStopped.aborted;
   }
 
   #retry(
     demands: readonly Demand[],
     away: readonly NodeId[],
-    limits: Pick<RetryOptions, 'limitMs' | 'needsOnlyOne'>,
+    limits: Pick<RetryOptions, 'limitMs' | 'needsOnlyOne' | 'lastNs'>,
   ): Promise<Unmet[]> {
     const nodes = this.#options.nodes.filter((node) => !away.includes(node));
     // Without a leader, the nodes that are left may rightly respond with old data.

@@ -29,9 +29,11 @@ export interface RetryOptions {
   readonly isRecorded: boolean;
   /** Whether the first success ends the retries. One served key shows that a failover has happened. */
   readonly needsOnlyOne?: boolean;
+  /** On real nodes: no attempt begins after this time, even if demands are still being met. */
+  readonly lastNs?: number;
 }
 
-/** A demand with the failure of its latest attempt. */
+/** A demand with the failure of its latest attempt, or with its invocation if `lastNs` came before an attempt. */
 export interface Unmet {
   readonly demand: Demand;
   readonly failure: Operation;
@@ -55,10 +57,13 @@ export class Retries {
 
   /** Returns the demands that failed in the last round, if the time ran out. Empty if the run has ended meanwhile. */
   async retry(demands: readonly Demand[], options: RetryOptions): Promise<Unmet[]> {
-    const { time, clientsStopped, request } = this.#run;
+    const { time, clientsStopped, request, isSimulated } = this.#run;
     const open: Open = new Map(demands.map((demand) => [demand, undefined]));
     const enough = options.needsOnlyOne === true ? Math.max(0, demands.length - 1) : 0;
     const isOver = (): boolean => open.size <= enough || clientsStopped.aborted;
+    // If a third of the reads time out, each further key costs seconds. Simulated time is free, and stored runs keep it.
+    const isLate = (): boolean => !isSimulated && time.now() > (options.lastNs ?? Infinity);
+    const endsVisit = (): boolean => isLate() || (!isSimulated && isOver());
     if (!isOver() && !options.isRecorded) await this.#beginRepeats();
     let advancedNs = time.now();
     let pauseMs = PAUSE_MS.first;
@@ -70,13 +75,14 @@ export class Retries {
       const server = this.findServer(first.activity, options.nodes);
       for (const demand of open.keys()) open.set(demand, undefined);
       for (const node of options.nodes.toSorted((a, b) => Number(b === server) - Number(a === server)))
-        if (!isOver()) await this.#visit(node, open, options);
+        if (!isOver()) await this.#visit(node, open, options, endsVisit);
       if (isOver()) break;
-      if (open.size < size) {
+      if (open.size < size && !isLate()) {
         advancedNs = time.now();
         pauseMs = PAUSE_MS.first;
         continue;
       }
+      if (isLate()) return [...open].map(([demand, failure = demand.invoke]) => ({ demand, failure }));
       if (isLast) return [...open].flatMap(([demand, failure]) => (failure ? { demand, failure } : []));
       if (pauseMs < PAUSE_MS.most && 2 * pauseMs >= PAUSE_MS.most)
         request.observer.phase(`retrying ${first.invoke.f} for up to ${formatDuration(options.limitMs)}`);
@@ -114,7 +120,12 @@ export class Retries {
   }
 
   /** Tries the node's demands once. Gives up when most of them fail, as they do at a follower. */
-  async #visit(node: NodeId, open: Open, { isRecorded, nodes }: RetryOptions): Promise<void> {
+  async #visit(
+    node: NodeId,
+    open: Open,
+    { isRecorded, nodes }: RetryOptions,
+    endsVisit: () => boolean,
+  ): Promise<void> {
     const run = this.#run;
     const due = [...open.keys()].filter((demand) => (demand.node ?? node) === node);
     if (due.length === 0) return;
@@ -141,7 +152,7 @@ export class Retries {
     const pick = ({ invoke, control = invoke }: Demand): Operation =>
       this.#rounds % 2 === 0 ? control : invoke;
     const attempts = fromFunction((index) =>
-      balance < 0 || index >= due.length ? undefined : toInvocation(pick(due[index])),
+      balance < 0 || index >= due.length || endsVisit() ? undefined : toInvocation(pick(due[index])),
     );
     for (const worker of run.clients.workers.slice(0, THREADS_MAX)) worker.pin(node);
     // A final read may return all that the test has written.

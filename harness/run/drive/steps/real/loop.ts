@@ -82,6 +82,9 @@ export class RealStepLoop {
     }
     this.#bursts?.endBurst();
     await this.#faults.healAll();
+    // Only the audit can fail a system that does not fail over. Its reads at a new leader add nothing to the bursts.
+    if (this.#rotation.hasMissedFailover) this.#run.needsRemoval = true;
+    else if (this.#bursts !== undefined && this.#rotation.hasManyFailovers) this.#run.needsRemoval = false;
     recovery.setWorkEnd(time.now());
     this.#run.wakeInterpreter();
   }
@@ -120,13 +123,13 @@ export class RealStepLoop {
     return record?.hold?.isReached === true || this.#restoreCluster();
   }
 
-  /** A fault with a length lasts at least half a failover. A leader mostly gives up sooner than others replace it. */
   async #takeTurn(step: readonly ScheduledFault[], watchesClosely: boolean): Promise<boolean> {
     const plannedMs = Math.max(...step.map(({ start, end }) => end - start));
     const leader = this.#rotation.pickVictim();
     for (const fault of step) await this.#faults.inject(fault, leader);
-    if (plannedMs > 0)
-      await this.#run.time.sleep(Math.max(plannedMs, this.#rotation.fastestMs / 2), this.#over);
+    // A leader without its majority mostly gives up sooner than other nodes would replace it.
+    const leastMs = step[0].keepsNodes === true ? 0 : this.#rotation.fastestMs / 2;
+    if (plannedMs > 0) await this.#run.time.sleep(Math.max(plannedMs, leastMs), this.#over);
     await this.#faults.healAll();
     this.#beginElection(watchesClosely);
     return this.#restoreCluster();

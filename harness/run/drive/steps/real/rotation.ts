@@ -45,6 +45,15 @@ export class Rotation {
     return isSlow || this.#missed > MISSED_SHARE_MAX * this.#attacks;
   }
 
+  get hasMissedFailover(): boolean {
+    return this.#missed > 0;
+  }
+
+  /** Whether there have been as many failovers as nodes, so that each node is likely to have been necessary. */
+  get hasManyFailovers(): boolean {
+    return this.#failoversMs.length >= this.#order.length;
+  }
+
   get hasTestedFailover(): boolean {
     return hasTestedFailover(this.#run.nemesis.records, this.#run.cluster.nodes);
   }
