@@ -52,7 +52,9 @@ export function dropUnplannedAttack(
 
 /** Whether the run can meet the requirement `FAILOVER`. Only steps on real nodes have `stepsMin`, and hold their faults. */
 export function attacksLeader({ faults, steps }: Pick<Scenario, 'faults' | 'steps'>): boolean {
-  return steps?.stepsMin !== undefined || hasFirstAttacks(faults);
+  return steps?.stepsMin === undefined
+    ? hasFirstAttacks(faults)
+    : faults.some(({ keepsLength }) => !keepsLength);
 }
 
 export function hasFirstAttacks(faults: readonly ScheduledFault[]): boolean {

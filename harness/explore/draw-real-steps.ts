@@ -17,7 +17,7 @@ type Card = (typeof WEIGHTS.realSteps.decks)[Deck][number];
 
 export interface StepsRequest {
   readonly deck: Deck;
-  /** The families that can take the leader away. There is at least one. */
+  /** The families that can take the leader away. */
   readonly attacks: readonly NemesisPart[];
   /** The families that take turns between the attacks. */
   readonly parts: readonly NemesisPart[];
@@ -25,6 +25,8 @@ export interface StepsRequest {
 
 /** A run takes this many steps even if its failovers are so slow that they outlast its time limit. */
 const STEPS_MIN = 3;
+/** Each damage hits another file, and only a few files hold the clients' data. */
+const DAMAGES_MIN = 8;
 
 export function drawRealSteps(
   request: StepsRequest,
@@ -39,7 +41,9 @@ export function drawRealSteps(
   const dealPart = createDealer(parts, random);
   const play = (card: Card): StepFault[] => {
     if (card !== 'turn') return planCard(card, request, nodes, random);
-    return parts.length === 0 ? [] : [planTurn(dealPart())];
+    return parts.length === 0
+      ? []
+      : [{ ...planTurn(dealPart()), ...(deck === 'damaging' && { lastsMs: 0 }) }];
   };
   const planned = decks[deck].flatMap(play);
   if (deck === 'opening')
@@ -51,7 +55,7 @@ export function drawRealSteps(
   const dealCard = createDealer<Card>(decks[deck], random);
   // Without a known leader, a pass needs an attack on each node.
   const lacksAttacks = (): boolean =>
-    planned.filter(({ lastsMs }) => lastsMs === undefined).length < nodes.length;
+    deck !== 'damaging' && planned.filter(({ lastsMs }) => lastsMs === undefined).length < nodes.length;
   while (planned.length * stepMs < run.limitMs || lacksAttacks()) planned.push(...play(dealCard()));
   return {
     faults: planned.map(({ plan, lastsMs, keepsNodes }, id) => ({
@@ -67,6 +71,7 @@ export function drawRealSteps(
       burstShare,
       bulkShare,
       stepsMin: deck === 'opening' ? Math.max(STEPS_MIN, lastNewFamily + 1) : STEPS_MIN,
+      ...(deck === 'damaging' && { bulkShare: 1, stepsMin: DAMAGES_MIN }),
       ...(deck === 'lagging' && { longStep: 0 }),
     },
   };

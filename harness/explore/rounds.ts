@@ -156,6 +156,10 @@ function suitsSteps({ family }: NemesisPart, kind: string): boolean {
   );
 }
 
+function isDamage(stretches: readonly Stretch[]): boolean {
+  return stretches.some(({ part }) => WEIGHTS.round.undisturbed.some((name) => name === part.family.name));
+}
+
 function selectKinds(parts: readonly NemesisPart[], isWanted: typeof suitsSteps): NemesisPart[] {
   return parts
     .map((part) => ({ ...part, kinds: part.kinds.filter((kind) => isWanted(part, kind)) }))
@@ -168,12 +172,12 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
   const named = (names: readonly string[]): NemesisPart[] =>
     names.flatMap((name) => parts.filter(({ family }) => family.name === name));
   const alone = named(round.alone);
-  const toTheme = (stretches: readonly Stretch[]): Theme => {
-    const isDamage = stretches.some(({ part }) =>
-      round.undisturbed.some((name) => name === part.family.name),
-    );
-    return { nodes, stretches, inner: named(isDamage ? [] : round.inner), beside: named(round.beside) };
-  };
+  const toTheme = (stretches: readonly Stretch[]): Theme => ({
+    nodes,
+    stretches,
+    inner: named(isDamage(stretches) ? [] : round.inner),
+    beside: named(round.beside),
+  });
   const inSequence = (own: readonly NemesisPart[]): Theme => toTheme(own.map((part) => ({ part })));
   const resolve = (wanted: readonly WantedStretch[]): Theme =>
     toTheme(wanted.flatMap((stretch) => resolveStretch(stretch, request) ?? []));
@@ -201,8 +205,15 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
     scheduled.filter(hasFaults),
     ({ stretches: [{ part }] }) => (hasSteps && !suitsSteps(part, part.kinds[0]) ? 'lacking' : 'deeper'),
   );
+  const readBackDamage = (theme: Theme): Theme =>
+    isDamage(theme.stretches)
+      ? {
+          ...theme,
+          inSteps: { deck: 'damaging', attacks: [], parts: theme.stretches.map(({ part }) => part) },
+        }
+      : theme;
   return {
-    first: [...steps.toSpliced(1, 0, ...lacking), ...deeper],
+    first: [...steps.toSpliced(1, 0, ...lacking.map(readBackDamage)), ...deeper],
     others: [
       ...alone.map((part) => toTheme([{ part, length: round.aloneLength }])),
       ...Array.from(groups, inSequence),

@@ -205,6 +205,8 @@ export const WEIGHTS = {
       mixed: ['pause', 'turn', 'partition', 'kill', 'turn', 'pause', 'restart'],
       // The first victim falls far behind under the workload's own load, and the later steps make it the leader.
       lagging: ['partition', 'pause', 'partition'],
+      // All keys are read back after each damage, because the next damage may make the node repair its files.
+      damaging: ['turn'],
     },
     /** The decks of the runs after the opening. */
     later: ['alive', 'crashing', 'mixed'],

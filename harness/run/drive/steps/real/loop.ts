@@ -42,6 +42,8 @@ export class RealStepLoop {
   readonly #stopped = new AbortController();
   /** Aborts when no step may go on. */
   readonly #over: AbortSignal;
+  /** False if the latest wait for all nodes has run out. Each further step would wait as long. */
+  #wereNodesReady = true;
 
   constructor(run: LiveRun, settings: StepSettings) {
     const { plan, workload, workUp } = run.request;
@@ -70,14 +72,16 @@ export class RealStepLoop {
   async run(): Promise<void> {
     const { request, recovery, time } = this.#run;
     const { seed, stepsMin = 0 } = this.#settings;
+    const hasAttacks = request.schedule.some(({ keepsLength }) => !keepsLength);
     recovery.setWorkEnd(Infinity);
     this.#bursts?.start();
     let serves = await this.#awaitService();
     await time.sleep(WARM_UP_MS, this.#over);
     for (const [index, step] of groupSteps(request.schedule).entries()) {
       const isTimeUp = time.now() > request.plan.timeLimitMs * NANOS_PER_MS;
-      const isDue = !isTimeUp || index < stepsMin || !this.#rotation.hasTestedFailover;
-      if (!serves || !isDue || this.#over.aborted) break;
+      const isOwed =
+        (index < stepsMin && this.#wereNodesReady) || (hasAttacks && !this.#rotation.hasTestedFailover);
+      if (!serves || (isTimeUp && !isOwed) || this.#over.aborted) break;
       serves = await this.#take(step, createRandom(seed).fork(step[0].start));
     }
     this.#bursts?.endBurst();
@@ -164,7 +168,8 @@ export class RealStepLoop {
     await this.#faults.healAll();
     const limit = AbortSignal.any([this.#over, AbortSignal.timeout(ALL_READY_LIMIT_MS)]);
     // The probes of the next fault report a runtime that has failed.
-    await this.#run.cluster.awaitReady?.(limit).catch(() => undefined);
+    const problem = await this.#run.cluster.awaitReady?.(limit).catch(() => undefined);
+    this.#wereNodesReady = problem === undefined;
     this.#rotation.noteRestored();
     return this.#awaitService();
   }
