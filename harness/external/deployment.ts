@@ -9,7 +9,7 @@ import type { NodeId } from '../node/program.ts';
 import type { Access, NodeAddresses } from '../cluster/access.ts';
 import type { Remote } from '../platform/agents/agent.ts';
 import type { Simulation } from '../simulator/application/simulation.ts';
-import type { Transport } from './http/client.ts';
+import type { Transport } from './http/direct.ts';
 import type { Stage } from './launch.ts';
 import type { Tracer } from './origins/tracer.ts';
 import type { OutputLog } from './output-log.ts';
@@ -62,7 +62,7 @@ export interface Deployment
   readonly isExclusive?: boolean;
   /** Present in the simulator. All methods must then be called within `enter`. */
   readonly simulation?: Pick<Simulation, 'record' | 'time' | 'enter' | 'end'>;
-  /** Present if the HTTP helpers can do without `node:http`. */
+  /** How the HTTP helpers send their requests. Default: on real sockets. */
   readonly transport?: Transport | undefined;
   /** Present if the Node instances are traced. In the simulator, only from `start` on. */
   readonly tracer?: Tracer | undefined;

@@ -84,18 +84,21 @@ function strictPeers(peers: Placement['nodes']): Placement['nodes'] {
  * would dial its default address, where some other server may listen.
  */
 export function strictly(addresses: Addresses): Addresses {
-  const names = Object.keys(addresses);
-  return new Proxy(addresses, {
-    get(known, name) {
-      // `await` and JSON.stringify look for these two on any object.
-      if (typeof name === 'symbol' || name in known || name === 'then' || name === 'toJSON')
-        return Reflect.get(known, name) as unknown;
-      throw new ReferenceError(
-        `there is no port "${name}"${didYouMean(name, names)}; there are ${names.join(', ') || 'none'}`,
-      );
-    },
-  });
+  return new Proxy(addresses, STRICT);
 }
+
+/** Shared, because each operation wraps the addresses of all nodes. */
+const STRICT: ProxyHandler<Addresses> = {
+  get(known, name) {
+    // `await` and JSON.stringify look for these two on any object.
+    if (typeof name === 'symbol' || name in known || name === 'then' || name === 'toJSON')
+      return Reflect.get(known, name) as unknown;
+    const names = Object.keys(known);
+    throw new ReferenceError(
+      `there is no port "${name}"${didYouMean(name, names)}; there are ${names.join(', ') || 'none'}`,
+    );
+  },
+};
 
 /**
  * Throws a UsageError if a volume has another path in the container than on this machine. A program outside a container

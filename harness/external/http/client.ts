@@ -1,13 +1,14 @@
 /**
- * The HTTP helpers of outside systems. They use `node:http` and not `fetch`, because a client must know whether a
- * request may have been sent. Only a request that got no connection is known to be unsent.
+ * The HTTP helpers of outside systems. They do not use `fetch`, because a client must know whether a request may have
+ * been sent. Only a request that got no connection is known to be unsent. All requests but streams pass through
+ * `#send`, which gives the usual ones to direct.ts, and the others to `node:http`.
  */
 import type { Agent, ClientRequest } from 'node:http';
 import https from 'node:https';
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { tryParseJson } from '../../base/attempt.ts';
-import { type Exchange, exchange } from '../../cluster/call.ts';
+import { exchange } from '../../cluster/call.ts';
 import type { Json } from '../../base/json.ts';
 import {
   type Http,
@@ -18,6 +19,8 @@ import {
   type StreamRequest,
   hostAndPort,
 } from '../../cluster/access.ts';
+import { DirectHttp, type OutgoingRequest, type Transport } from './direct.ts';
+import { realNetwork } from './real-network.ts';
 import { openStream, readMessages } from './stream.ts';
 import { createRequestError, findClientSignal, sending, unwatched } from '../sockets.ts';
 import type { Protocol } from '../system.ts';
@@ -25,6 +28,7 @@ import type { Protocol } from '../system.ts';
 // An `import` would also load all of `fetch`.
 const http = process.getBuiltinModule('node:http');
 
+const JSON_HEADERS = { 'content-type': 'application/json' };
 const FRAMING_HEADER = /^(?:content-length|transfer-encoding)$/i;
 
 /** A node's own address, and the one to dial, which may be that of a proxy. */
@@ -33,31 +37,21 @@ interface Destination {
   readonly dial: string;
 }
 
-/** A request with the headers of the target, but not yet those of the connection. */
-export interface OutgoingRequest extends Required<HttpRequest> {
-  readonly dial: string;
-  readonly path: string;
-}
-
-/** A cheaper way than `node:http` to send requests without TLS. */
-export interface Transport {
-  /** Works like `exchange`. Returns undefined for a request that it leaves to `node:http`. */
-  exchange(request: OutgoingRequest, timeoutMs: number): Promise<Exchange> | undefined;
-  close(): void;
-}
+/** Leaves all requests to `node:http`. For code that may run in a simulation, whose stored runs must repeat. */
+export const NODE_HTTP: Transport = { exchange: () => undefined, close: () => undefined };
 
 /** Keeps the connections to one cluster alive. */
 export class HttpClient {
   readonly #headers: HttpRequest['headers'];
   readonly #tls: https.AgentOptions | undefined;
-  readonly #transport: Transport | undefined;
+  readonly #transport: Transport;
   /** By the nodes' own hosts. */
   readonly #agents = new Map<string, Agent>();
 
-  constructor({ headers, tls }: Protocol['http'] = {}, transport?: Transport) {
+  constructor({ headers, tls }: Protocol['http'] = {}, transport: Transport = new DirectHttp(realNetwork)) {
     this.#headers = headers;
     this.#tls = tls as https.AgentOptions | undefined;
-    this.#transport = tls === undefined ? transport : undefined;
+    this.#transport = tls === undefined ? transport : NODE_HTTP;
   }
 
   /** The helpers for one node. `deadline` is a time of `performance.now()`. */
@@ -67,8 +61,9 @@ export class HttpClient {
     const withJson =
       (method: string) =>
       async <Answer>(port: string, path: string, body?: Json): Promise<Answer> => {
-        const content = { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-        return jsonOf(await request(port, path, { method, ...(body !== undefined && content) })) as Answer;
+        const options =
+          body === undefined ? { method } : { method, headers: JSON_HEADERS, body: JSON.stringify(body) };
+        return jsonOf(await request(port, path, options)) as Answer;
       };
     const stream = <Item>(port: string, path: string, options: StreamRequest = {}): AsyncIterable<Item> =>
       this.#stream(destinationOf(port), path, options, findClientSignal()) as AsyncIterable<Item>;
@@ -77,7 +72,7 @@ export class HttpClient {
 
   close(): void {
     for (const agent of this.#agents.values()) agent.destroy();
-    this.#transport?.close();
+    this.#transport.close();
   }
 
   /** Behind a proxy, a certificate must still be for the node's own host. */
@@ -100,7 +95,7 @@ export class HttpClient {
     const outgoing = this.#prepare(to, path, request);
     const outcome = await sending(
       () =>
-        this.#transport?.exchange(outgoing, timeoutMs) ??
+        this.#transport.exchange(outgoing, timeoutMs) ??
         unwatched(() => exchange(this.#open(to, outgoing), outgoing.body, timeoutMs)),
     );
     if ('response' in outcome) return outcome.response;

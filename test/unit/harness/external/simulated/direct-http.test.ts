@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { listenOnLoopback } from '../../../../../harness/cluster/ports.ts';
-import { HttpClient } from '../../../../../harness/external/http/client.ts';
-import { DirectHttp } from '../../../../../harness/external/simulated/direct-http.ts';
+import { HttpClient, NODE_HTTP } from '../../../../../harness/external/http/client.ts';
+import { createSimulatedTransport } from '../../../../../harness/external/simulated/direct-http.ts';
 import { Simulation } from '../../../../../harness/simulator/application/simulation.ts';
 
 const TIMEOUT_MS = 1000;
@@ -19,7 +19,7 @@ async function converse(
   const simulation = new Simulation({ seed: '1', nodes: [], settings: { rules: 'linux' } });
   const seen = { connections: [], outcomes: [] };
   let directRequests = 0;
-  const direct = new DirectHttp(simulation);
+  const direct = createSimulatedTransport(simulation);
   const counting = {
     exchange(...given) {
       const outcome = direct.exchange(...given);
@@ -45,7 +45,7 @@ async function converse(
     const server = createServer(serve);
     const address = `127.0.0.1:${await listenOnLoopback(server)}`;
     if (ending === 'refuse') server.close();
-    const client = new HttpClient({}, isDirect ? counting : undefined);
+    const client = new HttpClient({}, isDirect ? counting : NODE_HTTP);
     for (let count = 0; count < 2; count++) {
       const http = client.to(() => ({ address, dial: address }), performance.now() + TIMEOUT_MS);
       // Only Node's parser knows its own wording.

@@ -1,5 +1,5 @@
 /**
- * Reads one HTTP/1 response (RFC 9112) from the bytes of a connection, for direct-http.ts. It reports what Node's
+ * Reads one HTTP/1 response (RFC 9112) from the bytes of a connection, for direct.ts. It reports what Node's
  * client would, without the streams and the calls into C++ that make that client slow.
  */
 import type { HttpResponse } from '../../cluster/access.ts';
