@@ -8,6 +8,7 @@
  * - A value that is a prefix of no value that was ever read will not be read until an operation overwrites it,
  *   however it grows. All such values are equivalent, so one stands for all.
  */
+import { getOrInsert } from '../../harness/base/collections.ts';
 import { firstIndexWhere } from '../../harness/base/searching.ts';
 import { canonical, equal, type Json } from '../../harness/base/json.ts';
 import type { Foresight } from './model.ts';
@@ -36,18 +37,23 @@ class Texts {
   }
 }
 
-/** All prefixes of some lists, as canonical text. */
+/** For each element that can come next, what can follow it. */
+type Trie = Map<string | number, Trie>;
+
+const nameElement = (element: Json): string | number =>
+  Number.isFinite(element) ? (element as number) : canonical(element);
+
+/** All prefixes of some lists. A search asks at every step, and a trie needs no text of the whole list. */
 class Lists {
-  readonly #beginnings = new Set<string>();
+  /** Undefined without lists, where even the empty list is not a prefix. */
+  readonly #root: Trie | undefined;
   /** A list that is a prefix of none of the lists. */
   readonly unfound: readonly Json[];
 
   constructor(lists: readonly (readonly Json[])[]) {
-    for (const list of lists.toSorted((a, b) => b.length - a.length)) {
-      if (this.haveOneThatBegins(list)) continue;
-      for (let length = 0; length <= list.length; length++) {
-        this.#beginnings.add(canonical(list.slice(0, length)));
-      }
+    for (const list of lists) {
+      let node: Trie = (this.#root ??= new Map());
+      for (const element of list) node = getOrInsert(node, nameElement(element), (): Trie => new Map());
     }
     let unfound: readonly Json[] = ['?'];
     while (this.haveOneThatBegins(unfound)) unfound = [...unfound, '?'];
@@ -55,7 +61,10 @@ class Lists {
   }
 
   haveOneThatBegins(beginning: readonly Json[]): boolean {
-    return this.#beginnings.has(canonical(beginning));
+    let node = this.#root;
+    for (let at = 0; node !== undefined && at < beginning.length; at++)
+      node = node.get(nameElement(beginning[at]));
+    return node !== undefined;
   }
 }
 
