@@ -22,7 +22,6 @@ import type { Model } from '../models/model.ts';
 import { examinedAnswers } from '../models/observing.ts';
 import { confirmLoss, pictureOf, proofOf } from './explain/illustrate.ts';
 import { wrongReads } from './explain/wrong-read.ts';
-import { OnlineLinearizability } from './online.ts';
 import { searchParts, type Progress } from './parts.ts';
 import type { Calls } from './calls.ts';
 import { recordBatches, recordCalls } from './record.ts';
@@ -207,7 +206,9 @@ export function linearizable(
     check: (history, { timeoutMs }) => verdictOn(history, { ...options, model, timeoutMs }),
     async online() {
       const { init, split = true } = options;
-      return new OnlineLinearizability({ model: (await loadModel(model)).model, init, split });
+      // Loaded on demand, so that `splitbrain check` starts without the compressor.
+      const { BatchedLinearizability } = await import('./online-batches.ts');
+      return new BatchedLinearizability({ model: (await loadModel(model)).model, init, split });
     },
   };
 }

@@ -168,6 +168,8 @@ export interface Violation {
 export interface OnlineCheck {
   /** Takes the next entry of the history. Returns the first violation as soon as it is found. */
   add(entry: Operation): Violation | undefined;
+  /** Internal: takes several entries at once. If present, a run outside the simulator calls only this method. */
+  addBatch?(entries: History): Violation | undefined;
   /** Call this method when the history ends. Operations that are still open count as having unknown outcomes. */
   finish(): Violation | undefined;
 }

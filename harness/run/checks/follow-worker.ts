@@ -28,12 +28,10 @@ function respond(message: FollowMessage): void {
 }
 
 async function checkEntries(entries: readonly Operation[]): Promise<FollowMessage> {
-  for (const entry of entries) {
-    const found = checks.add(entry) ?? (prefixes.add(entry) ? await prefixes.check() : undefined);
-    // The first violation stops the run, so the thread asks for no more entries.
-    if (found !== undefined) return { kind: 'found', found };
-  }
-  return { kind: 'ready' };
+  let found = checks.addBatch(entries);
+  for (const entry of entries) found ??= prefixes.add(entry) ? await prefixes.check() : undefined;
+  // The first violation stops the run, so the thread asks for no more entries.
+  return found === undefined ? { kind: 'ready' } : { kind: 'found', found };
 }
 
 listen((blocks) => void checkEntries(unpack(blocks.map(({ bytes }) => bytes))).then(respond));

@@ -50,8 +50,8 @@ export type FollowMessage =
 type Say = (note: string) => void;
 
 const BATCH_BLOCKS_MAX = 16;
-/** How long the entries of a batch are collected, unless the thread is behind. */
-const BATCH_MS = 50;
+/** How long the entries of a batch are collected, unless the thread is behind. Each batch has a fixed cost. */
+const BATCH_MS = 200;
 /** Time limits for the thread at the end of the run: to check the remaining entries, and to start if it has not yet. */
 const CATCH_UP_MS = 2000;
 const READY_MS = 15_000;
@@ -118,6 +118,7 @@ export function followInThread(
     caughtUp.resolve(undefined);
   };
   const sendBatch = (): void => {
+    timer = undefined;
     const batch = history.pack().slice(sentBlocks, sentBlocks + BATCH_BLOCKS_MAX);
     sentBlocks += batch.length;
     for (const { length } of batch) sent += length;
@@ -159,6 +160,10 @@ export function followInThread(
     add: () => undefined,
     async close() {
       isClosing = true;
+      if (state === 'following' && timer !== undefined) {
+        clearTimeout(timer);
+        sendBatch();
+      }
       await settledWithin(started.promise, READY_MS);
       if (state === 'following') await settledWithin(caughtUp.promise, CATCH_UP_MS);
       const behind = `${followed}, which had looked at ${seen} of ${history.length} entries when it was over.`;

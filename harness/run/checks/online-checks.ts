@@ -9,7 +9,7 @@ import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Checker, OnlineCheck, Violation } from '../../history/checker.ts';
 import { EXITED, UNCAUGHT } from '../../history/external/background.ts';
 import { findCrashChecker } from '../../history/external/crashes.ts';
-import type { Operation } from '../../history/operation.ts';
+import type { History, Operation } from '../../history/operation.ts';
 import { isJsonObject } from '../../base/json.ts';
 import { collectCheckers } from './checkers.ts';
 import { isClaimed } from './claims.ts';
@@ -100,16 +100,36 @@ export class OnlineChecks {
   /** Shows the next entry to each check; returns the first violation that one of them finds. */
   add(entry: Operation): Found | undefined {
     for (const [checker, check] of this.#checks) {
-      try {
-        const violation = check.add(entry);
-        if (violation === undefined) continue;
-        requireViolation(violation);
-        return { checker, ...violation };
-      } catch (error) {
-        this.#drop(checker, `failed at entry ${entry.index}: ${messageOf(error)}`);
-      }
+      const found = this.#ask(checker, entry, () => check.add(entry));
+      if (found !== undefined) return found;
     }
     return undefined;
+  }
+
+  /** Like `add` for at least one entry, which saves some checks much work. A run calls only one of the two. */
+  addBatch(entries: History): Found | undefined {
+    const violations = [...this.#checks].flatMap(([checker, check]) => {
+      if (check.addBatch !== undefined)
+        return this.#ask(checker, entries[0], () => check.addBatch?.(entries)) ?? [];
+      for (const entry of entries) {
+        const found = this.#ask(checker, entry, () => check.add(entry));
+        if (found !== undefined || !this.#checks.has(checker)) return found ?? [];
+      }
+      return [];
+    });
+    return violations.sort((a, b) => a.index - b.index).at(0);
+  }
+
+  #ask(checker: string, { index }: Operation, add: () => Violation | undefined): Found | undefined {
+    try {
+      const violation = add();
+      if (violation === undefined) return undefined;
+      requireViolation(violation);
+      return { checker, ...violation };
+    } catch (error) {
+      this.#drop(checker, `failed at entry ${index}: ${messageOf(error)}`);
+      return undefined;
+    }
   }
 
   async #start(checker: Checker, limitMs: number): Promise<void> {

@@ -3,6 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { OnlineLinearizability } from '../../../../checkers/linearizable/online.ts';
+import { BatchedLinearizability } from '../../../../checkers/linearizable/online-batches.ts';
 import { models } from '../../../../checkers/index.ts';
 import type { Violation } from '../../../../harness/history/checker.ts';
 import type { History } from '../../../../harness/history/operation.ts';
@@ -138,6 +139,55 @@ describe('online linearizability', () => {
     assert.deepEqual(follow(wrong, start()).violation, { index: wrong.length - 1 });
   });
 });
+
+describe('online linearizability in batches', () => {
+  /** Small limits make short histories take the paths of long ones. */
+  const limits = [{}, { busyBatches: 1 }, { unpackedEntries: 0 }, { keyEntries: 6 }, { steps: 0 }];
+
+  for (const [name, subject] of Object.entries(SUBJECTS)) {
+    it(`should agree with the oracle on ${HISTORIES_EACH} histories of ${name}`, () => {
+      const { model, product = model, init } = subject;
+      for (let number = 0; number < HISTORIES_EACH; number++) {
+        const recorded = endOpenCalls(randomHistory(subject, createRandom(`batches ${name} ${number}`)));
+        const online = new BatchedLinearizability(
+          { model, init, split: product !== model },
+          limits[number % limits.length],
+        );
+        const size = 1 + (number % 7);
+        let violation: Violation | undefined;
+        for (let at = 0; at < recorded.length; at += size)
+          violation ??= online.addBatch(recorded.slice(at, at + size));
+        if (violation !== undefined || online.isExact)
+          assert.equal(
+            violation === undefined,
+            isLinearizable(recorded, product, init),
+            JSON.stringify(recorded),
+          );
+      }
+    });
+  }
+
+  it('should name the first wrong read after more concurrent appends than a frontier can follow', () => {
+    const clients = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
+    const appends = ['invoke', 'ok'].flatMap((type) =>
+      clients.map((client) => [client, type, 'append', client]),
+    );
+    const check = (list: Json): Violation | undefined => {
+      const reads = [clients, list, list].flatMap((value) => alone(0, 'read', null, value));
+      const entries = history(...[...appends, ...reads].map((entry) => keyed(entry, 'x')));
+      return new BatchedLinearizability({ model: models.kv, init: undefined }).addBatch(entries);
+    };
+    assert.deepEqual(check(clients.slice(1)), { index: appends.length + 3, key: 'x' });
+    assert.equal(check(clients), undefined);
+  });
+});
+
+/** In a run, each call ends, at the latest with its timeout. */
+function endOpenCalls(entries: History): History {
+  const lastEntries = new Map(entries.map((entry) => [entry.process, entry]));
+  const open = [...lastEntries.values()].filter(({ type }) => type === 'invoke');
+  return [...entries, ...open.map((entry, at) => ({ ...entry, type: 'info', index: entries.length + at }))];
+}
 
 /** The history without calls that begin after this entry. */
 function withoutLaterCalls(entries: History, index: number): History {

@@ -47,6 +47,16 @@ describe('online checks', () => {
     assert.equal((await follow('throwing')).found, undefined);
   });
 
+  it('should find and note the same in a batch', async () => {
+    const names = ['throwing', 'babbling', 'strict'];
+    const checks = await OnlineChecks.start(names.map((name) => following(name)));
+    assert.deepEqual(
+      checks.addBatch(Array.from({ length: 2 * WRONG_FROM }, (_, at) => entry(at))),
+      violation,
+    );
+    assert.deepEqual(checks.notes.toSorted(), (await follow(...names)).notes.toSorted());
+  });
+
   it('should not accept an invalid violation', async () => {
     const { found, notes } = await follow('babbling');
     assert.equal(found, undefined);
