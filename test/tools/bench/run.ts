@@ -12,6 +12,7 @@ import { files } from './checkers/linearizable-files.ts';
 import { porcupine, timeouts } from './checkers/linearizable-porcupine.ts';
 import { faults } from './faults.ts';
 import { growth } from './growth.ts';
+import { harnessCpu } from './harness-cpu.ts';
 import { reportPage } from './report-page.ts';
 import { racesInTests } from './search/races-in-tests.ts';
 import { races } from './search/races.ts';
@@ -35,6 +36,7 @@ const benchmarks = [
   ...races,
   racesInTests,
   faults,
+  harnessCpu,
   reportPage,
   ...growth,
 ];
