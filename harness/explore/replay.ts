@@ -102,7 +102,10 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
     madeBy: simulated && invocation?.name !== 'replay' ? { command, ...defined({ invocation }) } : undefined,
     repro: storedRepro(directory),
     complete: complete && results.gaps?.includes('history') !== true,
-    notes: simulated || !hasClients ? notes : [...notes, explainOtherRuntime(plan.runtime)],
+    notes:
+      simulated || !hasClients || plan.steps !== undefined
+        ? notes
+        : [...notes, explainOtherRuntime(plan.runtime)],
   };
 }
 

@@ -50,17 +50,21 @@ export function listStepTries(scenario: Scenario, evidence: Evidence): Scenario[
 }
 
 /**
- * For real nodes: the run without the steps after its violation, and then fewer steps under the same load, the fewest
+ * For real nodes: the steps that the run has taken, and then fewer steps under the same load, the fewest
  * first. A try takes seconds there, so the list is short.
  */
-export function listRealStepTries({ scenario, history, from, to }: Clues): Scenario[] {
-  const ran = withoutFaultsAfter(to * NANOS_PER_MS, scenario, history);
-  const steps = groupSteps(ran.faults);
-  const first = groupSteps(withoutFaultsAfter(from * NANOS_PER_MS, scenario, history).faults).length - 1;
+export function listRealStepTries({ scenario, history, problem, from, to }: Clues): Scenario[] {
+  const ran = withoutFaultsAfter(Infinity, scenario, history);
+  const listStepsUntil = (ms: number): Steps =>
+    groupSteps(withoutFaultsAfter(ms * NANOS_PER_MS, scenario, history).faults);
+  const steps = listStepsUntil(problem.culprit === undefined ? Infinity : to);
+  const first = Math.max(0, listStepsUntil(from).length - 1);
   const audit = findAudit(history)?.value;
-  const needsRemoval = audit?.hadRemoval === true && audit.beganNs <= to * NANOS_PER_MS;
-  const base = needsRemoval ? ran : withoutRemoval(ran);
-  const lists = [...listWindows(steps, Math.max(0, first)), ...listRemovals(steps)]
+  const needsRemoval =
+    audit?.hadRemoval === true && (problem.culprit === undefined || audit.beganNs <= to * NANOS_PER_MS);
+  const base =
+    ran.audit === undefined ? ran : { ...ran, audit: { ...ran.audit, removalShare: Number(needsRemoval) } };
+  const lists = [...listWindows(steps, first), steps.flat(), ...listRemovals(groupSteps(ran.faults))]
     .filter(({ length }) => length < ran.faults.length)
     .sort((a, b) => a.length - b.length);
   const distinct = new Map(lists.map((kept) => [kept.map(({ id }) => id).join(), kept]));

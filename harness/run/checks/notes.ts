@@ -46,7 +46,7 @@ export function listNotes(run: NotedRun, valid: Validity): string[] {
       ? [NO_INNER_RACES]
       : []),
     ...describeMissedFailover(run),
-    ...describeUnobservedFailover(run),
+    ...(system === undefined ? [] : describeUnobservedFailover(run)),
     ...describeRestarts(logs),
     ...checks.flatMap(({ notes = [] }) => notes),
     ...unused.map(

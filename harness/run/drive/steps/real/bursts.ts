@@ -153,6 +153,7 @@ export class BurstLoad {
     do {
       if ((await this.#read(crew, this.#keys.pickLatest()))?.type !== 'ok') return;
       await this.#performNext(crew, 'update', false);
+      await time.sleep(this.#chooseGapMs(crew, 'update'), this.#wake);
     } while (time.now() < lastNs);
   }
 
