@@ -50,7 +50,9 @@ export function dropUnplannedAttack(
   return requirements.filter((requirement) => requirement !== FAILOVER);
 }
 
-/** Whether the run can meet the requirement `FAILOVER`. Only steps on real nodes have `stepsMin`, and hold their faults. */
+/**
+ * Whether the run can meet the requirement `FAILOVER`. Only steps on real nodes have `stepsMin`, and hold their faults.
+ */
 export function attacksLeader({ faults, steps }: Pick<Scenario, 'faults' | 'steps'>): boolean {
   return steps?.stepsMin === undefined
     ? hasFirstAttacks(faults)

@@ -1,6 +1,7 @@
 /**
- * Draws the faults of a run in steps on real nodes (run/drive/steps/real/loop.ts). A minute has about twenty such steps,
- * which is too few to leave them to chance. So each step has a single fault, and the faults are dealt from a deck.
+ * Draws the faults of a run in steps on real nodes (run/drive/steps/real/loop.ts). A minute has about twenty such
+ * steps, which is too few to leave them to chance. So each step has a single fault, and the faults are dealt from a
+ * deck.
  */
 import { defined } from '../base/json.ts';
 import type { Random } from '../base/random.ts';

@@ -22,40 +22,42 @@ export class RealBudget {
   readonly #now: () => number;
   readonly #endMs: number;
   #closingMs = CLOSING.firstMs;
-  #isFirst = true;
+  readonly #workloads: number;
+  #runs = 0;
 
-  constructor(budgetMs: number, now = (): number => performance.now()) {
+  constructor(budgetMs: number, workloads: number, now = (): number => performance.now()) {
     this.#budgetMs = budgetMs;
+    this.#workloads = workloads;
     this.#now = now;
     this.#endMs = now() + budgetMs;
   }
 
   /** Whether a further run has enough time. Steps can end at any moment, but a schedule needs its time limit. */
   fits(scenario: Run): boolean {
-    return this.#workLeftMs > findLeastWorkMs(scenario);
+    return this.#endMs - this.#closingMs - this.#now() > findLeastWorkMs(scenario);
   }
 
   /** Call when the run's nodes are ready. The first run gets its work and its verdict, however slow its start was. */
   limitRun(scenario: Run): { workMs: number; allMs: number } {
     const { steps, timeLimitMs, recoveryLimitMs = 0 } = scenario;
     const fairMs = Math.max(FAIR_SHARE * this.#budgetMs, 2 * timeLimitMs + OVERHEAD_MS);
-    const leastMs = this.#isFirst && steps === undefined ? fairMs : findLeastWorkMs(scenario);
-    const workMs = Math.min(fairMs, Math.max(this.#workLeftMs, leastMs));
+    const isFirst = this.#runs === 0;
+    // A pass needs a run of each workload, and the workloads take turns.
+    const dueRuns = steps === undefined ? 1 : Math.max(1, this.#workloads - this.#runs);
+    const shareMs = (this.#endMs - this.#now()) / dueRuns - this.#closingMs;
+    const leastMs = isFirst && steps === undefined ? fairMs : findLeastWorkMs(scenario);
+    const workMs = Math.min(fairMs, Math.max(shareMs, leastMs));
     const lastMs = Math.max(workMs + this.#closingMs, this.#endMs - this.#now()) + GRACE_MS;
     // A run in steps has ended its work in time. It is late only if the system is slow to recover, which may be a bug.
-    const mayBeLate = this.#isFirst || steps !== undefined;
+    const mayBeLate = isFirst || steps !== undefined;
     const allMs = Math.min(workMs + OVERHEAD_MS + recoveryLimitMs, mayBeLate ? Infinity : lastMs);
-    this.#isFirst = false;
+    this.#runs++;
     return { workMs, allMs };
   }
 
   /** @param ms the time from the end of a run's work to its verdict */
   noteClosing(ms: number): void {
     this.#closingMs = Math.max(this.#closingMs, Math.min(ms, CLOSING.shareMax * this.#budgetMs));
-  }
-
-  get #workLeftMs(): number {
-    return this.#endMs - this.#closingMs - this.#now();
   }
 }
 

@@ -3,8 +3,8 @@
  * chance. So the runs follow a round in which every workload meets every family, the most fruitful ones first. The seed
  * is the position in that round, and picks the details.
  *
- * Most runs go in steps (draw-real-steps.ts). The other runs have a schedule, in which each family has a stretch of time
- * of its own. They are for the faults that need a cluster of their own, and for systems without failovers.
+ * Most runs go in steps (draw-real-steps.ts). The other runs have a schedule, in which each family has a stretch of
+ * time of its own. They are for the faults that need a cluster of their own, and for systems without failovers.
  */
 import assert from 'node:assert';
 import { defined } from '../base/json.ts';

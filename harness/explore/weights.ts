@@ -229,7 +229,9 @@ export const WEIGHTS = {
       [{ family: 'bit-flip', kind: 'restart', length: 0.8 }],
       [{ family: 'scenario', kind: 'rolling-upgrade', length: 0.6, isLong: true }],
     ],
-    /** Only for a cluster that takes no steps. The first of these runs follows the crashes, and the others come last. */
+    /**
+     * Only for a cluster that takes no steps. The first of these runs follows the crashes, and the others come last.
+     */
     long: [
       [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
       [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],

@@ -18,7 +18,10 @@ export const stepSettingsShape = z.strictObject({
   newKeyShare: share,
   /** The share of the steps in which several clients contend, or on real nodes poll all through the election. */
   burstShare: share,
-  /** The share of the steps that write until a node does something new, such as a compaction, or on real nodes for seconds. */
+  /**
+   * The share of the steps that write until a node does something new, such as a compaction, or on real nodes for
+   * seconds.
+   */
   bulkShare: share,
   /** On real nodes: the number of steps that are taken even after the time limit. */
   stepsMin: z.int().min(0).exactOptional(),

@@ -3,7 +3,8 @@
  * first, and follows its redirects. With `--param leads=no`, splitbrain has to find the failovers by itself.
  *
  * A primary responds before its replica has a write, and goes on responding for a while when it is cut off. So a
- * failover loses writes, as the manual of Redis says. The claim below is what many users assume, and a search refutes it.
+ * failover loses writes, as the manual of Redis says. The claim below is what many users assume, and a search refutes
+ * it.
  */
 import { setTimeout } from 'node:timers/promises';
 import { Redis } from 'ioredis';
@@ -132,7 +133,9 @@ export default defineTarget({
       const list = (await send(call, 'lrange', 0, -1)) as string[];
       return list.length === 0 ? null : list.map(Number);
     },
-    append: async (call) => void (await send(call, 'rpush', call.value)),
+    async append(call) {
+      await send(call, 'rpush', call.value);
+    },
   },
   workloads: [append],
   claims: [{ property: 'linearizable', checker: 'linearizable', under: ['partition', 'kill', 'pause'] }],

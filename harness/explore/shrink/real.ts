@@ -86,7 +86,10 @@ const LISTING_SHARE = { first: 0.25, later: 0.1 };
 const FIRST_LISTING_MS = 60_000;
 /** Tries of a lead before anything is measured, and the most tries of any candidate. */
 const TRIES = { first: 2, most: 6 };
-/** The tries of each candidate in steps. Costs count in steps. A run without faults seldom fails, so it counts as costly. */
+/**
+ * The tries of each candidate in steps. Costs count in steps. A run without faults seldom fails, so it counts as
+ * costly.
+ */
 const STEP_TRIES = { each: 3, startCost: 4, calmCost: 12 };
 /** The accepted chance to miss a candidate that fails as often as the measured scenario. */
 const MISS = 0.15;

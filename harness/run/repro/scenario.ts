@@ -176,7 +176,9 @@ export function asItRan(scenario: Scenario, history: History): Scenario {
   return isStuck ? scenario : asRecorded(scenario, history);
 }
 
-/** The scenario with only the faults that had begun at that time of its run. A run in steps then takes all its steps. */
+/**
+ * The scenario with only the faults that had begun at that time of its run. A run in steps then takes all its steps.
+ */
 export function withoutFaultsAfter(timeNs: number, scenario: Scenario, history: History): Scenario {
   const begun = new Set(faultSpans(history).flatMap(({ id, start }) => (start <= timeNs ? id : [])));
   const faults = scenario.faults.filter(({ id }) => begun.has(id));

@@ -40,7 +40,10 @@ export class RealRuns implements Evaluator {
   constructor(prepared: PreparedExploration, watch: Watch) {
     this.#prepared = prepared;
     this.#watch = watch;
-    this.budget = prepared.budgetMs === undefined ? undefined : new RealBudget(prepared.budgetMs);
+    this.budget =
+      prepared.budgetMs === undefined
+        ? undefined
+        : new RealBudget(prepared.budgetMs, prepared.workloads.length);
     this.#clusters = new ClusterReuse({
       ...prepared,
       ...watch,

@@ -90,6 +90,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     options: { claims: 'all', schedule: scheduleNamed('split'), 'time-limit': '15s' },
     finding: { checker: 'durability', kind: /lost/ },
   },
+  // The twin of the finding below.
+  ...promises('redis-cluster', ['append'], ['docker'], '6s', 'none'),
+  'redis-cluster-finding-lost-writes': {
+    system: 'redis-cluster',
+    options: { schedule: scheduleNamed('cut-leader'), rate: '300', 'time-limit': '20s' },
+    finding: { checker: 'linearizable', kind: /lost/ },
+  },
   'postgres-finding-read-committed': {
     system: 'postgres',
     options: { variant: 'read-committed', nemesis: 'none', rate: '1000', 'time-limit': '5s' },

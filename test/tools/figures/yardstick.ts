@@ -2,6 +2,12 @@
 import { sum } from '../../../harness/base/collections.ts';
 import type { Finding, Search } from '../mutants/catalogue/findings.ts';
 import { readBugs } from '../mutants/yardstick/bugs.ts';
+import {
+  REAL_RESULTS,
+  type Search as RealSearch,
+  listSubjects,
+  nameRow,
+} from '../mutants/yardstick/real/subjects.ts';
 import { readYardstick } from '../mutants/yardstick/results.ts';
 import { isFound, readUnseenMutants } from './finds.ts';
 import { type Tables, formatShare, formatTable } from './markdown.ts';
@@ -65,4 +71,59 @@ async function tabulateUnseen(): Promise<string> {
   );
 }
 
-export const YARDSTICK_TABLES: Tables = { yardstick: tabulateYardstick, unseen: tabulateUnseen };
+function describeRealSearch({ valid, seconds }: RealSearch): string {
+  return { true: 'pass', false: `${seconds} s`, unknown: 'unknown' }[`${valid}`];
+}
+
+function tabulateContainers(): string {
+  const rows = REAL_RESULTS.read();
+  const subjects = listSubjects().map((subject) => ({
+    ...subject,
+    label: `\`${nameRow(subject, false)}\``,
+    columns: [false, true].map(
+      (isBaseline) => rows.find(({ name }) => name === nameRow(subject, isBaseline))?.searches ?? [],
+    ),
+  }));
+  const tabulate = (
+    title: string,
+    listed: typeof subjects,
+    describe: (searches: readonly RealSearch[]) => string,
+  ): string =>
+    formatTable(
+      [title, 'current', 'baseline, 0.4.0'],
+      listed.map(({ label, columns }) => [
+        label,
+        ...columns.map((searches) => (searches.length === 0 ? 'not measured' : describe(searches))),
+      ]),
+    );
+  const countPerMinute = (searches: readonly RealSearch[]): string =>
+    (
+      (60 * sum(searches.map(({ leaderChanges }) => leaderChanges))) /
+      sum(searches.map(({ seconds }) => seconds))
+    ).toFixed(1);
+  const shrunkRows = subjects.flatMap(({ label, columns: [searches] }) =>
+    searches
+      .flatMap(({ shrunk }) => shrunk ?? [])
+      .map(({ faultsBefore, faults, fails }) => [
+        label,
+        faultsBefore,
+        faults,
+        fails ? `${fails.times} of ${fails.of}` : 'not measured',
+      ]),
+  );
+  return [
+    tabulate('server and bug', subjects, (searches) => searches.map(describeRealSearch).join(', ')),
+    tabulate(
+      'changes of leader in a minute',
+      subjects.filter(({ isCorrect }) => isCorrect),
+      countPerMinute,
+    ),
+    formatTable(['shrunk failure', 'faults before', 'faults after', 'reruns that failed'], shrunkRows),
+  ].join('\n\n');
+}
+
+export const YARDSTICK_TABLES: Tables = {
+  containers: tabulateContainers,
+  yardstick: tabulateYardstick,
+  unseen: tabulateUnseen,
+};

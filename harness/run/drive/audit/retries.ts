@@ -61,7 +61,8 @@ export class Retries {
     const open: Open = new Map(demands.map((demand) => [demand, undefined]));
     const enough = options.needsOnlyOne === true ? Math.max(0, demands.length - 1) : 0;
     const isOver = (): boolean => open.size <= enough || clientsStopped.aborted;
-    // If a third of the reads time out, each further key costs seconds. Simulated time is free, and stored runs keep it.
+    // If a third of the reads time out, each further key costs seconds. Simulated time is free, and stored runs keep
+    // it.
     const isLate = (): boolean => !isSimulated && time.now() > (options.lastNs ?? Infinity);
     const endsVisit = (): boolean => isLate() || (!isSimulated && isOver());
     if (!isOver() && !options.isRecorded) await this.#beginRepeats();

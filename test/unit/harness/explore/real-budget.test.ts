@@ -5,9 +5,9 @@ const SCHEDULED = { timeLimitMs: 25_000 };
 const IN_STEPS = { timeLimitMs: 25_000, steps: {} };
 
 /** A budget of three minutes, of which that much is spent. */
-function spend(ms, { hasHadRun = true } = {}) {
+function spend(ms, { hasHadRun = true, workloads = 1 } = {}) {
   let nowMs = 0;
-  const budget = new RealBudget(180_000, () => nowMs);
+  const budget = new RealBudget(180_000, workloads, () => nowMs);
   if (hasHadRun) budget.limitRun(IN_STEPS);
   nowMs = ms;
   return budget;
@@ -31,6 +31,10 @@ describe('the budget of a search on real clusters', () => {
     for (const ms of [12_000, 5000]) budget.noteClosing(ms);
     assert.deepEqual(budget.limitRun(SCHEDULED), { workMs: 28_000, allMs: 55_000 });
     assert.deepEqual(budget.limitRun(IN_STEPS), { workMs: 28_000, allMs: 148_000 });
+  });
+
+  it('should leave time for the workloads that have had no run', () => {
+    assert.equal(spend(60_000, { workloads: 5 }).limitRun(IN_STEPS).workMs, 27_000);
   });
 
   it('should give the first run its work, although its start has used up the budget', () => {

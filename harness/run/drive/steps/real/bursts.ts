@@ -1,7 +1,7 @@
 /**
- * The load of a run in steps on real nodes. There, time is costly and operations are cheap, and most bugs show for a few
- * milliseconds at the edge of a fault. So the clients work at full speed as a fault hits, ask the candidates for the
- * latest keys all through an election, and queue reads at a paused node before it wakes.
+ * The load of a run in steps on real nodes. There, time is costly and operations are cheap, and most bugs show for a
+ * few milliseconds at the edge of a fault. So the clients work at full speed as a fault hits, ask the candidates for
+ * the latest keys all through an election, and queue reads at a paused node before it wakes.
  *
  * Each node has its own share of the clients, so a node that hangs takes no client from its successor. Half of that
  * share are readers and writers. The other half waits for the bursts.

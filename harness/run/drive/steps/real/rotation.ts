@@ -1,4 +1,6 @@
-/** Chooses the victim of each attack on real nodes, and how long the attack waits, from the outcomes of earlier attacks. */
+/**
+ * Chooses the victim of each attack on real nodes, and how long the attack waits, from the outcomes of earlier attacks.
+ */
 import type { Random } from '../../../../base/random.ts';
 import type { NodeId } from '../../../../node/program.ts';
 import type { FaultRecord } from '../../../../store/results.ts';
@@ -66,7 +68,9 @@ export class Rotation {
     return this.#order.find((node) => candidates.includes(node)) ?? this.#order[0];
   }
 
-  /** An attack on a whole cluster waits as long as the first attack of a test: a cut may take longer than a kill did. */
+  /**
+   * An attack on a whole cluster waits as long as the first attack of a test: a cut may take longer than a kill did.
+   */
   planWait(): PlannedWait {
     const until = { event: 'failover' } as const;
     const learnedMs = Math.max(LEARNED.leastMs, LEARNED.factor * Math.max(...this.#failoversMs));

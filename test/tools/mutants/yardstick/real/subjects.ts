@@ -6,7 +6,7 @@ import { UsageError, messageOf } from '../../../../../harness/base/errors.ts';
 import { ResultFile } from '../../../figures/result-file.ts';
 import { PROJECT } from '../../command.ts';
 
-export const GO_SERVERS = ['hashicorp-raft', 'etcd-raft'];
+const GO_SERVERS = ['hashicorp-raft', 'etcd-raft'];
 const GO_PACKAGES =
   'golang-go golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev golang-etcd-server-dev';
 

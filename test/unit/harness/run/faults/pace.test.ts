@@ -163,7 +163,9 @@ describe('Pace', () => {
 });
 
 describe('Pace on a sharded system without a known leader', () => {
-  /** Clients write the keys a and b at n1 and n2, until the wait ends. `serves` decides each outcome after the fault. */
+  /**
+   * Clients write the keys a and b at n1 and n2, until the wait ends. `serves` decides each outcome after the fault.
+   */
   async function attack(family, serves, servedBefore = (_key, _node) => true) {
     const leaders = {
       hasSeenLeader: false,
