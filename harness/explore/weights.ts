@@ -209,7 +209,7 @@ export const WEIGHTS = {
       damaging: ['turn'],
     },
     /** The decks of the runs after the opening. */
-    later: ['alive', 'crashing', 'mixed'],
+    later: ['alive', 'crashing', 'mixed', 'alive', 'mixed'],
     turnMs: 1000,
     burstShare: 0.7,
     bulkShare: 0.3,

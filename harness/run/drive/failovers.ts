@@ -12,7 +12,7 @@ import type { NodeId } from '../../node/program.ts';
 import type { FaultRecord, Hold, Leadership } from '../../store/results.ts';
 import { LeaderWatch, type LeaderWatchOptions } from '../faults/leader-watch.ts';
 import type { PlannedFault } from '../faults/nemesis.ts';
-import { Pace, type PaceOptions } from '../faults/pace.ts';
+import { type Injection, Pace, type PaceOptions } from '../faults/pace.ts';
 import { type Kind, hasLeader } from '../kind.ts';
 import { createWork } from './clients.ts';
 import type { DriveRequest } from './request.ts';
@@ -48,6 +48,8 @@ export class Failovers {
   /** The nodes that each fault in force keeps from the others, while clients can still send to them. */
   readonly #victims = new Map<FaultRecord, readonly NodeId[]>();
   #hasHadFault = false;
+  /** The latest injection on real nodes. */
+  #injection: Injection | undefined;
   /** The number of operations that are still to begin in a hurry. */
   #burst = 0;
 
@@ -97,6 +99,8 @@ export class Failovers {
     this.leaders.add(entry);
     const isInjection = entry.process === 'nemesis' && entry.f.startsWith('start-');
     if (isInjection && this.#request.plan.awaitsInjections === true) this.pace.noteInjection();
+    if (isInjection && this.#request.runtime.simulates !== true)
+      this.#injection = { begunNs: entry.time, leading: this.leaders.listLeading() };
     const hadServed = this.pace.hasServed;
     if (this.#waits) this.pace.add(entry);
     if (this.pace.hasServed && !hadServed) this.#burst = BURST.operations;
@@ -113,10 +117,15 @@ export class Failovers {
     const victims = findVictims(record, this.leaders.listLeading());
     const isHeld = fault.until !== undefined;
     if (isHeld)
-      this.pace.hold(fault, victims, (hold) => {
-        this.#burst = BURST.operations;
-        report(hold);
-      });
+      this.pace.hold(
+        fault,
+        victims,
+        (hold) => {
+          this.#burst = BURST.operations;
+          report(hold);
+        },
+        this.#injection,
+      );
     const isLastingCut = record.sides !== undefined && record.effect?.flaps !== true;
     // Clients leave a dead node by themselves, because it refuses their connections.
     const isSilent =

@@ -94,7 +94,14 @@ interface Wait {
   readonly attack?: Attack;
 }
 
+/** The moment at which an injection began. A real power failure can take longer than the election that it causes. */
+export interface Injection {
+  readonly begunNs: number;
+  readonly leading: readonly NodeId[];
+}
+
 interface Attack {
+  readonly begunNs: number;
   readonly victims: readonly NodeId[];
   readonly leader: NodeId | undefined;
   /** The functions that have not succeeded at the other nodes yet. */
@@ -180,17 +187,21 @@ export class Pace {
   }
 
   /** Call when a fault with `until` has been injected. The clock stops, and `report` gets the outcome. */
-  hold(fault: PacedFault, victims: readonly NodeId[], report: Attack['report']): void {
+  hold(fault: PacedFault, victims: readonly NodeId[], report: Attack['report'], injection?: Injection): void {
     const { leaders, mayFail, watchesKeys, time } = this.#options;
     // A fault of a follower may hit a deposed leader, which still claims to lead and needs no further successor.
-    const candidates = leaders.listLeading().slice(0, fault.plan?.kind === 'follower' ? 1 : undefined);
+    const { leading = [], begunNs = time.now() } = injection ?? {};
+    const candidates = [...leaders.listLeading(), ...leading].slice(
+      0,
+      fault.plan?.kind === 'follower' ? 1 : undefined,
+    );
     const leader = candidates.find((node) => victims.includes(node));
     const common = [...this.#functions].flatMap(([f, { successes }]) =>
       successes >= COMMON_SHARE * this.#successes && !mayFail.includes(f) ? f : [],
     );
     const hasOneLeader = leaders.hasSeenLeader && !leaders.hasManyLeaders;
     const keys = watchesKeys && !hasOneLeader ? this.#recentKeys.watch(victims, time.now()) : undefined;
-    const attack = { victims, leader, unserved: new Set(common), hasServed: false, keys, report };
+    const attack = { victims, leader, begunNs, unserved: new Set(common), hasServed: false, keys, report };
     this.#beginWait({ fault, limitMs: fault.limitMs ?? this.#chooseLimitMs(fault, attack), attack });
   }
 
@@ -309,7 +320,7 @@ export class Pace {
     const { leaders, time, idleMs, watchesKeys } = this.#options;
     const { victims, leader, unserved, hasServed, keys } = attack;
     const { event = 'failover', unitMs } = wait.fault.until ?? {};
-    const successor = leaders.findSuccessor(victims, wait.sinceNs);
+    const successor = leaders.findSuccessor(victims, attack.begunNs);
     const isIdle = (f: string): boolean =>
       time.now() - (this.#functions.get(f)?.invokedNs ?? 0) > toNs(idleMs);
     const servesFunctions = hasServed && [...unserved].every(isIdle);

@@ -118,6 +118,12 @@ function tabulateContainers(): string {
       subjects.filter(({ isCorrect }) => isCorrect),
       countPerMinute,
     ),
+    tabulate(
+      'time in a fault or a failover',
+      subjects.filter(({ isCorrect }) => isCorrect),
+      (searches) =>
+        `${Math.round((100 * sum(searches.map(({ faultSeconds = 0 }) => faultSeconds))) / sum(searches.map(({ seconds }) => seconds)))}%`,
+    ),
     formatTable(['shrunk failure', 'faults before', 'faults after', 'reruns that failed'], shrunkRows),
   ].join('\n\n');
 }

@@ -5,7 +5,7 @@ import type { Random } from '../../../../base/random.ts';
 import type { NodeId } from '../../../../node/program.ts';
 import type { FaultRecord } from '../../../../store/results.ts';
 import { hasTestedFailover } from '../../../checks/requirements.ts';
-import type { PlannedWait } from '../../../faults/pace.ts';
+import { FAILOVER_LIMIT_MS, type PlannedWait } from '../../../faults/pace.ts';
 import type { LiveRun } from '../../live-run.ts';
 
 /** How long a victim that goes on serving stays cut off, unless failovers have shown longer timeouts. */
@@ -26,6 +26,8 @@ export class Rotation {
   readonly #failoversMs: number[] = [];
   #attacks = 0;
   #missed = 0;
+  /** Whether even a whole cluster has had no failover. Further waits of a minute would be in vain too. */
+  #hasMissedWhenWhole = false;
 
   constructor(run: LiveRun, random: Random) {
     this.#run = run;
@@ -43,7 +45,10 @@ export class Rotation {
 
   /** A primary's standby can take over only when it has caught up, while a Raft follower can vote at once. */
   get needsWholeCluster(): boolean {
-    const isSlow = this.fastestMs > SLOW_FAILOVER_MS && !this.#run.failovers.leaders.hasManyLeaders;
+    const { hasSeenLeader, hasManyLeaders } = this.#run.failovers.leaders;
+    // The previous victim may be the only replica of the next victim.
+    if (!hasSeenLeader) return true;
+    const isSlow = this.fastestMs > SLOW_FAILOVER_MS && !hasManyLeaders;
     return isSlow || this.#missed > MISSED_SHARE_MAX * this.#attacks;
   }
 
@@ -74,17 +79,16 @@ export class Rotation {
   planWait(): PlannedWait {
     const until = { event: 'failover' } as const;
     const learnedMs = Math.max(LEARNED.leastMs, LEARNED.factor * Math.max(...this.#failoversMs));
-    const mayLackSuccessor = this.#away.length > 0 && this.#failoversMs.length > 0;
-    return {
-      until,
-      patienceMs: Math.max(PATIENCE_MS_MIN, learnedMs),
-      ...(mayLackSuccessor && { limitMs: learnedMs }),
-    };
+    const patienceMs = Math.max(PATIENCE_MS_MIN, learnedMs);
+    if (this.#away.length > 0 && this.#failoversMs.length > 0)
+      return { until, patienceMs, limitMs: learnedMs };
+    return { until, patienceMs, limitMs: this.#hasMissedWhenWhole ? patienceMs : FAILOVER_LIMIT_MS };
   }
 
   add({ hold, family }: FaultRecord): void {
     if (hold === undefined) return;
     const { victims = [], isReached, isObserved, waitedMs, successor } = hold;
+    this.#hasMissedWhenWhole ||= !isReached && this.#away.length === 0;
     this.#away = victims;
     // The successor's only replica may be the victim, which has to catch up first.
     const spared = [...victims, ...(successor === undefined ? [] : [successor])];

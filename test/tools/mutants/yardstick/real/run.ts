@@ -1,8 +1,11 @@
 /** `npm run tool -- real-search`: default searches of three minutes in containers. docs/mutants.md has the results. */
+import { globSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { EXIT, HarnessError, UsageError } from '../../../../../harness/base/errors.ts';
+import { NANOS_PER_SECOND } from '../../../../../harness/base/time.ts';
 import { wholeNumber } from '../../../../../harness/plan/values.ts';
+import { loadRun } from '../../../../../harness/store/load.ts';
 import { readResults } from '../../../../../harness/store/shapes.ts';
 import { interruptibly } from '../../../../../harness/tasks/common/cluster-steps.ts';
 import { splitbrain } from '../../command.ts';
@@ -20,14 +23,30 @@ interface Options {
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
+async function measureFaultSeconds(store: string): Promise<number> {
+  let totalNs = 0;
+  for (const file of globSync('*/[0-9]*/results.json', { cwd: store })) {
+    const { results, history } = await loadRun(join(store, dirname(file)));
+    let countedNs = 0;
+    for (const { start, end = start } of results.faults.filter(({ confirmed }) => confirmed)) {
+      const servedNs = history.find(({ type, time }) => type === 'ok' && time > end)?.time ?? end;
+      totalNs += Math.max(0, servedNs - Math.max(start, countedNs));
+      countedNs = Math.max(countedNs, servedNs);
+    }
+  }
+  return Math.round(totalNs / NANOS_PER_SECOND);
+}
+
 async function search(subject: Subject, options: Options, signal: AbortSignal): Promise<Search> {
   const out = resolve(options.out);
+  mkdirSync(out, { recursive: true });
   const run = async (...args: string[]) => {
     const { stdout, tookMs } = await splitbrain([...args, '--json'], signal, [], options.checkout);
     return { ...JSON.parse(stdout), seconds: Math.round(tookMs / 1000) };
   };
   const target = prepareTarget(subject.server, out);
-  const common = [target, '--param', subject.param, '--runtime', 'docker', '--out', out];
+  const store = mkdtempSync(join(out, `${subject.server}-${subject.name}-`));
+  const common = [target, '--param', subject.param, '--runtime', 'docker', '--out', store];
   if (options.witnesses) {
     const flags = (subject.witness ?? []).map((word) =>
       word.endsWith('.json') ? join(dirname(target), word) : word,
@@ -42,7 +61,8 @@ async function search(subject: Subject, options: Options, signal: AbortSignal): 
     found,
   } = await run('explore', ...common, '--budget', '3m', '--no-shrink');
   const { directory, summary, sentence } = found.at(0) ?? {};
-  const result = { valid, seconds, leaderChanges, failure: sentence ?? summary };
+  const faultSeconds = subject.isCorrect ? await measureFaultSeconds(store) : undefined;
+  const result = { valid, seconds, leaderChanges, faultSeconds, failure: sentence ?? summary };
   if (!options.shrink || directory === undefined) return result;
   const { faults, fails } = await run('shrink', directory);
   return { ...result, shrunk: { faultsBefore: readResults(directory).faults.length, faults, fails } };

@@ -25,6 +25,8 @@ export interface Search {
   readonly seconds: number;
   /** In the runs that counted. */
   readonly leaderChanges: number;
+  /** The time from each confirmed fault to the first success after its end. Overlaps count once. */
+  readonly faultSeconds?: number;
   readonly failure?: string;
   readonly shrunk?: {
     readonly faultsBefore: number;

@@ -44,6 +44,17 @@ async function failOver({ time, hold, elect, succeed }, fault, tookMs) {
 }
 
 describe('Pace', () => {
+  it('should see a failover that was over before its slow fault was injected completely', async () => {
+    const { time, pace, holds, leading, elect, succeed } = createPace();
+    leading.pop();
+    elect('n2');
+    await time.sleep(500);
+    pace.hold(ATTACK, ['n1'], (hold) => holds.push(hold), { begunNs: 0, leading: ['n1'] });
+    await time.sleep(1);
+    for (const f of ['read', 'write']) succeed(f, 'n2');
+    assert.deepEqual([holds[0].leader, holds[0].successor], ['n1', 'n2']);
+  });
+
   it('should stop the clock during an injection, and only then', async () => {
     const { time, pace, toActualMs } = createPace();
     pace.noteInjection();
