@@ -22,7 +22,7 @@ import { BurstLoad, CLIENTS_PER_NODE_MIN } from './bursts.ts';
 import { Rotation } from './rotation.ts';
 
 /** The clients first give the system something to lose, and show whether it has a leader. */
-const WARM_UP_MS = 500;
+const WARM_UP_MS = 200;
 /** The load from a failover to the next fault. A bulk outlasts the usual timers of flushes and snapshots. */
 const DWELL_MS = { brief: { low: 100, high: 400 }, bulk: { low: 1200, high: 2500 } };
 /** The long step ends after this many successes, or after this share of the time limit. */
@@ -72,7 +72,6 @@ export class RealStepLoop {
   async run(): Promise<void> {
     const { request, recovery, time } = this.#run;
     const { seed, stepsMin = 0 } = this.#settings;
-    const hasAttacks = request.schedule.some(({ keepsLength }) => !keepsLength);
     recovery.setWorkEnd(Infinity);
     this.#bursts?.start();
     let serves = await this.#awaitService();
@@ -80,7 +79,7 @@ export class RealStepLoop {
     for (const [index, step] of groupSteps(request.schedule).entries()) {
       const isTimeUp = time.now() > request.plan.timeLimitMs * NANOS_PER_MS;
       const isOwed =
-        (index < stepsMin && this.#wereNodesReady) || (hasAttacks && !this.#rotation.hasTestedFailover);
+        (index < stepsMin && this.#wereNodesReady) || (this.#hasAttacks && !this.#rotation.hasTestedFailover);
       if (!serves || (isTimeUp && !isOwed) || this.#over.aborted) break;
       serves = await this.#take(step, createRandom(seed).fork(step[0].start));
     }
@@ -98,12 +97,16 @@ export class RealStepLoop {
     this.#bursts?.stop();
   }
 
+  get #hasAttacks(): boolean {
+    return this.#run.request.schedule.some(({ keepsLength }) => !keepsLength);
+  }
+
   /** Returns whether the system serves after the step. */
   async #take(step: readonly ScheduledFault[], random: Random): Promise<boolean> {
     const { burstShare, bulkShare, longStep } = this.#settings;
     const isTurn = step.every(({ keepsLength }) => keepsLength);
-    // A turn with a length has had its load already.
-    const isBulk = random.chance(bulkShare) && !(isTurn && step[0].end > step[0].start);
+    // A bulk is worth more while a victim is away, because that node then has to catch up.
+    const isBulk = random.chance(bulkShare) && (!isTurn || !this.#hasAttacks);
     const dwellMs = logBetween(random, isBulk ? DWELL_MS.bulk : DWELL_MS.brief);
     // Faults that destroy or hide data must not meet a cluster that lacks a node.
     if (this.#rotation.away.length > 0 && (isTurn || this.#rotation.needsWholeCluster)) {
