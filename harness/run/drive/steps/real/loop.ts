@@ -108,8 +108,11 @@ export class RealStepLoop {
     // A bulk is worth more while a victim is away, because that node then has to catch up.
     const isBulk = random.chance(bulkShare) && (!isTurn || !this.#hasAttacks);
     const dwellMs = logBetween(random, isBulk ? DWELL_MS.bulk : DWELL_MS.brief);
-    // Faults that destroy or hide data must not meet a cluster that lacks a node.
-    if (this.#rotation.away.length > 0 && (isTurn || this.#rotation.needsWholeCluster)) {
+    // A restart of all nodes hits hardest while a node is behind. Any other turn would be hidden by the lack of that
+    // node.
+    const isRestart = step.every(({ start, end, keepsNodes }) => end === start && !keepsNodes);
+    const needsAllNodes = (isTurn && !isRestart) || this.#rotation.needsWholeCluster;
+    if (this.#rotation.away.length > 0 && needsAllNodes) {
       if (!(await this.#restoreCluster())) return false;
       await this.#burst(DWELL_MS.brief.low);
     }
