@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { tryParseJson } from '../../../harness/base/attempt.ts';
 import { formatFailure, parseName } from '../../../harness/history/findings/key.ts';
+import { problemKind } from '../../../harness/history/problem-kind.ts';
 import { readPlan, readResults } from '../../../harness/store/shapes.ts';
 import type { ExplorationReport, SearchFinding } from '../../../reports/index.ts';
 import type { FailedRun } from './bugs.ts';
@@ -19,7 +20,7 @@ const TIMED = `trap 'kill $!' TERM; "$@" & wait; wait; times >&2`;
 export interface Request {
   readonly param?: string;
   readonly budgetMs: number;
-  /** Ends the search early. It sees only the names of the findings so far. */
+  /** Ends the search early. It sees the names of the findings so far, and on processes their runs. */
   readonly isEnough: (findings: readonly Finding[]) => boolean;
 }
 
@@ -58,6 +59,16 @@ function readName(name: string, afterMs = 0): Finding[] {
     const faults = needs.map((need) => need.split(':')).map(([family, kind = '']) => ({ family, kind }));
     return { name, symptoms: [failure], names: [failure], nodes: 0, faults, afterMs };
   });
+}
+
+/** A failure that a search on processes has announced, with the run that has shown it. */
+function readAnnounced(name: string, directory: string): Finding {
+  const { checks } = readResults(directory);
+  const names = checks.flatMap(({ checker, problems }) =>
+    problems.map((one) => `${checker}: ${problemKind(one)}`),
+  );
+  const nodes = readPlan(directory).nodes.length;
+  return { ...readName(name)[0], names, nodes, faults: readEarlierFaults(directory) };
 }
 
 function readFinding(finding: SearchFinding, cwd: string): Finding[] {
@@ -115,9 +126,14 @@ export async function explore(project: Project, request: Request, runtime?: stri
   // On real clusters, no reruns turn a failure into a finding.
   const pattern = runtime === 'sim' ? /^· finding: (.+)$/ : /^· failure: (.+) \(seed /;
   const listed: Finding[] = [];
+  let failedRun: string | undefined;
   const { report, output, ...times } = await timeSearch(['./target.ts', ...flags], project, (line) => {
+    failedRun = /^· FAIL (.+)$/.exec(line)?.[1] ?? failedRun;
     const name = pattern.exec(line)?.[1];
-    return name !== undefined && listed.push(...readName(name)) > 0 && isEnough(listed);
+    if (name === undefined) return false;
+    if (runtime === 'sim' || failedRun === undefined) listed.push(...readName(name));
+    else listed.push(readAnnounced(name, resolve(project.cwd, failedRun)));
+    return isEnough(listed);
   });
   if (report === undefined) return { ...times, passed: false, words: output, findings: [] };
   const { valid, runs, operations, missing, unknownReasons, findings = [] } = report;

@@ -19,10 +19,9 @@ export async function searchRound(
   { budgetMs, stopsWhenFound }: { readonly budgetMs: number; readonly stopsWhenFound?: boolean },
   explore: (request: Request) => Promise<Exploration>,
 ): Promise<Round> {
-  const { param, has, buggy, good, runtime } = subject;
-  // Only the final list shows the faults of a finding on processes, and a good version needs its whole search.
-  const needsFinalList = runtime !== 'sim' && buggy.some(({ fits }) => fits !== undefined);
-  const mayStop = stopsWhenFound === true && !needsFinalList && good.length === 0;
+  const { param, has, buggy, good } = subject;
+  // A good version needs its whole search.
+  const mayStop = stopsWhenFound === true && good.length === 0;
   const isEnough = (findings: readonly Finding[]): boolean =>
     mayStop &&
     buggy.every((bug) => findings.some((one) => shows({ ...bug, symptom: bug.endsAt ?? bug.symptom }, one)));

@@ -98,7 +98,8 @@ describe('the track record', () => {
     assert.equal(await stops('knex', 'buggy', true, finding('recovery')), false);
     assert.equal(await stops('knex', 'buggy', false, finding('linearizable')), false);
     assert.equal(await stops('knex', 'good', true, finding('linearizable')), false);
-    assert.equal(await stops('nats-7564', 'buggy', true, finding(LOST, 'power')), false);
+    assert.equal(await stops('nats-7564', 'buggy', true, finding(LOST, 'power')), true);
+    assert.equal(await stops('nats-7564', 'buggy', true, finding(LOST, 'power', 'bit-flip')), false);
   });
 
   it('should leave out a third search only if two agree', async () => {
