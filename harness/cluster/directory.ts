@@ -11,7 +11,8 @@
  */
 import assert from 'node:assert';
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, readdirSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { sum } from '../base/collections.ts';
 import { createRandom } from '../base/random.ts';
 import type { FlippedBit, SwappedBlocks, TruncatedFile } from './cluster.ts';
 import {
@@ -28,6 +29,8 @@ import {
 const UNUSED_BYTES_MIN = 4096;
 const FEW_FILES = 8;
 const RECENT_FILES = 16;
+/** A log that rotates always has a new, large file. So each turn divides the chances of its folder by this number. */
+const FOLDER_DISCOUNT = 16;
 const ZEROS = Buffer.alloc(65_536);
 
 export class Directory {
@@ -89,10 +92,12 @@ export class Directory {
     const recent = usedParts(
       new Map(fresh.sort(([, a], [, b]) => b.writtenMs - a.writtenMs).slice(0, RECENT_FILES)),
     );
-    const total = [...recent.values()].reduce((sum, { length }) => sum + length, 0);
-    let rest = createRandom(places.join()).next() * total;
+    const chosenByFolder = Map.groupBy(this.#chosen, (name) => dirname(name));
+    const weigh = ([name, { length }]: [string, Bytes]): number =>
+      length / FOLDER_DISCOUNT ** (chosenByFolder.get(dirname(name))?.length ?? 0);
+    let rest = createRandom(places.join()).next() * sum([...recent].map(weigh));
     for (const [name, bytes] of recent) {
-      rest -= bytes.length;
+      rest -= weigh([name, bytes]);
       if (rest >= 0) continue;
       this.#chosen.add(name);
       return new Map([[name, bytes]]);

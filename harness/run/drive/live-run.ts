@@ -105,7 +105,7 @@ export class LiveRun {
       application &&
       new Instances(application, request.workload, plan.operationTimeoutMs, target.allowedErrors);
     this.sink = { record: (entry) => this.#record(entry) };
-    this.finalPhase = new FinalPhase(plan, request.workload, this.kind);
+    this.finalPhase = new FinalPhase(plan, request.workload, this.kind, this.isSimulated);
     this.progress = planProgress(request);
     const isCalm = (): boolean => this.nemesis.inForce.length === 0;
     const { mayFail = [] } = request.workload;

@@ -50,10 +50,15 @@ export class FinalPhase {
   #failuresInARow = 0;
   #pausedUntilNs = 0;
 
-  constructor(plan: TestPlan, workload: Workload, { hasReplicas, finalTimeoutMs: leastMs }: Kind) {
+  constructor(
+    plan: TestPlan,
+    workload: Workload,
+    { hasReplicas, finalTimeoutMs: leastMs }: Kind,
+    isSimulated: boolean,
+  ) {
     this.#plan = plan;
     this.#workload = workload;
-    this.#replicas = hasReplicas ? new ReplicaReads() : undefined;
+    this.#replicas = hasReplicas ? new ReplicaReads(isSimulated) : undefined;
     this.timeoutMs = plan.finalTimeoutMs ?? (leastMs && Math.max(leastMs, plan.operationTimeoutMs));
   }
 

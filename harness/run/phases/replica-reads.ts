@@ -4,6 +4,7 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical, defined } from '../../base/json.ts';
+import { NANOS_PER_SECOND } from '../../base/time.ts';
 import type { Invocation } from '../../client/client.ts';
 import { type Generator, fromFunction, onThreads } from '../../generator/index.ts';
 import type { Operation, ProcessId } from '../../history/operation.ts';
@@ -13,6 +14,8 @@ import type { NodeId } from '../../node/program.ts';
 const READS = ['read', 'get', 'scan', 'contains'];
 /** Each reader opens a connection to each node. */
 const READERS_MAX = 8;
+/** A real node's turn ends after this many failures that took this long. Further keys would cost minutes. */
+const SLOW_FAILURES = { most: 4, leastNs: NANOS_PER_SECOND };
 
 interface Read {
   readonly invocation: Invocation;
@@ -25,6 +28,13 @@ export class ReplicaReads {
   readonly #open = new Map<ProcessId, Operation>();
   /** Successes less failures, at the node whose turn it is. */
   #balance = 0;
+  #slowFailures = 0;
+  readonly #slowFailuresMax: number;
+
+  /** Simulated time is free, so a simulated node gets all its reads. */
+  constructor(isSimulated: boolean) {
+    this.#slowFailuresMax = isSimulated ? Infinity : SLOW_FAILURES.most;
+  }
 
   /** Takes each entry of a client in the final phase. */
   add(entry: Operation): void {
@@ -34,7 +44,9 @@ export class ReplicaReads {
     }
     this.#balance += entry.type === 'ok' ? 1 : -1;
     const invoke = this.#open.get(entry.process);
-    if (entry.type !== 'ok' || entry.node === undefined || invoke === undefined || !isRead(invoke)) return;
+    if (invoke === undefined) return;
+    if (entry.type !== 'ok' && entry.time - invoke.time >= SLOW_FAILURES.leastNs) this.#slowFailures++;
+    if (entry.type !== 'ok' || entry.node === undefined || !isRead(invoke)) return;
     const invocation = { f: invoke.f, value: invoke.value, ...defined({ key: invoke.key }) };
     const read = getOrInsert(this.#reads, canonical(invocation), (): Read => ({
       invocation,
@@ -53,9 +65,11 @@ export class ReplicaReads {
   begin(node: NodeId): Generator {
     const missing = this.listMissing(node);
     this.#balance = 0;
+    this.#slowFailures = 0;
+    const hasGivenUp = (): boolean => this.#balance < 0 || this.#slowFailures >= this.#slowFailuresMax;
     return onThreads(
       (thread) => thread !== 'nemesis' && thread < READERS_MAX,
-      fromFunction((index) => (this.#balance < 0 ? undefined : missing.at(index))),
+      fromFunction((index) => (hasGivenUp() ? undefined : missing.at(index))),
     );
   }
 }

@@ -63,6 +63,15 @@ describe('a directory that is damaged', () => {
     assert.equal(directory.flip([0]).length, 1);
   });
 
+  it('should give a small table its turn beside a log that always has a new file', () => {
+    for (const folder of ['log', 'tables']) mkdirSync(at(folder));
+    for (let index = 0; index < 9; index++) writeFileSync(at(`log/${index}`), 'a'.repeat(10_000));
+    writeFileSync(at('tables/users'), 'a'.repeat(100));
+    const files = [0.1, 0.2, 0.3, 0.4, 0.5].map((place) => directory.flip([place])[0].file);
+    assert.match(files[0], /^log/);
+    assert.ok(files.includes('tables/users'), files.join());
+  });
+
   it('should leave a byte alone that the program has written again', () => {
     writeFileSync(at('log'), 'a');
     const bits = directory.flip([0]);
