@@ -27,6 +27,8 @@ export interface WorkloadOptions {
   readonly varies?: boolean | undefined;
   /** True if refused operations should not use up a key. A search in steps sets it, so that keys outlast failovers. */
   readonly sparesKeys?: boolean | undefined;
+  /** True outside the simulator. Runs take real time there, so a generator should not leave rare cases to chance. */
+  readonly isReal?: boolean | undefined;
 }
 
 /** Describes the background work of an application's instances, for a workload that checks that work. */

@@ -15,6 +15,7 @@ import { getSignatures } from '../define-workload.ts';
 import type { Kind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
+import type { DriveRequest } from './request.ts';
 import type { Target } from '../target.ts';
 import type { Workload } from '../workload.ts';
 import { followsRule } from '../../cluster/rules.ts';
@@ -60,7 +61,7 @@ export function createClients(
 
 /** The workload's operations at the plan's rate, divided by `slowdown`. */
 export function createWork(
-  { plan, workload }: ProgressRequest,
+  { plan, workload, runtime }: DriveRequest,
   { variesData = false }: Kind,
   slowdown: () => number,
 ): Generator {
@@ -70,6 +71,7 @@ export function createWork(
     ...options,
     varies: variesData,
     sparesKeys: followsRule(plan, 'freeRefusals'),
+    isReal: runtime.simulates !== true,
   });
   const paced = rate === undefined ? work : staggerBy(() => (1000 * slowdown()) / rate, work);
   return habits === undefined ? paced : withHabits(habits, paced);

@@ -23,7 +23,7 @@ import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/def
 import { retried } from '../keys.ts';
 import { FINAL_MS } from '../messages/common.ts';
 import { requireFunctions } from './require-functions.ts';
-import { CUT_OFF, FEED, type FeedClient, createFeedClient } from './feed-client.ts';
+import { CUT_OFF, type CompactionStyle, FEED, type FeedClient, createFeedClient } from './feed-client.ts';
 import type { FeedProtocol } from './protocol.ts';
 import type { SubscriptionPlan } from './subscription.ts';
 
@@ -61,10 +61,10 @@ const FINAL_POLLS = 4;
 
 const findPeriod = (timeNs: number): number => Math.floor(timeNs / NANOS_PER_MS / TRAFFIC_MS);
 
-function pickWrite(id: number, traffic: typeof FLOOD, overtakes: boolean, random: Random): Invocation {
+function pickWrite(id: number, traffic: typeof FLOOD, style: CompactionStyle, random: Random): Invocation {
   const draw = random.next();
   if (draw < traffic.compacts)
-    return { f: 'compact', key: FEED, value: { back: random.pick([0, 0, random.int(50)]), overtakes } };
+    return { f: 'compact', key: FEED, value: { back: random.pick([0, 0, random.int(50)]), ...style } };
   const key = `${FEED}${random.int(traffic.keys)}`;
   if (draw < traffic.compacts + traffic.removes) return { f: 'remove', key, value: null };
   return { f: 'upsert', key, value: { id, bytes: traffic.bytes } };
@@ -74,9 +74,9 @@ function pickWrite(id: number, traffic: typeof FLOOD, overtakes: boolean, random
  * Goes round the kinds of traffic in a random order, so that a short run has them all. While a subscriber is cut off,
  * the slow kinds give way to a flood: the further its node falls behind, the rarer the code with which it catches up.
  */
-function generateWrites(protocol: FeedProtocol<never>): Generator {
+function generateWrites(protocol: FeedProtocol<never>, isReal: boolean): Generator {
   return defer((first) => {
-    const overtakes = first.random.chance(OVERTAKING_SHARE);
+    const style = { overtakes: first.random.chance(OVERTAKING_SHARE), ...(isReal && { isVisited: true }) };
     const [flood, ...round] = [FLOOD, ...first.random.shuffle(TRAFFIC)].map((traffic) => ({
       ...traffic,
       removes: protocol.delete ? traffic.removes : 0,
@@ -87,7 +87,7 @@ function generateWrites(protocol: FeedProtocol<never>): Generator {
         if (free.length === 0) return 'pending';
         const time = Math.max(nowNs, dueNs);
         const traffic = findPeriod(time) === flooded ? flood : round[findPeriod(time) % round.length];
-        const { f, key = FEED, value } = pickWrite(id, traffic, overtakes, random);
+        const { f, key = FEED, value } = pickWrite(id, traffic, style, random);
         const next = startAt(
           id + 1,
           time + Math.round(random.exponential(traffic.gapMs) * NANOS_PER_MS),
@@ -175,7 +175,8 @@ export function changeFeed<Connection = unknown>(protocol: FeedProtocol<Connecti
       'write, delete and compact while subscribers resume and lag; each must get every change once, in order',
     operations: OPERATIONS,
     mayFail: ['compact'],
-    generator: ({ concurrency }) => divideClients(concurrency, polls, generateWrites(protocol)),
+    generator: ({ concurrency, isReal = false }) =>
+      divideClients(concurrency, polls, generateWrites(protocol, isReal)),
     progressGenerator: () => writeOnce(-1),
     // The last write turns any missing event into a gap.
     finalGenerator: ({ concurrency }) =>

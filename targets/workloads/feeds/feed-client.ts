@@ -22,8 +22,18 @@ export const CUT_OFF = 'a subscriber is cut off';
 const REPLAYED_MAX = 500;
 const COPIES_MAX = 2;
 const FINAL_PLAN: SubscriptionPlan = { start: 'latest', back: 0, subscribers: 1, lagMs: 0, lastsMs: 0 };
+const VISIT_PLAN: SubscriptionPlan = { ...FINAL_PLAN, start: 'compaction' };
 /** The share of its timeout for which a final poll waits, and the time between its looks. */
 const FINAL_WAIT = { share: 0.75, stepMs: 10 };
+
+export interface CompactionStyle {
+  /** Whether a compaction goes ahead although a subscriber is cut off. */
+  readonly overtakes: boolean;
+  /** Whether the next idle poll subscribes at the compaction point, which is the oldest change that must be kept. */
+  readonly isVisited?: boolean;
+}
+
+type Compaction = CompactionStyle & { readonly back: number };
 
 /** The client functions `upsert`, `remove`, `compact` and `poll` of the workload that `changeFeed` creates. */
 export type FeedClient<Connection> = Readonly<
@@ -74,6 +84,7 @@ class Feed<Connection> {
   readonly #subscriptions = new Map<string, Subscription>();
   /** The place in `#written` of the latest compaction, whatever its outcome. */
   #compacted = 0;
+  #needsVisit = false;
   #delivered = -Infinity;
   #opened = 0;
   /** If positions went back, the run has failed, and final polls would wait in vain. */
@@ -96,7 +107,7 @@ class Feed<Connection> {
     return position;
   }
 
-  async compact(call: Call<{ back: number; overtakes: boolean }, Connection>): Promise<number> {
+  async compact(call: Call<Compaction, Connection>): Promise<number> {
     const place = this.#written.length - 1 - call.value.back;
     if (place <= this.#compacted) throw new Refusal('nothing new to compact');
     // A compaction ends the subscriptions of a node that is cut off, so its catching up would go untested.
@@ -106,6 +117,7 @@ class Feed<Connection> {
     this.#compacted = place;
     const position = this.#written[place];
     await this.#protocol.compact?.({ ...withFeed(call), position });
+    this.#needsVisit = call.value.isVisited === true;
     return position;
   }
 
@@ -113,8 +125,7 @@ class Feed<Connection> {
   async poll(call: Call<SubscriptionPlan | typeof FINAL | null, Connection>): Promise<Polled | null> {
     if (this.#written.length === 0) return null;
     const { key, value } = call;
-    const subscription =
-      this.#subscriptions.get(key) ?? (value && this.#subscribe(call, value === FINAL ? FINAL_PLAN : value));
+    const subscription = this.#subscriptions.get(key) ?? this.#subscribeAsPlanned(call);
     if (subscription === null) return null;
     const { id, from, plan } = subscription;
     if (value === FINAL || call.now() >= subscription.openedMs + plan.lagMs) subscription.endLag();
@@ -142,6 +153,13 @@ class Feed<Connection> {
     const last = this.#written.length - 1;
     const place = Math.max(0, (start === 'latest' ? last : this.#compacted) - back);
     return this.#written[place >= this.#compacted && last - place > REPLAYED_MAX ? last : place];
+  }
+
+  #subscribeAsPlanned(call: Call<SubscriptionPlan | typeof FINAL | null, Connection>): Subscription | null {
+    if (call.value !== null) return this.#subscribe(call, call.value === FINAL ? FINAL_PLAN : call.value);
+    if (!this.#needsVisit) return null;
+    this.#needsVisit = false;
+    return this.#subscribe(call, VISIT_PLAN);
   }
 
   #subscribe(call: Call<unknown, Connection>, plan: SubscriptionPlan): Subscription {
@@ -213,7 +231,7 @@ export function createFeedClient<Connection>(protocol: FeedProtocol<Connection>)
         const position = await protocol.delete?.(withFeed(call));
         return position === null ? null : requirePosition(position, 'delete');
       }),
-    compact: (call: Call<{ back: number; overtakes: boolean }, Connection>) => findFeed(call).compact(call),
+    compact: (call: Call<Compaction, Connection>) => findFeed(call).compact(call),
     poll: (call) => findFeed(call).poll(call as Call<typeof FINAL, Connection>),
   };
 }

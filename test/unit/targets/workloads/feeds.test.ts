@@ -129,6 +129,18 @@ describe('changeFeed', () => {
     closed.abort();
   });
 
+  it('should subscribe once at the point of a compaction, only if the compaction asks for it', async () => {
+    const { perform, closed } = connect(createLog());
+    for (const id of [0, 1]) await perform('upsert', { id, bytes: 0 });
+    await perform('compact', { back: 0, overtakes: false });
+    assert.equal(await perform('poll', null), null);
+    for (const id of [2, 3]) await perform('upsert', { id, bytes: 0 });
+    await perform('compact', { back: 1, overtakes: false, isVisited: true });
+    assert.equal((await perform('poll', null)).from, 2);
+    assert.equal(await perform('poll', null, 'feed/1'), null);
+    closed.abort();
+  });
+
   it('should compact past a subscriber that is only slow', async () => {
     const log = createLog();
     const { perform, clock, closed } = connect(log);

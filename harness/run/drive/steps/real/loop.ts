@@ -74,8 +74,8 @@ export class RealStepLoop {
     const { seed, stepsMin = 0 } = this.#settings;
     recovery.setWorkEnd(Infinity);
     this.#bursts?.start();
-    let serves = await this.#awaitService();
     await time.sleep(WARM_UP_MS, this.#over);
+    let serves = await this.#awaitService();
     for (const [index, step] of groupSteps(request.schedule).entries()) {
       const isTimeUp = time.now() > request.plan.timeLimitMs * NANOS_PER_MS;
       const isOwed =
