@@ -34,6 +34,8 @@ interface Stretch {
 interface PlannedRun {
   /** Present if the run goes in steps. Its stretches then only name the families. */
   readonly inSteps?: StepsRequest;
+  /** Whether those steps go on for longer than the time limit, unless the user has set that limit. */
+  readonly isLong?: boolean;
   readonly workload: string;
   readonly nodes: readonly NodeId[];
   readonly stretches: readonly Stretch[];
@@ -76,12 +78,11 @@ export function createRounds(space: SearchSpace, request: RoundRequest, drawLoad
       const common = { ...space.fixed, seed, workload, nodes, settings: parseSettings({}), failFast: true };
       const { timeLimitMs: limitMs } = space.fixed;
       if (inSteps !== undefined) {
+        const isLong = run.isLong === true && space.allowsLongRuns === true;
+        const timeLimitMs = isLong ? WEIGHTS.realSteps.later.factor * limitMs : limitMs;
         // A user who names a rate wants the workload's own operations.
-        const drawn = drawRealSteps(
-          inSteps,
-          { nodes, limitMs, isSteady: space.rate !== undefined },
-          random.fork('steps'),
-        );
+        const shape = { nodes, limitMs: timeLimitMs, isSteady: space.rate !== undefined };
+        const drawn = { ...drawRealSteps(inSteps, shape, random.fork('steps')), timeLimitMs };
         const { options, rarePaths } = drawLoad(space, { ...run, ...common, ...drawn }, random);
         return {
           ...common,
@@ -109,7 +110,9 @@ export function planRound(request: RoundRequest): PlannedRun[] {
   const { workloads, nodes, listRare } = request;
   const { first, others, last } = planThemes(request);
   const calm: Theme = { nodes, stretches: [], inner: [], beside: [] };
-  const later = WEIGHTS.realSteps.later.flatMap((deck) => planSteps(deck, request) ?? []);
+  const later = WEIGHTS.realSteps.later.decks
+    .flatMap((deck) => planSteps(deck, request) ?? [])
+    .map((theme): Theme => ({ ...theme, isLong: true }));
   const planRare = (part: NemesisPart): Theme =>
     planSteps('mixed', { ...request, parts: [part], attacks: { ...request.attacks, parts: [part] } }) ?? {
       ...calm,

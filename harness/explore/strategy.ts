@@ -35,6 +35,8 @@ export interface SearchSpace {
   readonly intervalMsMax?: number;
   /** Whether some clients may wait longer than the operation timeout. */
   readonly allowsPatience?: boolean;
+  /** Whether some runs on a real cluster may be longer than the time limit. */
+  readonly allowsLongRuns?: boolean;
   /** Whether the instances of an application are devices. */
   readonly hasDevices?: boolean;
   /** True: messages always arrive in time, except under faults, because the target's claims depend on it. */

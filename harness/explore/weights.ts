@@ -208,8 +208,11 @@ export const WEIGHTS = {
       // All keys are read back after each damage, because the next damage may make the node repair its files.
       damaging: ['turn'],
     },
-    /** The decks of the runs after the opening. */
-    later: ['alive', 'crashing', 'mixed', 'alive', 'mixed'],
+    /**
+     * The decks of the runs after the opening, and their length as a multiple of the time limit. The end of each run
+     * costs seconds without a fault, and some damage shows only after several more failovers.
+     */
+    later: { decks: ['alive', 'crashing', 'mixed'], factor: 2 },
     turnMs: 1000,
     burstShare: 0.7,
     bulkShare: 0.3,

@@ -154,6 +154,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     rate: values.rate,
     rates: Object.fromEntries(plan.workloads.map(({ name, rate }) => [name, rate])),
     allowsPatience: kind.search?.allowsPatience === true && hasUsualTimeout,
+    allowsLongRuns: plan.options.timeLimit === RUN_OPTIONS.timeLimit.defaultIn.real,
     hasDevices: plan.hasDevices,
     isTimely: target.needsTimelyMessages,
     hasNoElections: target.hasNoElections,

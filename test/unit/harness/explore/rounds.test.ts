@@ -98,7 +98,7 @@ describe('the round of a cluster whose leader can be attacked', () => {
     const parts = named('partition', 'kill', 'pause', 'power');
     assert.deepEqual(
       planWith(parts).map(({ inSteps }) => inSteps?.deck),
-      ['opening', 'lagging', 'alive', 'crashing', 'mixed', 'alive', 'mixed', undefined],
+      ['opening', 'lagging', 'alive', 'crashing', 'mixed', undefined],
     );
     assert.ok(planWith(parts, { attacks: { parts, hasNoElections: true } }).every(({ inSteps }) => !inSteps));
   });

@@ -75,7 +75,9 @@ export class RealStepLoop {
     recovery.setWorkEnd(Infinity);
     this.#bursts?.start();
     await time.sleep(WARM_UP_MS, this.#over);
+    const isWarm = this.#run.liveCounts().succeeded > 0;
     let serves = await this.#awaitService();
+    if (!isWarm) await time.sleep(WARM_UP_MS, this.#over);
     for (const [index, step] of groupSteps(request.schedule).entries()) {
       const isTimeUp = time.now() > request.plan.timeLimitMs * NANOS_PER_MS;
       const isOwed =

@@ -35,6 +35,15 @@ describe('a search on real clusters', () => {
     assert.deepEqual(about(await prepare('raft')), ['sim', 20_000, 60_000]);
   });
 
+  it('should make some runs in steps longer, unless the user has set the time limit', async () => {
+    const listLimits = async (more) => {
+      const { scenarios } = await drawn(TALLY, { nodes: '3', ...more });
+      return [...new Set(scenarios.flatMap(({ steps, timeLimitMs }) => (steps ? timeLimitMs : [])))];
+    };
+    assert.deepEqual(await listLimits({}), [25_000, 50_000]);
+    assert.deepEqual(await listLimits({ timeLimit: '4s' }), [4000]);
+  });
+
   it('should give the runs faults that the runtime can do, and no setting of the simulator', async () => {
     const { scenarios, plans, runtime, testbed, space } = await drawn('raft', { runtime: 'process' });
     assert.ok(scenarios.every(({ settings }) => settings.loss === 0 && !settings.late));
