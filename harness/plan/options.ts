@@ -137,7 +137,8 @@ export const RUN_OPTIONS = {
       test: `${TIME_LIMITS.test}, or longer for the workloads convergence and pub-sub`,
       explore:
         `${TIME_LIMITS.simulated} for a simulated node program or server; ` +
-        `up to ${TIME_LIMITS.test} for an application; otherwise up to ${TIME_LIMITS.real}, and twice that in some later runs`,
+        `up to ${TIME_LIMITS.test} for an application; ` +
+        `otherwise up to ${TIME_LIMITS.real}, and twice that in some later runs`,
     },
   },
   operationTimeout: {

@@ -26,12 +26,12 @@ const VISIT_PLAN: SubscriptionPlan = { ...FINAL_PLAN, start: 'compaction' };
 /** The share of its timeout for which a final poll waits, and the time between its looks. */
 const FINAL_WAIT = { share: 0.75, stepMs: 10 };
 
-export interface CompactionStyle {
+export type CompactionStyle = {
   /** Whether a compaction goes ahead although a subscriber is cut off. */
   readonly overtakes: boolean;
   /** Whether the next idle poll subscribes at the compaction point, which is the oldest change that must be kept. */
   readonly isVisited?: boolean;
-}
+};
 
 type Compaction = CompactionStyle & { readonly back: number };
 

@@ -75,6 +75,10 @@ function describeRealSearch({ valid, seconds }: RealSearch): string {
   return { true: 'pass', false: `${seconds} s`, unknown: 'unknown' }[`${valid}`];
 }
 
+function sumPerSecond(searches: readonly RealSearch[], field: 'leaderChanges' | 'faultSeconds'): number {
+  return sum(searches.map((search) => search[field] ?? 0)) / sum(searches.map(({ seconds }) => seconds));
+}
+
 function tabulateContainers(): string {
   const rows = REAL_RESULTS.read();
   const subjects = listSubjects().map((subject) => ({
@@ -96,11 +100,7 @@ function tabulateContainers(): string {
         ...columns.map((searches) => (searches.length === 0 ? 'not measured' : describe(searches))),
       ]),
     );
-  const countPerMinute = (searches: readonly RealSearch[]): string =>
-    (
-      (60 * sum(searches.map(({ leaderChanges }) => leaderChanges))) /
-      sum(searches.map(({ seconds }) => seconds))
-    ).toFixed(1);
+  const correct = subjects.filter(({ isCorrect }) => isCorrect);
   const shrunkRows = subjects.flatMap(({ label, columns: [searches] }) =>
     searches
       .flatMap(({ shrunk }) => shrunk ?? [])
@@ -113,16 +113,13 @@ function tabulateContainers(): string {
   );
   return [
     tabulate('server and bug', subjects, (searches) => searches.map(describeRealSearch).join(', ')),
-    tabulate(
-      'changes of leader in a minute',
-      subjects.filter(({ isCorrect }) => isCorrect),
-      countPerMinute,
+    tabulate('changes of leader in a minute', correct, (searches) =>
+      (60 * sumPerSecond(searches, 'leaderChanges')).toFixed(1),
     ),
     tabulate(
       'time in a fault or a failover',
-      subjects.filter(({ isCorrect }) => isCorrect),
-      (searches) =>
-        `${Math.round((100 * sum(searches.map(({ faultSeconds = 0 }) => faultSeconds))) / sum(searches.map(({ seconds }) => seconds)))}%`,
+      correct,
+      (searches) => `${(100 * sumPerSecond(searches, 'faultSeconds')).toFixed(1)}%`,
     ),
     formatTable(['shrunk failure', 'faults before', 'faults after', 'reruns that failed'], shrunkRows),
   ].join('\n\n');
