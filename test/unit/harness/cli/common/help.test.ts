@@ -46,7 +46,7 @@ describe('--help', () => {
       ),
     );
     assert.ok(description.includes(`up to ${RUN_OPTIONS.timeLimit.default} for an application;`));
-    assert.ok(description.endsWith(`otherwise up to ${await seconds('raft', 'process')})`));
+    assert.ok(description.includes(`otherwise up to ${await seconds('raft', 'process')},`));
   });
 
   it('should not group a few options', () => {
