@@ -1,7 +1,7 @@
 /** Runs `splitbrain explore` in a project, and reads its report. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
@@ -124,15 +124,13 @@ export async function explore(project: Project, request: Request, runtime?: stri
     ...(param === undefined ? [] : [`--param=${param}`]),
   ];
   // On real clusters, no reruns turn a failure into a finding.
-  const pattern = runtime === 'sim' ? /^· finding: (.+)$/ : /^· failure: (.+) \(seed /;
+  const pattern = runtime === 'sim' ? /^· finding: (.+)$/ : /^· failure: (.+) \(seed (\d+)/;
   const listed: Finding[] = [];
-  let failedRun: string | undefined;
   const { report, output, ...times } = await timeSearch(['./target.ts', ...flags], project, (line) => {
-    failedRun = /^· FAIL (.+)$/.exec(line)?.[1] ?? failedRun;
-    const name = pattern.exec(line)?.[1];
+    const [, name, seed] = pattern.exec(line) ?? [];
     if (name === undefined) return false;
-    if (runtime === 'sim' || failedRun === undefined) listed.push(...readName(name));
-    else listed.push(readAnnounced(name, resolve(project.cwd, failedRun)));
+    const [run] = seed === undefined ? [] : globSync(`store/*/*-${seed}`, { cwd: project.cwd });
+    listed.push(...(run === undefined ? readName(name) : [readAnnounced(name, resolve(project.cwd, run))]));
     return isEnough(listed);
   });
   if (report === undefined) return { ...times, passed: false, words: output, findings: [] };
