@@ -34,8 +34,6 @@ interface Stretch {
 interface PlannedRun {
   /** Present if the run goes in steps. Its stretches then only name the families. */
   readonly inSteps?: StepsRequest;
-  /** Whether those steps go on for longer than the time limit, unless the user has set that limit. */
-  readonly isLong?: boolean;
   readonly workload: string;
   readonly nodes: readonly NodeId[];
   readonly stretches: readonly Stretch[];
@@ -78,8 +76,8 @@ export function createRounds(space: SearchSpace, request: RoundRequest, drawLoad
       const common = { ...space.fixed, seed, workload, nodes, settings: parseSettings({}), failFast: true };
       const { timeLimitMs: limitMs } = space.fixed;
       if (inSteps !== undefined) {
-        const isLong = run.isLong === true && space.allowsLongRuns === true;
-        const timeLimitMs = isLong ? WEIGHTS.realSteps.later.factor * limitMs : limitMs;
+        const isLong = inSteps.deck === 'long' && space.allowsLongRuns === true;
+        const timeLimitMs = isLong ? WEIGHTS.realSteps.longFactor * limitMs : limitMs;
         // A user who names a rate wants the workload's own operations.
         const shape = { nodes, limitMs: timeLimitMs, isSteady: space.rate !== undefined };
         const drawn = { ...drawRealSteps(inSteps, shape, random.fork('steps')), timeLimitMs };
@@ -110,9 +108,7 @@ export function planRound(request: RoundRequest): PlannedRun[] {
   const { workloads, nodes, listRare } = request;
   const { first, others, last } = planThemes(request);
   const calm: Theme = { nodes, stretches: [], inner: [], beside: [] };
-  const later = WEIGHTS.realSteps.later.decks
-    .flatMap((deck) => planSteps(deck, request) ?? [])
-    .map((theme): Theme => ({ ...theme, isLong: true }));
+  const long = [planSteps('long', request) ?? []].flat();
   const planRare = (part: NemesisPart): Theme =>
     planSteps('mixed', { ...request, parts: [part], attacks: { ...request.attacks, parts: [part] } }) ?? {
       ...calm,
@@ -121,16 +117,16 @@ export function planRound(request: RoundRequest): PlannedRun[] {
   const columns = workloads.map((workload, at) => {
     // Each workload begins with another theme, so that a short search has seen them all.
     const rest = [others, listRare(workload).map(planRare), last].flatMap((themes) => rotate(themes, at));
-    const faulty = [...rotate(first, at), ...alternate(rotate(later, at), rest)];
+    const faulty = [...rotate(first, at), ...long, ...rest];
     const hasCalm = !request.isNamed || faulty.length === 0;
-    const themes = hasCalm ? faulty.toSpliced(Math.max(1, first.length + later.length), 0, calm) : faulty;
+    const themes = hasCalm ? faulty.toSpliced(Math.max(1, first.length + long.length), 0, calm) : faulty;
     return themes.map((theme): PlannedRun => ({ ...theme, workload }));
   });
-  return alternate(...columns);
+  return alternate(columns);
 }
 
 /** The first item of each list, then the second item of each list, and so on. */
-function alternate<T>(...lists: (readonly T[])[]): T[] {
+function alternate<T>(lists: readonly (readonly T[])[]): T[] {
   const depth = Math.max(...lists.map(({ length }) => length));
   return Array.from({ length: depth }, (_, row) => lists.flatMap((list) => list.slice(row, row + 1))).flat();
 }
@@ -203,10 +199,11 @@ function planThemes(request: RoundRequest): Record<'first' | 'others' | 'last', 
     .sort((a, b) => share(b) - share(a));
   const groups = Map.groupBy(rest, (_, at) => Math.floor(at / round.stretchesMax)).values();
   const hasFaults = ({ stretches }: Theme): boolean => stretches.length > 0;
-  // The opening gives most faults their turn. The faults that it lacks come next.
-  const { lacking = [], deeper = [] } = Object.groupBy(
-    scheduled.filter(hasFaults),
-    ({ stretches: [{ part }] }) => (hasSteps && !suitsSteps(part, part.kinds[0]) ? 'lacking' : 'deeper'),
+  // The opening gives most faults their turn. What it lacks comes next: the other faults, and the smaller cluster.
+  const isLacking = ({ nodes: own, stretches: [{ part }] }: Theme): boolean =>
+    hasSteps && (own !== nodes || !suitsSteps(part, part.kinds[0]));
+  const { lacking = [], deeper = [] } = Object.groupBy(scheduled.filter(hasFaults), (theme) =>
+    isLacking(theme) ? 'lacking' : 'deeper',
   );
   const readBackDamage = (theme: Theme): Theme =>
     isDamage(theme.stretches)

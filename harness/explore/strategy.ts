@@ -35,7 +35,7 @@ export interface SearchSpace {
   readonly intervalMsMax?: number;
   /** Whether some clients may wait longer than the operation timeout. */
   readonly allowsPatience?: boolean;
-  /** Whether some runs on a real cluster may be longer than the time limit. */
+  /** Whether a run in steps on a real cluster may be longer than the time limit. */
   readonly allowsLongRuns?: boolean;
   /** Whether the instances of an application are devices. */
   readonly hasDevices?: boolean;

@@ -45,6 +45,12 @@ const REPEATED = { faults: 'repeated', intervalMs: { low: 15_000, high: 15_000 }
 const SIMULATED_REPEATED = { ...REPEATED, rate: { low: 25, high: 35 } };
 const SPARSE = { rate: { low: 1, high: 3 } };
 const AFTER_START = { faults: 'connections', ms: 1000, ...BRIEF } as const;
+const REAL_STEPS = {
+  // A restart would clear what a node has got wrong in its memory.
+  alive: ['partition', 'pause', 'partition', 'pause', 'pause', 'strand'],
+  crashing: ['kill', 'restart', 'power', 'blackout', 'pause'],
+  mixed: ['pause', 'turn', 'partition', 'kill', 'turn', 'pause', 'restart'],
+} as const;
 
 export const WEIGHTS = {
   /** A small cluster reaches more states in the same time: it loses quorum and splits votes sooner. */
@@ -199,20 +205,15 @@ export const WEIGHTS = {
     decks: {
       // A pause comes first, because it shows how long a failover takes even if no leader is known.
       opening: ['pause', 'partition', 'blackout', 'strand', 'kill'],
-      // A restart would clear what a node has got wrong in its memory.
-      alive: ['partition', 'pause', 'partition', 'pause', 'pause', 'strand'],
-      crashing: ['kill', 'restart', 'power', 'blackout', 'pause'],
-      mixed: ['pause', 'turn', 'partition', 'kill', 'turn', 'pause', 'restart'],
+      long: [...REAL_STEPS.alive, ...REAL_STEPS.crashing, ...REAL_STEPS.mixed],
+      mixed: REAL_STEPS.mixed,
       // The first victim falls far behind under the workload's own load, and the later steps make it the leader.
       lagging: ['partition', 'pause', 'partition'],
       // All keys are read back after each damage, because the next damage may make the node repair its files.
       damaging: ['turn'],
     },
-    /**
-     * The decks of the runs after the opening, and their length as a multiple of the time limit. The end of each run
-     * costs seconds without a fault, and some damage shows only after several more failovers.
-     */
-    later: { decks: ['alive', 'crashing', 'mixed'], factor: 2 },
+    /** The length of the deck `long`, in time limits. The end of each run costs seconds without a fault. */
+    longFactor: 5,
     turnMs: 1000,
     burstShare: 0.7,
     bulkShare: 0.3,

@@ -138,7 +138,7 @@ export const RUN_OPTIONS = {
       explore:
         `${TIME_LIMITS.simulated} for a simulated node program or server; ` +
         `up to ${TIME_LIMITS.test} for an application; ` +
-        `otherwise up to ${TIME_LIMITS.real}, and twice that in some later runs`,
+        `otherwise up to ${TIME_LIMITS.real}, and five times that in a later run`,
     },
   },
   operationTimeout: {

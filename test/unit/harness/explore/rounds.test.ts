@@ -98,9 +98,16 @@ describe('the round of a cluster whose leader can be attacked', () => {
     const parts = named('partition', 'kill', 'pause', 'power');
     assert.deepEqual(
       planWith(parts).map(({ inSteps }) => inSteps?.deck),
-      ['opening', 'lagging', 'alive', 'crashing', 'mixed', undefined],
+      ['opening', 'lagging', 'long', undefined],
     );
     assert.ok(planWith(parts, { attacks: { parts, hasNoElections: true } }).every(({ inSteps }) => !inSteps));
+  });
+
+  it('should crash a smaller cluster right after the first run, if the target allows one', () => {
+    const listSizes = (fewestNodes) =>
+      planWith(named('partition', 'kill'), { fewestNodes }).map(({ nodes }) => nodes.length);
+    assert.deepEqual(listSizes(['n1']).slice(0, 3), [3, 1, 3]);
+    assert.ok(!listSizes(NODES).includes(1));
   });
 
   it('should give each fault type a turn in the first run, except those that need a cluster of their own', () => {

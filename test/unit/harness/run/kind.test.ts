@@ -73,7 +73,7 @@ describe('the target of an external system', () => {
 describe('the scenarios of 200 seeds', () => {
   const RECORDED = [
     ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', 'ec8aefef73b3']],
-    ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', '0da393870f63']],
+    ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', '3035d8fa1f71']],
     ['a server', TALLY, { runtime: 'process' }, ['1f7fe1ef965f', '4b719525ff45']],
     ['an application', ...COMPOSED, ['8f644ec2bf27', '6a035d1bdabd']],
   ];

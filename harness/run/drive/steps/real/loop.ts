@@ -120,8 +120,11 @@ export class RealStepLoop {
     }
     const watchesClosely = random.chance(burstShare);
     const serves = await (isTurn ? this.#takeTurn(step, watchesClosely) : this.#attack(step, watchesClosely));
-    if (serves) await (step[0].start === longStep ? this.#outrunVictim() : this.#burst(dwellMs));
-    return serves;
+    if (!serves) return false;
+    const dwell = step[0].start === longStep ? this.#outrunVictim() : this.#burst(dwellMs);
+    const hasStoppedService = isTurn && step[0].keepsNodes !== true;
+    await Promise.all([dwell, hasStoppedService ? this.#awaitNodes() : undefined]);
+    return true;
   }
 
   async #attack(step: readonly ScheduledFault[], watchesClosely: boolean): Promise<boolean> {
@@ -144,7 +147,8 @@ export class RealStepLoop {
     if (plannedMs > 0) await this.#run.time.sleep(Math.max(plannedMs, leastMs), this.#over);
     await this.#faults.healAll();
     this.#beginElection(watchesClosely);
-    return this.#restoreCluster();
+    // A fault of the majority stops all service, so the burst belongs to the moment at which service returns.
+    return step[0].keepsNodes === true ? this.#restoreCluster() : this.#awaitService();
   }
 
   #beginElection(watchesClosely: boolean): void {
@@ -174,12 +178,16 @@ export class RealStepLoop {
   async #restoreCluster(): Promise<boolean> {
     this.#bursts?.endBurst();
     await this.#faults.healAll();
+    await this.#awaitNodes();
+    return this.#awaitService();
+  }
+
+  async #awaitNodes(): Promise<void> {
     const limit = AbortSignal.any([this.#over, AbortSignal.timeout(ALL_READY_LIMIT_MS)]);
     // The probes of the next fault report a runtime that has failed.
     const problem = await this.#run.cluster.awaitReady?.(limit).catch(() => undefined);
     this.#wereNodesReady = problem === undefined;
     this.#rotation.noteRestored();
-    return this.#awaitService();
   }
 
   async #awaitService(): Promise<boolean> {

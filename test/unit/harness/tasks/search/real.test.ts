@@ -35,12 +35,12 @@ describe('a search on real clusters', () => {
     assert.deepEqual(about(await prepare('raft')), ['sim', 20_000, 60_000]);
   });
 
-  it('should make some runs in steps longer, unless the user has set the time limit', async () => {
+  it('should make one run in steps longer, unless the user has set the time limit', async () => {
     const listLimits = async (more) => {
       const { scenarios } = await drawn(TALLY, { nodes: '3', ...more });
       return [...new Set(scenarios.flatMap(({ steps, timeLimitMs }) => (steps ? timeLimitMs : [])))];
     };
-    assert.deepEqual(await listLimits({}), [25_000, 50_000]);
+    assert.deepEqual(await listLimits({}), [25_000, 125_000]);
     assert.deepEqual(await listLimits({ timeLimit: '4s' }), [4000]);
   });
 
