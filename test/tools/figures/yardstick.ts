@@ -121,7 +121,9 @@ function tabulateContainers(): string {
       correct,
       (searches) => `${(100 * sumPerSecond(searches, 'faultSeconds')).toFixed(1)}%`,
     ),
-    formatTable(['shrunk failure', 'faults before', 'faults after', 'reruns that failed'], shrunkRows),
+    ...(shrunkRows.length === 0
+      ? []
+      : [formatTable(['shrunk failure', 'faults before', 'faults after', 'reruns that failed'], shrunkRows)]),
   ].join('\n\n');
 }
 
