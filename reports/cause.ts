@@ -2,14 +2,21 @@
  * The faults behind a problem. Only an experiment makes a fault a cause: the original run had it, and the shrunk run
  * passes without it. All others are merely the faults at the time.
  */
+import { findResponder } from '../harness/history/external/exchange.ts';
 import type { Call } from '../harness/history/operation.ts';
 import { PROGRESS } from '../harness/history/progress.ts';
 import { capitalized, formatList, listFew, plural } from '../harness/base/words.ts';
 import { nodeOf } from '../harness/history/words.ts';
 import type { RunRecord, RunRepro } from '../harness/store/reporter.ts';
 import type { Diagnosis, FaultRecord } from '../harness/store/results.ts';
-import { readEffect, narrowToHeld, familyInLabel, listDeaths } from '../harness/store/fault-record.ts';
-import { type Period, type Scene, periodOf } from './scene.ts';
+import {
+  findRestart,
+  readEffect,
+  narrowToHeld,
+  familyInLabel,
+  listDeaths,
+} from '../harness/store/fault-record.ts';
+import { type Period, type Scene, findServingNode, periodOf } from './scene.ts';
 import { describeLostBytes } from './words.ts';
 
 const SUSPECTS_MAX = 2;
@@ -17,6 +24,8 @@ const FAMILIES_MAX = 4;
 const NEEDS_MAX = 4;
 const DEATHS_MAX = 3;
 const LOSSES_MAX = 1;
+/** A quicker restart is not worth a clause. */
+const SLOW_RESTART_NS = 5e8;
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'];
 
 /**
@@ -30,7 +39,7 @@ const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'
 export function findSuspects(scene: Scene, { results, repro }: RunRecord): FaultRecord[] {
   const { missed, culprit } = scene;
   const calls = missed && culprit ? [missed, culprit] : scene.calls;
-  const writer = missed && nodeOf(missed);
+  const writer = missed && findServingNode(missed, scene);
   const nodes = writer === undefined ? scene.nodes : [...scene.nodes, writer];
   const period = findExposure(scene);
   if (period === undefined) return [];
@@ -53,7 +62,9 @@ export function findSuspects(scene: Scene, { results, repro }: RunRecord): Fault
     // A node that acknowledges a write or serves a read during its own fault is the likeliest to be wrong.
     (fault) =>
       missed !== undefined &&
-      calls.some((call) => isDuring(fault, spanOfCall(call)) && strikes(fault, nodeOf(call) ?? '')),
+      calls.some(
+        (call) => isDuring(fault, spanOfCall(call)) && strikes(fault, findServingNode(call, scene) ?? ''),
+      ),
     (fault) => next.has(fault) || calls.some((call) => isDuring(fault, spanOfCall(call))),
     (fault) => nodes.some((node) => strikes(fault, node)),
     (fault) => (readEffect(fault).stops === true ? fault.nodes.length : 0),
@@ -103,28 +114,40 @@ export function describeSuspects(
   suspects: readonly FaultRecord[],
   { results }: RunRecord,
 ): string[] {
-  const { period, culprit, nodes } = scene;
+  const { period, nodes } = scene;
   if (period === undefined) return [];
-  const answering = culprit?.completion?.type === 'ok' ? nodeOf(culprit) : undefined;
   const exposure = findExposure(scene) ?? period;
   const during = results.faults.filter((fault) => fault.masked !== true && isDuring(fault, exposure));
-  const more = during.filter((fault) => !suspects.includes(fault));
+  // A fault that was still being injected, or being healed, was not active.
+  const more = during.filter((fault) => !suspects.includes(fault) && isDuring(narrowToHeld(fault), exposure));
   const hasBegun = results.faults.some(({ start, masked }) => start <= exposure[1] && masked !== true);
   return [
-    answering === undefined
-      ? `It happened ${nodes.length === 0 ? '' : `on ${formatList(nodes.toSorted())} `}${periodWords(period)}.`
-      : `${answering} responded at ${secondsWords(culprit?.completion?.time ?? period[1])}.`,
+    describeResponse(scene) ??
+      `It happened ${nodes.length === 0 ? '' : `on ${formatList(nodes.toSorted())} `}${periodWords(period)}.`,
     ...(during.length > 0 ? [] : [hasBegun ? 'No fault was active then.' : 'No fault had begun by then.']),
-    ...suspects.map((fault) => faultSentence(fault, nodes)),
+    ...suspects.map((fault) => (isDuring(fault, exposure) ? '' : 'Earlier: ') + faultSentence(fault, nodes)),
     ...suspects.flatMap((fault) => describeLostBytes(fault, LOSSES_MAX)),
-    ...(more.length === 0 ? [] : [describeOtherFaults(more, scene)]),
+    ...(more.length === 0 ? [] : [describeOtherFaults(more, scene, exposure)]),
   ];
 }
 
+/** Undefined unless the culprit has succeeded at a known node. */
+function describeResponse(scene: Scene): string | undefined {
+  const { culprit, exchanges } = scene;
+  const node = culprit && findServingNode(culprit, scene);
+  if (culprit?.completion?.type !== 'ok' || node === undefined) return undefined;
+  const when = secondsWords(culprit.completion.time);
+  if (exchanges !== undefined && findResponder(exchanges) === undefined)
+    return `The client of ${node} returned at ${when}.`;
+  return `${node} responded${node === nodeOf(culprit) ? '' : ` to the client of ${nodeOf(culprit)}`} at ${when}.`;
+}
+
 /** Minutes and a hundred faults may lie between a write and a read, so the faults of one family are only counted. */
-function describeOtherFaults(faults: readonly FaultRecord[], { missed }: Scene): string {
+function describeOtherFaults(faults: readonly FaultRecord[], { missed }: Scene, exposure: Period): string {
   const count = `${plural(faults.length, 'more fault')} ${faults.length === 1 ? 'was' : 'were'} active`;
-  if (missed === undefined) return `${count}.`;
+  // The viewer lists only the faults of one operation, so the sentence must name its own period.
+  if (missed === undefined)
+    return `${count} ${periodWords(exposure).replace(/^from (.*) to /, 'between $1 and ')}.`;
   const families = [...Map.groupBy(faults, ({ family }) => family)].map(([family, members]) => {
     if (family === PROGRESS) return 'the progress check';
     if (members.length > 1) return `${family} (${members.length} times)`;
@@ -253,10 +276,17 @@ function countWords(count: number): string {
 
 function faultSentence(fault: FaultRecord, concerned: readonly string[]): string {
   const clause = faultClause(fault, concerned) + (readEffect(fault).by === 'kill' ? ' and down' : '');
-  const when = spanOf(fault);
+  const when = spanOf(fault) + describeRestart(fault);
   const isOwnSentence = clause === fault.description || listDeaths(fault).length > 0;
   const told = isOwnSentence ? `${capitalized(when)}: ${clause}` : `${clause} ${when}`;
   return `${told}${doubtWords(fault)}.`;
+}
+
+/** A node stays down while it starts, which takes seconds in a container. */
+function describeRestart(fault: FaultRecord): string {
+  const { from = 0, to = 0 } = findRestart(fault) ?? {};
+  if (to - from < SLOW_RESTART_NS) return '';
+  return `, when the restart began; the restart ${fault.healed ? 'was confirmed' : 'was still unconfirmed'} at ${secondsWords(to)}`;
 }
 
 function periodWords(period: Period): string {

@@ -78,6 +78,8 @@ export interface ExplorationReport extends ExplorationState {
   readonly missing?: string;
   /** Describes a violation in a short run that tested whether a cluster can be reused. It prevents a pass. */
   readonly doubt?: string;
+  /** Describes a bug in the target's client, which has ended the search. It prevents a pass. */
+  readonly clientBug?: string;
   /** Remarks from the runs that did not change a verdict. */
   readonly notes?: readonly string[];
   /** The code of the node program that the runs reached. Present only if coverage was measured. */
@@ -88,6 +90,8 @@ export interface ExplorationReport extends ExplorationState {
   readonly known?: Readonly<Record<string, number>>;
   /** The reasons why a simulated search of a server could not inject power losses or damage disks. */
   readonly leftOut?: readonly string[];
+  /** The faults that lose data and that the search of a server has left out: `power loss`, `damaged disks`. */
+  readonly leftOutFaults?: readonly string[];
   /** Present if the runs used real clusters. It lists the fault types that were confirmed and unconfirmed. */
   readonly real?: {
     readonly runtime: string;
@@ -137,6 +141,7 @@ const LINES_MAX = {
   summary: 3,
   reason: 2,
   reasons: 4,
+  unknown: 6,
   notes: 9,
 } as const;
 
@@ -195,12 +200,11 @@ export function explorationSummary(
 /** A pass without `--verbose`: what was tested, what the user has asked for, and one line for its limits. */
 function passLines(report: ExplorationReport, room: number): string[] {
   const { claims = [], assertions = [], notJudged, notes, pairs, real, coverage } = report;
-  const { leftOut = real?.leftOut ?? [] } = report;
   const tested = claims.filter(({ runs }) => runs > 0).map(({ property }) => `"${property}"`);
   const limits = {
     claims: claims.filter(({ runs }) => runs === 0).map(({ property }) => property),
     faults: real?.unconfirmed,
-    lacksDataLoss: leftOut.length > 0,
+    leftOutFaults: report.leftOutFaults,
     pairs: pairs === undefined ? 0 : pairs.all - pairs.tested,
     assertions: assertions.filter(({ runs }) => runs === 0).length,
     unknownRuns: notJudged.reduce((sum, { runs }) => sum + runs, 0),
@@ -279,7 +283,13 @@ function knownWords({ known = {} }: ExplorationReport): string {
 }
 
 /** Lists why runs have no verdict, with their first seeds. If there are failures, only the first reason fits. */
-function unjudgedLines({ notJudged }: ExplorationReport, hasFailed: boolean, room: number): string[] {
+function unjudgedLines(
+  { notJudged, clientBug }: ExplorationReport,
+  hasFailed: boolean,
+  room: number,
+): string[] {
+  // The line "Unknown" tells that bug.
+  if (clientBug !== undefined && !hasFailed) return [];
   const [most, reason] = hasFailed ? [1, 1] : [LINES_MAX.reasons, LINES_MAX.reason];
   const others = notJudged.slice(most).reduce((sum, { runs }) => sum + runs, 0);
   return [
@@ -297,6 +307,7 @@ function runsWords({ runs, seeds }: SomeRuns): string {
 /** Why the whole search is unknown, and what to do. */
 function unknownWords(report: ExplorationReport): string {
   const { runs, planned, interrupted, harnessFailures, neverJudged, thin, unknown } = report;
+  if (report.clientBug !== undefined) return report.clientBug;
   if (report.doubt !== undefined) return report.doubt;
   if (interrupted) {
     const left =
@@ -331,7 +342,7 @@ function unknownWords(report: ExplorationReport): string {
 function nextLines(report: ExplorationReport, room: number): string[] {
   const { valid, repeat, goOn, kept } = report;
   return [
-    ...labelled('Unknown', valid === 'unknown' ? wrap(unknownWords(report), room, LINES_MAX.reasons) : []),
+    ...labelled('Unknown', valid === 'unknown' ? wrap(unknownWords(report), room, LINES_MAX.unknown) : []),
     ...labelled('Kept', kept === undefined ? [] : [kept]),
     ...(goOn === undefined
       ? labelled('Repeat', repeat === undefined ? [] : wrapCommand(repeat, room))

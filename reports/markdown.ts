@@ -2,7 +2,7 @@
 import { printableLines } from '../harness/base/words.ts';
 import { placeLines } from '../harness/history/code-place.ts';
 import { problemSentence } from '../harness/history/problem-kind.ts';
-import { nodeOf, showKey } from '../harness/history/words.ts';
+import { showKey } from '../harness/history/words.ts';
 import type { Reporter, RunRecord } from '../harness/store/reporter.ts';
 import { ROWS_MAX, TEXT_MAX, escaped, paragraph } from './markdown-text.ts';
 import { describeRun } from './run-kinds.ts';
@@ -18,7 +18,8 @@ import {
   buildStory,
   type Story,
 } from './story.ts';
-import { labelCall } from './scene.ts';
+import { formatExchanges } from './exchange-lines.ts';
+import { labelCall, labelNode } from './scene.ts';
 import { claimsInOrder, claimWords, seconds, setupWords, targetWords, verdictWords } from './words.ts';
 import { toShownRecord } from './shown-record.ts';
 
@@ -84,13 +85,16 @@ function storyBlocks(story: Story): string[] {
     return [
       `${call === scene.culprit ? '✗ ' : ''}${labelCall(call, scene.labels)}`,
       key,
-      nodeOf(call) ?? '',
+      labelNode(call, scene),
       ...times,
     ];
   });
+  const exchanges = formatExchanges(scene.exchanges, TEXT_MAX, ROWS_MAX);
   return [
     `**${escaped(sentence)}** ${escaped(mismatch ?? problem.explanation)}`,
+    escaped(problem.clientHint ?? ''),
     table(['Operation', 'Key', 'Node', 'Began', 'Ended'], rows),
+    exchanges.length === 0 ? '' : `Requests of the operation marked ✗:\n\n${codeBlock(exchanges.join('\n'))}`,
     escaped(lead),
     place === undefined ? '' : codeBlock(placeLines(place, TEXT_MAX, ROWS_MAX).join('\n')),
     paragraph(causeTitle(story), [...cause, ...describeDecidingEvent(story)]),

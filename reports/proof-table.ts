@@ -2,9 +2,9 @@
 import { isHttpWrite } from '../harness/history/external/statement.ts';
 import type { Figure } from '../harness/history/figure.ts';
 import type { Call } from '../harness/history/operation.ts';
-import { nodeOf, showKey } from '../harness/history/words.ts';
+import { showKey } from '../harness/history/words.ts';
 import { plural, printable } from '../harness/base/words.ts';
-import { type Scene, labelCall } from './scene.ts';
+import { type Scene, labelCall, labelNode } from './scene.ts';
 import { wrap } from './terminal/layout.ts';
 import { cut, seconds } from './words.ts';
 
@@ -65,13 +65,14 @@ function formatCalls(scene: Scene, linesMax: number): string[] {
   return lines;
 }
 
-function listCells(call: Call, { culprit, labels }: Scene): string[] {
+function listCells(call: Call, scene: Scene): string[] {
+  const { culprit, labels } = scene;
   const { invoke, completion } = call;
   return [
     call === culprit ? '✗' : '',
     seconds(invoke.time),
     completion === undefined ? 'never' : seconds(completion.time),
-    cut(nodeOf(call) ?? '', NAME_WIDTH_MAX),
+    cut(labelNode(call, scene), NAME_WIDTH_MAX),
     invoke.key === undefined ? '' : cut(showKey(invoke.key), NAME_WIDTH_MAX),
     labelCall(call, labels),
   ].map((cell) => printable(cell));

@@ -3,6 +3,7 @@
  * name only operations. So each part has a default, and every problem gets a picture and a cause.
  */
 import type { Problem } from '../harness/history/checker.ts';
+import { type Exchange, findExchanges, findResponder } from '../harness/history/external/exchange.ts';
 import { callMark, momentsIn, processLanes, type Figure, type Moment } from '../harness/history/figure.ts';
 import { callsAt, pairCalls, type Call } from '../harness/history/operation.ts';
 import { callWords, nodeOf } from '../harness/history/words.ts';
@@ -17,6 +18,10 @@ export interface Scene {
   /** In order of invocation. */
   readonly calls: readonly Call[];
   readonly culprit: Call | undefined;
+  /** What the culprit has sent and received. Undefined if the run has not kept that. */
+  readonly exchanges?: readonly Exchange[] | undefined;
+  /** The nodes that have really responded, by invocation, where the history names another node. */
+  readonly responders?: ReadonlyMap<number, string>;
   /** The write that the culprit missed. */
   readonly missed?: Call | undefined;
   readonly labels?: Problem['labels'];
@@ -27,7 +32,7 @@ export interface Scene {
   readonly remark?: string | undefined;
 }
 
-type Run = Pick<RunRecord, 'plan' | 'history'> & {
+type Run = Pick<RunRecord, 'plan' | 'history' | 'exchanges'> & {
   readonly results: Pick<RunRecord['results'], 'startedMs' | 'diagnosis'>;
 };
 
@@ -54,13 +59,17 @@ export function buildScene(problem: Problem, run: Run): Scene {
   const end = Math.max(culprit?.completion?.time ?? window.at(1) ?? Infinity, ...window);
   const times = moments.map((moment) => Math.min(end, timeOf(moment, run)));
   const keys = new Set(calls.map(({ invoke }) => canonical(invoke.key ?? null)));
+  const missed = problem.missed === undefined ? undefined : callsAt([problem.missed], run.history).at(0);
+  const responders = mapResponders(missed === undefined ? calls : [...calls, missed], run);
   const answering = (culprit === undefined ? calls.slice(-DRAWN_MAX) : [culprit]).flatMap(
-    (call) => nodeOf(call) ?? [],
+    (call) => findServingNode(call, { responders }) ?? [],
   );
   return {
     calls,
     culprit,
-    missed: problem.missed === undefined ? undefined : callsAt([problem.missed], run.history).at(0),
+    exchanges: culprit && findExchanges(run.exchanges, culprit.invoke.index)?.exchanges,
+    responders,
+    missed,
     labels,
     key: problem.key ?? (keys.size === 1 ? calls[0].invoke.key : undefined),
     nodes: problem.nodes ?? [...new Set(answering)],
@@ -68,6 +77,27 @@ export function buildScene(problem: Problem, run: Run): Scene {
     figures: problem.statements === undefined ? figures : [...figures, problem.statements],
     remark: problem.remark,
   };
+}
+
+/** A client may follow a redirect or route to a leader, and the history then names the node that it was given. */
+function mapResponders(calls: readonly Call[], { exchanges }: Run): Map<number, string> {
+  return new Map(
+    (exchanges === undefined ? [] : calls).flatMap((call) => {
+      const own = findExchanges(exchanges, call.invoke.index)?.exchanges ?? [];
+      const responder = findResponder(own);
+      return responder === undefined || responder === nodeOf(call) ? [] : [[call.invoke.index, responder]];
+    }),
+  );
+}
+
+/** The node that has really responded, or else the node that the history names. */
+export function findServingNode(call: Call, { responders }: Pick<Scene, 'responders'>): string | undefined {
+  return responders?.get(call.invoke.index) ?? nodeOf(call);
+}
+
+/** `n2`, or `n2→n1` if the client of n2 got its response from n1. */
+export function labelNode(call: Call, scene: Pick<Scene, 'responders'>): string {
+  return [...new Set([nodeOf(call), findServingNode(call, scene)])].filter(Boolean).join('→');
 }
 
 export function labelCall(call: Call, labels: Problem['labels']): string {

@@ -3,6 +3,7 @@
  * contradict itself, so reports take one run from here, and name the other where they mention it.
  */
 import { getOrInsert } from '../harness/base/collections.ts';
+import { defined } from '../harness/base/json.ts';
 import { countOutcomes, isClient, type History, type Operation } from '../harness/history/operation.ts';
 import type { RunRecord } from '../harness/store/reporter.ts';
 import { type Diagnosis, type RunResults, decides, findDecidingCheck } from '../harness/store/results.ts';
@@ -100,9 +101,20 @@ function joinRuns(shrunk: RunRecord, diagnosis: Diagnosis, original: RunRecord):
     ({ checker, valid }) => valid === false && decides(checker, claims),
   );
   // The simulator's diagnosis also knows the order of simultaneous statements, and when a fault at a step began.
+  const diagnosed = diagnosis.runtime === undefined ? diagnosis.problem : {};
+  // Some signs of a bug in the client show only among many operations.
+  const { clientHint } =
+    original.results.checks.find(({ checker }) => checker === diagnosis.checker)?.problems.at(0) ?? {};
   const checks = failed.map((check) =>
-    check.checker === diagnosis.checker && diagnosis.runtime === undefined
-      ? { ...check, problems: check.problems.with(0, { ...check.problems[0], ...diagnosis.problem }) }
+    check.checker === diagnosis.checker && check.problems.length > 0
+      ? {
+          ...check,
+          problems: check.problems.with(0, {
+            ...defined({ clientHint }),
+            ...check.problems[0],
+            ...diagnosed,
+          }),
+        }
       : check,
   );
   const results: RunResults = {

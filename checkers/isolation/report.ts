@@ -90,10 +90,15 @@ export class AnomalyReport {
     }
     if ('cycle' in evidence) {
       const hasPhantom = evidence.cycle.some((dependency) => this.#explainer.isPhantom(dependency));
-      const { name } = nameOf(evidence.cycle, this.#asked, hasPhantom);
+      const { name } = nameOf(evidence.cycle, this.#findOrder(level), hasPhantom);
       return { level, anomaly: name, example: this.#cycle(evidence.cycle) };
     }
     return this.#refuted(level, evidence);
+  }
+
+  /** The evidence against a level has one kind of edge for the level's order, even if the user asked for a weaker one. */
+  #findOrder(level: Level): KnownOrder {
+    return LEVELS[level].order === 'real-time' ? 'real-time' : this.#asked;
   }
 
   #cycle(cycle: Cycle, conclusions: readonly Conclusion[] = []): AnomalyExample {
@@ -148,7 +153,9 @@ export class AnomalyReport {
     const explanation = inCase(refutation, 0);
     const isCycle = 'cycle' in refutation;
     const cycle = isCycle ? steps(refutation.cycle) : [];
-    const anomaly = isCycle ? nameOf(refutation.cycle, this.#asked, hasPhantom).name : 'no-version-order';
+    const anomaly = isCycle
+      ? nameOf(refutation.cycle, this.#findOrder(level), hasPhantom).name
+      : 'no-version-order';
     return { level, anomaly, example: { explanation, transactions: this.#transactions(names, told), cycle } };
   }
 }

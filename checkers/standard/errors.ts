@@ -2,7 +2,8 @@
  * Groups and counts the errors of failed and indeterminate operations. Faults are meant to cause errors, so most errors
  * are no violation. Two kinds are no pass:
  *
- * - A client that threw is a bug of the test, and the effect of its operations is unknown.
+ * - A client that threw, or that has certainly misreported an outcome, is a bug of the test. The effect of its
+ *   operations is unknown.
  * - A function with more errors than the target allows while no fault is in force. That fails the run if the nodes
  *   report the errors as their own. Time-outs and the errors of a driver may be the client's mistake, so they leave the
  *   run without a verdict. Fewer such errors get a note.
@@ -41,6 +42,7 @@ import {
 import { formatCount } from '../../harness/base/words.ts';
 import { getOrInsert } from '../../harness/base/collections.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
+import { explainMisreport } from '../../harness/history/misreports.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
 
 /** The most kinds of errors that a sentence names. */
@@ -275,7 +277,11 @@ export const errors: Checker = {
     // The check `recovery` judges the failures in the audit.
     const history = beforeAudit(whole);
     const groups = groupErrors(history);
-    const bugs = groups.filter(isClientBug).map(clientBug);
+    const { misreports = [] } = context;
+    const misreported = misreports
+      .filter(({ isCertain }) => isCertain)
+      .map((certain) => explainMisreport(certain));
+    const bugs = [...misreported, ...groups.filter(isClientBug).map(clientBug)];
     const answers = new Answers();
     for (const entry of history) answers.add(entry);
     const calm = groups.length === 0 ? [] : listCalmCalls(history, answers, context);
@@ -289,7 +295,7 @@ export const errors: Checker = {
     ];
     return {
       valid: worst([...found.map(({ valid }) => valid), bugs.length === 0 || 'unknown']),
-      summary: found.at(0)?.problem.sentence ?? summaryOf(groups),
+      summary: found.at(0)?.problem.sentence ?? misreported.at(0)?.sentence ?? summaryOf(groups),
       problems: [...found.map(({ problem }) => problem), ...bugs],
       examined: {
         judged: history.reduce((sum, entry) => sum + Number(isClient(entry) && entry.type !== 'invoke'), 0),

@@ -38,6 +38,22 @@ export function messageOf(error: unknown): string {
   }
 }
 
+/** Whether `fetch` has failed to connect, or has lost its connection. It reports that as a TypeError. */
+export function isFetchFailure(error: unknown): error is TypeError {
+  if (!(error instanceof Error) || error.name !== 'TypeError' || error.cause === undefined) return false;
+  // These two causes come from a wrong URL.
+  return (
+    /^(?:fetch failed|terminated)$/.test(error.message) &&
+    !/^(?:unknown scheme|bad port)$/.test(messageOf(error.cause))
+  );
+}
+
+/** Like `messageOf`, for the errors whose own message says nothing: those of `fetch`, and those for several addresses. */
+export function describeNetworkError(error: unknown): string {
+  if (isFetchFailure(error)) return `${error.message}: ${describeNetworkError(error.cause)}`;
+  return messageOf(error) || (error instanceof AggregateError ? messageOf(error.errors[0]) : '');
+}
+
 /** Returns ` (did you mean raft?)` if a known name is similar to the typed one, and an empty text otherwise. */
 export function didYouMean(typed: string, known: readonly string[]): string {
   const meant = findSimilarName(typed, known);

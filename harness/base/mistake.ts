@@ -5,7 +5,7 @@
 import type { Session } from 'node:inspector';
 import { inspect } from 'node:util';
 import { getOrInsert } from './collections.ts';
-import { UsageError, messageOf } from './errors.ts';
+import { UsageError, isFetchFailure, messageOf } from './errors.ts';
 import { type ScriptLocation, type StackFrame, placeName, sourceOf, userPlaceIn } from './stack.ts';
 
 /** The global name under which the debugger finds the function. */
@@ -31,7 +31,7 @@ export function describeThrown(error: unknown, called?: unknown): string {
 
 /** Whether an error comes from wrong code, such as a misspelt name, and not from a failed operation. */
 export function isProgrammingError(error: unknown): boolean {
-  return error instanceof Error && SLIPS.has(error.name);
+  return error instanceof Error && SLIPS.has(error.name) && !isFetchFailure(error);
 }
 
 /** Returns ` (at /home/me/target.ts:12)`, or an empty text if the place is unknown. */

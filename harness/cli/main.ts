@@ -3,6 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { EXIT, HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import { hidePasswords } from '../base/passwords.ts';
 import { exitNow, guardCommand, setFinalExitCode } from '../base/threads/exit-guard.ts';
+import { reserveStdout } from '../base/threads/stdout.ts';
 import { printableLines } from '../base/words.ts';
 import { version } from '../base/version.ts';
 import { COMMANDS } from './commands.ts';
@@ -48,6 +49,9 @@ export async function program(first = ''): Promise<Command> {
     root.addCommand(command.description(description).helpGroup(group), { hidden: name === 'pod' });
   }
   root.commandsGroup('Get started:').helpCommand('help [command]', 'show the help of a command');
+  root.hook('preAction', (_, command) => {
+    if (command.opts()['json'] === true) reserveStdout();
+  });
   listCommandsFirst(root);
   configure(root, root.name());
   return root;

@@ -59,6 +59,8 @@ export interface ClientContext {
     /** Ends this client after its present operation. The next client prefers another node. */
     moveOn(): void;
     onClose(close: () => void): void;
+    /** The history's index of the invocation that is being performed. Negative if the history does not get it. */
+    findInvocationIndex(): number | undefined;
   };
 }
 

@@ -11,7 +11,7 @@
  */
 import { inspect } from 'node:util';
 import { UsageError } from '../base/errors.ts';
-import type { Json } from '../base/json.ts';
+import { type Json, isJsonObject } from '../base/json.ts';
 import { atFunction } from '../base/mistake.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Invocation } from './client.ts';
@@ -21,6 +21,9 @@ import { attempt } from '../base/attempt.ts';
 
 /** Fewer doubtful results get no note, unless a violation has ended the run. */
 const DOUBTFUL_TIMES = 10;
+
+/** In `{ conflict: false }`, false means yes. */
+const NAMES_TROUBLE = /err|fail|conflict|mismatch|stale|dup|replay|cache|reject/i;
 
 /** The wrong results of a function that has not yet returned a telling one. */
 interface Suspicion {
@@ -35,7 +38,7 @@ export class ResultValidator {
   readonly #signatures: Signatures;
   readonly #watch: TargetBugWatch;
   readonly #proven = new Set<string>();
-  /** Each function with the truth of a result: `cas false`. */
+  /** Each function with the truth of a result, or of one of its fields: `cas swapped false`. */
   readonly #truths = new Set<string>();
   readonly #suspicions = new Map<string, Suspicion>();
 
@@ -49,7 +52,7 @@ export class ResultValidator {
     const wanted = this.#wanted(f);
     if (wanted === undefined) return;
     const { time, isCalm, found } = this.#watch;
-    this.#truths.add(`${f} ${Boolean(result)}`);
+    const isTwofold = this.#noteTruths(f, result, value);
     const fits: boolean = wanted.fits(result);
     if (result !== undefined && fits) {
       if (isTelling(result, value)) this.#prove(f);
@@ -66,8 +69,6 @@ export class ResultValidator {
     const suspicion = this.#suspicions.get(f) ?? { since: time.now(), times: 0, isDoubtful: true, words };
     this.#suspicions.set(f, suspicion);
     suspicion.times++;
-    // A `cas` that returns both 1 and 0, or 'OK' and null, means no by one of them. Only `false` says that.
-    const isTwofold = this.#truths.has(`${f} ${!result}`);
     if (wanted.fits(undefined) ? !isTwofold : result === undefined) return;
     if (suspicion.isDoubtful) Object.assign(suspicion, { isDoubtful: false, words });
     if (suspicion.times >= LEAST_TIMES && time.now() - suspicion.since >= LEAST_MS * NANOS_PER_MS)
@@ -91,6 +92,27 @@ export class ResultValidator {
     return all
       .filter(({ times }) => isCutShort || times >= DOUBTFUL_TIMES)
       .map(({ words }) => `Check the client first: ${words()}.`);
+  }
+
+  /**
+   * Returns whether the function says yes and no with its results: 1 and 0, 'OK' and null, or a field of an object. A
+   * `cas` that does so means no by one of them, which only `false` says.
+   */
+  #noteTruths(f: string, result: unknown, given: Json): boolean {
+    const inputs = [given].flat();
+    // A field that repeats an argument, such as the previous value 0, says neither.
+    const fields = Object.entries(isJsonObject(result) ? result : {}).filter(
+      ([, part]) => typeof part === 'boolean' || ((part === 0 || part === 1) && !inputs.includes(part)),
+    );
+    const flags = fields.flatMap(([, part]) => (typeof part === 'boolean' ? part : []));
+    const truths = [['', result], ...fields].map(([name, part]) => ({
+      name: `${f} ${String(name)}`,
+      truth: Boolean(part),
+    }));
+    for (const { name, truth } of truths) this.#truths.add(`${name} ${truth}`);
+    const isDenial =
+      flags.length > 0 && !flags.includes(true) && !NAMES_TROUBLE.test(Object.keys(result ?? {}).join());
+    return isDenial || truths.some(({ name, truth }) => this.#truths.has(`${name} ${!truth}`));
   }
 
   #wanted(f: string): Shape | undefined {
@@ -132,7 +154,11 @@ function wordsOn(f: string, result: unknown, wanted: Shape, code: unknown): stri
 }
 
 function remedyFor(result: unknown, wanted: Shape): string {
-  if (wanted.fits(false)) return 'return true or false, as in `return count === 1`';
+  const flag = Object.entries(isJsonObject(result) ? result : {}).find(
+    ([, part]) => typeof part === 'boolean',
+  );
+  if (wanted.fits(false))
+    return `return true or false, as in \`return ${flag ? `response.${flag[0]}` : 'count === 1'}\``;
   if (result === undefined)
     return "return the value from the system's response, even for a key that has no value";
   if (result === null) return 'return a value even for a key that was never written';

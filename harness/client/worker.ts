@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Cluster, Reply } from '../cluster/cluster.ts';
-import { messageOf } from '../base/errors.ts';
+import { describeNetworkError, isFetchFailure, messageOf } from '../base/errors.ts';
 import { isJsonObject } from '../base/json.ts';
 import { describeValue, isProgrammingError, describeThrown } from '../base/mistake.ts';
 import type { NodeId } from '../node/program.ts';
@@ -152,6 +152,10 @@ export class ClientWorker {
       // The recovery of each instance is judged, so a timeout must name its instance too.
       return routing?.staysWithNode ? { node: opened.node, ...completion } : completion;
     } catch (error) {
+      if (isFetchFailure(error)) {
+        await time.sleep(PAUSE_MS);
+        return { type: 'info', error: describeNetworkError(error) };
+      }
       const called: unknown = Reflect.get(this.#opened?.client ?? {}, 'invoke') ?? factory;
       mistakes?.suspect(f, isProgrammingError(error), () => describeClientError(error, called));
       await time.sleep(PAUSE_MS);
@@ -270,6 +274,7 @@ export class ClientWorker {
           system,
           moveOn: () => (seen.nodeGone = true),
           onClose: (close) => this.#onClose.push(close),
+          findInvocationIndex: () => this.invocationIndex,
         },
       }),
     });

@@ -168,6 +168,13 @@ export function hostAndPort(address: string): { host: string; port: number } {
   return { host: match.at(1) ?? match[2], port };
 }
 
+export interface CountedTraffic {
+  /** The address that was dialled, by name and by number. */
+  readonly addresses: readonly string[];
+  readonly sent: number;
+  readonly received: number;
+}
+
 /** The sockets that one client has opened, with whichever driver (external/sockets.ts). */
 export interface ClientSockets {
   /** Aborted when the client's connection closes. */
@@ -176,6 +183,8 @@ export interface ClientSockets {
   during<T>(step: string, work: () => Promise<T>): Promise<T>;
   /** Whether the client has written a byte to a connection since its latest step began, `beyond` some requests. */
   hasSent(beyond?: number): boolean;
+  /** The sockets that have sent and received since the latest step began, except those that carry HTTP/1. */
+  listTraffic(): CountedTraffic[];
   /** Ends the sockets that the client left open. */
   destroy(): void;
 }
@@ -228,6 +237,8 @@ export interface SystemAccess {
   /** Precedes every key. Empty, unless the cluster may hold data from before this run. */
   readonly keyPrefix: string;
   access(node: NodeId, timeoutMs: number): Access;
+  /** The node or bystander that a client reaches at this address, `host:port`. */
+  findNode(address: string): NodeId | undefined;
   readonly users: SystemUsers;
   /** Whether the harness has killed the node, and has not started it again. */
   isKilled(node: NodeId): boolean;

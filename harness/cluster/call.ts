@@ -47,7 +47,7 @@ export async function callNode(
   return isSent ? { kind: 'lost', error } : unreachable(error);
 }
 
-export type Exchange =
+export type ExchangeOutcome =
   | { readonly isSent: true; readonly response: HttpResponse }
   | { readonly isSent: boolean; readonly error: string };
 
@@ -56,10 +56,10 @@ export function exchange(
   outgoing: ClientRequest,
   body: string | Uint8Array,
   timeoutMs: number,
-): Promise<Exchange> {
+): Promise<ExchangeOutcome> {
   return new Promise((resolve) => {
     let isSent = false;
-    const finish = (outcome: Exchange): void => {
+    const finish = (outcome: ExchangeOutcome): void => {
       stopTimer();
       resolve(outcome);
     };

@@ -235,6 +235,7 @@ export class Explorer {
     else if (failure !== undefined) this.#fail(scenario, failure, outcome);
     for (const claim of outcome.tested ?? []) this.#tested.set(claim, (this.#tested.get(claim) ?? 0) + 1);
     this.#unjudged.see(scenario, outcome);
+    if (outcome.hasClientBug === true) this.#over = true;
     const { hopeless = HOPELESS } = this.#request;
     if (this.#runs === hopeless && this.#unjudged.state.harnessFailures === hopeless) this.#over = true;
   }

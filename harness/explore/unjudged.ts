@@ -30,6 +30,8 @@ export interface Unjudged {
   readonly thin: number;
   /** Runs that the harness could not perform, or not as planned. */
   readonly harnessFailures: number;
+  /** Why the first run with a bug in the client has no verdict. Such a run ends the search. */
+  readonly clientBug?: UnjudgedReason | undefined;
   /** Most common reason first. */
   readonly reasons: readonly UnjudgedReason[];
   readonly untested: readonly UntestedPart[];
@@ -38,13 +40,18 @@ export interface Unjudged {
 type Attempt = Pick<Scenario, 'seed' | 'workload'> & {
   readonly faults: readonly { readonly plan: { readonly family: string } }[];
 };
-type Result = Pick<Outcome, 'valid' | 'unknown' | 'thin' | 'harnessFailed'>;
+type Result = Pick<Outcome, 'valid' | 'unknown' | 'thin' | 'harnessFailed' | 'hasClientBug'>;
 
 /** False if more than half of the runs lack a verdict, or all runs of one workload or fault family do. */
 export function areEnoughJudged(runs: number, unjudged: Unjudged): boolean {
   // The history that exhausts a checker's memory is often the one with the violation.
   if (unjudged.reasons.some(({ reason }) => tellsOfNoMemory(reason))) return false;
-  return runs > 0 && 2 * unjudged.runs <= runs && unjudged.untested.length === 0;
+  return (
+    unjudged.clientBug === undefined &&
+    runs > 0 &&
+    2 * unjudged.runs <= runs &&
+    unjudged.untested.length === 0
+  );
 }
 
 const SEEDS_KEPT = 5;
@@ -59,12 +66,14 @@ export class UnjudgedRuns {
   #runs = 0;
   #thin = 0;
   #harnessFailures = 0;
+  #clientBug: UnjudgedReason | undefined;
 
   get state(): Unjudged {
     return {
       runs: this.#runs,
       thin: this.#thin,
       harnessFailures: this.#harnessFailures,
+      ...(this.#clientBug && { clientBug: this.#clientBug }),
       reasons: [...this.#reasons.values()].sort((a, b) => b.runs - a.runs),
       untested: [...this.#parts].flatMap(([part, { runs, judged, seeds }]) =>
         runs >= MANY && judged === 0 ? [{ part, runs, seeds }] : [],
@@ -85,7 +94,8 @@ export class UnjudgedRuns {
     if (!isJudged) this.#add(scenario.seed, outcome);
   }
 
-  #add(seed: string, { unknown = 'no reason was given', thin, harnessFailed }: Result): void {
+  #add(seed: string, { unknown = 'no reason was given', thin, harnessFailed, hasClientBug }: Result): void {
+    if (hasClientBug === true) this.#clientBug ??= { reason: unknown, runs: 1, seeds: [seed] };
     this.#runs++;
     if (thin === true) this.#thin++;
     if (harnessFailed === true) this.#harnessFailures++;

@@ -13,14 +13,18 @@ import type { Client, ClientContext, ClientFactory, Completion, Invocation } fro
 import type { ResultValidator } from '../client/results.ts';
 import { keyText } from '../history/words.ts';
 import { within } from '../base/settle.ts';
-import { messageOf } from '../base/errors.ts';
+import { describeNetworkError } from '../base/errors.ts';
 import { type Json, equal, received } from '../base/json.ts';
 import { isProgrammingError } from '../base/mistake.ts';
 import { Refusal } from '../node/program.ts';
 import { type Access, NeverSent } from '../cluster/access.ts';
+import { OperationLog } from './exchanges/operation-log.ts';
+import { addCountedTraffic } from './exchanges/traffic.ts';
+import type { ExchangeWatch } from './exchanges/watch.ts';
 import { withSession } from './http/callable-name.ts';
-import { HttpRefusal, type Visit, duringVisit } from './http/users.ts';
+import { HttpRefusal } from './http/users.ts';
 import { type ConnectionLife, type Slot, borrowSlot } from './kept-connections.ts';
+import { type Visit, duringVisit } from './visit.ts';
 
 /** The argument of `connect`: access to the client's node, and the client's name, clock and random number generator. */
 export type Session<Port extends string = string> = Access<Port> &
@@ -87,22 +91,31 @@ export interface Driver<Connection = unknown, Port extends string = string> {
 
 const tables = new WeakMap<ClientFactory, readonly [Operations, Driver]>();
 
-export function clientOf(operations: Operations, driver: Driver, results?: ResultValidator): ClientFactory {
-  const factory: ClientFactory = (context) => new OperationsClient(operations, driver, context, results);
+/** The parts of a run that look for bugs in the client's functions. */
+export interface ClientObservers {
+  readonly results?: ResultValidator;
+  readonly exchanges?: ExchangeWatch | undefined;
+}
+
+export function clientOf(
+  operations: Operations,
+  driver: Driver,
+  observers: ClientObservers = {},
+): ClientFactory {
+  const factory: ClientFactory = (context) => new OperationsClient(operations, driver, context, observers);
   tables.set(factory, [operations, driver]);
   return factory;
 }
 
-/** The operations that a client can perform. Undefined unless `clientOf` has made it. */
-export function operationsOf(factory: ClientFactory | undefined): string[] | undefined {
-  const table = factory && tables.get(factory);
-  return table && Object.keys(table[0]);
+/** The functions of a client. Undefined unless `clientOf` has made it. */
+export function findFunctions(factory: ClientFactory | undefined): Operations | undefined {
+  return factory && tables.get(factory)?.[0];
 }
 
-/** The same client, whose functions report to `results`. A client that `clientOf` has not made stays as it is. */
-export function withResultValidation(factory: ClientFactory, results: ResultValidator): ClientFactory {
+/** The same client, whose functions report to `observers`. A client that `clientOf` has not made stays as it is. */
+export function withObservers(factory: ClientFactory, observers: ClientObservers): ClientFactory {
   const table = tables.get(factory);
-  return table === undefined ? factory : clientOf(...table, results);
+  return table === undefined ? factory : clientOf(...table, observers);
 }
 
 class OperationsClient implements Client {
@@ -111,16 +124,16 @@ class OperationsClient implements Client {
   readonly #context: ClientContext;
   readonly #outside: NonNullable<ClientContext['outside']>;
   readonly #slot: Slot;
-  readonly #results: ResultValidator | undefined;
+  readonly #observers: ClientObservers;
   #connection: unknown;
 
-  constructor(operations: Operations, driver: Driver, context: ClientContext, results?: ResultValidator) {
+  constructor(operations: Operations, driver: Driver, context: ClientContext, observers: ClientObservers) {
     if (context.outside === undefined)
       throw new TypeError('`client: { … }` needs a system created by service(), compose() or running()');
     this.#operations = operations;
     this.#driver = driver;
     this.#context = context;
-    this.#results = results;
+    this.#observers = observers;
     this.#outside = context.outside;
     const { slot, giveBack } = borrowSlot(context.outside.system, context.node, driver);
     this.#slot = slot;
@@ -129,25 +142,44 @@ class OperationsClient implements Client {
 
   async invoke(invocation: Invocation, timeoutMs: number): Promise<Completion> {
     const { node } = this.#context;
+    const { results, exchanges } = this.#observers;
+    const code = this.#operations[invocation.f];
+    const index = this.#outside.findInvocationIndex() ?? -1;
+    const log = exchanges?.begin(index < 0 ? undefined : index);
+    let completion: Completion | undefined;
     try {
       // A copy, because a function may fill in the steps of a transaction, and the history holds the original.
       const given = received(invocation.value);
-      const returned = await this.#perform(invocation, given, timeoutMs);
+      const returned = await this.#perform(invocation, given, timeoutMs, log);
       const answer = returned === undefined && !equal(given, invocation.value) ? given : returned;
-      this.#results?.returned(invocation, answer, this.#operations[invocation.f]);
+      results?.returned(invocation, answer, code);
       // The checkers must see the value exactly as the history file stores it.
       const value = answer === undefined ? invocation.value : (JSON.parse(JSON.stringify(answer)) as Json);
-      return { type: 'ok', value, node };
+      completion = { type: 'ok', value, node };
+      return completion;
     } catch (error) {
       if (isProgrammingError(error)) throw error;
-      if (error instanceof Refusal) this.#results?.refused(invocation.f);
+      if (error instanceof Refusal) results?.refused(invocation.f);
       else this.#outside.moveOn();
       const isCertain = error instanceof Refusal || error instanceof NeverSent;
-      return { type: isCertain ? 'fail' : 'info', error: messageOf(error), node };
+      const failure: Completion = {
+        type: isCertain ? 'fail' : 'info',
+        error: describeNetworkError(error),
+        node,
+      };
+      completion = failure;
+      return failure;
+    } finally {
+      if (log !== undefined) exchanges?.end(log, invocation, completion, code);
     }
   }
 
-  async #perform({ f, key = '' }: Invocation, value: Json, timeoutMs: number): Promise<unknown> {
+  async #perform(
+    { f, key = '' }: Invocation,
+    value: Json,
+    timeoutMs: number,
+    log?: OperationLog,
+  ): Promise<unknown> {
     const context = this.#context;
     const { system } = this.#outside;
     const perform = this.#operations[f];
@@ -174,7 +206,7 @@ class OperationsClient implements Client {
       const { key: _key, value: _value, connection: _connection, ...session } = call;
       call.connection = this.#connection = await this.#connected(session);
     }
-    const visit: Visit = { access, harmless: 0 };
+    const visit: Visit = { access, harmless: 0, log };
     try {
       return await sockets.during(f, () => this.#call(perform, call, visit));
     } catch (error) {
@@ -184,6 +216,9 @@ class OperationsClient implements Client {
         throw new Error(`${error.message}, after a part of the operation was sent`, { cause: error });
       visit.isOver = true;
       throw error;
+    } finally {
+      if (log?.exchanges.length === 0)
+        for (const traffic of sockets.listTraffic()) addCountedTraffic(log, traffic);
     }
   }
 
@@ -206,7 +241,9 @@ class OperationsClient implements Client {
     if (connect === undefined || slot.isConnected) return slot.connection;
     if (slot.connection === undefined) {
       if (this.#outside.system.isKilled(session.id)) throw new NeverSent(`${session.id} is down`);
-      const visit = { access: session, harmless: 0 };
+      // This log is not stored. It only shows which nodes the driver reaches.
+      const { exchanges } = this.#observers;
+      const visit = { access: session, harmless: 0, log: exchanges && new OperationLog(exchanges) };
       slot.connection = slot.sockets.during('connect', async () =>
         guarded(await this.#call(connect, session, visit)),
       );
@@ -220,7 +257,7 @@ class OperationsClient implements Client {
       return await within(session.timeoutMs, slot.connection);
     } catch (error) {
       if (isProgrammingError(error)) throw error;
-      throw new NeverSent(`no connection: ${messageOf(error)}`, { cause: error });
+      throw new NeverSent(`no connection: ${describeNetworkError(error)}`, { cause: error });
     }
   }
 }

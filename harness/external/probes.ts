@@ -16,7 +16,7 @@ export const CLOCK_CONDITIONS =
 
 const OFFSET_MS = 5000;
 const READINGS = 3;
-const NO_LEADS =
+export const NO_LEADS =
   'Faults aimed at the leader were skipped or hit another node, because the system has no `leads` function.';
 
 export class Probes {

@@ -12,15 +12,48 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { withoutStack } from '../base/stack.ts';
-import type { ClientSockets } from '../cluster/access.ts';
+import type { ClientSockets, CountedTraffic } from '../cluster/access.ts';
+import { SocketTraffic } from './exchanges/traffic.ts';
 import { captureUncaught } from './uncaught.ts';
+import { findVisit, outsideVisit } from './visit.ts';
 
 /** Shorter requests are heartbeats, which look alike on every connection. */
 const REQUEST_BYTES_MIN = 18;
 
 const owner = new AsyncLocalStorage<WatchedSockets>();
 
-subscribe('net.client.socket', (message) => owner.getStore()?.add((message as { socket: Socket }).socket));
+subscribe('net.client.socket', (message) => {
+  const { socket } = message as { socket: Socket };
+  const client = owner.getStore();
+  // An operation may use a socket that `setup` has opened.
+  if (client !== undefined || findVisit() !== undefined) watchSocket(socket, client);
+});
+
+function watchSocket(socket: Socket, client: WatchedSockets | undefined): void {
+  const traffic = new SocketTraffic(socket);
+  client?.add(socket, traffic);
+  socket.once('close', () => traffic.close());
+  let name: string | undefined;
+  socket.once('lookup', (_error, _address, _family, host) => (name = host));
+  socket.on('connectionAttempt', (address, port) => {
+    traffic.dial(address, name, port);
+    client?.noteDialled([address, name ?? address], port);
+  });
+  // Node.js resets `write` right after it announces a socket, so wrap that method afterwards.
+  queueMicrotask(() => {
+    const { bytesWritten } = socket;
+    if (bytesWritten > 0) {
+      traffic.write(bytesWritten);
+      if (client !== undefined) client.step.requests++;
+    }
+    const write = socket.write.bind(socket) as (...parameters: unknown[]) => boolean;
+    socket.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
+      traffic.write(Buffer.byteLength(chunk));
+      client?.noteWrite(socket, chunk);
+      return write(chunk, ...rest);
+    };
+  });
+}
 
 /** Counts and sends a request of the HTTP helpers. */
 export async function sending<T extends { readonly isSent: boolean }>(request: () => Promise<T>): Promise<T> {
@@ -32,7 +65,7 @@ export async function sending<T extends { readonly isSent: boolean }>(request: (
 }
 
 /** The sockets of the HTTP helpers are shared by all clients, and so are not watched. */
-export const unwatched = <T>(open: () => T): T => owner.exit(open);
+export const unwatched = <T>(open: () => T): T => owner.exit(() => outsideVisit(open));
 
 /** Aborts when the connection of the calling client closes. */
 export const findClientSignal = (): AbortSignal | undefined => owner.getStore()?.closed.signal;
@@ -93,7 +126,7 @@ interface WorkingSocket {
 export class WatchedSockets implements ClientSockets {
   step: Step = { name: '', requests: 0, working: [] };
   readonly closed = new AbortController();
-  readonly #open = new Set<Socket>();
+  readonly #open = new Map<Socket, SocketTraffic>();
   readonly #watch: ClientWatch;
 
   constructor(watch: ClientWatch) {
@@ -102,8 +135,10 @@ export class WatchedSockets implements ClientSockets {
 
   async during<T>(name: string, work: () => Promise<T>): Promise<T> {
     const working: WorkingSocket[] = [];
-    for (const socket of this.#open)
+    for (const [socket, traffic] of this.#open) {
+      traffic.markStart();
       if (socket.bytesRead > 0) working.push({ socket, request: undefined, bytesRead: 0 });
+    }
     this.step = { name, requests: 0, working };
     if (name === 'connect') this.#watch.connecting.add(this);
     try {
@@ -121,37 +156,31 @@ export class WatchedSockets implements ClientSockets {
   }
 
   hasPort(port: number | undefined): boolean {
-    return [...this.#open].some(({ localPort }) => localPort === port);
+    return [...this.#open.keys()].some(({ localPort }) => localPort === port);
   }
 
   hasSent(beyond = 0): boolean {
     return this.step.requests > beyond;
   }
 
-  add(socket: Socket): void {
-    this.#open.add(socket);
+  listTraffic(): CountedTraffic[] {
+    return [...this.#open.values()].flatMap((traffic) => traffic.countSinceStart() ?? []);
+  }
+
+  add(socket: Socket, traffic: SocketTraffic): void {
+    this.#open.set(socket, traffic);
     socket.once('close', () => this.#open.delete(socket));
-    let name: string | undefined;
-    socket.once('lookup', (_error, _address, _family, host) => (name = host));
-    socket.on('connectionAttempt', (address, port) => {
-      for (const host of [address, name ?? address]) this.#watch.dialled.add(`${host}:${port}`);
-    });
-    // Node.js resets `write` right after it announces a socket, so wrap that method afterwards.
-    queueMicrotask(() => {
-      if (socket.bytesWritten > 0) this.step.requests++;
-      const write = socket.write.bind(socket) as (...parameters: unknown[]) => boolean;
-      socket.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
-        this.#wrote(socket, chunk);
-        return write(chunk, ...rest);
-      };
-    });
+  }
+
+  noteDialled(hosts: readonly string[], port: number): void {
+    for (const host of hosts) this.#watch.dialled.add(`${host}:${port}`);
   }
 
   destroy(): void {
-    for (const socket of this.#open) socket.destroy();
+    for (const socket of this.#open.keys()) socket.destroy();
   }
 
-  #wrote(socket: Socket, chunk: string | Uint8Array): void {
+  noteWrite(socket: Socket, chunk: string | Uint8Array): void {
     const { step } = this;
     step.requests++;
     for (const known of step.working) {

@@ -64,6 +64,8 @@ export interface Problem {
   readonly statements?: Figure;
   /** Set by splitbrain for an application: a few sentences that explain the `statements`. */
   readonly remark?: string;
+  /** Set by splitbrain for a server: why the target's client may have caused the problem. */
+  readonly clientHint?: string;
   /** For a linearizability violation: the data for the report's diagram of the attempted order. */
   readonly linearization?: Linearization;
   /** The verdict of another algorithm on the same operations. */
@@ -138,6 +140,18 @@ export interface LogEntry {
 /** The share of calls that may end in an error, from 0 to 1, as one number or as a number for each operation. */
 export type AllowedErrors = number | Readonly<Record<string, number>>;
 
+/** The unsupported outcomes of one kind that a client function has reported (misreports.ts). */
+export interface Misreport {
+  /** The indices of the invocations. `sentence` describes the first of these operations. */
+  readonly operations: readonly number[];
+  readonly reported: 'ok' | 'fail';
+  /** Whether the outcome is wrong under every workload, so that the run cannot pass. */
+  readonly isCertain: boolean;
+  /** Names the function, its place, and what it has reported after which exchange. */
+  readonly sentence: string;
+  readonly remedy: string;
+}
+
 /** What a checker can look at besides the history. */
 export interface CheckContext {
   /** The log entries of each node, in order. Empty if you check a history file without its run. */
@@ -146,6 +160,8 @@ export interface CheckContext {
   readonly startedMs?: number | undefined;
   /** The names of the target's `invariants` that the harness tested during the run. */
   readonly watched?: readonly string[] | undefined;
+  /** Internal: the outcomes in the history that the client's exchanges with the nodes do not support. */
+  readonly misreports?: readonly Misreport[] | undefined;
   /** Whether the target is an external system, which was not written for splitbrain. */
   readonly isExternal?: boolean | undefined;
   /** The nodes whose role serves no clients. */

@@ -193,18 +193,23 @@ function describeRound(plan: Plan, { workloads, parts, rareParts = [], attacks }
   };
 }
 
-/** Whether a default search of a server leaves out power loss or damaged disks: a clause for each, with the reason. */
-export function explainLeftOut({ space, runtime, values, kind }: PlannedSearch): string[] {
+/** The faults that lose data and that a default search of a server leaves out, each with its name for people. */
+export function listLeftOut({ space, values, kind }: PlannedSearch): (typeof DATA_LOSS)[number][] {
   if (kind.search?.explainsDataLoss !== true || values.nemesis !== undefined) return [];
   const searched = listParts(space).flatMap(({ family, kinds }) =>
     kinds.flatMap((one) => requiredAbilities(family, one)),
   );
+  return DATA_LOSS.filter(([ability]) => !searched.includes(ability));
+}
+
+/** A clause for each reason why faults are in `listLeftOut`. */
+export function explainLeftOut(search: PlannedSearch): string[] {
+  const { runtime } = search;
   const explain = ([ability]: (typeof DATA_LOSS)[number]): string =>
     runtime.abilities.has(ability)
       ? 'not claimed (see `under` of a claim, or add --claims all)'
       : `not possible here (--nemesis ${ability} says why)`;
-  const missing = DATA_LOSS.filter(([ability]) => !searched.includes(ability));
-  return [...Map.groupBy(missing, explain)].map(
+  return [...Map.groupBy(listLeftOut(search), explain)].map(
     ([why, lost]) => `${lost.map(([, what]) => what).join(' and ')}: ${why}`,
   );
 }

@@ -36,6 +36,26 @@ export function targetInCommand(target: string): string {
 }
 
 /**
+ * Finds the target of a repro, which names it relative to its own directory. A pipeline's artifact is unpacked at any
+ * depth, and its store may have lain outside the project. So the end of that path is then looked for in the working
+ * directory, and in the directories above the repro. Returns the recorded path if nothing is found.
+ */
+export function locateReproTarget(target: string, directory: string): string {
+  const recorded = resolve(directory, target);
+  if (existsSync(followMove(recorded))) return recorded;
+  const names = target.split(/[/\\]/).filter((name) => !['', '.', '..'].includes(name));
+  const endings = names.map((_, dropped) => join(...names.slice(dropped)));
+  const above = [resolve(directory)];
+  while (dirname(above[0]) !== above[0]) above.unshift(dirname(above[0]));
+  const candidates = [
+    resolve(endings[0]),
+    ...above.toReversed().map((parent) => join(parent, endings[0])),
+    ...endings.slice(1).map((ending) => resolve(ending)),
+  ];
+  return candidates.find((path) => existsSync(followMove(path))) ?? recorded;
+}
+
+/**
  * Finds the target of a stored run, also from another directory or in another checkout. Throws a UsageError if its file
  * is gone. `maelstrom test` writes its targets beside its runs, so they move with the store.
  */

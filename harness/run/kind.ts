@@ -50,6 +50,8 @@ export interface Kind extends TargetTraits {
   readonly followsLeader?: boolean;
   /** Whether the final reads are repeated at every node. */
   readonly hasReplicas?: boolean;
+  /** Whether each client function is one request, so that its exchanges can show a bug in it. */
+  readonly hasClientHints?: boolean;
   /** Whether a pass needs each operation of the workload to have been tested. */
   readonly needsEachOperation?: boolean;
   /** Replaces the schedule in which each family has its own interval. */
@@ -117,6 +119,7 @@ const SERVER: Kind = {
   routing: { triesEveryNode: true, returnsHome: true, backsOff: true, takesSides: true },
   followsLeader: true,
   hasReplicas: true,
+  hasClientHints: true,
   search: { allowsPatience: true, explainsDataLoss: true },
   simulator: { ...SIMULATED, settings: { ...SIMULATED.settings, http: 'direct' }, stopsAtExit: true },
 };

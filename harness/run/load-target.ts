@@ -17,7 +17,7 @@ import { UsageError, didYouMean, ParamError } from '../base/errors.ts';
 import { asPromise } from '../base/settle.ts';
 import { isOfPackage, pathOf } from '../base/stack.ts';
 import type { Checker } from '../history/checker.ts';
-import { operationsOf } from '../external/client.ts';
+import { findFunctions } from '../external/client.ts';
 import { placeRoles } from '../external/roles.ts';
 import { FUNCTION, SYSTEM, only } from '../external/shape.ts';
 import type { System } from '../external/system.ts';
@@ -289,10 +289,11 @@ export function requireOperations(
   workload: Pick<Workload, 'name' | 'operations'>,
   variant = '',
 ): void {
-  const known = operationsOf(target.variants?.[variant]?.client ?? target.client);
+  const functions = findFunctions(target.variants?.[variant]?.client ?? target.client);
+  const known = functions && Object.keys(functions);
   if (known === undefined) return;
   const used = [
-    ...(operationsOf(target.client) ?? []),
+    ...Object.keys(findFunctions(target.client) ?? {}),
     ...target.workloads.flatMap(({ operations }) => Object.keys({ ...operations })),
   ];
   const idle = known.find((f) => !used.includes(f));

@@ -1,5 +1,5 @@
 /**
- * One test, from a plan to a verdict. `runTest` is the table of contents:
+ * One test, from a plan to a verdict. `runSteps` is the table of contents:
  *
  * - the plan and the fault schedule are written down (faults/schedule.ts has generated the faults);
  * - the cluster starts (start.ts), and must be healthy (cluster-health.ts);
@@ -40,6 +40,10 @@ import {
 } from './checks/check-run.ts';
 import { addCodeLocations } from './checks/places.ts';
 import { addStatements } from './checks/evidence/statements.ts';
+import { addClientHints } from './checks/evidence/client-hints.ts';
+import { findClientCode } from './drive/clients.ts';
+import type { ExchangeSink } from '../external/exchanges/watch.ts';
+import { ExchangeSpool, writeExchanges } from '../store/exchanges.ts';
 import { addTimeoutAdvice } from '../history/time-up.ts';
 import { assertHealthy } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
@@ -86,6 +90,7 @@ export interface StartedRun extends TestRequest {
   readonly clusterPlan: ClusterPlan;
   readonly log: RunLog;
   readonly follower: Follower | undefined;
+  readonly exchangeSink?: ExchangeSink | undefined;
 }
 
 /** What a kind of run does with its cluster. The steps before and after it are the same for all kinds. */
@@ -139,14 +144,19 @@ export function createRun(store: string, targetName: string, seed: string): NewR
  * UsageError when the target itself is wrong.
  */
 export async function runTest(request: TestRequest): Promise<RunRecord> {
+  const spool = new ExchangeSpool(request.directory);
+  return runSteps(request, spool).finally(() => spool.close());
+}
+
+async function runSteps(request: TestRequest, spool: ExchangeSpool): Promise<RunRecord> {
   const { directory, target, schedule, operations, final, signal } = request;
   const log = new RunLog(directory, request.observer);
   const plan = { ...request.plan, schedule, ...defined({ operations }), final };
   log.note({ owner: ownMark() });
   writeRunJson(directory, RUN_FILES.plan, plan);
 
-  const recorded = await recordHistory(request, log);
-  const { history: packed, faults, startedMs, watched, error } = recorded;
+  const recorded = await recordHistory(request, log, spool);
+  const { history: packed, faults, startedMs, watched, misreports, passNotes, error } = recorded;
   const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
   const gaps: Gap[] = error !== undefined || signal.aborted ? ['history'] : [];
   if (!areLogsComplete(logs) || log.hasLostLogs) gaps.push('logs');
@@ -155,18 +165,29 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   log.phase(`checking ${packed.length} entries of history`, 'routine');
   for (const note of recorded.notes) log.phase(note, 'routine');
   const explained = downgradeExpectedErrors(logs, faults, recorded.problems);
-  const found = await check(request, { history: packed, logs: explained, faults, startedMs, watched, gaps });
+  const found = await check(request, {
+    history: packed,
+    logs: explained,
+    faults,
+    startedMs,
+    watched,
+    misreports,
+    gaps,
+  });
   // Only now, so that this process and the checkers' do not hold all entries at the same time.
   const history = packed.operations;
   releaseMemory(history);
   const placed = await addCodeLocations(addTimeoutAdvice(found, plan.invocation?.name), request);
-  const checks = await addStatements(placed, directory, { history, startedMs });
+  const exchanges = spool.select(placed, history);
+  await log.attempt('The exchanges could not be written', () => writeExchanges(directory, exchanges));
+  const hinted = addClientHints(placed, history, exchanges, findClientCode(request));
+  const checks = await addStatements(hinted, directory, { history, startedMs });
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
   const stopped = signal.aborted ? undefined : recorded.stopped;
   const problems = [...recorded.problems, ...log.problems];
   const results = buildResults(
-    { plan, target, history, logs, checks, faults, stopped, problems },
+    { plan, target, history, logs, checks, faults, stopped, problems, passNotes },
     { ...recorded, gaps },
   );
   // The disks help to debug a failure, but only take up space after a pass.
@@ -174,7 +195,11 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
   await log.attempt('The repro could not be written', () =>
     request.driver?.writeRepro?.(directory, plan, history),
   );
-  const artifacts = { ...openTrace(directory), ...loadRunRepro(directory, { plan, results, history }) };
+  const artifacts = {
+    ...(exchanges.length > 0 && { exchanges }),
+    ...openTrace(directory),
+    ...loadRunRepro(directory, { plan, results, history }),
+  };
   const record = await save({ plan: request.plan, results, history, logs, ...artifacts }, request, log);
   if (error !== undefined && results.valid !== false) throw new UnfinishedRun(error, directory);
   return record;
@@ -182,7 +207,7 @@ export async function runTest(request: TestRequest): Promise<RunRecord> {
 
 interface Recorded extends Pick<
   DriveOutcome,
-  'faults' | 'problems' | 'notes' | 'stopped' | 'watched' | 'leaders'
+  'faults' | 'problems' | 'notes' | 'passNotes' | 'stopped' | 'watched' | 'misreports' | 'leaders'
 > {
   readonly startedMs?: number;
   readonly keyPrefix?: string;
@@ -192,7 +217,11 @@ interface Recorded extends Pick<
 }
 
 /** Runs the cluster and the clients, with every operation in the run's directory before its request is sent. */
-async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorded> {
+async function recordHistory(
+  request: TestRequest,
+  log: RunLog,
+  exchangeSink: ExchangeSink,
+): Promise<Recorded> {
   const { directory } = request;
   const recorder = openRecorder(join(directory, RUN_FILES.history));
   const history = recorder.packed;
@@ -200,7 +229,7 @@ async function recordHistory(request: TestRequest, log: RunLog): Promise<Recorde
   reserveDiskSpace(directory);
   try {
     // The end of the history may need the reserved disk space. Free it once the nodes are gone and cannot fill it.
-    const outcome = await withCluster(request, recorder, follower, log).finally(() =>
+    const outcome = await withCluster(request, recorder, { follower, log, exchangeSink }).finally(() =>
       releaseDiskSpace(directory),
     );
     await log.attempt('The faults that happened could not be written', () =>
@@ -246,9 +275,9 @@ async function startOnlineChecks(
 async function withCluster(
   request: TestRequest,
   recorder: Recorder,
-  follower: Follower | undefined,
-  log: RunLog,
+  parts: Pick<StartedRun, 'follower' | 'log' | 'exchangeSink'>,
 ): Promise<DriveOutcome> {
+  const { log } = parts;
   const { plan, directory, runtime, trace, signal, driver = CLIENTS_AND_NEMESIS } = request;
   const needed = collectAbilities([...request.nemesis, ...familiesThatRemoveNodes(request)]);
   const clusterPlan: ClusterPlan = {
@@ -286,7 +315,7 @@ async function withCluster(
     // For people who want to query a node themselves, with curl or a browser.
     log.phase(`the nodes listen at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
     await assertHealthy(cluster);
-    return await driver.drive({ ...request, clusterPlan, log, follower }, cluster, recorder);
+    return await driver.drive({ ...request, ...parts, clusterPlan }, cluster, recorder);
   } finally {
     await takeDown();
   }
@@ -301,7 +330,7 @@ function familiesThatRemoveNodes({ plan, families = [] }: TestRequest): NemesisP
 /** Every check's result. */
 async function check(
   { plan, target, targetModule, driver, provenCheckers, standardModule, signal }: TestRequest,
-  recorded: Pick<CheckRequest, 'logs' | 'faults' | 'startedMs' | 'watched'> & {
+  recorded: Pick<CheckRequest, 'logs' | 'faults' | 'startedMs' | 'watched' | 'misreports'> & {
     history: PackedHistory;
     gaps: Gap[];
   },

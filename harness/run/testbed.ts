@@ -77,7 +77,7 @@ export function listCheckers(testbed: Testbed, workload: Workload): readonly Che
 }
 
 type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
-  Pick<CheckRequest, 'faults' | 'startedMs' | 'watched'>;
+  Pick<CheckRequest, 'faults' | 'startedMs' | 'watched' | 'misreports'>;
 
 /** Runs checkers in this thread. The time limit is for each, and the logs' expected errors must be downgraded. */
 export async function checkHere(
@@ -86,8 +86,8 @@ export async function checkHere(
   checkers: readonly Checker[],
   timeoutMs: number,
 ): Promise<CheckResult[]> {
-  const { plan, history, logs, faults, startedMs, watched } = run;
-  const context = { startedMs, watched, timeoutMs, ...pickTargetContext(target, plan.variant) };
+  const { plan, history, logs, faults, startedMs, watched, misreports } = run;
+  const context = { startedMs, watched, misreports, timeoutMs, ...pickTargetContext(target, plan.variant) };
   const checks: CheckResult[] = [];
   for (const checker of filterApplicable(checkers, history, logs, watched)) {
     const check = (part: RunPart): Promise<CheckResult> =>

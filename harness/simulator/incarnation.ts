@@ -119,10 +119,10 @@ export class Incarnation {
   async start(instantiate: Instantiate): Promise<void> {
     const { moments } = this.#plan;
     // A needless await would change the order of events, and with it the run of every seed.
-    let program = instantiate(this.host);
+    let program = instantiate(this.host, this.log);
     if (program instanceof Promise) program = await program;
     // A real node runs its functions in another thread, which loads the modules again.
-    let apart = program.functions === undefined ? program : instantiate(this.host);
+    let apart = program.functions === undefined ? program : instantiate(this.host, this.log);
     if (apart instanceof Promise) apart = await apart;
     this.host.isLoading = false;
     this.#program = program;

@@ -7,16 +7,17 @@ import { UsageError } from '../base/errors.ts';
 import { ENTRY_POINTS, isSplitbrainFile } from '../base/loading/entry-points.ts';
 import { type Exports, importUserModule, isUserFile, whyNotLoaded } from '../base/loading/loader.ts';
 import { readParam } from '../base/loading/parameters.ts';
-import type { NodeProgram } from '../node/program.ts';
+import type { NodeLog, NodeProgram } from '../node/program.ts';
 import { programIn } from '../node/start.ts';
 import { guardedLoad } from './builtins/install.ts';
-import { ModuleRegistry } from './builtins/modules/registry.ts';
+import { ModuleRegistry, coverProcess } from './builtins/modules/registry.ts';
 import { resolveImport } from './builtins/modules/resolve.ts';
 import { loadScript } from './builtins/modules/scripts.ts';
 import type { Host } from './guard/host.ts';
+import { createOutput } from './program-output.ts';
 
 /** Makes the program of one incarnation. The result is a promise only if a module has a top-level await. */
-export type Instantiate = (host: Host) => NodeProgram | Promise<NodeProgram>;
+export type Instantiate = (host: Host, log: NodeLog) => NodeProgram | Promise<NodeProgram>;
 
 /** Rejects with a UsageError if the module cannot be loaded or exports no program. */
 export async function loadProgram(nodeModule: string): Promise<Instantiate> {
@@ -27,8 +28,12 @@ export async function loadProgram(nodeModule: string): Promise<Instantiate> {
   const pick = (exports: Exports): NodeProgram => programIn(exports, nodeModule);
   const shared = pick(await guardedLoad(() => importUserModule(nodeModule)).catch(notLoaded));
   if (isSplitbrainFile(fileURLToPath(nodeModule)) || startsSimulations(nodeModule)) return () => shared;
-  return (host) => {
-    const exports = new ModuleRegistry(host).load(nodeModule);
+  return (host, log) => {
+    const { stream, console } = createOutput(log);
+    const exports = new ModuleRegistry(host, {
+      process: coverProcess({ stdout: stream, stderr: stream }),
+      console,
+    }).load(nodeModule);
     return exports instanceof Promise ? exports.then(pick) : pick(exports);
   };
 }

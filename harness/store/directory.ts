@@ -12,6 +12,7 @@ export const RUN_FILES = {
   results: 'results.json',
   faults: 'faults.json',
   trace: 'trace.jsonl',
+  exchanges: 'exchanges.jsonl',
   log: 'harness.log',
   repro: 'repro.json',
   /** A run directory of its own, without reports. */

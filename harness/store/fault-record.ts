@@ -26,6 +26,14 @@ export function narrowToHeld({ heldFrom = 0, heldUntil, ...fault }: FaultRecord)
   return { ...fault, start, ...(heldUntil !== undefined && { end: Math.max(start, heldUntil) }) };
 }
 
+/** The time from the restart of a fault's killed nodes until they listened. Undefined for any other fault. */
+export function findRestart(fault: FaultRecord): { readonly from: number; readonly to: number } | undefined {
+  const { confirmed, end, heldUntil = end } = fault;
+  const { by = 'pause' } = readEffect(fault);
+  if (by === 'pause' || !confirmed || end === undefined || heldUntil === undefined) return undefined;
+  return { from: heldUntil, to: end };
+}
+
 export function readEffect(fault: Described): FaultEffect {
   const effect = fault.effect ?? parseDescription(fault);
   const by = effect.by ?? STOPPED_BY.find(([, words]) => words.test(effect.state ?? ''))?.[0];

@@ -7,14 +7,13 @@ import { problemKind, problemSentence } from '../history/problem-kind.ts';
 import { type CheckResult, type RunResults, findDecidingCheck } from './results.ts';
 
 /** An acknowledged write is missing or repeated, which a reader understands without a theory of consistency. */
-const PLAIN_KINDS: ReadonlySet<string> = new Set([
-  'lost write',
-  'lost delete',
-  'lost element',
-  'lost message',
-  'stale read',
-  'duplicated write',
-]);
+const PLAIN_KINDS = [
+  /^lost (?:write|delete|element|message|effect)$/,
+  /^stale read$/,
+  /^duplicate/,
+  /\brepeated (?:effect|update)$/,
+  /^committed twice$/,
+];
 /** Operations contradict each other, and the problem does not say which rule was broken, or by which operation. */
 const VAGUE_KINDS: ReadonlySet<string> = new Set(['lost update', 'incompatible order', 'impossible answer']);
 
@@ -22,7 +21,7 @@ const VAGUE_KINDS: ReadonlySet<string> = new Set(['lost update', 'incompatible o
 export function rankCheck({ valid, problems }: CheckResult): number {
   if (valid !== false || problems.length === 0) return 0;
   const kind = problemKind(problems[0]);
-  return Number(VAGUE_KINDS.has(kind)) - Number(PLAIN_KINDS.has(kind));
+  return Number(VAGUE_KINDS.has(kind)) - Number(PLAIN_KINDS.some((plain) => plain.test(kind)));
 }
 
 export interface Headline {

@@ -12,6 +12,7 @@ import { isJsonObject } from '../base/json.ts';
 import type { RunRecord } from './reporter.ts';
 import type { RunResults, TraceEntry } from './results.ts';
 import { RUN_FILES, isRunDirectory } from './directory.ts';
+import { loadExchanges } from './exchanges.ts';
 import { readNodeLogs } from './node-logs.ts';
 import { parseLine, readFacts, readPlan, readResults } from './shapes.ts';
 import { unfinishedResults } from './unfinished.ts';
@@ -46,6 +47,7 @@ export async function loadRun(directory: string): Promise<LoadedRun> {
     history,
     logs,
     ...openTrace(directory),
+    ...loadExchanges(directory),
     ...(await loadShrunkRun(directory, results)),
     directory,
     complete: written !== undefined,

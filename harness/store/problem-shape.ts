@@ -74,6 +74,7 @@ const problem = z
     clues: texts,
     statements: figure,
     remark: z.string(),
+    clientHint: z.string(),
     linearization: z.object({
       order: z.array(index),
       states: texts,

@@ -1,5 +1,6 @@
 /** The contract of a reporter, which turns a finished run into a file. Each reporter is one file under reports/. */
 import type { LogEntry } from '../history/checker.ts';
+import type { OperationExchanges } from '../history/external/exchange.ts';
 import type { History } from '../history/operation.ts';
 import type { RunResults, TestPlan, TraceEntry } from './results.ts';
 
@@ -55,6 +56,8 @@ export interface RunRecord {
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
   /** Events between and inside nodes by time, if the run was traced. May be long: iterate once. */
   readonly trace?: Iterable<TraceEntry>;
+  /** What the operations on an external system have sent and received. A long run keeps only a part. */
+  readonly exchanges?: readonly OperationExchanges[];
   readonly repro?: RunRepro;
   /** The run of the shrunk repro, if it was stored. `results.diagnosis` describes it. */
   readonly shrunk?: RunRecord;

@@ -15,7 +15,13 @@ import type { Habits } from '../history/habits.ts';
 import { PROGRESS } from '../history/progress.ts';
 import { RECOVERY } from '../history/recovery.ts';
 import type { Json, JsonObject } from '../base/json.ts';
-import { type Problem, STANDARD_CHECKER_NAMES, type Validity, type Verdict } from '../history/checker.ts';
+import {
+  type Misreport,
+  type Problem,
+  STANDARD_CHECKER_NAMES,
+  type Validity,
+  type Verdict,
+} from '../history/checker.ts';
 import type { Certain, Need } from './diagnosis.ts';
 import { failureName, messageTemplate } from '../history/failure-name.ts';
 import type { StepSettings } from './step-settings.ts';
@@ -420,6 +426,8 @@ export interface RunResults {
   readonly startedMs?: number;
   /** The names of the target's `invariants`. Present only if the run tested them. */
   readonly watched?: readonly string[];
+  /** The outcomes that the client has reported although its exchanges do not support them, if any. */
+  readonly misreports?: readonly Misreport[];
   /** The first leader, and each node that took over. Absent if no node was seen to lead, and in older results. */
   readonly leaders?: readonly Leadership[] | undefined;
   /** Nanoseconds from the first operation to the last. */

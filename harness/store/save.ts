@@ -25,7 +25,7 @@ export interface WrittenReports {
 const PARTS: readonly (readonly [lacks: string, of: (record: RunRecord) => RunRecord])[] = [
   [
     "the nodes' logs and messages",
-    ({ trace: _trace, shrunk: _shrunk, ...record }) => ({ ...record, logs: {} }),
+    ({ trace: _trace, exchanges: _exchanges, shrunk: _shrunk, ...record }) => ({ ...record, logs: {} }),
   ],
   ["the history, the figures, the repro and the nodes' logs", wordsOnly],
 ];

@@ -11,10 +11,19 @@ import type { RunRecord } from './reporter.ts';
 
 /** Every report of a run asks, and the answer takes a pass over the whole history. */
 const hiddenRecords = new WeakMap<RunRecord, RunRecord>();
+const secretsByHistory = new WeakMap<
+  History,
+  { readonly length: number; readonly secrets: ReadonlySet<string> }
+>();
 
 /** The secrets that operations have sent or got. */
-export function findSecretsOfRun(history: History): Set<string> {
-  return findSecrets(history.map(({ value }) => value));
+export function findSecretsOfRun(history: History): ReadonlySet<string> {
+  const known = secretsByHistory.get(history);
+  // A history may still grow.
+  if (known?.length === history.length) return known.secrets;
+  const secrets = findSecrets(history.map(({ value }) => value));
+  secretsByHistory.set(history, { length: history.length, secrets });
+  return secrets;
 }
 
 export function hideInHistory(history: History): History {

@@ -302,6 +302,17 @@ const resultsShape = z.object({
     .optional(),
   startedMs: z.number().optional(),
   watched: z.array(z.string()).optional(),
+  misreports: z
+    .array(
+      z.object({
+        operations: z.array(z.int()),
+        reported: z.enum(['ok', 'fail']),
+        isCertain: z.boolean(),
+        sentence: z.string(),
+        remedy: z.string(),
+      }),
+    )
+    .optional(),
   leaders: z.array(z.object({ node: z.string(), time: z.number() })).optional(),
   shown: shownShape.optional(),
   durationNs: z.number(),

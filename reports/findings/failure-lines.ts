@@ -40,7 +40,9 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
   const cause = wrap(found.cause?.join(' ') ?? '', room, causeMax);
   const tableMax = spare - code.length - cause.length;
   const table = isOnly && evidence.length < tableMax ? evidence.map((row) => cut(row, room)) : [];
-  const left = tableMax - table.length;
+  const exchanges = table.length === 0 ? [] : (found.exchanges ?? []).map((line) => cut(line, room));
+  const requests = exchanges.length < tableMax - table.length ? exchanges : [];
+  const left = tableMax - table.length - requests.length;
   // One line stays for what was drawn, and an event does not fit on a single one.
   const eventMax = Math.min(left - 1, LINES_MAX.event);
   const certain = wrap(found.certain ?? '', room, isOnly && eventMax > 1 ? eventMax : 0);
@@ -49,7 +51,9 @@ function foundLines(found: FoundFailure, isOnly: boolean, spare: number, room: n
   const name = drawnMax > settings.length ? found.names?.at(0) : undefined;
   return [
     ...labelled('Found', wrap(words, room, isOnly ? LINES_MAX.summary : LINES_MAX.reason)),
+    ...labelled('Client', wrap(found.clientHint ?? '', room, isOnly ? LINES_MAX.cause : 1)),
     ...labelled('Evidence', table),
+    ...labelled('Request', requests),
     ...labelled('Code', code),
     ...labelled('At the time', cause),
     ...labelled('', found.unrepeatable === true ? wrap(UNREPEATABLE, room, LINES_MAX.reason) : []),

@@ -29,6 +29,10 @@ export interface FoundFailure {
   readonly sentence?: string;
   /** The operations that prove the failure, as the lines of a table. */
   readonly evidence?: readonly string[];
+  /** What the operation that violates the property has sent and received, as lines. */
+  readonly exchanges?: readonly string[];
+  /** Why the target's client may have caused the failure. */
+  readonly clientHint?: string;
   /** Sentences about the faults at the time of the failure. Absent if shrinking has found a smaller run. */
   readonly cause?: readonly string[];
   /** The line of code at which the failure was detected. */

@@ -2,6 +2,7 @@
  * The first screen of the page, for a reader who did not write the test: the verdict, one sentence, its picture, the
  * cause, why to believe it, and how to repeat it. The rest of the page proves it.
  */
+import { findClientBug } from '../../harness/history/misreports.ts';
 import { problemSentence } from '../../harness/history/problem-kind.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
 import { findRunTraits } from '../../harness/history/external/run-traits.ts';
@@ -49,7 +50,7 @@ export function firstScreen(record: ToldRun): Markup {
           ${capitalized(`${variant}${describeSetup(record)}`)}. Exit code ${exitCode}.
           ${otherRun(record)}</p>
       </div>
-      ${caution(record)}
+      ${clientHint(story)}${caution(record)}
       ${story === undefined ? '' : [evidence(story), code(story)]}
       <div class="answers">${cause(story, record)}${belief(story, record)}${repeatAnswer(record)}</div>
       <div class="elsewhere">${story === undefined ? '' : elsewhere(story, record)}
@@ -71,6 +72,13 @@ function caution({ results, original }: ToldRun): Child {
   const words = [...troubles, ...notes.slice(0, 1)].join(' ');
   const lead = original === undefined ? '' : 'In the original run: ';
   return words === '' ? '' : markup`<p class="caution">${lead}${cut(words, SENTENCE_MAX)}</p>`;
+}
+
+function clientHint(story: Story | undefined): Child {
+  const { clientHint: hint, explanation } = story?.problem ?? {};
+  // The headline of a bug in the client has no room for the remedy.
+  const words = story !== undefined && findClientBug({ problems: [story.problem] }) ? explanation : hint;
+  return words && markup`<p class="caution" id="client-hint">${cut(words, EXPLANATION_MAX)}</p>`;
 }
 
 /** Says which of the two runs of a shrunk failure the page shows, and links to the other. */

@@ -7,7 +7,7 @@ import type { LogEntry } from '../../harness/history/checker.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { Leadership } from '../../harness/store/results.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
-import { narrowToHeld } from '../../harness/store/fault-record.ts';
+import { findRestart, narrowToHeld } from '../../harness/store/fault-record.ts';
 import { buildScene } from '../scene.ts';
 import { groupProblems } from '../story.ts';
 import { releaseMemory } from '../../harness/base/threads/memory.ts';
@@ -45,12 +45,17 @@ function collectData(record: RunRecord, lines: readonly LogLine[], trace?: Trace
     leaders: results.leaders ?? findLoggedLeaders(lines),
     history: packHistory(history),
     faults: results.faults.map(narrowToHeld),
+    restarts: results.faults.flatMap((fault) => {
+      const period = findRestart(fault);
+      return period === undefined ? [] : { nodes: fault.nodes, ...period };
+    }),
     problems: groupProblems(results).flatMap(({ problems, decides }, place): MarkedWindow[] => {
       const window = buildScene(problems[0], record).period;
       return window === undefined ? [] : [{ number: place + 1, decides, from: window[0], to: window[1] }];
     }),
     walks: walksOf(record),
     logs: packLogs(lines),
+    exchanges: record.exchanges,
     ...(trace === undefined ? {} : { trace: traceData(trace) }),
   };
 }

@@ -13,8 +13,8 @@ interface Limits {
   /** The claims whose verdict is missing, or does not count. */
   readonly claims: readonly string[];
   readonly faults?: readonly string[] | undefined;
-  /** Whether a search had no power loss, or no damaged disks. */
-  readonly lacksDataLoss?: boolean;
+  /** The faults that lose data and that a search has left out, in words. */
+  readonly leftOutFaults?: readonly string[] | undefined;
   /** Pairs of workload and fault. */
   readonly pairs?: number;
   readonly assertions?: number;
@@ -40,7 +40,7 @@ export function limitLines(limits: Limits, room: number): string[] {
   );
   const countedFaults = count(faults.length, 'fault type');
   const others = [
-    ...(limits.lacksDataLoss === true ? ['faults that lose data'] : []),
+    ...(limits.leftOutFaults ?? []),
     ...count(pairs, 'pair of workload and fault', 'pairs of workload and fault'),
     ...count(assertions, 'assertion'),
     ...count(unknownRuns, 'unknown run'),

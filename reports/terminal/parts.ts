@@ -28,6 +28,7 @@ import {
   describeLeaderChanges,
 } from '../words.ts';
 import { describeStatusChange } from '../certain.ts';
+import { formatExchanges } from '../exchange-lines.ts';
 import { formatProofTable } from '../proof-table.ts';
 import { NOT_COVERED, limitLines, listUnusualNotes } from './limits.ts';
 import { noteLines, paint, plain, wrap } from './layout.ts';
@@ -83,7 +84,9 @@ export function listBriefParts(subject: Subject): Part[] {
   if (failure !== undefined)
     return [
       text('', `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 2),
+      text('Client', failure.problem.clientHint ?? '', 4, 3),
       { label: 'Evidence', lines: (most) => formatProofTable(failure.scene, room, most), size: [6, 4] },
+      requestPart(failure, room),
       codePart(failure, room),
       text(failure.isProved ? 'Cause' : 'At the time', failure.cause.join(' '), 6, 2),
       text('Event', describeDecidingEvent(failure).at(0) ?? '', 3, 0),
@@ -97,7 +100,7 @@ export function listBriefParts(subject: Subject): Part[] {
     {
       label: 'Problem',
       lines: (most) => problemLines(record, '', room, most),
-      size: [4, 2],
+      size: [7, 2],
     },
     { label: 'Claims', lines: (most) => evidenceLines(results, room, most, colour), size: [12, 2] },
     ...openClaimsParts(results, room),
@@ -120,6 +123,8 @@ export function listDetailedParts({ record, failure, run, room, colour }: Subjec
   const event = [...describeDecidingEvent(failure), certain && describeStatusChange(certain)];
   return [
     text('', failure === undefined ? results.summary : `${failure.sentence} ${failure.mismatch ?? ''}`, 4, 1),
+    text('Client', failure?.problem.clientHint ?? '', 4, 2),
+    requestPart(failure, room),
     codePart(failure, room),
     text(failure?.isProved === true ? 'Cause' : 'At the time', failure?.cause.join(' ') ?? '', 6, 1),
     text('Event', event.join(' '), 4, 2),
@@ -198,6 +203,15 @@ function evidenceLines(results: RunResults, room: number, linesMax: number, colo
       signed(valid, alike.map(({ property }) => property).join('; '), linesEach),
     ),
   ];
+}
+
+/** What the operation that is marked in the evidence has really sent and received. */
+function requestPart(story: Story | undefined, room: number): Part {
+  return {
+    label: 'Request',
+    lines: (most) => formatExchanges(story?.scene.exchanges, room, most),
+    size: [3, 1],
+  };
 }
 
 /** The code frame. If it belongs to another problem than the one that is told, that problem's sentence comes first. */

@@ -13,6 +13,7 @@ import { messageOf } from '../errors.ts';
 import { onUserExit } from './exit-guard.ts';
 import { MIB, OUT_OF_MEMORY, memoryLeft, memoryLimit, isOutOfMemory } from './memory.ts';
 import { moduleBeside } from '../module-url.ts';
+import { findChildStdout } from './stdout.ts';
 
 export interface ThreadOptions<Response> {
   /** Sent to the thread by structured clone; the thread reads it as `insideThread().data`. */
@@ -174,7 +175,7 @@ export function startThreadApart<Request extends object, Response>(
   const host = fork(fileURLToPath(moduleBeside(import.meta.url, './thread-host')), {
     stdio: [
       0,
-      1,
+      findChildStdout(),
       'pipe',
       hasInput ? 'pipe' : (files.at(INPUT) ?? 'ignore'),
       ...files.slice(INPUT + 1),

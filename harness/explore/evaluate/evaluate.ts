@@ -4,6 +4,7 @@
  */
 import type { Validity } from '../../history/checker.ts';
 import { type OutcomeCounts, countOutcomes, isClient } from '../../history/operation.ts';
+import { findClientBug } from '../../history/misreports.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { findCut } from '../../history/time-up.ts';
 import { defined } from '../../base/json.ts';
@@ -73,6 +74,8 @@ export interface Outcome {
    * because no probe confirmed a fault.
    */
   readonly thin?: boolean;
+  /** The verdict is `unknown` because the client has reported outcomes that its exchanges contradict. */
+  readonly hasClientBug?: boolean;
   /** The verdict is `unknown` because the harness could not perform the run, or not as planned. */
   readonly harnessFailed?: boolean;
   /** `Extras.realLimitMs` has ended the run early. It has failed by what it had shown until then, or is `unknown`. */
@@ -87,6 +90,8 @@ export interface Outcome {
   readonly faults: readonly string[];
   /** The family of each of these faults, where it is known. */
   readonly families?: readonly string[];
+  /** Whether the progress phase or the audit has taken nodes away. `faults` does not list that. */
+  readonly hasRemoval?: boolean;
   /** The families of which a probe confirmed a fault. */
   readonly confirmed?: readonly string[];
   /** The same by kind, as `family:kind`. */
@@ -297,18 +302,22 @@ export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'che
   const faults = run.faults.filter(({ family }) => family !== PROGRESS);
   const failure = findDecidingCheck(run, false);
   const cut = findCut(history);
+  const deciding = run.checks.filter(({ checker }) => valid === 'unknown' && decides(checker, run.claims));
+  const clientBug = deciding.map(findClientBug).find((problem) => problem !== undefined);
   return {
     valid,
     ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: assertedIn(logs) }),
     ...defined({ leaderChanges: countLeaderChanges(run) }),
     ...(valid !== 'unknown' && { tested: listTestedClaims(run) }),
     ...(notes.length > 0 && { notes }),
-    ...(cut === undefined && isThin(run) && { thin: true }),
+    ...(cut === undefined && clientBug === undefined && isThin(run) && { thin: true }),
     ...(cut !== undefined && { wasCutShort: true }),
     ...(cut !== undefined && valid === 'unknown' && { unknown: cut.why }),
+    ...(clientBug && { hasClientBug: true, unknown: `${clientBug.sentence} ${clientBug.explanation}` }),
     operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
     faults: faults.map(({ description }) => description),
     families: faults.map(({ family }) => family),
+    hasRemoval: faults.length < run.faults.length,
     confirmed: confirmedFamilies(faults),
     faultKinds: confirmedKinds(faults),
   };

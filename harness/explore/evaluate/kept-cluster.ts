@@ -15,7 +15,7 @@ import { type Ability, listAbilities } from '../../cluster/abilities.ts';
 import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { isClient } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
-import { operationsOf } from '../../external/client.ts';
+import { findFunctions } from '../../external/client.ts';
 import { OutputLog } from '../../external/output-log.ts';
 import { findWorkload } from '../../run/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -51,7 +51,7 @@ export function mayKeep(target: Target, variant = ''): boolean {
   const { kind } = own ?? {};
   // Invariants read all data, and an application's drivers remember the faults of earlier runs.
   if (invariants !== undefined || (own?.kind === 'compose' && own.protocols !== undefined)) return false;
-  const hasPrefix = operationsOf(variants?.[variant]?.client ?? client) !== undefined;
+  const hasPrefix = findFunctions(variants?.[variant]?.client ?? client) !== undefined;
   return hasPrefix && (kind === 'service' || kind === 'roles' || kind === 'compose');
 }
 

@@ -95,10 +95,9 @@ export function reproOf(
   // List the simulator's own troubles and the progress phase as faults, though no schedule has them. Otherwise a report
   // could say that none is needed.
   const others = isProved === undefined ? [] : unscheduledOf(scenario).map(({ words }) => words);
-  const alone =
-    scenario.progressLimitMs > 0 || plansRemoval(scenario)
-      ? [labelFault(PROGRESS, 'a majority left alone at the end')]
-      : [];
+  // A run may stop before those phases, and a lone node has no minority to take away.
+  const { hasRemoval = scenario.progressLimitMs > 0 || plansRemoval(scenario) } = outcome;
+  const alone = hasRemoval ? [labelFault(PROGRESS, 'a majority left alone at the end')] : [];
   const shrunk = {
     operations: countPerformed({ scenario, outcome }).operations,
     nodes: scenario.nodes.length,

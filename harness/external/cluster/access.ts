@@ -1,17 +1,20 @@
 /** How the user's functions and clients reach the nodes of a cluster: addresses, HTTP helpers, users and state. */
 import { within } from '../../base/settle.ts';
-import { type Access, type InstanceSettings, NeverSent, type NodeAccess } from '../../cluster/access.ts';
+import { type Access, type InstanceSettings, type NodeAccess } from '../../cluster/access.ts';
+import { LOOPBACK } from '../../cluster/ports.ts';
 import type { BackgroundEvent } from '../../history/external/background.ts';
 import type { NodeId } from '../../node/program.ts';
 import { INSTANCE_PORT } from '../app/instance-protocol.ts';
 import type { ClientProxies } from '../client-proxies.ts';
 import type { Deployment } from '../deployment.ts';
 import { HttpClient } from '../http/client.ts';
-import { Users, duringVisit } from '../http/users.ts';
+import { Users } from '../http/users.ts';
 import { launchOf, strictly } from '../launch.ts';
 import { READY_MS, type SystemSpec, findRole, listPeers, listPorts } from '../roles.ts';
-import { createRequestError } from '../sockets.ts';
 import type { Role } from '../system.ts';
+import { duringVisit } from '../visit.ts';
+
+const LOOPBACK_NAMES = /^(?:localhost|\[::1\])(?=:)/;
 
 interface AccessOptions {
   readonly nodes: readonly NodeId[];
@@ -30,6 +33,8 @@ export class ClusterAccess {
   readonly #state = {};
   /** Created on first use, because a simulation loads the target's settings anew as it starts. */
   #http: HttpClient | undefined;
+  /** Made on first use, when all addresses are known. An address that several nodes have belongs to none. */
+  #nodesByAddress: Map<string, NodeId | undefined> | undefined;
 
   constructor(options: AccessOptions) {
     const { nodes, deployment, report } = options;
@@ -56,8 +61,8 @@ export class ClusterAccess {
       this.#http ??= new HttpClient(spec.protocol.http, deployment.transport);
       const http = this.#http.to((port) => {
         // A proxy would accept the request, and leave its outcome unknown.
-        if (isClient && killed.has(id)) throw createRequestError(() => new NeverSent(`${id} is down`));
-        return { dial: reach[port], address: addresses.reach[port] };
+        const obstacle = isClient && killed.has(id) ? `${id} is down` : undefined;
+        return { dial: reach[port], address: addresses.reach[port], obstacle };
       }, deadline);
       return { id, reach, advertised: strictly(addresses.advertised), ...http };
     };
@@ -72,6 +77,23 @@ export class ClusterAccess {
       state: this.#state,
       ...own,
     };
+  }
+
+  findNode(address: string): NodeId | undefined {
+    const nodes = (this.#nodesByAddress ??= this.#mapAddresses());
+    return nodes.get(address) ?? nodes.get(address.replace(LOOPBACK_NAMES, LOOPBACK));
+  }
+
+  #mapAddresses(): Map<string, NodeId | undefined> {
+    const { deployment, proxies } = this.#options;
+    const nodes = new Map<string, NodeId | undefined>();
+    for (const id of this.everyone) {
+      const { reach, advertised, published = [] } = deployment.addresses(id);
+      const given = [reach, advertised, proxies?.reach(id) ?? {}].flatMap((ports) => Object.values(ports));
+      for (const address of [...given, ...published].map((each) => each.replace(LOOPBACK_NAMES, LOOPBACK)))
+        nodes.set(address, nodes.has(address) && nodes.get(address) !== id ? undefined : id);
+    }
+    return nodes;
   }
 
   describeInstance(address?: string): InstanceSettings {

@@ -19,6 +19,7 @@ import {
   type StreamRequest,
   hostAndPort,
 } from '../../cluster/access.ts';
+import { type RecordedRequest, recordRequest } from '../exchanges/http.ts';
 import { DirectHttp, type OutgoingRequest, type Transport } from './direct.ts';
 import { realNetwork } from './real-network.ts';
 import { openStream, readMessages } from './stream.ts';
@@ -35,6 +36,15 @@ const FRAMING_HEADER = /^(?:content-length|transfer-encoding)$/i;
 interface Destination {
   readonly address: string;
   readonly dial: string;
+  /** Why no request may be sent there now. */
+  readonly obstacle?: string | undefined;
+}
+
+interface BegunRequest {
+  readonly to: Destination;
+  readonly outgoing: OutgoingRequest;
+  /** Present if an operation makes the request. */
+  readonly record: RecordedRequest | undefined;
 }
 
 /** Leaves all requests to `node:http`. For code that may run in a simulation, whose stored runs must repeat. */
@@ -57,7 +67,7 @@ export class HttpClient {
   /** The helpers for one node. `deadline` is a time of `performance.now()`. */
   to(destinationOf: (port: string) => Destination, deadline: number): Http {
     const request: Http['request'] = async (port, path, options = {}) =>
-      this.#send(destinationOf(port), path, options, Math.ceil(deadline - performance.now()));
+      this.#send(this.#begin(destinationOf(port), path, options), Math.ceil(deadline - performance.now()));
     const withJson =
       (method: string) =>
       async <Answer>(port: string, path: string, body?: Json): Promise<Answer> => {
@@ -66,7 +76,11 @@ export class HttpClient {
         return jsonOf(await request(port, path, options)) as Answer;
       };
     const stream = <Item>(port: string, path: string, options: StreamRequest = {}): AsyncIterable<Item> =>
-      this.#stream(destinationOf(port), path, options, findClientSignal()) as AsyncIterable<Item>;
+      this.#stream(
+        this.#begin(destinationOf(port), path, options),
+        options.signal,
+        findClientSignal(),
+      ) as AsyncIterable<Item>;
     return { request, stream, get: withJson('GET'), post: withJson('POST'), put: withJson('PUT') };
   }
 
@@ -90,31 +104,43 @@ export class HttpClient {
     return agent;
   }
 
-  async #send(to: Destination, path: string, request: HttpRequest, timeoutMs: number): Promise<HttpResponse> {
-    if (timeoutMs <= 0) throw new NeverSent('the time of the operation was over');
+  /** Throws `NeverSent` if the destination has an obstacle. */
+  #begin(to: Destination, path: string, request: HttpRequest): BegunRequest {
     const outgoing = this.#prepare(to, path, request);
+    const record = recordRequest(to.address, outgoing);
+    if (to.obstacle !== undefined) throw giveUp(to.obstacle, record);
+    return { to, outgoing, record };
+  }
+
+  async #send({ to, outgoing, record }: BegunRequest, timeoutMs: number): Promise<HttpResponse> {
+    if (timeoutMs <= 0) throw giveUp('the time of the operation was over', record);
     const outcome = await sending(
       () =>
         this.#transport.exchange(outgoing, timeoutMs) ??
         unwatched(() => exchange(this.#open(to, outgoing), outgoing.body, timeoutMs)),
     );
+    record?.setOutcome(outcome);
     if ('response' in outcome) return outcome.response;
     throw toError(outcome);
   }
 
   async *#stream(
-    to: Destination,
-    path: string,
-    request: StreamRequest,
-    client?: AbortSignal,
+    { to, outgoing, record }: BegunRequest,
+    ...signals: (AbortSignal | undefined)[]
   ): AsyncIterable<Json> {
-    const signal = AbortSignal.any([request.signal, client].filter((each) => each !== undefined));
+    const signal = AbortSignal.any(signals.filter((each) => each !== undefined));
     signal.throwIfAborted();
-    const outgoing = this.#prepare(to, path, request);
     const outcome = await sending(() =>
       unwatched(() => openStream(this.#open(to, outgoing), outgoing.body, signal)),
     );
-    if ('error' in outcome) throw toError(outcome);
+    if ('error' in outcome) {
+      record?.setOutcome(outcome);
+      throw toError(outcome);
+    }
+    record?.setOutcome({
+      isSent: true,
+      response: { status: outcome.response.statusCode ?? 0, headers: {}, text: '' },
+    });
     for await (const message of readMessages(outcome.response)) yield parseBody(message);
   }
 
@@ -138,6 +164,11 @@ export class HttpClient {
     const options = { path, method, headers, agent, ...hostAndPort(to.dial) };
     return (agent instanceof https.Agent ? https : http).request(options);
   }
+}
+
+function giveUp(error: string, record: RecordedRequest | undefined): Error {
+  record?.setOutcome({ isSent: false, error });
+  return toError({ isSent: false, error });
 }
 
 function toError({ isSent, error }: { readonly isSent: boolean; readonly error: string }): Error {

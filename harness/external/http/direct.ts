@@ -8,7 +8,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type HttpRequest, type HttpResponse, hostAndPort } from '../../cluster/access.ts';
-import type { Exchange } from '../../cluster/call.ts';
+import type { ExchangeOutcome } from '../../cluster/call.ts';
 import type { Address } from '../../node/config.ts';
 import { ResponseReader } from './response-reader.ts';
 
@@ -21,7 +21,7 @@ export interface OutgoingRequest extends Required<HttpRequest> {
 /** A cheaper way than `node:http` to send requests without TLS. */
 export interface Transport {
   /** Works like `exchange`. Returns undefined for a request that it leaves to `node:http`. */
-  exchange(request: OutgoingRequest, timeoutMs: number): Promise<Exchange> | undefined;
+  exchange(request: OutgoingRequest, timeoutMs: number): Promise<ExchangeOutcome> | undefined;
   close(): void;
 }
 
@@ -63,7 +63,7 @@ export class DirectHttp implements Transport {
     this.#network = network;
   }
 
-  exchange(request: OutgoingRequest, timeoutMs: number): Promise<Exchange> | undefined {
+  exchange(request: OutgoingRequest, timeoutMs: number): Promise<ExchangeOutcome> | undefined {
     const bytes = this.#network.isUsable() ? encodeRequest(request) : undefined;
     const connection = bytes && (this.#idle.get(request.dial)?.pop() ?? this.#dial(request.dial));
     if (bytes === undefined || connection === undefined) return undefined;
@@ -89,7 +89,7 @@ export class DirectHttp implements Transport {
 
 interface Pending {
   readonly reader: ResponseReader;
-  readonly resolve: (outcome: Exchange) => void;
+  readonly resolve: (outcome: ExchangeOutcome) => void;
   readonly cancelTimeout: () => void;
   isSent: boolean;
 }
@@ -109,8 +109,8 @@ class Connection {
     this.#open = open.add(this);
   }
 
-  exchange(bytes: Buffer, reader: ResponseReader, cancelTimeout: () => void): Promise<Exchange> {
-    const { promise, resolve } = Promise.withResolvers<Exchange>();
+  exchange(bytes: Buffer, reader: ResponseReader, cancelTimeout: () => void): Promise<ExchangeOutcome> {
+    const { promise, resolve } = Promise.withResolvers<ExchangeOutcome>();
     const pending: Pending = { reader, resolve, cancelTimeout, isSent: false };
     this.#pending = pending;
     const send = (): void => {
@@ -154,7 +154,7 @@ class Connection {
     } else if (segment === 'end') this.fail(reader.hasHeaders ? 'aborted' : 'socket hang up');
   }
 
-  #settle(outcome: Exchange): void {
+  #settle(outcome: ExchangeOutcome): void {
     this.#pending?.cancelTimeout();
     this.#pending?.resolve(outcome);
     this.#pending = undefined;

@@ -1,18 +1,19 @@
 /** Real sockets for direct.ts. They read without streams, because a response is usually a single packet. */
 import { channel } from 'node:diagnostics_channel';
 import { connect } from 'node:net';
+import { TRACING_CHANNEL } from '../../cluster/links/connection-name.ts';
 import { messageOf } from '../../base/errors.ts';
 import { startTimer } from '../../base/time.ts';
 import { unwatched } from '../sockets.ts';
 import { KEEP_ALIVE_MS, type Network } from './direct.ts';
 
-/** Tracing (origins/requests.ts) listens here, and learns only of the requests that `node:http` sends. */
-const createdRequests = channel('http.client.request.created');
+const tracing = channel(TRACING_CHANNEL);
 /** All sockets read into this buffer, so each must copy its bytes at once. */
 const buffer = Buffer.allocUnsafe(64 * 1024);
 
 export const realNetwork: Network = {
-  isUsable: () => !createdRequests.hasSubscribers,
+  // Tracing learns only of the requests that `node:http` sends.
+  isUsable: () => !tracing.hasSubscribers,
   startTimer,
   connect(address, receive) {
     const callback = (length: number): true => {

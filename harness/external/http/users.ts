@@ -1,9 +1,7 @@
 /**
  * `user(name)`: the users of one run. A user has only cookies and headers. The node and the deadline of a request
- * come from the *visit* in which it is made: one call of a function of the target, such as `setup` or an operation. So
- * a user can be kept in one call and used in any later one.
+ * come from the visit in which it is made (../visit.ts). So a user can be kept in one call and used in any later one.
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { getOrInsert } from '../../base/collections.ts';
 import { describeValue } from '../../base/mistake.ts';
 import { HIDDEN, namesSecretHeader } from '../../base/passwords.ts';
@@ -20,6 +18,7 @@ import {
 } from '../../cluster/access.ts';
 import { type BackgroundEvent, CREDENTIALS } from '../../history/external/background.ts';
 import { Refusal } from '../../node/program.ts';
+import { type Visit, findVisit } from '../visit.ts';
 import { type Content, encodeBody, encodeQuery } from './bodies.ts';
 import { parseBody } from './client.ts';
 import { CookieJar } from './cookies.ts';
@@ -33,25 +32,6 @@ const ACCEPT = 'application/json, text/plain, */*';
 const ORIGIN = 'http://localhost';
 /** Shorter cookies and words of headers are settings, such as a language. */
 const SECRET_MIN = 8;
-
-export interface Visit {
-  readonly access: Access;
-  /** The requests that are known to have had no effect: reads, and those that were refused. */
-  harmless: number;
-  /** Set when the operation was recorded as having no effect. It must then send nothing more. */
-  isOver?: boolean;
-  /** The last response that has redirected. */
-  redirect?: { readonly location: string; readonly isAfterWrite: boolean };
-  /** If present, the visit works on copies of the users' cookies, and so leaves no trace in later visits. */
-  readonly jars?: Map<UserSession, CookieJar>;
-}
-
-const visits = new AsyncLocalStorage<Visit>();
-
-/** Runs `work`, and lets its users send their requests to the visit's node. */
-export function duringVisit<T>(visit: Visit, work: () => T): T {
-  return visits.run(visit, work);
-}
 
 /** A status from 400 to 499. Unlike a `Refusal` that a client function throws, it speaks only for its own request. */
 export class HttpRefusal extends Refusal {
@@ -158,7 +138,7 @@ class User implements UserSession {
   }
 
   get #jar(): CookieJar {
-    const jars = visits.getStore()?.jars;
+    const jars = findVisit()?.jars;
     return jars === undefined ? this.#ownJar : getOrInsert(jars, this, () => this.#ownJar.copy());
   }
 
@@ -231,7 +211,7 @@ class User implements UserSession {
   }
 
   #findVisit(): Visit {
-    return visits.getStore() ?? { access: this.#options.findAccess(), harmless: 0 };
+    return findVisit() ?? { access: this.#options.findAccess(), harmless: 0 };
   }
 
   #mergeHeaders({ url, content, headers }: Outgoing): Record<string, string> {

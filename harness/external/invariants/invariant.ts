@@ -8,7 +8,7 @@
  * An invariant proves nothing about data that never changes. So a look can also take a digest of what the invariant
  * reads: the tables in the plans of its queries, and the replies to its commands.
  */
-import { UsageError, messageOf } from '../../base/errors.ts';
+import { UsageError, isFetchFailure, messageOf } from '../../base/errors.ts';
 import type { Json } from '../../base/json.ts';
 import { atFunction, describeThrown, describeValue, isProgrammingError } from '../../base/mistake.ts';
 import { within } from '../../base/settle.ts';
@@ -185,6 +185,7 @@ export class InvariantReader {
 function isVerdict(error: unknown, mayBeDriver: boolean): boolean {
   if (error instanceof UsageError) throw error;
   if (isProgrammingError(error)) throw new UsageError(describeThrown(error), { cause: error });
+  if (isFetchFailure(error)) return false;
   return !mayBeDriver || (error instanceof Error && error.name === 'AssertionError');
 }
 

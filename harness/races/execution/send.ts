@@ -11,7 +11,7 @@ import { forwardToInstance } from '../../external/app/instance-client.ts';
 import { CONTROL_PORT } from '../../external/app/instance-protocol.ts';
 import { toRoute } from '../../external/databases/route.ts';
 import type { Call } from '../../external/client.ts';
-import { type Visit, duringVisit } from '../../external/http/users.ts';
+import { type Visit, duringVisit } from '../../external/visit.ts';
 import type { RequestOutcome } from '../../history/external/races.ts';
 import type { Operation } from '../../history/operation.ts';
 import { Refusal } from '../../node/program.ts';

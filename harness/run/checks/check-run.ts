@@ -12,6 +12,7 @@ import { messageOf } from '../../base/errors.ts';
 import { SILENT_EXIT } from '../../programs/silent-exit.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
+import { explainMisreport, findNamedMisreport, withUnknownOutcomes } from '../../history/misreports.ts';
 import type { History } from '../../history/operation.ts';
 import { STARTUP, findFailedStart } from '../../history/external/startup.ts';
 import { PackedHistory, pack } from '../../history/formats/packed.ts';
@@ -45,6 +46,7 @@ export interface CheckRequest {
   /** Milliseconds since the epoch at time 0 of the history, if the test began. */
   readonly startedMs?: number | undefined;
   readonly watched?: CheckContext['watched'];
+  readonly misreports?: CheckContext['misreports'];
   /** The run's faults and known failures, for known-failures.ts. */
   readonly faults?: readonly FaultRecord[];
   readonly known?: readonly string[] | undefined;
@@ -198,8 +200,7 @@ export async function runChecker(
 ): Promise<CheckResult> {
   const begun = performance.now();
   try {
-    const answer = await checker.check(history, context);
-    assertVerdict(answer);
+    const answer = await checkPastMisreports(checker, history, context);
     // What this checker misses may have been about to happen.
     const cut = answer.valid === false && !isPrefixClosed(checker) ? findCut(history) : undefined;
     if (cut !== undefined) return unfinishedResult(checker.name, cut.why, performance.now() - begun);
@@ -221,6 +222,29 @@ export async function runChecker(
         : describeThrown(error, Reflect.get(checker, 'check'));
     return unfinishedResult(checker.name, `the checker failed: ${why}`, performance.now() - begun);
   }
+}
+
+/** The checker's verdict, unless the client has caused the violation (history/misreports.ts). */
+async function checkPastMisreports(
+  checker: Checker,
+  history: History,
+  context: CheckContext,
+): Promise<Verdict> {
+  const verdict = await checker.check(history, context);
+  assertVerdict(verdict);
+  const { misreports = [] } = context;
+  if (verdict.valid !== false || misreports.length === 0) return verdict;
+  const cautious = await checker.check(withUnknownOutcomes(history, misreports), context);
+  assertVerdict(cautious);
+  if (cautious.valid === false) return cautious;
+  const problems = verdict.problems.map(sanitizeProblem);
+  const named = findNamedMisreport(misreports, problems, history);
+  const proven = named?.misreport ?? misreports.find(({ isCertain }) => isCertain);
+  // A check that has no verdict may only have run out of time.
+  if (proven === undefined && cautious.valid !== true) return verdict;
+  const cause = proven ?? misreports.find(({ reported }) => reported === 'ok') ?? misreports[0];
+  const problem = explainMisreport(cause, problems.at(0), named?.call);
+  return { valid: 'unknown', summary: cause.sentence, problems: [problem] };
 }
 
 /** Users write checkers too, so an answer that is not a verdict must not count as a pass. */

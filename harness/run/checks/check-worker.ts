@@ -111,7 +111,7 @@ async function flushOutput(): Promise<void> {
 
 /** The checker's result, or `unknown` if a gap in the record may have caused it. */
 async function check(checker: Checker, work: LoadedRun): Promise<CheckResult> {
-  const { target, workload, deadline, startedMs, watched, gaps = [] } = work;
+  const { target, workload, deadline, startedMs, watched, misreports, gaps = [] } = work;
   const read = new Set<string>();
   const trackedLogs = new Proxy(work.logs, {
     get(logs, node: string) {
@@ -127,6 +127,7 @@ async function check(checker: Checker, work: LoadedRun): Promise<CheckResult> {
       timeoutMs,
       startedMs,
       watched,
+      misreports,
       ...pickTargetContext(target, work.variant),
     }),
   );

@@ -15,6 +15,7 @@
 import { defined } from '../../base/json.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { type CheckContext, type Problem, type Validity, worst } from '../../history/checker.ts';
+import { findClientBug } from '../../history/misreports.ts';
 import { countOutcomes, type History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';
@@ -81,6 +82,8 @@ export interface Evidence {
   readonly stopped?: EarlyStop | undefined;
   /** Failures of the harness. */
   readonly problems: readonly Problem[];
+  /** Notes that matter only if the run passes. */
+  readonly passNotes?: readonly string[] | undefined;
 }
 
 export interface Judgement {
@@ -166,7 +169,11 @@ export function judgeRun(evidence: Evidence): Judgement {
     claims,
     problems,
     doubts,
-    notes: [...listNotes(evidence, valid), ...(valid === false ? [] : describeLeftOut(evidence))],
+    notes: [
+      ...(valid === true ? (evidence.passNotes ?? []) : []),
+      ...listNotes(evidence, valid),
+      ...(valid === false ? [] : describeLeftOut(evidence)),
+    ],
     service,
     shown,
   };
@@ -193,11 +200,14 @@ function suggestFaultRemedy({ scheduleFile }: Evidence['plan']): string {
 /** The results of a run: its verdict, its evidence, and the facts in `more`. */
 export function buildResults(
   evidence: Evidence & { readonly plan: TestPlan },
-  more: Pick<RunResults, 'startedMs' | 'watched' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'>,
+  more: Pick<
+    RunResults,
+    'startedMs' | 'watched' | 'misreports' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'
+  >,
 ): RunResults {
   const { plan, history, faults } = evidence;
   const { valid, checks, claims, problems, doubts, service, shown, ...judged } = judgeRun(evidence);
-  const { startedMs, watched, leaders, stopped, gaps = [], keyPrefix = '' } = more;
+  const { startedMs, watched, misreports, leaders, stopped, gaps = [], keyPrefix = '' } = more;
   const notes = [...new Set([...(more.notes ?? []), ...judged.notes])];
   const canSimulate =
     valid === false && plan.runtime !== 'sim' && findKind(evidence.target).prefersSimulator === true;
@@ -209,7 +219,7 @@ export function buildResults(
     counts: countOutcomes(history),
     service,
     shown,
-    ...defined({ startedMs, watched, leaders }),
+    ...defined({ startedMs, watched, misreports, leaders }),
     durationNs: history.at(-1)?.time ?? 0,
     ...defined({ stopped }),
     ...(notes.length > 0 && { notes }),
@@ -289,7 +299,7 @@ function findUnconfirmedStop(
   checks: readonly CheckResult[],
 ): Problem | undefined {
   const check = checks.find(({ checker }) => checker === stopped?.checker);
-  if (stopped === undefined || check?.valid === false) return undefined;
+  if (stopped === undefined || check?.valid === false || (check && findClientBug(check))) return undefined;
   const found = check === undefined ? 'was not run.' : `says: ${check.summary}`;
   const remedy = stopped.checker === ASSERTIONS ? '' : ' Without --fail-fast the run continues to its end.';
   return {

@@ -10,9 +10,12 @@ import type { FaultLedger } from '../../cluster/fault.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { withHabits } from '../../generator/habits.ts';
 import { staggerBy } from '../../generator/time.ts';
-import { withResultValidation } from '../../external/client.ts';
+import { findFunctions, withObservers } from '../../external/client.ts';
+import { MisreportDetector } from '../../external/exchanges/misreports.ts';
+import { ExchangeWatch } from '../../external/exchanges/watch.ts';
 import { getSignatures } from '../define-workload.ts';
-import type { Kind } from '../kind.ts';
+import type { ClientCode } from '../checks/evidence/client-hints.ts';
+import { type Kind, findKind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
 import type { DriveRequest } from './request.ts';
@@ -24,14 +27,31 @@ export interface Clients {
   readonly workers: readonly ClientWorker[];
   readonly impatience: Impatience | undefined;
   readonly results: ResultValidator;
+  /** Present if the client has a function for each operation, as only that of an external system can. */
+  readonly exchanges: ExchangeWatch | undefined;
 }
 
 export function findClient(target: Target, workload: Workload, variant = ''): ClientFactory {
   return target.variants?.[variant]?.client ?? target.client ?? workload.client ?? plainClient;
 }
 
+/** Undefined for an application, whose functions are scenarios of any number of requests. */
+export function findClientCode({
+  target,
+  workload,
+  runtime,
+  plan,
+}: Pick<DriveRequest, 'target' | 'runtime' | 'plan'> & { readonly workload: Workload | undefined }):
+  | ClientCode
+  | undefined {
+  if (workload === undefined || findKind(target, runtime).hasClientHints !== true) return undefined;
+  const client = findClient(target, workload, plan.variant);
+  const functions = 'forwards' in client ? undefined : findFunctions(client);
+  return functions && { functions, signatures: getSignatures(workload) ?? {} };
+}
+
 export function createClients(
-  { plan, target, workload }: ProgressRequest,
+  { plan, target, workload, exchangeSink }: ProgressRequest & Pick<DriveRequest, 'exchangeSink'>,
   { routing }: Kind,
   ledger: FaultLedger,
   watch: TargetBugWatch & { readonly time: Time },
@@ -40,6 +60,13 @@ export function createClients(
   const impatience = habits && new Impatience(habits, watch.time, createRandom(seed).fork('impatience'));
   const signatures = getSignatures(workload);
   const results = new ResultValidator(signatures ?? {}, watch);
+  const client = findClient(target, workload, plan.variant);
+  const { system } = ledger.cluster;
+  const detector = new MisreportDetector(signatures ?? {}, plan.concurrency);
+  const exchanges =
+    system &&
+    findFunctions(client) &&
+    new ExchangeWatch(system, () => watch.time.now(), detector, exchangeSink);
   const options = {
     routing,
     impatience,
@@ -47,7 +74,7 @@ export function createClients(
     // A workload without signatures may keep a session across keys.
     mayReturn: routing.returnsHome ? signatures && watch.isCalm : undefined,
     cluster: ledger.cluster,
-    factory: withResultValidation(findClient(target, workload, plan.variant), results),
+    factory: withObservers(client, { results, exchanges }),
     timeoutMs: plan.operationTimeoutMs,
     random: createRandom(seed).fork('clients'),
     call: ledger.callAsClient.bind(ledger),
@@ -56,7 +83,7 @@ export function createClients(
     mistakes: new TargetBugDetector(watch),
   };
   const workers = Array.from({ length: plan.concurrency }, (_, thread) => new ClientWorker(thread, options));
-  return { workers, impatience, results };
+  return { workers, impatience, results, exchanges };
 }
 
 /** The workload's operations at the plan's rate, divided by `slowdown`. */

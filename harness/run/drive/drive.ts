@@ -10,6 +10,7 @@ import { messageOf, UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { capitalized } from '../../base/words.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import { NO_LEADS } from '../../external/probes.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { CUT } from '../../history/time-up.ts';
@@ -96,6 +97,7 @@ async function runPhases(run: LiveRun): Promise<DriveOutcome> {
     cutWatch.stop();
     run.abort();
     for (const worker of run.clients.workers) worker.close();
+    run.clients.exchanges?.flush();
     follower?.signal.removeEventListener('abort', stopEarly);
     await watched;
     await run.failovers.leaders.stop();
@@ -112,15 +114,22 @@ function buildOutcome(run: LiveRun, clientWarnings: readonly string[]): DriveOut
   if (run.request.signal.aborted) run.addProblem('Interrupted', 'The run was stopped before its time limit.');
   for (const failure of run.nemesis.failures) run.addProblem('A fault operation failed', failure);
   run.nemesis.maskLacking();
-  const { lacks } = run.cluster;
+  const { lacks, notes = [] } = run.cluster;
+  const clusterNotes = notes.filter(
+    (note) => note !== NO_LEADS || run.request.target.hasNoElections !== true,
+  );
   const leftOut = [...new Set(Object.values(lacks ?? {}))].map((why) => `${capitalized(why)}.`);
+  const { misreports = [], notes: passNotes = [] } =
+    run.clients.exchanges?.conclude(() => run.recorder.operations) ?? {};
   return {
+    ...(misreports.length > 0 && { misreports }),
+    ...(passNotes.length > 0 && { passNotes }),
     startedMs: run.startedMs,
     faults: [...run.nemesis.records],
     leaders: run.failovers.listLeaders(),
     happened: run.nemesis.happened,
     problems: [...run.problems],
-    notes: [...clientWarnings, ...(run.cluster.notes ?? []), ...leftOut],
+    notes: [...clientWarnings, ...clusterNotes, ...leftOut],
     keyPrefix: run.cluster.system?.keyPrefix ?? '',
     ...defined({ lacks, watched: run.watchedInvariants, stopped: run.stopper.violation }),
   };

@@ -1,7 +1,8 @@
 /** What drive.ts is given, what it tells while it works, and what it returns. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Cluster, Runtime } from '../../cluster/cluster.ts';
-import type { Problem } from '../../history/checker.ts';
+import type { ExchangeSink } from '../../external/exchanges/watch.ts';
+import type { Misreport, Problem } from '../../history/checker.ts';
 import type { EarlyStop, FaultRecord, RunResults } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import type { Follower } from '../checks/follow.ts';
@@ -50,6 +51,8 @@ export interface DriveRequest extends RunSetup {
   readonly runtime: Pick<Runtime, 'abilities' | 'simulates' | 'services'>;
   /** Sees each entry, and ends the clients' work when it finds a violation. */
   readonly follower?: Follower | undefined;
+  /** Stores what the clients of an external system send and receive. */
+  readonly exchangeSink?: ExchangeSink | undefined;
   /** Receives parts of the outcome as soon as they are known, in case the test is killed. */
   readonly note?: (facts: RunFacts) => void;
   /** Called when the clients' work has ended, before healing and the final operations. */
@@ -70,6 +73,9 @@ export interface DriveOutcome {
   readonly happened: readonly GivenFault[];
   readonly problems: readonly Problem[];
   readonly notes: readonly string[];
+  /** Notes that matter only if the run passes. */
+  readonly passNotes?: readonly string[];
+  readonly misreports?: readonly Misreport[];
   readonly lacks?: Cluster['lacks'];
   readonly keyPrefix: string;
   /** Present if a violation ended it early. */

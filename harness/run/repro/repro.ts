@@ -14,7 +14,7 @@ import { printable } from '../../base/words.ts';
 import { decodeFinding, encodeRelated, type KeptFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { isPath } from '../load-target.ts';
-import { targetFrom } from '../checkout.ts';
+import { locateReproTarget, targetFrom } from '../checkout.ts';
 import { findKind } from '../kind.ts';
 import type { Target } from '../target.ts';
 import type { RunRepro } from '../../store/reporter.ts';
@@ -177,8 +177,11 @@ export function readRepro(file: string): Repro {
       requests,
       tables: details?.[name]?.tables,
     }));
+  // A regression is committed beside its target, so another file of that name must not stand in.
+  const locate =
+    kept === undefined ? locateReproTarget : (path: string, home: string): string => resolve(home, path);
   return {
-    scenario: { target: isPath(target) ? resolve(dirname(file), target) : target, ...scenario },
+    scenario: { target: isPath(target) ? locate(target, dirname(file)) : target, ...scenario },
     failure: { kind: data.failure.checker, summary: data.failure.summary },
     versions: data.versions,
     ...defined({ runtime, fails, certain, findings, kept, shrunk }),

@@ -44,7 +44,13 @@ export function loadRunRepro(
   const text = reproText({ ...(stored ?? whole), scenario: { ...scenario, target } });
   const command = repeatOn((stored ?? plan).runtime);
   const added = stored?.shrunk && unlessMalformed(() => findAdded(stored, { plan, results }));
-  const shrunk = stored?.shrunk && added?.length ? { ...stored.shrunk, added } : stored?.shrunk;
+  // Older releases list a progress check that was planned, even if it took no node away.
+  const lacksRemoval = results.diagnosis?.faults.every(({ family }) => family !== PROGRESS) === true;
+  const shrunk = stored?.shrunk && {
+    ...stored.shrunk,
+    faults: stored.shrunk.faults.filter((label) => !lacksRemoval || familyInLabel(label) !== PROGRESS),
+    ...(added !== undefined && added.length > 0 && { added }),
+  };
   return { repro: { text, command, ...defined({ shrunk, fails: stored?.fails }) } };
 }
 

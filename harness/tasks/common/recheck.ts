@@ -94,11 +94,19 @@ function addNote(run: LoadedRun, note: string): LoadedRun {
 
 async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Evidence> {
   const { plan, history, logs } = run;
-  const { faults, stopped, startedMs, watched, harnessProblems: problems, gaps = [] } = run.results;
+  const {
+    faults,
+    stopped,
+    startedMs,
+    watched,
+    misreports,
+    harnessProblems: problems,
+    gaps = [],
+  } = run.results;
   const targetModule = withParam(targetModuleOf(locateTarget(plan, run.directory), targets), plan.param);
   const target = await loadTarget(targetModule);
   const explained = downgradeExpectedErrors(logs, faults, problems);
-  const recorded = { history, logs: explained, faults, startedMs, watched };
+  const recorded = { history, logs: explained, faults, startedMs, watched, misreports };
   const { checkers } = findRunKind(plan).createDriver();
   const found =
     checkers === undefined

@@ -76,12 +76,21 @@ async function repeat(
     'the run failed; repeating it to confirm the failure',
     watch,
     async () => {
-      const { history, logs, faults, startedMs, watched } = await simulate(scenario, testbed, { signal });
+      const { history, logs, faults, startedMs, watched, misreports } = await simulate(scenario, testbed, {
+        signal,
+      });
       signal.throwIfAborted();
       // Checkers are pure functions, so the same history and logs need no second check.
       if (isDeepStrictEqual([history, logs], [record.history, record.logs])) return record.results.checks;
       const { variant, workload, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = record.plan;
-      const recorded = { history, logs: downgradeExpectedErrors(logs, faults), faults, startedMs, watched };
+      const recorded = {
+        history,
+        logs: downgradeExpectedErrors(logs, faults),
+        faults,
+        startedMs,
+        watched,
+        misreports,
+      };
       return checkRun(
         { ...testbed.modules, plan: record.plan, variant, workload, ...recorded, timeoutMs },
         signal,

@@ -1,6 +1,7 @@
 /** A failure as the summary of a search and the journal of a suite describe it. */
 import { join } from 'node:path';
 import type { ExplorationReport } from '../../../reports/index.ts';
+import { formatExchanges } from '../../../reports/exchange-lines.ts';
 import { formatProofTable } from '../../../reports/proof-table.ts';
 import { describeDecidingEvent, buildGroupStory, buildStory } from '../../../reports/story.ts';
 import { defined } from '../../base/json.ts';
@@ -17,6 +18,7 @@ import type { StoredFailure } from './store.ts';
 export type FailureSummary = Omit<ExplorationReport['found'][number], 'after'>;
 
 const TABLE = { columns: 100, lines: 5 };
+const EXCHANGE_LINES = 2;
 
 export function summarizeFailure(
   { scenario, failure, directory, record, file, shrunk, unrepeatable }: StoredFailure & FollowedUp,
@@ -34,6 +36,9 @@ export function summarizeFailure(
     ...defined({
       sentence: story?.problem.sentence,
       evidence: story && formatProofTable(story.scene, TABLE.columns, TABLE.lines),
+      exchanges:
+        story?.scene.exchanges && formatExchanges(story.scene.exchanges, TABLE.columns, EXCHANGE_LINES),
+      clientHint: story?.problem.clientHint,
       cause:
         shrunk === undefined || shrunk.unchanged
           ? story && buildGroupStory(story.group, story.run).cause

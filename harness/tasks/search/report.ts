@@ -12,7 +12,7 @@ function suggestCommands(
 ): Pick<ExplorationReport, 'repeat' | 'goOn' | 'keepGoing'> {
   const { keepGoing } = flags;
   // Prefer a seed of a workload or fault family that was never tested. Otherwise take the most frequent reason.
-  const seed = (unjudged.untested.at(0) ?? unjudged.reasons.at(0))?.seeds.at(0);
+  const seed = (unjudged.clientBug ?? unjudged.untested.at(0) ?? unjudged.reasons.at(0))?.seeds.at(0);
   // After a finding, a run may have avoided faults that its seed alone would have.
   const isRepeatable = seed !== undefined && (keepGoing !== true || found.length === 0);
   const hasStopped = keepGoing !== true && found.length > 0;
@@ -45,12 +45,19 @@ export function buildReport(
 ): Omit<ExplorationReport, 'found'> {
   const { testbed, values, jobs, firstSeed, runs: planned } = prepared;
   const { runs, operations, leaderChanges, interrupted, known = new Map<string, number>() } = exploration;
-  const { thin, harnessFailures, reasons, untested } = exploration.unjudged;
+  const { thin, harnessFailures, reasons, untested, clientBug } = exploration.unjudged;
   const mistake = testbed.target.variants?.[values.variant ?? '']?.mistake;
   return {
     valid,
     targetName: testbed.target.name,
-    ...defined({ variant: values.variant, mistake, param: values.param, planned, leaderChanges }),
+    ...defined({
+      variant: values.variant,
+      mistake,
+      param: values.param,
+      planned,
+      leaderChanges,
+      clientBug: clientBug?.reason,
+    }),
     jobs,
     seeds: { first: firstSeed, last: firstSeed + Math.max(0, runs - 1) },
     ...summarizeProgress(exploration),

@@ -11,7 +11,7 @@ import { Triage } from '../../explore/findings/triage.ts';
 import { Pairs } from '../../explore/pairs.ts';
 import { areEnoughJudged } from '../../explore/unjudged.ts';
 import type { Validity } from '../../history/checker.ts';
-import { awaitedChecker, explainLeftOut } from '../../plan/search.ts';
+import { awaitedChecker, explainLeftOut, listLeftOut } from '../../plan/search.ts';
 import { NoteTally } from '../../run/checks/notes.ts';
 import { Checklist, assertWithinReach, describeMissing } from '../../run/checks/requirements.ts';
 import type { Watch } from '../common/cluster-steps.ts';
@@ -80,6 +80,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const doubt = realRuns?.doubt;
   const lacksEvidence = neverTrue.length > 0 || missing.length > 0 || doubt !== undefined;
   const leftOut = realRuns ? [] : explainLeftOut(context);
+  const leftOutFaults = listLeftOut(context).map(([, name]) => name);
   const real = realRuns && { ...realRuns.reach, missing: listMissing(missing) };
   const unlisted = {
     ...buildReport(exploration, verdict === true && lacksEvidence ? 'unknown' : verdict, context),
@@ -89,6 +90,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
     }),
     pairs: pairs.coverage,
     ...(leftOut.length > 0 && { leftOut }),
+    ...(leftOutFaults.length > 0 && { leftOutFaults }),
     ...(allNotes.length > 0 && { notes: allNotes }),
     assertions,
     ...(neverTrue.length > 0 && { unmet: neverTrue }),

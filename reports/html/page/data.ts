@@ -1,6 +1,7 @@
 /**
  * The data that the page's script draws. The static part of the page (verdict, problems, tables) does not need it.
  */
+import type { OperationExchanges } from '../../../harness/history/external/exchange.ts';
 import type { Linearization } from '../../../harness/history/figure.ts';
 import type { FaultRecord, Leadership } from '../../../harness/store/results.ts';
 import type { HistoryColumns, LogColumns, TraceColumns } from './columns.ts';
@@ -41,9 +42,17 @@ export interface PageData {
   readonly leaders: readonly Leadership[];
   readonly history: HistoryColumns;
   readonly faults: readonly FaultRecord[];
+  /** The periods in which killed nodes were starting again. `faults` end where these begin. */
+  readonly restarts: readonly {
+    readonly nodes: readonly string[];
+    readonly from: number;
+    readonly to: number;
+  }[];
   readonly problems: readonly MarkedWindow[];
   readonly walks: readonly WalkData[];
   readonly logs: LogColumns;
+  /** Absent if the run has not recorded what its operations sent. */
+  readonly exchanges?: readonly OperationExchanges[] | undefined;
   /** Absent when the run was not traced. */
   readonly trace?: TraceData;
 }

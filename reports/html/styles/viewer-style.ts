@@ -53,6 +53,10 @@ tr.selected { background: var(--chosen); }
 #details h2 { display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 2; overflow: hidden; }
 #moment-facts { overflow-wrap: anywhere; } #moment-facts dl { gap: 0 12px; margin-top: 4px; }
 #moment-facts dl div { display: contents; } #moment-facts pre { font-size: 12px; padding: 4px 8px; }
+.exchanges { margin-bottom: 6px; } .exchanges h3 { font-size: 13px; margin: 0; color: var(--muted); font-weight: 400; }
+.exchanges details { margin: 0; border-top: 1px solid var(--line); } .exchanges summary { color: var(--text); }
+.exchanges small { color: var(--muted); } .exchanges .failed { color: var(--fault); font-weight: 600; }
+#moment-facts .exchanges dl { margin: 0 0 2px 14px; } .exchanges dd { white-space: pre-wrap; }
 .nodes caption { padding: 0; } .nodes :is(th, td) { padding: 1px 8px 1px 0; overflow-wrap: normal; }
 .nodes .impaired { color: var(--fault); font-weight: 600; } .nodes .leads { color: var(--good); font-weight: 600; }
 .nodes .status { color: var(--muted); }

@@ -220,9 +220,9 @@ export class ModuleRegistry {
 }
 
 /** For a host without a process of its own. Its listeners would otherwise pile up on the real one. */
-function coverProcess(): NodeJS.Process {
+export function coverProcess(replaced: object = {}): NodeJS.Process {
   const own = { env: createOverlay(process.env), _events: Object.create(null) as object, _eventsCount: 0 };
-  return Object.assign(createOverlay(process), own);
+  return Object.assign(createOverlay(process), own, replaced);
 }
 
 function parseJson(text: string, file: string): unknown {

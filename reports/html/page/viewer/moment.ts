@@ -5,6 +5,7 @@ import type { TraceItem } from '../diagram/trace-items.ts';
 import { element, make } from '../dom.ts';
 import { formatSeconds } from '../view.ts';
 import { listDetails, summarize } from './details.ts';
+import { drawExchanges } from './exchanges.ts';
 import { LogTable } from './logs.ts';
 import { NodeStates } from './node-states.ts';
 import { includesTime, periodSelection, type Selection } from './selection.ts';
@@ -37,6 +38,7 @@ export class MomentPanel {
 
   show(selection: Selection | undefined, isCulprit: boolean): void {
     const parts = selection && [
+      ...(selection.call === undefined ? [] : drawExchanges(this.#data.exchanges, selection.call)),
       ...this.#drawNodes(selection.at),
       ...listDetails(selection, this.#data.faults),
     ];

@@ -24,7 +24,7 @@ export interface NodeState {
   readonly status: string;
 }
 
-type Run = Pick<PageData, 'nodes' | 'faults' | 'leaders' | 'trace'>;
+type Run = Pick<PageData, 'nodes' | 'faults' | 'restarts' | 'leaders' | 'trace'>;
 
 export class NodeStates {
   readonly #run: Run;
@@ -46,7 +46,7 @@ export class NodeStates {
 
   /** Empty if nothing is known about any node. */
   at(time: number): NodeState[] {
-    const { nodes, faults, leaders, trace } = this.#run;
+    const { nodes, faults, restarts, leaders, trace } = this.#run;
     if (trace === undefined && faults.length === 0 && leaders.length === 0) return [];
     const isTraced = trace !== undefined && (trace.isWhole || (trace.from <= time && time <= trace.to));
     const active = faults.filter(
@@ -66,7 +66,10 @@ export class NodeStates {
           ? []
           : describeEffect(fault, node),
       );
-      const troubles = [...new Set([...(away === undefined ? [] : [away]), ...effects])];
+      const isRestarting =
+        !isWatched &&
+        restarts.some((restart) => restart.nodes.includes(node) && restart.from <= time && time < restart.to);
+      const troubles = [...new Set([away ?? [], effects, isRestarting ? 'restarting' : []].flat())];
       const seen = leader?.node === node ? `latest leader, seen from ${formatSeconds(leader.time)}` : '';
       return {
         node,

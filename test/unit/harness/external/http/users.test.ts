@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { mock } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { duringVisit } from '../../../../../harness/external/http/users.ts';
+import { duringVisit } from '../../../../../harness/external/visit.ts';
 import { HttpError, Refusal, running } from '../../../../../harness/index.ts';
 import { clientOn, listening, release } from '../../../../fixtures/external/loopback.ts';
 

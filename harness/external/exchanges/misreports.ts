@@ -1,0 +1,195 @@
+/**
+ * Compares what a client function has reported with its exchanges, and finds two contradictions:
+ *
+ * - a success although every request has failed, unless a cache explains the result;
+ * - a refusal although the request that decides the operation was sent and has no response.
+ *
+ * A function that has done so once also handles other errors that way. So its successes and refusals after a status
+ * from 500 on are then suspect too. Alone, such a status proves nothing, because a server may give it any meaning.
+ */
+import { getOrInsert } from '../../base/collections.ts';
+import { type Json, canonical, equal } from '../../base/json.ts';
+import { atFunction } from '../../base/mistake.ts';
+import type { Completion, Invocation } from '../../client/client.ts';
+import type { Signatures } from '../../client/signature.ts';
+import {
+  type Exchange,
+  describeExchange,
+  hasResponse,
+  hasServerError,
+  isBlank,
+  mayHaveWritten,
+} from '../../history/external/exchange.ts';
+import type { Misreport } from '../../history/checker.ts';
+import { type History, type Operation, callsAt } from '../../history/operation.ts';
+import type { OperationLog } from './operation-log.ts';
+
+/** The first successes of a function show which of its requests decide an operation. */
+const SUCCESSES_STUDIED = 100;
+
+const REMEDIES = {
+  ok: 'Let the error propagate from the function, so that the outcome is recorded as unknown.',
+  fail:
+    'The request may have taken effect. Throw a Refusal only if the system says that nothing happened, and let other ' +
+    'errors propagate.',
+};
+
+interface Suspect {
+  readonly operation: number;
+  /** Present if the exchange contradicts the outcome. Absent if it only fails to support the outcome. */
+  readonly contradiction: Exchange | undefined;
+}
+
+/** What is known of one client function. */
+interface ClientFunction {
+  readonly code: unknown;
+  successes: number;
+  /** The requests that have been the only write of a success, in the words of `nameRequest`. */
+  readonly deciding: Set<string>;
+  readonly suspects: Record<'ok' | 'fail', Suspect[]>;
+}
+
+export class MisreportDetector {
+  readonly #signatures: Signatures;
+  readonly #concurrency: number;
+  readonly #functions = new Map<string, ClientFunction>();
+
+  constructor(signatures: Signatures, concurrency: number) {
+    this.#signatures = signatures;
+    this.#concurrency = concurrency;
+  }
+
+  /** Call when the function `code` has ended, before later events change the log. */
+  add({ f, value }: Invocation, completion: Completion, log: OperationLog, code: unknown): void {
+    const { operation, exchanges } = log;
+    if (completion.type === 'info' || operation === undefined || exchanges.length === 0) return;
+    const known = getOrInsert(this.#functions, f, () => ({
+      code,
+      successes: 0,
+      deciding: new Set<string>(),
+      suspects: { ok: [], fail: [] },
+    }));
+    if (completion.type === 'fail') {
+      const write = findOpenWrite(exchanges);
+      if (write !== undefined && log.omitted === 0)
+        known.suspects.fail.push({ operation, contradiction: hasResponse(write) ? undefined : { ...write } });
+    } else if (exchanges.some(hasProperResponse)) {
+      if (known.successes++ < SUCCESSES_STUDIED) noteDecidingRequest(known, exchanges);
+    } else if (log.omitted === 0 && !hasData(completion.value, value)) {
+      const haveAllFailed = exchanges.every(
+        (exchange) => exchange.error !== undefined && !hasResponse(exchange),
+      );
+      known.suspects.ok.push({ operation, contradiction: haveAllFailed ? exchanges.at(-1) : undefined });
+    }
+  }
+
+  /** @param readHistory is called only if there are suspects, because it unpacks the history */
+  conclude(readHistory: () => History): Misreport[] {
+    return [...this.#functions].flatMap(([f, known]) =>
+      (['ok', 'fail'] as const).flatMap((type) => {
+        if (known.suspects[type].every(({ contradiction }) => contradiction === undefined)) return [];
+        return this.#buildMisreport(f, known, type, readHistory()) ?? [];
+      }),
+    );
+  }
+
+  #buildMisreport(
+    f: string,
+    known: ClientFunction,
+    type: 'ok' | 'fail',
+    history: History,
+  ): Misreport | undefined {
+    // The harness may have given up on the operation before the function ended.
+    const calls = callsAt(
+      known.suspects[type].map(({ operation }) => operation),
+      history,
+    ).filter(({ completion }) => completion?.type === type);
+    const recorded = new Set(calls.map(({ invoke }) => invoke.index));
+    const suspects = known.suspects[type].filter(({ operation }) => recorded.has(operation));
+    const cached = type === 'ok' ? this.#findCachedResults(f, recorded, history) : new Set();
+    const isDeciding = (exchange: Exchange): boolean =>
+      type === 'ok' || known.deciding.has(nameRequest(exchange));
+    // A timeout shows the mistake more plainly than a lost connection does.
+    const isTimeout = ({ contradiction }: Suspect): boolean =>
+      /^no answer|time/i.test(contradiction?.error ?? '');
+    const first = [...suspects.filter(isTimeout), ...suspects].find(
+      ({ operation, contradiction }) =>
+        contradiction !== undefined && isDeciding(contradiction) && !cached.has(operation),
+    );
+    if (first?.contradiction === undefined) return undefined;
+    const reported =
+      type === 'ok' ? 'a success that no node can have given' : 'a refusal that no node has given';
+    const { value, returns } = Object.hasOwn(this.#signatures, f)
+      ? this.#signatures[f]
+      : { value: undefined, returns: undefined };
+    const onlyWrites = value !== undefined && returns === undefined;
+    return {
+      operations: [...new Set([first.operation, ...recorded])],
+      reported: type,
+      // In another protocol, the bytes may have been a handshake.
+      isCertain: type === 'fail' && onlyWrites && first.contradiction.traffic === undefined,
+      sentence:
+        `The client's function "${f}"${atFunction(known.code)} reported ${reported}: ` +
+        `${describeExchange(first.contradiction)}.`,
+      remedy: REMEDIES[type],
+    };
+  }
+
+  /**
+   * The suspect reads whose result a cache may have kept: it is the latest result for that key in the whole run, in the
+   * same thread, or at the same node.
+   */
+  #findCachedResults(f: string, suspects: ReadonlySet<number>, history: History): Set<number> {
+    const cached = new Set<number>();
+    const latest = new Map<string, Json>();
+    const invocations = new Map<Operation['process'], Operation>();
+    for (const entry of history) {
+      if (entry.f !== f || typeof entry.process !== 'number') continue;
+      if (entry.type === 'invoke') invocations.set(entry.process, entry);
+      const invoke = invocations.get(entry.process);
+      if (entry.type !== 'ok' || invoke?.value !== null) continue;
+      const key = canonical(entry.key ?? null);
+      const caches = ['run', entry.process % this.#concurrency, entry.node].map((owner) => `${owner} ${key}`);
+      if (!suspects.has(invoke.index)) for (const cache of caches) latest.set(cache, entry.value);
+      else if (caches.some((cache) => latest.has(cache) && equal(latest.get(cache) ?? null, entry.value)))
+        cached.add(invoke.index);
+    }
+    return cached;
+  }
+}
+
+function hasProperResponse(exchange: Exchange): boolean {
+  return hasResponse(exchange) && !hasServerError(exchange);
+}
+
+/** Whether a result has data of the system in it. Without a response, such a result comes from a cache. */
+function hasData(result: Json, argument: Json): boolean {
+  return !isBlank(result) && result !== true && !equal(result, argument);
+}
+
+/** The last exchange, if it may have written, has no proper response, and follows no successful write. */
+function findOpenWrite(exchanges: readonly Exchange[]): Exchange | undefined {
+  const last = exchanges.findLast(({ isSent }) => isSent);
+  if (last === undefined || !mayHaveWritten(last) || hasProperResponse(last)) return undefined;
+  return countAcceptedWrites(exchanges) === 0 ? last : undefined;
+}
+
+function countAcceptedWrites(exchanges: readonly Exchange[]): number {
+  const accepted = exchanges.filter((exchange) => isAcceptedWrite(exchange));
+  return accepted.reduce((count, { traffic }) => count + (traffic?.roundTrips ?? 1), 0);
+}
+
+function isAcceptedWrite(exchange: Exchange): boolean {
+  return mayHaveWritten(exchange) && hasResponse(exchange) && (exchange.status ?? 0) < 300;
+}
+
+/** An operation of several writes, such as a transaction, has no effect unless its last write is sent. */
+function noteDecidingRequest({ deciding }: ClientFunction, exchanges: readonly Exchange[]): void {
+  const write = exchanges.find(isAcceptedWrite);
+  if (write !== undefined && countAcceptedWrites(exchanges) === 1) deciding.add(nameRequest(write));
+}
+
+/** The request without its numbers, which are keys and values. Empty for a protocol other than HTTP. */
+function nameRequest({ method, path }: Exchange): string {
+  return path === undefined ? '' : `${method} ${path.split('?', 1)[0].replaceAll(/[^/]*\d[^/]*/g, '#')}`;
+}

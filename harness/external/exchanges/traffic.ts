@@ -1,0 +1,113 @@
+/**
+ * Records which nodes an operation talks to, in any protocol. It counts bytes and keeps none, because a protocol that
+ * splitbrain cannot read may carry a password anywhere.
+ *
+ * A write belongs to the operation in whose asynchronous context it happens, so a pool may pass a socket from client to
+ * client. A driver that queues its writes loses that context, and one that adds TLS to an open socket bypasses `write`.
+ * For those drivers, the counters of the client's own sockets stand in.
+ */
+import type { Socket } from 'node:net';
+import type { CountedTraffic } from '../../cluster/access.ts';
+import { findVisit } from '../visit.ts';
+import type { OpenExchange, OperationLog } from './operation-log.ts';
+
+/** The sockets that carry HTTP/1, whose requests http.ts records. */
+const ignored = new WeakSet<Socket>();
+
+export function ignoreSocket(socket: Socket): void {
+  ignored.add(socket);
+}
+
+export function joinAddress(host: string, port: number): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** The part of a socket's traffic that belongs to one operation. */
+interface Share {
+  readonly log: OperationLog;
+  readonly exchange: OpenExchange;
+  readonly traffic: { sent: number; received: number; roundTrips: number };
+  /** The socket's `bytesRead` at the latest write. */
+  bytesRead: number;
+}
+
+export class SocketTraffic {
+  readonly #socket: Socket;
+  /** The address that was dialled last, by name and by number. */
+  #addresses: readonly string[] = ['a socket without a port'];
+  #share: Share | undefined;
+  /** The socket's counters when its client's latest operation began. */
+  #before = { written: 0, read: 0 };
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+  }
+
+  /** Call for each address that the socket tries. `name` is the host that was looked up, if any. */
+  dial(address: string, name: string | undefined, port: number): void {
+    this.#addresses = [name ?? address, address].map((host) => joinAddress(host, port));
+  }
+
+  write(bytes: number): void {
+    const log = findVisit()?.log;
+    if (log === undefined || ignored.has(this.#socket)) return;
+    if (this.#share?.log !== log) this.#share = this.#beginShare(log);
+    const share = this.#share;
+    const isAnswered = this.#countReceived(share) > 0;
+    if (isAnswered || share.traffic.roundTrips === 0) share.traffic.roundTrips++;
+    share.traffic.sent += bytes;
+  }
+
+  /** Call when the socket has closed. */
+  close(): void {
+    const share = this.#share;
+    if (share === undefined || this.#countReceived(share) > 0 || share.traffic.received > 0) return;
+    share.log.end(share.exchange, this.#socket.errored?.message ?? 'the connection closed');
+  }
+
+  markStart(): void {
+    this.#before = { written: this.#socket.bytesWritten, read: this.#socket.bytesRead };
+  }
+
+  /** Undefined unless the socket has both sent and received since `markStart`. */
+  countSinceStart(): CountedTraffic | undefined {
+    const sent = this.#socket.bytesWritten - this.#before.written;
+    const received = this.#socket.bytesRead - this.#before.read;
+    return sent > 0 && received > 0 && !ignored.has(this.#socket)
+      ? { addresses: this.#addresses, sent, received }
+      : undefined;
+  }
+
+  #beginShare(log: OperationLog): Share {
+    const traffic = { sent: 0, received: 0, roundTrips: 0 };
+    const exchange = beginTraffic(log, this.#addresses, traffic);
+    const share = { log, exchange, traffic, bytesRead: this.#socket.bytesRead };
+    // A socket buffers what is written before it has connected.
+    if (this.#socket.connecting) this.#socket.once('connect', () => log.markSent(exchange));
+    else log.markSent(exchange);
+    log.onReturn(() => this.#countReceived(share));
+    return share;
+  }
+
+  /** Returns the number of bytes that have arrived since the last call. */
+  #countReceived(share: Share): number {
+    const arrived = this.#socket.bytesRead - share.bytesRead;
+    share.bytesRead += arrived;
+    share.traffic.received += arrived;
+    return arrived;
+  }
+}
+
+/** For an operation in whose context nothing was written. */
+export function addCountedTraffic(log: OperationLog, { addresses, sent, received }: CountedTraffic): void {
+  log.markSent(beginTraffic(log, addresses, { sent, received, roundTrips: 1 }));
+}
+
+function beginTraffic(
+  log: OperationLog,
+  addresses: readonly string[],
+  traffic: Share['traffic'],
+): OpenExchange {
+  const address = addresses.find((each) => log.context.findNode(each) !== undefined) ?? addresses[0];
+  return Object.assign(log.begin(address), { traffic });
+}

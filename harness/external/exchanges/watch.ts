@@ -1,0 +1,178 @@
+/**
+ * Follows the exchanges of a run's clients. It gives each operation a log, passes finished logs on to be stored, and
+ * at the end says which outcomes were misreported and which nodes got no request.
+ */
+import { formatList, listFew, plural } from '../../base/words.ts';
+import type { Completion, Invocation } from '../../client/client.ts';
+import type { SystemAccess } from '../../cluster/access.ts';
+import type { Exchange } from '../../history/external/exchange.ts';
+import type { Misreport } from '../../history/checker.ts';
+import type { History } from '../../history/operation.ts';
+import type { NodeId } from '../../node/program.ts';
+import { listCredentials } from '../http/users.ts';
+import type { MisreportDetector } from './misreports.ts';
+import { type LogContext, OperationLog } from './operation-log.ts';
+
+/** Stores the exchanges of a run that has a directory. */
+export interface ExchangeSink {
+  add(operation: number, line: string): void;
+  /** Takes a word that no stored exchange may contain. */
+  addSecret(word: string): void;
+}
+
+export interface ExchangeFindings {
+  readonly misreports: readonly Misreport[];
+  /** What limits a pass. */
+  readonly notes: readonly string[];
+}
+
+/** A log is stored when this many later operations have ended, so that it has the responses that came too late. */
+const LOGS_HELD = 64;
+/** In a run with fewer operations for each node, chance may leave a node without a request. */
+const OPERATIONS_PER_NODE_MIN = 10;
+/** A function that takes longer may have run a program synchronously. */
+const INSTANT_NS = 1e6;
+
+/** The successes of a run in which no node has got a request so far. */
+interface UnseenSuccesses {
+  readonly operations: number[];
+  /** Those that ended without waiting for anything. */
+  instant: number;
+  /** Those that ended while all nodes were dead. */
+  amongDead: number;
+}
+
+export class ExchangeWatch implements LogContext {
+  readonly now: () => number;
+  readonly findNode: LogContext['findNode'];
+  readonly #system: SystemAccess;
+  readonly #detector: MisreportDetector;
+  readonly #sink: ExchangeSink | undefined;
+  readonly #running = new Set<OperationLog>();
+  readonly #held: OperationLog[] = [];
+  readonly #reached = new Set<NodeId>();
+  /** The addresses that got a request and belong to no node. */
+  readonly #foreign = new Set<string>();
+  readonly #unseen: UnseenSuccesses = { operations: [], instant: 0, amongDead: 0 };
+  readonly #startsUnseen = new WeakMap<
+    OperationLog,
+    { readonly isInstant: () => boolean; readonly wereAllDead: boolean }
+  >();
+  #operations = 0;
+
+  constructor(system: SystemAccess, now: () => number, detector: MisreportDetector, sink?: ExchangeSink) {
+    this.#system = system;
+    this.now = now;
+    this.findNode = (address) => system.findNode(address);
+    this.#detector = detector;
+    this.#sink = sink;
+  }
+
+  noteSent({ node, address = '' }: Exchange): void {
+    if (node === undefined) this.#foreign.add(address);
+    else this.#reached.add(node);
+  }
+
+  noteSecretHeader(name: string, value: string): void {
+    if (this.#sink !== undefined)
+      for (const word of listCredentials([name, value])) this.#sink.addSecret(word);
+  }
+
+  /** @param operation the history's index of the invocation, if the history has it */
+  begin(operation: number | undefined): OperationLog {
+    const log = new OperationLog(this, operation);
+    this.#operations++;
+    if (this.#sink !== undefined && operation !== undefined) this.#running.add(log);
+    if (this.#reached.size === 0)
+      this.#startsUnseen.set(log, { isInstant: this.#startInstantTest(), wereAllDead: this.#areAllDead() });
+    return log;
+  }
+
+  /** Call when the function `code` has ended. A programming error leaves no `completion`. */
+  end(log: OperationLog, invocation: Invocation, completion: Completion | undefined, code: unknown): void {
+    log.settle();
+    if (completion !== undefined) this.#detector.add(invocation, completion, log, code);
+    if (this.#reached.size === 0 && completion?.type === 'ok') this.#addUnseen(log);
+    if (this.#running.delete(log) && this.#held.push(log) >= 2 * LOGS_HELD)
+      this.#store(this.#held.splice(0, LOGS_HELD));
+  }
+
+  /** Stores the remaining logs, with those of the functions that have never ended. */
+  flush(): void {
+    this.#store([...this.#held.splice(0), ...this.#running]);
+    this.#running.clear();
+  }
+
+  conclude(readHistory: () => History): ExchangeFindings {
+    const untouched = this.#findUntouchedCluster();
+    if (untouched !== undefined) return { misreports: [untouched], notes: [] };
+    const misreports = this.#detector.conclude(readHistory);
+    // A false success counts as service under faults. A false refusal only makes the checks stricter.
+    const successes = misreports.flatMap(({ reported, sentence }) => (reported === 'ok' ? sentence : []));
+    return { misreports, notes: [...successes, ...this.#describeUnreachedNodes()] };
+  }
+
+  #store(logs: readonly OperationLog[]): void {
+    for (const log of logs) if (log.operation !== undefined) this.#sink?.add(log.operation, log.format());
+  }
+
+  #areAllDead(): boolean {
+    return this.#system.entries.every((node) => this.#system.isKilled(node));
+  }
+
+  /** Returns a function that tells whether the code since this call has waited for no event. */
+  #startInstantTest(): () => boolean {
+    const startNs = this.now();
+    let hasWaited = false;
+    // A tick that a microtask schedules runs only when no microtask is left.
+    void Promise.resolve().then(() => process.nextTick(() => (hasWaited = true)));
+    return () => !hasWaited && this.now() - startNs < INSTANT_NS;
+  }
+
+  #addUnseen(log: OperationLog): void {
+    const start = this.#startsUnseen.get(log);
+    if (start === undefined || log.operation === undefined) return;
+    this.#unseen.operations.push(log.operation);
+    if (start.isInstant()) this.#unseen.instant++;
+    if (start.wereAllDead && this.#areAllDead()) this.#unseen.amongDead++;
+  }
+
+  /** A native driver or a child process sends unseen, so the lack of requests alone proves nothing. */
+  #findUntouchedCluster(): Misreport | undefined {
+    const { operations, instant, amongDead } = this.#unseen;
+    if (this.#reached.size > 0 || (amongDead === 0 && 2 * instant <= operations.length)) return undefined;
+    const proof =
+      amongDead > 0
+        ? `${plural(amongDead, 'operation')} succeeded while all nodes were dead`
+        : `${plural(instant, 'operation')} succeeded without waiting for anything`;
+    return {
+      operations,
+      reported: 'ok',
+      isCertain: true,
+      sentence: `The client never reached the cluster: no node got a request${this.#describeForeign()}, and ${proof}.`,
+      remedy: 'Make each client function send its request to an address in `reach`, and await the response.',
+    };
+  }
+
+  #describeForeign(): string {
+    return this.#foreign.size === 0 ? '' : ` (the requests went to ${listFew([...this.#foreign])})`;
+  }
+
+  #describeUnreachedNodes(): string[] {
+    const { entries } = this.#system;
+    if (this.#operations < OPERATIONS_PER_NODE_MIN * entries.length) return [];
+    if (this.#reached.size === 0)
+      return [
+        `No request was seen to reach a node${this.#describeForeign()}. Check that the client talks to the cluster; ` +
+          'splitbrain cannot follow a proxy, a native driver or a child process.',
+      ];
+    const unreached = entries.filter((node) => !this.#reached.has(node));
+    // A foreign address may lead to any node.
+    if (unreached.length === 0 || this.#foreign.size > 0) return [];
+    const reached = formatList(entries.filter((node) => this.#reached.has(node)));
+    return [
+      `Some nodes got no request: ${formatList(unreached)}. Their responses were not tested, because the client ` +
+        `sent everything to ${reached || formatList([...this.#reached])}.`,
+    ];
+  }
+}

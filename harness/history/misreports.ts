@@ -1,0 +1,75 @@
+/**
+ * Outcomes that a client has reported although its exchanges with the nodes do not support them. Checkers believe the
+ * history, and would blame the system for what follows.
+ *
+ * Such an outcome may be harmless: a poll may return nothing after a timeout, and a read that timed out may count as
+ * refused. So an experiment decides. A failed check is repeated with those outcomes as unknown, which is always true.
+ * If the check then passes, the client has caused the violation.
+ */
+import { plural } from '../base/words.ts';
+import type { Misreport, Problem, Verdict } from './checker.ts';
+import { errorText } from './errors.ts';
+import { type Call, type History, type Operation, callsAt } from './operation.ts';
+import { problemSentence } from './problem-kind.ts';
+
+/** The kind of each problem that is a bug in the target's client. */
+const CLIENT_BUG_KIND = 'client bug';
+
+/** The history in which the misreported operations have unknown outcomes. */
+export function withUnknownOutcomes(history: History, misreports: readonly Misreport[]): History {
+  const invocations = new Set(misreports.flatMap(({ operations }) => operations));
+  const open = new Map<Operation['process'], Operation>();
+  return history.map((entry) => {
+    if (invocations.has(entry.index)) open.set(entry.process, entry);
+    const invoke = open.get(entry.process);
+    if (invoke === undefined || invoke === entry) return entry;
+    open.delete(entry.process);
+    return { ...entry, type: 'info', value: invoke.value, error: entry.error ?? 'no response' };
+  });
+}
+
+/** The first misreported operation that one of these problems names, with its misreport. */
+export function findNamedMisreport(
+  misreports: readonly Misreport[],
+  problems: readonly Problem[],
+  history: History,
+): { readonly misreport: Misreport; readonly call: Call } | undefined {
+  const indices = problems.flatMap(({ operations = [], culprit }) => operations.concat(culprit ?? []));
+  const calls = callsAt(indices, history);
+  for (const misreport of misreports) {
+    const own = new Set(misreport.operations);
+    const call = calls.find(({ invoke }) => own.has(invoke.index));
+    if (call !== undefined) return { misreport, call };
+  }
+  return undefined;
+}
+
+export function findClientBug({ problems }: Pick<Verdict, 'problems'>): Problem | undefined {
+  return problems.find(({ kind }) => kind === CLIENT_BUG_KIND);
+}
+
+/**
+ * @param violation the problem that the misreport has caused, if any
+ * @param call the misreported operation that this problem names, if any
+ */
+export function explainMisreport(
+  { operations, sentence, remedy }: Misreport,
+  violation?: Problem,
+  call?: Call,
+): Problem {
+  const count = plural(operations.length, 'such outcome');
+  const effect =
+    violation === undefined
+      ? `The run has ${count}.`
+      : `With ${count} recorded as unknown, this violation disappears: ${problemSentence(violation)}`;
+  const error = call?.completion?.error;
+  const refusal = error === undefined ? '' : ` The refusal was "${errorText(error)}".`;
+  return {
+    title: 'The client has a bug',
+    kind: CLIENT_BUG_KIND,
+    sentence,
+    explanation: `${remedy} ${effect}${refusal}`,
+    operations: [...new Set([operations[0], call?.invoke.index ?? operations[0]])],
+    culprit: operations[0],
+  };
+}

@@ -1,0 +1,201 @@
+/**
+ * `exchanges.jsonl`: what each operation of an external system's clients has sent and received.
+ *
+ * The file has a size limit, and must have the operations of a failure, which are known only after the checks. So the
+ * run first writes all lines to a spool, in chunks. It then keeps the chunks around the failure, and hides their
+ * secrets. The spool has no name on the disk, so a killed run leaves no secret behind.
+ */
+import { closeSync, existsSync, openSync, readFileSync, readSync, rmSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { attempt, tryParseJson } from '../base/attempt.ts';
+import { writeRunFile } from '../base/files/run-file.ts';
+import { HIDDEN, hideInTexts, hideSecrets } from '../base/passwords.ts';
+import type { ExchangeSink } from '../external/exchanges/watch.ts';
+import { CUT, type Exchange, type OperationExchanges } from '../history/external/exchange.ts';
+import { type History, callsAt } from '../history/operation.ts';
+import { RUN_FILES } from './directory.ts';
+import type { FieldShapes } from './field-shapes.ts';
+import type { CheckResult } from './results.ts';
+import { findSecretsOfRun } from './secrets.ts';
+
+/** The most characters in the file. The report embeds all of them. */
+export const EXCHANGES_LENGTH_MAX = 4e6;
+const CHUNK_LENGTH = 64_000;
+/** The most problems of a check, and the most operations of a problem, whose exchanges a long run must keep. */
+const EXPLAINED_MAX = 10;
+/** A client may get a new token for each request. */
+const SECRETS_MAX = 10_000;
+/** The end of a text that was cut may be the start of a secret, which nothing else would recognise. */
+const CUT_WORD = new RegExp(String.raw`(?<![\w+/=.~-])[\w+/=.~-]{1,200}${CUT}$`);
+
+interface Chunk {
+  /** The lowest and the highest index of its operations. */
+  readonly first: number;
+  readonly last: number;
+  readonly length: number;
+  readonly read: () => string;
+}
+
+export class ExchangeSpool implements ExchangeSink {
+  readonly #directory: string;
+  readonly #chunks: Chunk[] = [];
+  readonly #secrets = new Set<string>();
+  #open = { first: Infinity, last: -Infinity, text: '' };
+  #length = 0;
+  #file: number | undefined;
+  #fileBytes = 0;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  add(operation: number, line: string): void {
+    const open = this.#open;
+    open.first = Math.min(open.first, operation);
+    open.last = Math.max(open.last, operation);
+    open.text += `${line}\n`;
+    if (open.text.length >= CHUNK_LENGTH) this.#closeChunk();
+  }
+
+  addSecret(word: string): void {
+    if (this.#secrets.size < SECRETS_MAX) this.#secrets.add(word);
+  }
+
+  /** The exchanges that fit into the file, without secrets. If no check has a problem, the run's end is kept. */
+  select(checks: readonly CheckResult[], history: History): OperationExchanges[] {
+    this.#closeChunk();
+    if (this.#chunks.length === 0) return [];
+    const wanted = listEvidence(checks, history);
+    const centre = wanted.at(0) ?? Number.MAX_SAFE_INTEGER;
+    const ranked = this.#chunks.map((chunk) => {
+      const { first, last } = chunk;
+      const place = wanted.findIndex((operation) => first <= operation && operation <= last);
+      return { chunk, rank: place >= 0 ? place : wanted.length + Math.abs(centre - last) };
+    });
+    let length = 0;
+    const kept = ranked
+      .sort((a, b) => a.rank - b.rank)
+      .filter(({ chunk }) => (length += chunk.length) <= EXCHANGES_LENGTH_MAX)
+      .flatMap(({ chunk }) => chunk.read().split('\n').slice(0, -1))
+      .map((line) => JSON.parse(line) as OperationExchanges)
+      .sort((a, b) => a.operation - b.operation);
+    const known = new Set([...this.#secrets, ...findSecretsOfRun(history)]);
+    return kept.map((line) => ({
+      ...line,
+      exchanges: line.exchanges.map((each) => hideInExchange(each, known)),
+    }));
+  }
+
+  close(): void {
+    if (this.#file !== undefined) closeSync(this.#file);
+    this.#file = undefined;
+  }
+
+  /** A run that fits into the file stays in memory. */
+  #closeChunk(): void {
+    const { first, last, text } = this.#open;
+    if (text === '') return;
+    this.#open = { first: Infinity, last: -Infinity, text: '' };
+    this.#length += text.length;
+    const bytes = Buffer.from(text);
+    // A full disk loses this chunk. The recorder of the history reports that disk.
+    const read =
+      this.#length <= EXCHANGES_LENGTH_MAX ? readFromMemory(bytes) : attempt(() => this.#spool(bytes));
+    if (read !== undefined) this.#chunks.push({ first, last, length: text.length, read });
+  }
+
+  #spool(bytes: Buffer): Chunk['read'] | undefined {
+    const file = (this.#file ??= openNameless(join(this.#directory, `.${RUN_FILES.exchanges}`)));
+    const { length } = bytes;
+    const position = this.#fileBytes;
+    if (writeSync(file, bytes, 0, length, position) < length) return undefined;
+    this.#fileBytes += length;
+    return readFromFile(file, position, length);
+  }
+}
+
+/** The invocations that the problems name, the culprits first. */
+function listEvidence(checks: readonly CheckResult[], history: History): number[] {
+  const problems = checks.flatMap(({ valid, problems }) =>
+    valid === true ? [] : problems.slice(0, EXPLAINED_MAX),
+  );
+  const culprits = problems.flatMap(({ culprit }) => culprit ?? []);
+  const others = problems.flatMap(({ operations = [] }) => operations.slice(-EXPLAINED_MAX));
+  return [...culprits, ...others].flatMap((index) =>
+    callsAt([index], history).map(({ invoke }) => invoke.index),
+  );
+}
+
+const readFromMemory = (bytes: Buffer) => (): string => bytes.toString();
+
+function readFromFile(file: number, position: number, length: number): Chunk['read'] {
+  return () => {
+    const bytes = Buffer.allocUnsafe(length);
+    return bytes.toString('utf8', 0, readSync(file, bytes, 0, length, position));
+  };
+}
+
+function openNameless(path: string): number {
+  const file = openSync(path, 'w+', 0o600);
+  rmSync(path);
+  return file;
+}
+
+function hideInExchange(exchange: Exchange, known: ReadonlySet<string>): Exchange {
+  const hidden = { ...exchange };
+  for (const field of ['path', 'body', 'response', 'error'] as const) {
+    const text = exchange[field];
+    if (text !== undefined) hidden[field] = hideInText(text, known);
+  }
+  return hidden;
+}
+
+/** Words with these characters are tokens, such as JWTs and base64, which `hideInTexts` would take apart. */
+const TOKEN = /[\w+/.~%-]{8,}={0,2}/g;
+
+function hideInText(text: string, known: ReadonlySet<string>): string {
+  const json = text.startsWith('{') || text.startsWith('[') ? tryParseJson(text) : undefined;
+  const hiddenJson = json && hideSecrets(json);
+  const whole = hiddenJson === json ? text : JSON.stringify(hiddenJson);
+  const uncut = whole.endsWith(CUT) ? whole.replace(CUT_WORD, CUT) : whole;
+  const withoutTokens =
+    known.size === 0 ? uncut : uncut.replaceAll(TOKEN, (word) => (known.has(word) ? HIDDEN : word));
+  return hideInTexts(withoutTokens, known);
+}
+
+export function writeExchanges(directory: string, lines: readonly OperationExchanges[]): void {
+  if (lines.length > 0)
+    writeRunFile(directory, RUN_FILES.exchanges, lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+}
+
+const text = z.string().optional();
+const lineShape = z.object({
+  operation: z.int(),
+  exchanges: z.array(
+    z.object({
+      node: text,
+      address: text,
+      start: z.number(),
+      end: z.number().optional(),
+      method: text,
+      path: text,
+      headers: z.array(z.string()).optional(),
+      body: text,
+      status: z.number().optional(),
+      response: text,
+      error: text,
+      isSent: z.boolean(),
+      traffic: z.object({ sent: z.number(), received: z.number(), roundTrips: z.number() }).optional(),
+    } satisfies FieldShapes<Exchange>),
+  ),
+  omitted: z.int().optional(),
+} satisfies FieldShapes<OperationExchanges>);
+
+/** The exchanges as part of a run's record. They only illustrate the history, so a damaged line is left out. */
+export function loadExchanges(directory: string): { exchanges?: OperationExchanges[] } {
+  const path = join(directory, RUN_FILES.exchanges);
+  if (!existsSync(path)) return {};
+  const lines = readFileSync(path, 'utf8').split('\n');
+  return { exchanges: lines.flatMap((line) => lineShape.safeParse(tryParseJson(line)).data ?? []) };
+}
