@@ -26,7 +26,8 @@ const LAYERS = {
   'harness/explore': 'coverage evaluate shrink',
   'harness/history': 'findings',
   'harness/history/formats': 'entries',
-  'harness/external': 'http databases statements strace origins app invariants cluster pods compose',
+  'harness/external':
+    'exchanges http databases statements strace origins app invariants cluster pods compose',
   'harness/races': 'observation profile judge planning execution search sources kind',
   'harness/races/sources': 'record',
   'harness/simulator/builtins': 'files modules',

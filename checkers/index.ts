@@ -57,7 +57,7 @@ export { measureStaleness } from './weaker/staleness.ts';
 export { checkTwoAtomicity } from './weaker/two-atomicity.ts';
 
 export { models } from './models/index.ts';
-export { Choice, defineModel, oneOf } from './models/model.ts';
+export { Choice, Rejection, defineModel, oneOf, reject } from './models/model.ts';
 
 export type { SequentialJob } from './computation/batch-flaws.ts';
 export type { KeyPlaces, Locator, Move, MoveStep } from './placement/key-moves.ts';

@@ -286,7 +286,8 @@ function faultSentence(fault: FaultRecord, concerned: readonly string[]): string
 function describeRestart(fault: FaultRecord): string {
   const { from = 0, to = 0 } = findRestart(fault) ?? {};
   if (to - from < SLOW_RESTART_NS) return '';
-  return `, when the restart began; the restart ${fault.healed ? 'was confirmed' : 'was still unconfirmed'} at ${secondsWords(to)}`;
+  const outcome = fault.healed ? 'confirmed' : 'still unconfirmed';
+  return `; the restart began then, and was ${outcome} at ${secondsWords(to)}`;
 }
 
 function periodWords(period: Period): string {

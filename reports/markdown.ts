@@ -18,7 +18,7 @@ import {
   buildStory,
   type Story,
 } from './story.ts';
-import { formatExchanges } from './exchange-lines.ts';
+import { formatExchanges } from './terminal/exchange-lines.ts';
 import { labelCall, labelNode } from './scene.ts';
 import { claimsInOrder, claimWords, seconds, setupWords, targetWords, verdictWords } from './words.ts';
 import { toShownRecord } from './shown-record.ts';

@@ -203,7 +203,10 @@ export function buildGroupStory(group: ProblemGroup, record: RunRecord): Story {
     sentence: problemSentence(problem),
     mismatch: describeMismatch(problem),
     suspects,
-    cause: findRunTraits(record.plan).hasClients ? describeSuspects(scene, suspects, record) : [],
+    cause:
+      findRunTraits(record.plan).hasClients && !record.isHistoryFile
+        ? describeSuspects(scene, suspects, record)
+        : [],
     isProved: false,
     run: record,
     also: describeOtherOccurrences(scene, group, record),

@@ -75,7 +75,7 @@ function withLeftOut({ examined, anomalies }: IsolationResult, history: History)
 }
 
 /** A problem for each anomaly that makes the verdict false. Without such anomalies, it explains the violated levels. */
-function problemsOf(result: IsolationResult, history: History): readonly Problem[] {
+export function problemsOf(result: IsolationResult, history: History): readonly Problem[] {
   const { valid, asked, anomalies, violated } = result;
   if (valid !== false) return [];
   const explained = (

@@ -96,7 +96,7 @@ export class AnomalyReport {
     return this.#refuted(level, evidence);
   }
 
-  /** The evidence against a level has one kind of edge for the level's order, even if the user asked for a weaker one. */
+  /** The evidence against a level uses that level's order, even if the user asked for a weaker order. */
   #findOrder(level: Level): KnownOrder {
     return LEVELS[level].order === 'real-time' ? 'real-time' : this.#asked;
   }

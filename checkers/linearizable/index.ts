@@ -124,7 +124,7 @@ async function checkParts(
       valid: 'unknown',
       why: error.message,
       operations: 0,
-      examined: examinedAnswers(0),
+      examined: examinedAnswers(0, loaded.model),
       configurations: 0,
       keys: [],
     } as const;
@@ -161,7 +161,10 @@ async function searchHistory(
     valid: worst(keys.map((key) => key.valid)),
     why: null,
     operations: parts.reduce((sum, part) => sum + sizeOf(part).length, 0),
-    examined: examinedAnswers(outcomes.reduce((sum, { judged }) => sum + judged, 0)),
+    examined: examinedAnswers(
+      outcomes.reduce((sum, { judged }) => sum + judged, 0),
+      model,
+    ),
     configurations: keys.reduce((sum, key) => sum + key.configurations, 0),
     keys,
     parts,

@@ -14,7 +14,15 @@ import { getOrInsert } from '../../harness/base/collections.ts';
 import { assert } from '../common/assert.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
 import { guarded, ModelError } from '../models/guard.ts';
-import { Choice, describeOperation, describeState, type Foresight, type Model } from '../models/model.ts';
+import { refuseFalseState } from '../models/false-states.ts';
+import {
+  Choice,
+  Rejection,
+  describeOperation,
+  describeState,
+  type Foresight,
+  type Model,
+} from '../models/model.ts';
 import type { ModelOperation } from '../models/operation.ts';
 import type { Calls } from './calls.ts';
 import { ClassTable } from './class-table.ts';
@@ -210,6 +218,16 @@ export class StateMachine {
     return guarded(this.model, 'describeState', undefined, () => describeState(this.model, held));
   }
 
+  /** The model's own reason why it rejects this step, if it gives one. */
+  findRejection(state: number, operationClass: number): string | undefined {
+    const operation = this.#operations[operationClass];
+    const outcomes = this.valuesOf(state).map((value) =>
+      guarded(this.model, 'step', operation, () => this.model.step(value, operation)),
+    );
+    const rejection = outcomes.find((outcome) => outcome instanceof Rejection);
+    return rejection && rejection.reason.replace(/\.$/, '');
+  }
+
   /** Interns states of the model, and returns the machine state in which any of them is possible (see `valuesOf`). */
   stateOf(...values: readonly unknown[]): number {
     return this.#oneOf(values.map((value) => this.#intern(value)));
@@ -256,8 +274,10 @@ export class StateMachine {
     const before = this.#states[state];
     const after = guarded(this.model, 'step', operation, () => this.model.step(before, operation));
     this.#requireUnchanged(state, operation);
-    if (after === undefined) return ILLEGAL;
+    if (after === undefined || after instanceof Rejection) return ILLEGAL;
     if (after === before) return state;
+    if (after === false || after === null)
+      refuseFalseState(this.model, { initial: this.#states[this.initial], before, operation, after });
     if (!(after instanceof Choice)) return this.#admitted(after, operation);
     this.hasChoices = true;
     const nexts = after.states.map((each) => this.#admitted(each, operation));

@@ -50,6 +50,26 @@ export function oneOf<State>(states: readonly State[]): Choice<State> {
   return new Choice(states);
 }
 
+/** The result of a step that is not allowed, with the reason. Made by `reject`. */
+export class Rejection {
+  readonly reason: string;
+
+  constructor(reason: string) {
+    this.reason = reason;
+  }
+}
+
+/**
+ * Lets a model's `step` say why an operation cannot have its result. It means the same as returning undefined, and
+ * reports quote the reason.
+ * @example
+ * const withdraw = (balance: number, amount: number) =>
+ *   amount <= balance ? balance - amount : reject(`the balance is only ${balance}`);
+ */
+export function reject(reason: string): Rejection {
+  return new Rejection(reason);
+}
+
 /** An operation on an object that holds one value. It is allowed exactly if `needs` and `lacks` are satisfied. */
 export interface CellAccess {
   /** The operation is allowed only if the value equals this value. */
@@ -87,10 +107,10 @@ export interface Model<State = unknown> {
   /** Returns the initial state. `value` comes from `--init`. Throw a UsageError if the value is invalid. */
   init(value?: Json): State;
   /**
-   * Returns the state after the operation, or undefined if the operation cannot have this result in this state. If
-   * several next states are possible, return `oneOf([…])`.
+   * Returns the state after the operation, or undefined if the operation cannot have this result in this state. To
+   * say why, return `reject('…')`. If several next states are possible, return `oneOf([…])`.
    */
-  step(state: State, operation: ModelOperation): State | Choice<State> | undefined;
+  step(state: State, operation: ModelOperation): State | Choice<State> | Rejection | undefined;
   /**
    * Returns an identifier of the state. Equal states must get the same identifier, and different states must get
    * different identifiers. Default: the state as canonical JSON.

@@ -4,13 +4,14 @@
  *
  * A user's model need not say which operations can be refused, so this file finds out by trial. An operation observes
  * if the model refuses it in one of a few states, or refuses it with another answer. Operations that the model declares
- * `pure` or `blind` need no trial. A trial costs more than a monitor spends on an operation, so the trials of a
+ * `pure` or `blind` need no more trials. A trial costs more than a monitor spends on an operation, so the trials of a
  * function `f` stop if the first ones all agree. The count of a long history is therefore an estimate.
  */
 import type { Examined } from '../../harness/history/checker.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { errorOfModel } from './guard.ts';
-import { Choice, type Model } from './model.ts';
+import { models } from './index.ts';
+import { Choice, type Model, Rejection } from './model.ts';
 import type { ModelOperation } from './operation.ts';
 
 /** The operations on one object, in order of invocation. */
@@ -45,7 +46,8 @@ export function countObserving(
   for (let place = 0; place < operations.length; place++) {
     const operation = operations.operation(place);
     if (operation.result === undefined || isDeclared(model, 'blind', operation)) continue;
-    if (isDeclared(model, 'pure', operation)) {
+    // A model that rejects nothing may declare its reads pure all the same, so the first one needs a trial.
+    if (sample.count > 0 && isDeclared(model, 'pure', operation)) {
       sample.count++;
       continue;
     }
@@ -63,10 +65,12 @@ export function countObserving(
 }
 
 /** The `examined` field of a check against a model. */
-export function examinedAnswers(judged: number): Examined {
-  const remedy =
-    'Writes alone cannot show a violation. Make sure that reads, or other operations that observe the state, ' +
-    'complete with `ok`.';
+export function examinedAnswers(judged: number, model: Model): Examined {
+  const reads = 'reads, or other operations that observe the state, complete with `ok`';
+  const remedy = Object.values<Model>(models).includes(model)
+    ? `Writes alone cannot show a violation. Make sure that ${reads}.`
+    : `The model ${model.name} rejected nothing, not even the wrong results that splitbrain tried. Make its step ` +
+      `return undefined or reject('why') for an impossible result, and make sure that ${reads}.`;
   return { judged, what: 'responses', remedy };
 }
 
@@ -110,6 +114,7 @@ function another({ result }: ModelOperation): Json {
 function after(model: Model, state: unknown, operation: ModelOperation): unknown {
   try {
     const next = model.step(state, operation);
+    if (next instanceof Rejection) return undefined;
     return next instanceof Choice ? next.states.at(0) : next;
   } catch {
     // The history may never take this step, so the model need not be ready for it.

@@ -42,7 +42,7 @@ import {
 import { formatCount } from '../../harness/base/words.ts';
 import { getOrInsert } from '../../harness/base/collections.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
-import { explainMisreport } from '../../harness/history/misreports.ts';
+import { explainMisreport } from '../../harness/history/external/misreports.ts';
 import { faultSpans } from '../../harness/history/faults.ts';
 
 /** The most kinds of errors that a sentence names. */

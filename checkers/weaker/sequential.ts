@@ -216,7 +216,10 @@ export function checkSequential(history: History, options: SequentialOptions): S
   const calls = clientCalls(history);
   const completed = calls.filter(({ returned }) => returned !== undefined).length;
   const concluded = (found: Found, key: Json): SequentialResult => {
-    const examined = examinedAnswers(found.valid === 'unknown' ? 0 : observingIn(calls, options));
+    const examined = examinedAnswers(
+      found.valid === 'unknown' ? 0 : observingIn(calls, options),
+      options.model,
+    );
     const result = { ...found, key, completed, crashed: calls.length - completed, examined };
     return { ...result, summary: summaryOf(result, model) };
   };

@@ -48,7 +48,7 @@ export function isFetchFailure(error: unknown): error is TypeError {
   );
 }
 
-/** Like `messageOf`, for the errors whose own message says nothing: those of `fetch`, and those for several addresses. */
+/** Like `messageOf`. The message of `fetch`, or of an error for several addresses, says nothing by itself. */
 export function describeNetworkError(error: unknown): string {
   if (isFetchFailure(error)) return `${error.message}: ${describeNetworkError(error.cause)}`;
   return messageOf(error) || (error instanceof AggregateError ? messageOf(error.errors[0]) : '');

@@ -84,6 +84,8 @@ const AFTER_COLON = new RegExp(
 /** A word by which a secret is recognized where it has no name. Lower-case words and numbers would match too much. */
 const WORD = /[\w+~@#$%^&!-]{6,}/g;
 const COMMON_WORD = /^(?:.?[a-z_-]+|[^a-zA-Z]+)$/;
+/** Shorter cookies and words of headers are settings, such as a language. */
+const SECRET_MIN = 8;
 
 /** Whether values under this name can be secret. */
 export function namesSecret(name: string): boolean {
@@ -92,6 +94,15 @@ export function namesSecret(name: string): boolean {
 
 export function namesSecretHeader(name: string): boolean {
   return namesSecret(name) || ONLY_IN_HEADERS.test(name);
+}
+
+/** The secret words of a header. A server often keeps a signed cookie without its signature, so parts count too. */
+export function listCredentials([name, header]: readonly [string, string]): string[] {
+  if (!namesSecretHeader(name)) return [];
+  const values = header.replaceAll(name === 'cookie' ? /(?:^|;)[^=;]*=/g : /^\w+ /g, ' ').split(' ');
+  return values
+    .flatMap((value) => [value, ...value.split(/%[\dA-F]{2}|[.:|]/)])
+    .filter(({ length }) => length >= SECRET_MIN);
 }
 
 /** @param name of an environment variable, in capitals */

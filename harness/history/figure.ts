@@ -127,3 +127,10 @@ export function momentsIn(figure: Figure): Moment[] {
       return [];
   }
 }
+
+/** The figure on another clock. Times from logs stay as they are. */
+export function mapMoments(figure: Figure, convert: (time: number) => number): Figure {
+  const revive = (field: string, value: unknown): unknown =>
+    typeof value === 'number' && ['from', 'to', 'at'].includes(field) ? convert(value) : value;
+  return JSON.parse(JSON.stringify(figure), revive) as Figure;
+}

@@ -14,7 +14,7 @@ import { ModuleRegistry, coverProcess } from './builtins/modules/registry.ts';
 import { resolveImport } from './builtins/modules/resolve.ts';
 import { loadScript } from './builtins/modules/scripts.ts';
 import type { Host } from './guard/host.ts';
-import { createOutput } from './program-output.ts';
+import { createOutput } from './builtins/program-output.ts';
 
 /** Makes the program of one incarnation. The result is a promise only if a module has a top-level await. */
 export type Instantiate = (host: Host, log: NodeLog) => NodeProgram | Promise<NodeProgram>;

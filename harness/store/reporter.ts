@@ -59,6 +59,8 @@ export interface RunRecord {
   /** What the operations on an external system have sent and received. A long run keeps only a part. */
   readonly exchanges?: readonly OperationExchanges[];
   readonly repro?: RunRepro;
+  /** Internal: set if the history comes from a file, so that nothing is known about faults. */
+  readonly isHistoryFile?: true;
   /** The run of the shrunk repro, if it was stored. `results.diagnosis` describes it. */
   readonly shrunk?: RunRecord;
 }

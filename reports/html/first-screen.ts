@@ -2,7 +2,7 @@
  * The first screen of the page, for a reader who did not write the test: the verdict, one sentence, its picture, the
  * cause, why to believe it, and how to repeat it. The rest of the page proves it.
  */
-import { findClientBug } from '../../harness/history/misreports.ts';
+import { findClientBug } from '../../harness/history/external/misreports.ts';
 import { problemSentence } from '../../harness/history/problem-kind.ts';
 import { capitalized, plural } from '../../harness/base/words.ts';
 import { findRunTraits } from '../../harness/history/external/run-traits.ts';
@@ -30,7 +30,7 @@ import { verdictClass } from './sections.ts';
 
 export const PAGES = { main: 'report.html', original: 'original.html' } as const;
 
-const SENTENCE_MAX = 400;
+export const SENTENCE_MAX = 400;
 const EXPLANATION_MAX = 800;
 const SIGNS = { true: '✓', false: '!', unknown: '–' } as const;
 
@@ -51,9 +51,9 @@ export function firstScreen(record: ToldRun): Markup {
           ${otherRun(record)}</p>
       </div>
       ${clientHint(story)}${caution(record)}
-      ${story === undefined ? '' : [evidence(story), code(story)]}
+      ${story === undefined ? '' : [drawEvidence(story), code(story)]}
       <div class="answers">${cause(story, record)}${belief(story, record)}${repeatAnswer(record)}</div>
-      <div class="elsewhere">${story === undefined ? '' : elsewhere(story, record)}
+      <div class="elsewhere">${story === undefined ? '' : linkToOthers(story, record)}
         ${record.repro !== undefined && isDebuggable(record) ? debugHint(record) : ''}</div>
     </div>`;
 }
@@ -100,7 +100,7 @@ function debugHint({ trace }: RunRecord): Markup {
     debugger${more}.</p>`;
 }
 
-function evidence(story: Story): Markup {
+export function drawEvidence(story: Story): Markup {
   const figure = story.scene.figures.at(0);
   const words = markup`<p>${cut(story.problem.explanation, EXPLANATION_MAX)}</p>`;
   return markup`${figure === undefined ? words : drawFigure(figure, story, story.run)}${storyActions(story, 1)}`;
@@ -169,7 +169,7 @@ function describeRepro({ shrunk, fails }: RunRepro): string {
   return fails === undefined ? size : `${size}; ${describeFailureRate(fails)}`;
 }
 
-function elsewhere(story: Story, record: RunRecord): Markup {
+export function linkToOthers(story: Story, record: RunRecord): Markup {
   const others = groupProblems(record.results).filter(({ decides }) => decides).length - 1;
   const more = others === 0 ? '' : `, and ${plural(others, 'other kind')} of problem`;
   return markup`${alsoSeen(story, record)}

@@ -2,7 +2,7 @@
 import { hashOf, markup, trusted, type Child } from './markup.ts';
 import { styleSheet } from './styles/style.ts';
 
-interface PageParts {
+export interface PageParts {
   readonly title: string;
   /** The text after the product's name in the top line. */
   readonly about: string;

@@ -4,6 +4,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import type { LogEntry } from '../../harness/history/checker.ts';
+import { callsAt } from '../../harness/history/operation.ts';
 import type { RunRecord } from '../../harness/store/reporter.ts';
 import type { Leadership } from '../../harness/store/results.ts';
 import { NANOS_PER_MS } from '../../harness/base/time.ts';
@@ -62,10 +63,7 @@ function collectData(record: RunRecord, lines: readonly LogLine[], trace?: Trace
 
 /** Leaves out a linearization that does not fit the history, such as one of a history that was cut short later. */
 export function walksOf({ results, history }: RunRecord): WalkData[] {
-  const isCall = (index: number): boolean => {
-    const entry = history.at(index);
-    return entry?.index === index && entry.type === 'invoke';
-  };
+  const isCall = (index: number): boolean => callsAt([index], history).at(0)?.invoke.index === index;
   return groupProblems(results).flatMap(({ problems: [{ linearization }] }, place) => {
     if (linearization === undefined) return [];
     const { order, states, stuck } = linearization;

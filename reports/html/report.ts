@@ -11,10 +11,11 @@ import { describeRun } from '../run-kinds.ts';
 import { verdictWords } from '../words.ts';
 import { decisionsSection } from './decisions-section.ts';
 import { PAGES, firstScreen } from './first-screen.ts';
-import { framedPage } from './frame.ts';
+import { type PageParts, framedPage } from './frame.ts';
 import { chartsSection, walkSection } from './live-sections.ts';
 import { LIVE_STYLE } from './styles/live-style.ts';
 import { markup, trusted, type Child, type Markup } from './markup.ts';
+import type { LogLine } from './page/columns.ts';
 import { PAYLOAD_ID } from './page/data.ts';
 import { encodePayload, logLines } from './payload.ts';
 import { problemsSection } from './problems.ts';
@@ -32,7 +33,7 @@ import { smallRunSection } from './small-run.ts';
 import { STORY_STYLE } from './styles/story-style.ts';
 import { VIEWER_STYLE } from './styles/viewer-style.ts';
 import { viewerSection } from './viewer/viewer.ts';
-import { tracePart } from './trace-part.ts';
+import { type TracePart, tracePart } from './trace-part.ts';
 import { toShownRecord } from '../shown-record.ts';
 import { selectOriginalRun, selectToldRun } from '../shrunk-run.ts';
 
@@ -75,7 +76,7 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
   const { lines, omitted } = logLines(record);
   const trace = tracePart(record);
   const decisions = decisionsIn(record.logs);
-  const all: Tab[] = [
+  const tabs: Tab[] = [
     ['viewer', 'Timeline', viewerSection(record, { shown: lines.length, omitted }, trace)],
     ['problems', results.valid === true ? 'Findings' : 'What failed', problemsSection(record)],
     ['small-run', 'The deciding event', smallRunSection(record)],
@@ -88,6 +89,29 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
     ['tested', 'What was tested', [testedSection(record), planSection(record)]],
     ['guide', 'Help', guideSection()],
   ];
+  return assemblePage(record, {
+    title: `${verdictWords(results.valid).word}: ${plan.targetName}, ${plan.workload}, seed ${plan.seed}`,
+    about: `run ${plan.runId}`,
+    banner: firstScreen(record),
+    tabs,
+    extraRules: extras.map(({ rules }) => rules).join(''),
+    footer: `Made by splitbrain ${plan.versions.splitbrain} from the files in the run's directory. Works offline.`,
+    lines,
+    trace,
+  });
+}
+
+interface PageContent extends Pick<PageParts, 'title' | 'about' | 'banner' | 'extraRules' | 'footer'> {
+  readonly tabs: readonly Tab[];
+  readonly lines?: readonly LogLine[];
+  readonly trace?: TracePart | undefined;
+}
+
+/** A page with tabs, and with the script and the data of the viewer. */
+export function assemblePage(
+  record: RunRecord,
+  { tabs: all, lines = [], trace, ...parts }: PageContent,
+): string {
   const tabs = all.filter(([, , content]) => content !== undefined);
   const links = tabs.map(([id, title]) => markup`<li><a href="#${id}">${title}</a></li>`);
   const main = tabs.map(
@@ -96,15 +120,11 @@ function renderPage(record: RunRecord, extras: readonly ExtraSection[]): string 
   );
   const payload = trusted(encodePayload(record, lines, trace));
   return framedPage({
-    title: `${verdictWords(results.valid).word}: ${plan.targetName}, ${plan.workload}, seed ${plan.seed}`,
-    about: `run ${plan.runId}`,
+    ...parts,
     controls: markup`<button type="button" id="theme">Dark colours</button>`,
-    banner: firstScreen(record),
     navigation: markup`<nav id="tabs" aria-label="Parts of this report"><ul>${links}</ul></nav>`,
     main,
     style: STORY_STYLE + LIVE_STYLE + VIEWER_STYLE,
-    extraRules: extras.map(({ rules }) => rules).join(''),
-    footer: `Made by splitbrain ${plan.versions.splitbrain} from the files in the run's directory. Works offline.`,
     script: {
       code: bundledScript(import.meta.url, './page/main'),
       data: markup`<script type="application/octet-stream" id="${PAYLOAD_ID}">${payload}</script>`,

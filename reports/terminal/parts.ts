@@ -28,7 +28,7 @@ import {
   describeLeaderChanges,
 } from '../words.ts';
 import { describeStatusChange } from '../certain.ts';
-import { formatExchanges } from '../exchange-lines.ts';
+import { formatExchanges } from './exchange-lines.ts';
 import { formatProofTable } from '../proof-table.ts';
 import { NOT_COVERED, limitLines, listUnusualNotes } from './limits.ts';
 import { noteLines, paint, plain, wrap } from './layout.ts';

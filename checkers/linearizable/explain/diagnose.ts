@@ -26,6 +26,8 @@ export interface Diagnosis {
   readonly subject: string;
   /** The rest of that sentence, such as `missed write 5`. */
   readonly predicate: string;
+  /** Why the model rejects the culprit, if its `step` says so with `reject`. */
+  readonly rejection?: string;
   /** The result that the culprit should have had, and its actual result. */
   readonly mismatch?: { readonly expected: string; readonly got: string };
   /** The state that the culprit should have seen, in `words`. The state began when the operation `since` ended. */
@@ -103,8 +105,10 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
   const missedAgain = missed === undefined ? [] : rules.listLaterMisses(missed).map((call) => invoked[call]);
   const longReads = shown.filter((call) => rules.listLongReads(call).length > 0);
   const labels = Object.fromEntries(longReads.map((call) => [invoked[call], rules.text(call, element)]));
+  const rejection = rules.findRejection();
   return {
     ...words,
+    ...(rejection !== undefined && { rejection }),
     ...(longReads.length > 0 && { labels }),
     ...(missed !== undefined && { missed: invoked[missed] }),
     ...(missedAgain.length > 0 && { missedAgain }),
@@ -122,10 +126,10 @@ export function diagnose(calls: Calls, machine: StateMachine, evidence: Evidence
 }
 
 /** The headline of a diagnosis. `actor` is its subject with a node or a process, such as `Read on n5`. */
-export function formatDiagnosis(actor: string, { predicate, missedAgain }: Diagnosis): string {
+export function formatDiagnosis(actor: string, { predicate, missedAgain, rejection }: Diagnosis): string {
   const loss =
     missedAgain && ` The write was lost: ${plural(missedAgain.length, 'later read')} missed it too.`;
-  return `${actor} ${predicate}.${loss ?? ''}`;
+  return `${actor} ${predicate}.${loss ?? ''}${rejection === undefined ? '' : ` The model says: ${rejection}.`}`;
 }
 
 /** A state in words, without the middle if it is long. */
@@ -352,6 +356,13 @@ class Rules {
       source: this.writerOf(culprit),
       inForce: state,
     };
+  }
+
+  /** The model's reason for rejecting the culprit after the longest order. */
+  findRejection(): string | undefined {
+    const last = this.#states.at(-1);
+    const operationClass = this.#machine.classesOf(this.#calls)[this.#evidence.culprit];
+    return last === undefined ? undefined : this.#machine.findRejection(last, operationClass);
   }
 
   /** The last call that can have written the value which this call read. */

@@ -121,7 +121,9 @@ export function afterOrder(calls: Calls, machine: StateMachine, found: readonly 
     forbidden.length > 0
       ? [forbidden, `not allowed in the state ${inWords}`]
       : [next, 'allowed here, but does not lead to a longer valid order'];
-  return { order: [...order], state: inWords, stuck: stuck.map((call) => ({ call, why })) };
+  const explain = (call: number): string =>
+    [why, machine.findRejection(state, classes[call])].filter(Boolean).join(': ');
+  return { order: [...order], state: inWords, stuck: stuck.map((call) => ({ call, why: explain(call) })) };
 }
 
 /** A state in words. A long list or string keeps the part in which it differs from a call's result. */

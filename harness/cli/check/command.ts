@@ -48,6 +48,8 @@ Examples:
   splitbrain check store/latest                               check a stored run again with its own checkers
   splitbrain check store/latest --model kv                    check a stored run against the kv model only
   splitbrain check queue.jsonl --model ./my-model.ts          your own model, the default export of the module
+  splitbrain check queue.jsonl --checker ./my-checker.ts      your own checker, the default export of the module
+  splitbrain check etcd.log --report page.html                also write a page with the timeline and the evidence
   splitbrain check logs --timeout 10s --json                  check a directory, and print one JSON line per file
   splitbrain check 'logs/**/*.log.gz'                         check all files that match a glob pattern
   zcat big.log.gz | splitbrain check -                        read the history from standard input
@@ -73,6 +75,8 @@ Without --consistency, it checks strict-serializable, and also names the stronge
 
 Checkers for workloads, for --checker:
 ${describeProperties(checkers)}
+
+--model also takes the names of elle-cli: list-append, rw-register, bank, set-full, long-fork, comments, sequential.
 
 Fields for --field, which you need only if your file has an unusual name for a field:
 ${fold(`  ${FIELDS.join(', ')}`, 118)}
@@ -104,16 +108,15 @@ export function checkCommand(): Command {
       'consistency model, or one or more isolation levels (default: linearizable; for transactions, ' +
         'strict-serializable)',
     )
-    .addOption(
-      new Option(
-        '--checker <name>',
-        'use the checker of a Jepsen or Maelstrom workload instead of a consistency model',
-      ).choices(checkers),
+    .option(
+      '--checker <name>',
+      'use a checker instead of a consistency model: one for a workload, or your own as ./module.ts[#export]',
     )
     .option(
       '--init <value>',
       "initial value of the object, as JSON or in the file's notation (default: set by the format or model)",
     )
+    .option('--report <file>', 'write an HTML page with the timeline and the evidence, for one history')
     .option('--verbose', 'print the full explanation of a violation')
     .option('--json', 'print one line of JSON for each file')
     .optionsGroup('Input options:')
@@ -218,13 +221,14 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
       verbose: given.verbose === true,
     });
     all.push(verdict);
+    if (options.report !== undefined) printReportPath(outcome, isJson);
     // Each kind of check has its reason in another field.
     if (verdict.valid === 'unknown' && mentionsTimeout(JSON.stringify(outcome))) timedOut++;
   };
   // With several files, each gets one line, which has no room for an explanation.
   const explain = isOne || isJson;
   try {
-    await runJobs(jobs, { options: { ...options, explain }, progress, onOutcome });
+    await runJobs(jobs, { options: { ...options, explain, isOneOfSeveral: !isOne }, progress, onOutcome });
   } finally {
     progress.end();
   }
@@ -237,6 +241,13 @@ async function check(paths: readonly string[], given: CheckArguments): Promise<v
       `splitbrain: the check timed out${isOne ? '' : ` for ${formatFileCount(timedOut)}`}. ${MORE_TIME.check}\n`,
     );
   process.exitCode = chooseExitCode(all);
+}
+
+function printReportPath(outcome: CheckOutcome, isJson: boolean): void {
+  const report = outcome.kind === 'history' ? outcome.report : undefined;
+  if (report === undefined)
+    process.stderr.write('splitbrain: no page was written, because the check did not end\n');
+  else if (!isJson) process.stdout.write(`\nReport: ${printableLines(report)}\n`);
 }
 
 /** How to print an outcome. `witness`: the user asked for an order of the operations. */
@@ -268,8 +279,10 @@ function print(outcome: CheckOutcome, { isJson, isOne, witness, verbose }: Style
     write(rechecked, () => (isOne ? text : formatRunBrief(rechecked)));
     return { path: rechecked.directory, valid: rechecked.valid };
   }
-  const { checked } = outcome;
-  write(checked, () => (isOne ? formatDetails(checked, witness, verbose) : formatBrief(checked)));
+  const { checked, report } = outcome;
+  write({ ...checked, report }, () =>
+    isOne ? formatDetails(checked, witness, verbose) : formatBrief(checked),
+  );
   return { path: checked.path, valid: checked.valid };
 }
 

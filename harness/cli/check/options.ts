@@ -21,6 +21,7 @@ import {
   formatPropertyOption,
   PROPERTIES,
 } from '../../tasks/check/properties.ts';
+import { translateElleModel } from './elle-cli.ts';
 import { assertCompleteValue } from '../../tasks/check/source.ts';
 
 /** The options that need parsing, as typed. */
@@ -47,7 +48,9 @@ interface TextOptions {
 export type CheckArguments = TextOptions & Omit<Partial<CheckOptions>, keyof TextOptions>;
 
 /** Reads the options. Throws a UsageError that names the option at fault, before any file is read. */
-export function parseCheckOptions(given: CheckArguments): CheckOptions {
+export function parseCheckOptions(typed: CheckArguments): CheckOptions {
+  const given = translateModel(typed);
+  if (given.checker !== undefined) assertChecker(given.checker);
   const property = defined({ ...parseProperty(given), checker: given.checker });
   rejectIneffectiveOptions(given, getPropertyName(property) ?? 'linearizable');
   const maxStaleness = given.maxStaleness ?? (given.checker === undefined ? '0' : undefined);
@@ -71,6 +74,21 @@ export function parseCheckOptions(given: CheckArguments): CheckOptions {
     ),
   });
   return { ...options, ...property, timeoutMs };
+}
+
+function translateModel(given: CheckArguments): CheckArguments {
+  const { model, ...rest } = given;
+  if (model === undefined || given.checker !== undefined) return given;
+  const isIsolation = getPropertyName(parseProperty(given)) === 'isolation';
+  return { ...rest, ...translateElleModel(model, { hasInit: given.init !== undefined, isIsolation }) };
+}
+
+function assertChecker(name: string): void {
+  if (checkers.some((known) => known === name) || /[./\\]/.test(name)) return;
+  throw new UsageError(
+    `--checker: unknown checker "${name}"${didYouMean(name, checkers)}; expected one of ${checkers.join(', ')}, ` +
+      'or the path of your own, such as ./checker.ts',
+  );
 }
 
 function ifGiven<T>(text: string | undefined, parse: (text: string) => T): T | undefined {

@@ -4,7 +4,7 @@
  */
 import type { Validity } from '../../history/checker.ts';
 import { type OutcomeCounts, countOutcomes, isClient } from '../../history/operation.ts';
-import { findClientBug } from '../../history/misreports.ts';
+import { findClientBug } from '../../history/external/misreports.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { findCut } from '../../history/time-up.ts';
 import { defined } from '../../base/json.ts';

@@ -1,6 +1,6 @@
 /** How the user's functions and clients reach the nodes of a cluster: addresses, HTTP helpers, users and state. */
 import { within } from '../../base/settle.ts';
-import { type Access, type InstanceSettings, type NodeAccess } from '../../cluster/access.ts';
+import type { Access, InstanceSettings, NodeAccess } from '../../cluster/access.ts';
 import { LOOPBACK } from '../../cluster/ports.ts';
 import type { BackgroundEvent } from '../../history/external/background.ts';
 import type { NodeId } from '../../node/program.ts';

@@ -28,7 +28,7 @@ interface UndiciRequest {
 
 /** Nearly every request has these headers, so their names tell nothing. */
 const USUAL_HEADER = /^(?:host|connection|accept.*|content-.*|transfer-encoding|user-agent|sec-.*)$/;
-/** undici passes each piece of a body to one of these methods, as the last argument. Version 6 has no channels for it. */
+/** undici passes each piece of a body to one of these methods, last. Its version 6 has no channels for bodies. */
 const UNDICI_BODIES = { sent: ['onBodySent'], received: ['onData', 'onResponseData'] };
 const NOT_TEXT = /(?![\t\n\r])\p{Cc}|\uFFFD./u;
 
@@ -115,11 +115,12 @@ export class RecordedRequest {
   /** For the HTTP helpers, which have the whole response at once. */
   setOutcome(outcome: ExchangeOutcome): void {
     if (outcome.isSent) this.markSent();
-    if ('error' in outcome) return this.end(outcome.error);
-    const { status, text } = outcome.response;
-    this.#exchange.status = status;
-    if (text !== '') this.#exchange.response = cutText(text);
-    return this.end();
+    if ('response' in outcome) {
+      const { status, text } = outcome.response;
+      this.#exchange.status = status;
+      if (text !== '') this.#exchange.response = cutText(text);
+    }
+    this.end('error' in outcome ? outcome.error : undefined);
   }
 }
 
@@ -140,7 +141,7 @@ function observeCalls(object: object, name: string, see: (parameters: unknown[])
   if (typeof method !== 'function') return;
   Reflect.set(object, name, function (this: unknown, ...parameters: unknown[]): unknown {
     see(parameters);
-    return Reflect.apply(method, this, parameters);
+    return Reflect.apply(method, this, parameters) as unknown;
   });
 }
 

@@ -2,6 +2,7 @@
  * Follows the exchanges of a run's clients. It gives each operation a log, passes finished logs on to be stored, and
  * at the end says which outcomes were misreported and which nodes got no request.
  */
+import { listCredentials } from '../../base/passwords.ts';
 import { formatList, listFew, plural } from '../../base/words.ts';
 import type { Completion, Invocation } from '../../client/client.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
@@ -9,7 +10,6 @@ import type { Exchange } from '../../history/external/exchange.ts';
 import type { Misreport } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import type { NodeId } from '../../node/program.ts';
-import { listCredentials } from '../http/users.ts';
 import type { MisreportDetector } from './misreports.ts';
 import { type LogContext, OperationLog } from './operation-log.ts';
 

@@ -4,7 +4,7 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { describeValue } from '../../base/mistake.ts';
-import { HIDDEN, namesSecretHeader } from '../../base/passwords.ts';
+import { HIDDEN, listCredentials } from '../../base/passwords.ts';
 import {
   type Access,
   HttpError,
@@ -30,8 +30,6 @@ const REDIRECTS_MAX = 10;
 const ACCEPT = 'application/json, text/plain, */*';
 /** Only for parsing paths. */
 const ORIGIN = 'http://localhost';
-/** Shorter cookies and words of headers are settings, such as a language. */
-const SECRET_MIN = 8;
 
 /** A status from 400 to 499. Unlike a `Refusal` that a client function throws, it speaks only for its own request. */
 export class HttpRefusal extends Refusal {
@@ -226,15 +224,6 @@ class User implements UserSession {
       [...merged].flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
     );
   }
-}
-
-/** The secret words of a header. A server often keeps a signed cookie without its signature, so parts count too. */
-export function listCredentials([name, header]: readonly [string, string]): string[] {
-  if (!namesSecretHeader(name)) return [];
-  const values = header.replaceAll(name === 'cookie' ? /(?:^|;)[^=;]*=/g : /^\w+ /g, ' ').split(' ');
-  return values
-    .flatMap((value) => [value, ...value.split(/%[\dA-F]{2}|[.:|]/)])
-    .filter(({ length }) => length >= SECRET_MIN);
 }
 
 async function prepare(

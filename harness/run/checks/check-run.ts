@@ -12,7 +12,11 @@ import { messageOf } from '../../base/errors.ts';
 import { SILENT_EXIT } from '../../programs/silent-exit.ts';
 import type { CheckContext, Checker, LogEntry, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
-import { explainMisreport, findNamedMisreport, withUnknownOutcomes } from '../../history/misreports.ts';
+import {
+  explainMisreport,
+  findNamedMisreport,
+  withUnknownOutcomes,
+} from '../../history/external/misreports.ts';
 import type { History } from '../../history/operation.ts';
 import { STARTUP, findFailedStart } from '../../history/external/startup.ts';
 import { PackedHistory, pack } from '../../history/formats/packed.ts';
@@ -224,7 +228,7 @@ export async function runChecker(
   }
 }
 
-/** The checker's verdict, unless the client has caused the violation (history/misreports.ts). */
+/** The checker's verdict, unless the client has caused the violation (history/external/misreports.ts). */
 async function checkPastMisreports(
   checker: Checker,
   history: History,

@@ -15,7 +15,7 @@
 import { defined } from '../../base/json.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { type CheckContext, type Problem, type Validity, worst } from '../../history/checker.ts';
-import { findClientBug } from '../../history/misreports.ts';
+import { findClientBug } from '../../history/external/misreports.ts';
 import { countOutcomes, type History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { RECOVERY } from '../../history/recovery.ts';

@@ -13,6 +13,8 @@ export interface NameOptions {
   readonly rename?: ReadonlyMap<string, string>;
   /** Functions that change nothing, and whose operations are left out. */
   readonly ignore?: readonly string[];
+  /** Whether the same options apply to other files, so that a name need not occur in this one. */
+  readonly isOneOfSeveral?: boolean;
 }
 
 /** The most functions that an error message lists. */
@@ -47,15 +49,20 @@ export function parseNameOptions(
   return { ...(rename.size > 0 && { rename }), ...(ignore.length > 0 && { ignore }) };
 }
 
-/** Renames and leaves out the operations of clients. Throws a UsageError if a function to rename does not occur. */
+/** Renames and leaves out clients' operations. Throws a UsageError if the only file lacks a function to rename. */
 export class FunctionNames implements Transform {
   readonly #given: ReadonlyMap<string, string>;
   readonly #rename: ReadonlyMap<string, string>;
   readonly #ignore: readonly string[];
+  readonly #isOneOfSeveral: boolean;
   /** Numbers of invocations, by the function's name in the file. */
   readonly #counts = new Map<string, number>();
 
-  constructor({ rename = new Map(), ignore = [] }: NameOptions, model: string | undefined) {
+  constructor(
+    { rename = new Map(), ignore = [], isOneOfSeveral = false }: NameOptions,
+    model: string | undefined,
+  ) {
+    this.#isOneOfSeveral = isOneOfSeveral;
     this.#given = rename;
     // The set checkers accept Maelstrom's `broadcast` for `add`, so the set model should too.
     this.#rename = model === 'set' ? new Map([['broadcast', 'add'], ...rename]) : rename;
@@ -81,7 +88,7 @@ export class FunctionNames implements Transform {
         : batch;
     }
     const absent = [...this.#given.keys()].find((f) => !this.#counts.has(f));
-    if (absent === undefined) return;
+    if (absent === undefined || this.#isOneOfSeveral) return;
     const all = [...this.#counts.keys()];
     const named = [...all.slice(0, NAMED_MAX), ...(all.length > NAMED_MAX ? ['…'] : [])].join(', ');
     throw new UsageError(

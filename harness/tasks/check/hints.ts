@@ -2,7 +2,7 @@
  * Finds mistakes in recording or reading a history that make a correct system look wrong. The search runs only after a
  * violation, and only on the first entries, which are enough to show each mistake.
  *
- * Also finds the mistake that makes a broken system look right: a test in which no write succeeded.
+ * Also finds the mistakes that make a broken system look right: no write succeeded, or no value was recorded.
  */
 import { show } from '../../history/words.ts';
 import { isTransaction } from '../../history/formats/fields/entry-fields.ts';
@@ -96,6 +96,33 @@ export class FailedWrites implements Transform {
     if (steps === undefined && !WRITING.has(f)) return;
     if (type === 'invoke') this.#invoked += 1;
     else if (isRefused) this.#failed += 1;
+  }
+}
+
+/** Notices that no entry has a value. Every read then fits every write, whatever the system did. */
+export class MissingValues implements Transform {
+  #hasValue = false;
+  #hasRead = false;
+
+  async *apply(batches: Batches): Batches {
+    for await (const batch of batches) {
+      for (let at = 0; at < batch.length && !this.#hasValue; at++) {
+        const { process, f, value } = batch[at];
+        if (process === 'nemesis') continue;
+        this.#hasRead ||= ASKING.has(f);
+        // Go writes {} for a struct whose fields are not exported.
+        this.#hasValue = typeof value === 'object' ? Object.keys(value ?? {}).length > 0 : value !== '';
+      }
+      yield batch;
+    }
+  }
+
+  get doubt(): string | undefined {
+    if (this.#hasValue || !this.#hasRead) return undefined;
+    return (
+      'No operation has an argument or a result, so the reads cannot show a violation. If the file has values, name ' +
+      'their fields, as in --field input=<name>,output=<name>. Go writes only the fields whose names are capitalised.'
+    );
   }
 }
 

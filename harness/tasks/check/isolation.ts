@@ -50,6 +50,9 @@ export const isolationProperty: Property = {
     });
     return { valid: result.valid, examined: result.examined, result, notes: suggestInit(result, init) };
   },
+  async listProblems({ result }: Judgement<IsolationResult>, history) {
+    return (await import('../../../checkers/isolation/checker.ts')).problemsOf(result, history);
+  },
   describe: ({ result }: Judgement<IsolationResult>): Description => {
     const { examined, transactions, tookMs, valid } = result;
     const isEmpty = valid === 'unknown' && examined.judged === 0;

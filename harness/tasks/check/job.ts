@@ -9,7 +9,7 @@ import { checkFile, type Checked } from './properties.ts';
 
 /** The result of a job. `error`: the user must fix something before the job can run. */
 export type CheckOutcome =
-  | { readonly kind: 'history'; readonly checked: Checked }
+  | { readonly kind: 'history'; readonly checked: Checked; readonly report?: string }
   | { readonly kind: 'run'; readonly rechecked: Rechecked; readonly text: string }
   /** The verdict is unknown, and perhaps even the format and the property. */
   | { readonly kind: 'ended'; readonly path: string; readonly summary: string }
@@ -22,7 +22,13 @@ export async function runJob(
   listener: CheckListener,
 ): Promise<CheckOutcome> {
   try {
-    if (kind === 'history') return { kind, checked: await checkFile(path, options, listener) };
+    if (kind === 'history') {
+      const { shown, ...checked } = await checkFile(path, options, listener);
+      if (shown === undefined || options.report === undefined) return { kind, checked };
+      listener.onChecked?.();
+      await (await import('./page/page.ts')).writePage(options.report, checked, shown);
+      return { kind, checked, report: options.report };
+    }
     // This loads the whole harness, which takes longer than most checks of a file.
     const { recheck, renderRechecked } = await import('../common/recheck.ts');
     const rechecked = await recheck(path, options.timeoutMs);

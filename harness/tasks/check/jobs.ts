@@ -17,14 +17,23 @@ import { Pool, PoolWorker } from '../../base/threads/pool.ts';
 import { errorToOutcome, runJob, type CheckOutcome } from './job.ts';
 import type { CheckProgress } from './progress.ts';
 import { requireModel } from './source.ts';
+import { loadChecker } from './workloads.ts';
 
 /** Throws a UsageError for an unknown model, or for a directory or pattern without any history. */
 export async function planJobs(paths: readonly string[], options: CheckOptions): Promise<FoundJobs> {
   const { model, rename, ignore, fields } = options;
   if (model !== undefined) await requireModel(model);
+  if (getPropertyName(options) === 'own') await loadChecker(options.checker ?? '');
   // Unless the user asks for something else, a run is checked by its own checkers.
   const isDefault = (getPropertyName(options) ?? 'linearizable') === 'linearizable';
-  return findJobs(paths, isDefault && (model ?? rename ?? ignore ?? fields) === undefined, fields);
+  const found = await findJobs(
+    paths,
+    isDefault && (model ?? rename ?? ignore ?? fields) === undefined,
+    fields,
+  );
+  if (options.report !== undefined)
+    (await import('./page/page.ts')).assertReportable(options.report, found.jobs);
+  return found;
 }
 
 export interface JobOptions {
@@ -111,6 +120,7 @@ export class CheckThread extends PoolWorker<CheckJob, CheckOutcome> {
   #receive(message: CheckMessage): void {
     if (message.kind === 'progress') this.#progress.reporter(this.#path)(message.progress);
     else if (message.kind === 'read') this.#startTimeLimit(message.file);
+    else if (message.kind === 'checked') clearTimeout(this.timer);
     else if (message.kind === 'failed')
       this.pending?.reject(new HarnessError(`${this.#path}: ${message.message}`));
     else this.pending?.resolve(message);

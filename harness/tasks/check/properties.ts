@@ -11,11 +11,12 @@
  */
 import { dirname } from 'node:path';
 import type { LinearizableResult, StalenessResult } from '../../../checkers/index.ts';
+import { problemsOf } from '../../../checkers/linearizable/result.ts';
 import { loadModel } from '../../../checkers/models/load.ts';
 import { UsageError } from '../../base/errors.ts';
-import type { LeftOut } from '../../history/checker.ts';
+import type { LeftOut, Problem } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
-import type { History } from '../../history/operation.ts';
+import type { History, Operation } from '../../history/operation.ts';
 import { TIME_UP } from '../../history/time-up.ts';
 import * as evidence from './evidence.ts';
 import {
@@ -42,7 +43,7 @@ import { withReadings } from './rereading.ts';
 import { nameHints, rethrowWithNameHint } from './function-names.ts';
 import { resolveModel, type CheckSource } from './source.ts';
 import { isolationProperty } from './isolation.ts';
-import { workloadProperties } from './workloads.ts';
+import { ownProperty, workloadProperties } from './workloads.ts';
 import { canReadTwice } from '../../history/formats/input.ts';
 
 interface Requested {
@@ -50,14 +51,23 @@ interface Requested {
   readonly consistency?: string;
   /** Anomalies, if the user asked for these. */
   readonly anomalies?: string;
-  readonly checker?: CheckerName;
+  readonly checker?: string;
   /** Maelstrom's workload, if that chose the property. */
   readonly workload?: string;
 }
 
-/** One checked file, as `--json` prints it. */
-export type Checked = ReadFile & Judgement & Requested & { readonly path: string };
+/** What the page of `--report` needs beside the verdict. */
+export interface Shown {
+  readonly history: History;
+  readonly isTimed: boolean;
+  readonly explain: () => readonly Problem[] | Promise<readonly Problem[]>;
+}
 
+/** One checked file, as `--json` prints it. `shown` is present with `--report`, until the page is written. */
+export type Checked = ReadFile & Judgement & Requested & { readonly path: string; readonly shown?: Shown };
+
+/** One of our models, and also Elle's name for transactions that append to lists. The history tells which is meant. */
+export const LISTS = 'list-append';
 const REGISTERS = ['register', 'cas-register', 'kv'];
 
 /** Consistency models, the strongest first. */
@@ -84,6 +94,18 @@ const consistencyModels: Readonly<Record<Consistency, Property>> = {
       };
     },
     describe: ({ result }: Judgement<LinearizableResult>) => evidence.describeLinearizability(result),
+    // The check of a file keeps no entries, so the figures and the walk need a second check.
+    async listProblems({ result }: Judgement<LinearizableResult>, history, source, options) {
+      if (result.valid !== false) return problemsOf(result);
+      const { linearizable } = await import('../../../checkers/linearizable/index.ts');
+      const checker = linearizable(await resolveModel(source), {
+        ...options,
+        init: source.init,
+        split: options.key !== 'none',
+      });
+      const { valid, problems } = await checker.check(history, { logs: {}, timeoutMs: options.timeoutMs });
+      return valid === false ? problems : problemsOf(result);
+    },
   },
   sequential: {
     adjective: 'sequentially consistent',
@@ -167,6 +189,7 @@ export const PROPERTIES: Readonly<Record<PropertyName, Property>> = {
   ...consistencyModels,
   ...workloadProperties,
   isolation: isolationProperty,
+  own: ownProperty,
 };
 
 export const consistencies = Object.keys(consistencyModels) as Consistency[];
@@ -178,13 +201,18 @@ type PropertyOptions = Pick<CheckOptions, 'anomalies' | 'assume' | 'checker' | '
 export function getPropertyName(options: PropertyOptions): PropertyName | undefined {
   const { checker, consistency, levels, anomalies, assume } = options;
   const isAboutTransactions = levels !== undefined || anomalies !== undefined || assume !== undefined;
-  return checker ?? consistency ?? (isAboutTransactions ? 'isolation' : undefined);
+  return checker === undefined
+    ? (consistency ?? (isAboutTransactions ? 'isolation' : undefined))
+    : nameChecker(checker);
+}
+
+function nameChecker(checker: string): PropertyName {
+  return checkers.find((name) => name === checker) ?? 'own';
 }
 
 export function getProperty({ checker, consistency = 'isolation' }: Requested): Property {
-  return PROPERTIES[
-    checker ?? (consistency in consistencyModels ? (consistency as Consistency) : 'isolation')
-  ];
+  if (checker !== undefined) return PROPERTIES[nameChecker(checker)];
+  return PROPERTIES[consistency in consistencyModels ? (consistency as Consistency) : 'isolation'];
 }
 
 /** The word for a history that passes, such as `linearizable`. */
@@ -197,6 +225,7 @@ export function getAdjective(requested: Requested): string {
 /** The option that selects this property, such as `--checker set`. */
 export function formatPropertyOption(name: PropertyName): string {
   if (name === 'isolation') return 'isolation levels';
+  if (name === 'own') return 'a checker of your own';
   return `${name in workloadProperties ? '--checker' : '--consistency'} ${name}`;
 }
 
@@ -234,7 +263,9 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
   // These options apply only to histories of single operations.
   const { model, algorithm, witness } = options;
   const mayBeTransactions =
-    requested === undefined && [model, algorithm, witness].every((one) => one === undefined);
+    requested === undefined &&
+    (algorithm ?? witness) === undefined &&
+    (model === undefined || model === LISTS);
   const mayLackInvocations = mayBeTransactions || requested === 'isolation';
   const { isTimeless = false, needsClients = isTimeless } = PROPERTIES[requested ?? 'linearizable'];
   return withReadings(path, { ...options, mayLackInvocations, needsClients }, async (source, reading) => {
@@ -248,15 +279,25 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
           'use --consistency sequential',
       );
     }
+    const history: Operation[] = [];
+    const keepEntries = (from: CheckSource): CheckSource =>
+      options.report === undefined
+        ? from
+        : observeEntries({ ...from, readSteps: undefined }, (batch) =>
+            batch.forEach((entry) => history.push(entry)),
+          );
     const check = (from: CheckSource): ReturnType<Property['check']> =>
-      property.check(observeEntries(from, listener.onBatch), reading, listener).catch(rethrowWithNameHint);
-    // The check of isolation compares responses itself.
-    const { notes = [], ...found } = await (name === 'isolation'
+      property
+        .check(observeEntries(keepEntries(from), listener.onBatch), reading, listener)
+        .catch(rethrowWithNameHint);
+    // The check of isolation compares responses itself, and a user's checker gives them its own meaning.
+    const { notes = [], ...found } = await (name === 'isolation' || name === 'own'
       ? check(source)
       : checkWithResponses(source, reading, check));
     const weighed = weighEvidence(found, source.leftOut());
     const doubt = found.valid === true ? source.findDoubt() : undefined;
     const judgement = doubt === undefined ? weighed : overrule(weighed, 'unknown', doubt);
+    const explain: Shown['explain'] = () => property.listProblems?.(found, history, source, reading) ?? [];
     const hints = 'summary' in judgement ? nameHints(String(judgement.summary)) : [];
     const all = [...notes, ...hints, ...source.notes(judgement, property.isAboutTransactions)];
     return {
@@ -265,6 +306,7 @@ function checkHistory(path: string, options: CheckOptions, listener: CheckListen
       notes: all,
       ...describeRequest(name, options, source.info.timeless),
       ...judgement,
+      ...(options.report !== undefined && { shown: { history, isTimed: source.info.isTimed, explain } }),
     };
   });
 }

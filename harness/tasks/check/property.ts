@@ -7,7 +7,7 @@
 import type { Algorithm, Assumptions, Level, Progress } from '../../../checkers/index.ts';
 import type { Decimal } from '../../base/decimal.ts';
 import { UsageError } from '../../base/errors.ts';
-import type { Examined, Validity, Verdict } from '../../history/checker.ts';
+import type { Examined, Problem, Validity, Verdict } from '../../history/checker.ts';
 import type { History, Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/formats/read.ts';
 import { formatDuration } from '../../base/time.ts';
@@ -17,7 +17,7 @@ import type { CheckSource, SourceOptions } from './source.ts';
 /** Consistency models for `--consistency`. */
 export type Consistency = 'linearizable' | 'sequential' | 'sessions' | '2-atomic' | 'staleness';
 
-/** Checkers for workloads, for `--checker`. All names but `durability` are Jepsen's or Maelstrom's. */
+/** Checkers for workloads, for `--checker`. All names but `durability` and `subkeys` are Jepsen's or Maelstrom's. */
 export type CheckerName =
   | 'set'
   | 'set-full'
@@ -33,10 +33,14 @@ export type CheckerName =
   | 'g-counter'
   | 'pn-counter'
   | 'echo'
+  | 'subkeys'
   | 'durability';
 
-/** Names of the properties. `isolation` is about transactions, and has a judgement for each isolation level. */
-export type PropertyName = Consistency | CheckerName | 'isolation';
+/**
+ * Names of the properties. `isolation` is about transactions, and has a judgement for each isolation level. `own` is a
+ * checker from the user's module.
+ */
+export type PropertyName = Consistency | CheckerName | 'isolation' | 'own';
 
 /** Options that only some properties accept. */
 export type SpecialOption =
@@ -64,7 +68,10 @@ export type SpecialOption =
 export interface CheckOptions extends SourceOptions {
   /** The model to check, unless there is a `checker`. Default: linearizability. */
   readonly consistency?: Consistency;
-  readonly checker?: CheckerName;
+  /** A `CheckerName`, or the user's module: `./mine.ts`, `./mine.ts#export`. */
+  readonly checker?: string;
+  /** The path of the HTML page to write. */
+  readonly report?: string;
   /** Isolation levels to check, instead of a consistency model. */
   readonly levels?: readonly Level[];
   /** Anomalies that a history of transactions should not have, instead of levels. */
@@ -108,6 +115,8 @@ export interface CheckListener {
   readonly onProgress?: (progress: Progress) => void;
   /** Called after the file is read, before a check that cannot stop at the time limit by itself. */
   readonly onRead?: (file: ReadFile) => void;
+  /** Called when the verdict is known and the page is still to be written, which the time limit does not cover. */
+  readonly onChecked?: () => void;
 }
 
 export interface Judgement<Result = unknown> {
@@ -151,6 +160,13 @@ export interface Property {
     listener: CheckListener,
   ): Promise<Judgement & { readonly notes?: readonly string[] }>;
   describe(judgement: Judgement, witness: boolean): Description;
+  /** The problems for a page. Default: one problem, made of the description. */
+  listProblems?(
+    judgement: Judgement,
+    history: History,
+    source: CheckSource,
+    options: CheckOptions,
+  ): readonly Problem[] | Promise<readonly Problem[]>;
 }
 
 /** Replaces the verdict of a check. `summary` says why. */

@@ -25,7 +25,7 @@ import { canonical, type Json } from '../../base/json.ts';
 import { locateHistory, type HistoryFile } from './files.ts';
 import { FunctionNames, type NameOptions } from './function-names.ts';
 import { Preview, type Batches, type Transform, chooseTransforms } from './transforms.ts';
-import { FailedWrites, HistoryHead } from './hints.ts';
+import { FailedWrites, HistoryHead, MissingValues } from './hints.ts';
 import { chooseNilTransforms, type NilMeaning } from './nil-reads.ts';
 import type { Wrapping } from './wrapped-reads.ts';
 
@@ -115,8 +115,10 @@ function chooseReadOptions({ recordedBy, parts }: HistoryFile, options: SourceOp
     parts,
     order: order === 'time' ? order : undefined,
     independent: key && key === 'tuple',
-    // Our format has a field for keys, and a user's own model may take tuples as they are.
-    findTuples: format !== 'jsonl' && (model === undefined || Object.hasOwn(models, model)),
+    // Our format has a field for keys, and a user's own model or checker may take tuples as they are.
+    findTuples:
+      format !== 'jsonl' &&
+      (model === undefined ? !/[./\\]/.test(options.checker ?? '') : Object.hasOwn(models, model)),
   };
 }
 
@@ -147,6 +149,7 @@ function createSource(
   const writes = new FailedWrites();
   const transforms: readonly Transform[] = [
     new FunctionNames(options, model),
+    new MissingValues(),
     ...chooseTransforms(subject),
     ...(onlyKey === undefined ? [] : [{ apply: (all: Batches) => filterByKey(path, onlyKey, format, all) }]),
     ...chooseNilTransforms(stream, subject, { meaning, isJepsens }),

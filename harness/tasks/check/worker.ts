@@ -9,6 +9,7 @@ import { runJob, type CheckOutcome } from './job.ts';
 /** The thread's messages about its file. An outcome or `failed` ends the work on that file. */
 export type CheckMessage =
   | { readonly kind: 'read'; readonly file: ReadFile }
+  | { readonly kind: 'checked' }
   | { readonly kind: 'progress'; readonly progress: Progress }
   | { readonly kind: 'failed'; readonly message: string }
   | CheckOutcome;
@@ -18,6 +19,7 @@ const { data: options, post, listen } = insideThread<CheckOptions, CheckJob, Che
 async function check(job: CheckJob): Promise<void> {
   const message = await runJob(job, options, {
     onRead: (file) => post({ kind: 'read', file }),
+    onChecked: () => post({ kind: 'checked' }),
     onProgress: (progress) => post({ kind: 'progress', progress }),
   }).catch((error: unknown): CheckMessage => ({ kind: 'failed', message: messageOf(error) }));
   // The thread is ended from outside, and would never save what it has compiled.

@@ -2,10 +2,13 @@
  * The properties of `--checker`: each asks a checker for a workload, with the options that the checker takes. Such a
  * checker knows what the operations mean, so there is no model to name.
  */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { isDecimal, type Decimal } from '../../base/decimal.ts';
 import { defined } from '../../base/json.ts';
 import { UsageError } from '../../base/errors.ts';
-import type { Checker, Verdict } from '../../history/checker.ts';
+import type { Checker, Problem, Verdict } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { describeProblems } from './evidence.ts';
 import {
@@ -13,6 +16,7 @@ import {
   describeTimed,
   type CheckerName,
   type CheckOptions,
+  type Judgement,
   type Property,
   type SpecialOption,
 } from './property.ts';
@@ -36,7 +40,47 @@ function workloadProperty(
       return checkWhole(source, listener, check, maxStalenessNs > 0);
     },
     describe: describeTimed(describeProblems),
+    listProblems,
   };
+}
+
+function listProblems({ result }: Judgement<Verdict | null>): readonly Problem[] {
+  return result?.problems ?? [];
+}
+
+/** A user's checker may never return, so it runs in a thread that can be ended. */
+export const ownProperty: Property = {
+  adjective: 'valid',
+  meaning: '',
+  accepts: [],
+  async check(source, { checker: given = '', timeoutMs }, listener) {
+    const checker = await loadChecker(given);
+    const { runChecker, unfinishedResult } = await import('../../run/checks/check-run.ts');
+    const check = async (history: History): Promise<Verdict> =>
+      checker.applies?.(history, {}) === false
+        ? unfinishedResult(checker.name, `The checker ${checker.name} does not apply to this history.`, 0)
+        : runChecker(checker, history, { logs: {}, timeoutMs });
+    const judgement = await checkWhole(source, listener, check);
+    return { ...judgement, notes: judgement.result.notes ?? [] };
+  },
+  describe: describeTimed(describeProblems),
+  listProblems,
+};
+
+/** Throws a UsageError unless `./mine.ts` or `./mine.ts#export` names a checker. */
+export async function loadChecker(text: string): Promise<Checker> {
+  const { importUserModule, whyNotLoaded } = await import('../../base/loading/loader.ts');
+  const [path, name = 'default'] = text.split('#') as [string, string?];
+  if (!existsSync(path)) throw new UsageError(`--checker: there is no file ${path}`);
+  const exports = await importUserModule(pathToFileURL(resolve(path)).href).catch((error: unknown) => {
+    throw new UsageError(`--checker: cannot load ${path}: ${whyNotLoaded(error)}`, { cause: error });
+  });
+  const found = exports[name] as Partial<Checker> | null | undefined;
+  if (typeof found?.check === 'function' && typeof found.name === 'string') return found as Checker;
+  throw new UsageError(
+    `--checker: the export "${name}" of ${path} is not a checker: expected an object with name and check; ` +
+      `the module exports ${Object.keys(exports).join(', ') || 'nothing'}`,
+  );
 }
 
 function getInitialSum({ path, init = 0 }: CheckSource): Decimal {
@@ -132,6 +176,11 @@ export const workloadProperties: Readonly<Record<CheckerName, Property>> = {
     'recordedCounter',
   ),
   echo: maelstromProperty('each request gets its own text back in the response', 'recordedEcho'),
+  subkeys: workloadProperty(
+    'a read that finds a subkey also finds those that the same client wrote before it',
+    [],
+    async () => (await import('../../../checkers/workloads/subkeys.ts')).subkeyOrder,
+  ),
   durability: workloadProperty(
     'the last read of each key shows the acknowledged writes, including the writes of transactions',
     ['--nil-reads', '--siblings'],

@@ -1,7 +1,7 @@
 /** A failure as the summary of a search and the journal of a suite describe it. */
 import { join } from 'node:path';
 import type { ExplorationReport } from '../../../reports/index.ts';
-import { formatExchanges } from '../../../reports/exchange-lines.ts';
+import { formatExchanges } from '../../../reports/terminal/exchange-lines.ts';
 import { formatProofTable } from '../../../reports/proof-table.ts';
 import { describeDecidingEvent, buildGroupStory, buildStory } from '../../../reports/story.ts';
 import { defined } from '../../base/json.ts';

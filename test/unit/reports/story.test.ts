@@ -65,7 +65,10 @@ describe('story of a run', () => {
     const off = fault('power', 'n5 without power', 6.25, 8);
     assert.equal(causeOf([off]), 'n5 was without power from 6.25 s to 8 s.');
     const slow = { ...off, heldFrom: 6.5 * SECOND, heldUntil: 7 * SECOND };
-    assert.equal(causeOf([slow]), 'n5 was without power from 6.5 s to 7 s.');
+    assert.equal(
+      causeOf([slow]),
+      'n5 was without power from 6.5 s to 7 s; the restart began then, and was still unconfirmed at 8 s.',
+    );
   });
 
   it('should have none for a pass, though a check that does not count has failed', () => {
@@ -209,7 +212,10 @@ describe('story of a run', () => {
 
   it('should say if no fault was in force, or if no probe confirmed it', () => {
     assert.equal(causeOf([]), 'No fault had begun by then.');
-    assert.equal(causeOf([earlier]), 'No fault was active then. n5 was killed and down from 1 s to 2 s.');
+    assert.equal(
+      causeOf([earlier]),
+      'No fault was active then. Earlier: n5 was killed and down from 1 s to 2 s.',
+    );
     assert.match(causeOf([{ ...CUT, confirmed: false }]), /but no probe confirmed that\.$/);
   });
 

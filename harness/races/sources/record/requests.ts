@@ -4,12 +4,11 @@
  */
 import { attempt } from '../../../base/attempt.ts';
 import { listScalars } from '../../../base/json.ts';
-import { isSecret } from '../../../base/passwords.ts';
+import { isSecret, listCredentials } from '../../../base/passwords.ts';
 import type { HttpResponse } from '../../../cluster/access.ts';
 import type { Position } from '../../../external/databases/change-log.ts';
 import type { Change } from '../../../external/databases/change.ts';
 import { toRoute } from '../../../external/databases/route.ts';
-import { listCredentials } from '../../../external/http/users.ts';
 import type { Reading, TableUse } from '../../../history/external/statement.ts';
 import { type InTable, isInserted, listTables } from '../../observation/state.ts';
 import type { Noise } from '../../profile/noise.ts';

@@ -1,6 +1,6 @@
 /**
  * Looks in the exchanges of a violation for signs that the client has caused it. A sign proves nothing, because
- * splitbrain does not know the system's API. So the verdict stands, and the problem gets one hint that quotes the facts.
+ * splitbrain does not know the system's API. So the verdict stands, and the problem gets a hint with the facts.
  *
  * Each rule compares what a function has reported with what it has sent and received. Where a correct client could
  * behave the same, the rule consults the function's other operations in the run.
@@ -266,8 +266,8 @@ function findUnsentInput(call: SeenCall, { calls }: Inquiry): string | undefined
   const otherKey = twins.find((twin) => !equal(twin.invoke.key ?? null, invoke.key ?? null))?.invoke.key;
   const otherValue = twins.find((twin) => !equal(twin.invoke.value, invoke.value))?.invoke.value;
   const sent = `sent the same request, ${describeRequest(request)} ${request.body ?? ''}`.trimEnd();
-  if (otherKey !== undefined && !picks)
-    return `${sent}, for the keys ${showKey(invoke.key ?? null)} and ${showKey(otherKey)}. Put the key into the request.`;
+  const keys = `${showKey(invoke.key ?? null)} and ${showKey(otherKey ?? null)}`;
+  if (otherKey !== undefined && !picks) return `${sent}, for the keys ${keys}. Put the key into the request.`;
   if (otherValue === undefined) return undefined;
   return `${sent}, for the values ${show(invoke.value)} and ${show(otherValue)}. Put the value into the request.`;
 }

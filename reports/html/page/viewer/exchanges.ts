@@ -1,4 +1,4 @@
-/** The requests of the selected operation, like a browser's network tab: a row for each, which unfolds to its bodies. */
+/** The requests of the selected operation, like a browser's network tab: each row unfolds to its bodies. */
 import { plural } from '../../../../harness/base/words.ts';
 import {
   type Exchange,

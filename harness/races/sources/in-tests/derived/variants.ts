@@ -5,7 +5,7 @@
 import { getOrInsert } from '../../../../base/collections.ts';
 import type { SqlLog, StoredRow } from '../../../../external/databases/change.ts';
 import { findIdempotencyKey } from '../../../../external/databases/http/log.ts';
-import { listCredentials } from '../../../../external/http/users.ts';
+import { listCredentials } from '../../../../base/passwords.ts';
 import { type InTable, nameTable } from '../../../observation/state.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import { ID_FIELD } from '../../record/requests.ts';

@@ -6,11 +6,11 @@
  * refused. So an experiment decides. A failed check is repeated with those outcomes as unknown, which is always true.
  * If the check then passes, the client has caused the violation.
  */
-import { plural } from '../base/words.ts';
-import type { Misreport, Problem, Verdict } from './checker.ts';
-import { errorText } from './errors.ts';
-import { type Call, type History, type Operation, callsAt } from './operation.ts';
-import { problemSentence } from './problem-kind.ts';
+import { plural } from '../../base/words.ts';
+import type { Misreport, Problem, Verdict } from '../checker.ts';
+import { errorText } from '../errors.ts';
+import { type Call, type History, type Operation, callsAt } from '../operation.ts';
+import { problemSentence } from '../problem-kind.ts';
 
 /** The kind of each problem that is a bug in the target's client. */
 const CLIENT_BUG_KIND = 'client bug';

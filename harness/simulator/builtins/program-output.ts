@@ -1,8 +1,8 @@
 /** What a simulated node program prints. As on a real node, each line becomes an entry of its log. */
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
-import type { NodeLog } from '../node/program.ts';
-import { supervisor } from './guard/supervisor.ts';
+import type { NodeLog } from '../../node/program.ts';
+import { supervisor } from '../guard/supervisor.ts';
 
 export interface ProgramOutput {
   /** Stands for both `process.stdout` and `process.stderr`. */

@@ -1,19 +1,19 @@
 /** The exchanges of an operation as a few lines, for the terminal and for Markdown. */
-import { plural } from '../harness/base/words.ts';
+import { plural } from '../../harness/base/words.ts';
 import {
   type Exchange,
   describeDestination,
   describeOutcome,
   describeRequest,
-} from '../harness/history/external/exchange.ts';
-import { withRoundedMs } from '../harness/history/words.ts';
-import { plain } from './terminal/layout.ts';
-import { cut } from './words.ts';
+} from '../../harness/history/external/exchange.ts';
+import { withRoundedMs } from '../../harness/history/words.ts';
+import { plain } from './layout.ts';
+import { cut } from '../words.ts';
 
 /** The share of a line that the request may take if the response needs the rest. */
 const REQUEST_SHARE = 0.45;
 
-/** `n2: PUT /0 {"value":5} → 503 {"error":"no leader"}`. The last exchanges are kept, because they decide the outcome. */
+/** `n2: PUT /0 {"value":5} → 503 {"error":"no leader"}`. The last exchanges decide, so they are kept. */
 export function formatExchanges(
   exchanges: readonly Exchange[] | undefined,
   room: number,
