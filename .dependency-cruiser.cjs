@@ -27,7 +27,7 @@ const LAYERS = {
   'harness/history': 'findings',
   'harness/history/formats': 'entries',
   'harness/external':
-    'exchanges http databases statements strace origins app invariants cluster pods compose',
+    'assertions exchanges http databases statements strace origins app invariants cluster pods compose',
   'harness/races': 'observation profile judge planning execution search sources kind',
   'harness/races/sources': 'record',
   'harness/simulator/builtins': 'files modules',

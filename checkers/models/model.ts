@@ -54,8 +54,8 @@ export function oneOf<State>(states: readonly State[]): Choice<State> {
 export class Rejection {
   readonly reason: string;
 
-  constructor(reason: string) {
-    this.reason = reason;
+  constructor(reason: unknown) {
+    this.reason = String(reason);
   }
 }
 

@@ -29,18 +29,23 @@ function timeOf({ time, trueTime }: AssertionEntry): number {
 function ofLog(node: string, entry: AssertionEntry, startedMs: number | undefined): Problem {
   const { name } = entry;
   const ms = startedMs === undefined ? undefined : timeOf(entry) - startedMs;
+  const at = typeof entry['at'] === 'string' ? entry['at'] : undefined;
+  // Reports show the code only of node programs, so the sentence about a server names the line.
+  const isFromSdk = entry['isFromSdk'] === true;
   const when = ms === undefined ? '' : ms < 0 ? ' before the test began' : ` after ${formatDuration(ms)}`;
+  const where = at === undefined ? '' : ` at ${at}`;
   const details = 'details' in entry ? `, with ${canonical(entry['details'])}` : '';
-  const marks = [
-    { from: { logged: timeOf(entry) }, label: `invariant violated${details}`, look: 'wrong' } as const,
-  ];
+  const logged = { logged: timeOf(entry) };
+  const period =
+    typeof entry['since'] === 'number' ? { from: { logged: entry['since'] }, to: logged } : { from: logged };
+  const marks = [{ ...period, label: `invariant violated${details}`, look: 'wrong' } as const];
   return {
     ...problemOf(
       name,
-      `${node} violated its invariant "${name}"${when}.`,
+      `${node} violated its invariant "${name}"${isFromSdk ? where : when}.`,
       `Its condition was false${details}.`,
     ),
-    ...(typeof entry['at'] === 'string' && { stack: entry['at'] }),
+    ...(at !== undefined && !isFromSdk && { stack: at }),
     nodes: [node],
     figures: [{ shape: 'lanes', title: `The log of ${node}`, lanes: [{ name: node, node, marks }] }],
   };

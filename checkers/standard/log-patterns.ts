@@ -3,7 +3,7 @@
  */
 import { canonical, isJsonObject, type Json } from '../../harness/base/json.ts';
 import { plural } from '../../harness/base/words.ts';
-import { isAssertion } from '../../harness/history/assertions.ts';
+import { isAssertion, isDeclaration } from '../../harness/history/assertions.ts';
 import type { Checker, LogEntry, Problem } from '../../harness/history/checker.ts';
 import type { Mark } from '../../harness/history/figure.ts';
 import { messageTemplate } from '../../harness/history/failure-name.ts';
@@ -137,7 +137,7 @@ interface Match {
 function problemsOfNode(node: string, log: readonly LogEntry[], patterns: readonly LogPattern[]): Problem[] {
   const found = log.flatMap((entry, position): Match[] => {
     // These have a checker of their own, which decides under other faults.
-    if (isAssertion(entry)) return [];
+    if (isAssertion(entry) || isDeclaration(entry)) return [];
     const pattern = patterns.find((candidate) => matches(candidate, entry));
     return pattern === undefined ? [] : [{ line: position + 1, pattern, entry }];
   });

@@ -1,7 +1,7 @@
 /**
  * The log of a node whose program knows nothing of splitbrain's log format. Each line of its output becomes an entry
  * with a time, so that reports can show it beside operations and faults. A line such as `@splitbrain ran 5` is no
- * output, but an event for the history. A program in any language can print those.
+ * output, but an event for the history. A program in any language can print those, and also assertions.
  */
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,6 +21,7 @@ import type { LogEntry } from '../history/checker.ts';
 import { type Exit, STARTUP } from '../history/external/startup.ts';
 import { type JsonObject, defined, isJsonObject } from '../base/json.ts';
 import type { NodeId } from '../node/program.ts';
+import { AssertionReader } from './assertions/reader.ts';
 import { CrashReader } from './crash.ts';
 
 /** Programs report a wrong argument first, above their usage text, and other errors last. */
@@ -36,6 +37,10 @@ export class OutputLog {
   readonly entries: LogEntry[] = [];
   /** The latest exit that the harness did not cause. */
   lastExit: Exit | undefined;
+  readonly assertions = new AssertionReader(
+    ({ level, event, fields }) => this.event(level, event, fields),
+    (error) => this.fail(error),
+  );
   readonly #file: string;
   readonly #report: ((event: BackgroundEvent) => void) | undefined;
   readonly #countsErrors: (isServing?: boolean) => boolean;
@@ -81,6 +86,7 @@ export class OutputLog {
     this.#crash = new CrashReader();
     this.#hasReportedError = false;
     this.#startError = undefined;
+    this.assertions.reset();
     this.event('info', 'started');
     if (this.#hasStarted) this.#report?.({ f: NEW_PROCESS, value: null });
     this.#hasStarted = true;
@@ -106,10 +112,15 @@ export class OutputLog {
     return this.#crash.error ?? this.#crash.lastLine;
   }
 
-  /** Records whole lines of the program's output. */
-  output(text: string, time = Date.now()): void {
+  /**
+   * Records whole lines of the program's output.
+   *
+   * @param since for lines that were fetched afterwards: the earliest time at which they may have been printed
+   */
+  output(text: string, time = Date.now(), since?: number): void {
     const lines = text
       .split(/\r?\n/)
+      .filter((line) => !this.assertions.takeLine(line, since))
       .map((line) => hidePasswords(this.#takeEvent(line)))
       .filter((line) => line !== '');
     const all = [...this.#shown, ...lines];

@@ -62,6 +62,7 @@ export class RunningNodes implements Deployment {
   readonly #inForce = new Map<string, () => Promise<void>>();
   /** The nonces of delivered pings, until the `heard` probe asks for them. */
   readonly #heard = new Set<unknown>();
+  readonly #startedAt = Date.now();
 
   constructor(system: Pick<Running, 'nodes' | 'faults' | 'logs'>, site: Site) {
     this.#system = system;
@@ -140,7 +141,11 @@ export class RunningNodes implements Deployment {
     const { log, access } = this.#site;
     const fetch = (node: NodeId): Promise<string> =>
       callTarget(`logs of ${node}`, () => logs(access(node, MEANS_MS)));
-    await settleAll(this.#nodes.map(async (node) => log(node).output(await fetch(node))));
+    const copy = async (node: NodeId): Promise<void> => {
+      const text = await fetch(node);
+      log(node).output(text, Date.now(), this.#startedAt);
+    };
+    await settleAll(this.#nodes.map(copy));
   }
 
   async stop(): Promise<void> {

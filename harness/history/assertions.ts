@@ -1,6 +1,7 @@
 /**
- * Assertions in the record of a run. Nodes log their own (harness/node/assertions.ts). Invariants over all nodes are
- * tested by the harness, which writes only broken ones into the history. `CheckContext.watched` names the tested ones.
+ * Assertions in the record of a run. Node programs log their own (harness/node/assertions.ts), and those of servers are
+ * translated (harness/external/assertions). Invariants over all nodes are tested by the harness, which writes only
+ * broken ones into the history. `CheckContext.watched` names the tested ones.
  */
 import type { JsonObject } from '../base/json.ts';
 import type { CheckContext, LogEntry } from './checker.ts';
@@ -25,7 +26,10 @@ export function brokenTitle(name: string): string {
   return `Broken invariant: ${name}`;
 }
 
-/** A failed `always` also has `at` (file and line), `trueTime` (`time` without clock faults) and maybe `details`. */
+/**
+ * A failed `always` also has `at` (file and line) and maybe `details`. That of a node program has `trueTime` (`time`
+ * without clock faults). That of an external system has `isFromSdk`. With `since`, it failed between then and `time`.
+ */
 export type AssertionEntry = LogEntry & { readonly name: string; readonly held: boolean };
 
 export function isAssertion(entry: LogEntry): entry is AssertionEntry {
@@ -35,6 +39,20 @@ export function isAssertion(entry: LogEntry): entry is AssertionEntry {
     typeof entry['name'] === 'string' &&
     typeof entry['held'] === 'boolean'
   );
+}
+
+/** The event of an assertion that an external system has, and that has not run or has not been true so far. */
+export const DECLARED = 'declared';
+
+export type Declaration = LogEntry & {
+  readonly kind: 'always' | 'sometimes';
+  readonly name: string;
+  readonly at?: string;
+};
+
+export function isDeclaration(entry: LogEntry): entry is Declaration {
+  const { event, kind, name } = entry;
+  return event === DECLARED && (kind === 'always' || kind === 'sometimes') && typeof name === 'string';
 }
 
 /** The entries of `always` or of `sometimes` in all logs, each with its node. */

@@ -111,7 +111,7 @@ export class NodeAssertions {
     // In a bundle, the harness has no folder by which to tell its frames from the program's.
     const stack = stackHere();
     const at = placeName(stack.find(({ file }) => file !== stack[0].file && file !== ''));
-    const more = details === undefined ? {} : { details: loggable(details) };
+    const more = details === undefined ? {} : { details: toLoggable(details) };
     this.record('error', 'always', { name, held: false, at, trueTime: this.#plan.wall(), ...more });
     // Last, because a function can be stopped anywhere and started again.
     this.#failed.add(name);
@@ -155,7 +155,7 @@ function misuseOf(condition: unknown, name: unknown): string | undefined {
 }
 
 /** The details as JSON, or else as text. Bad details must not lose the failure. */
-function loggable(details: unknown): Json {
+export function toLoggable(details: unknown): Json {
   let text: string;
   try {
     text = JSON.stringify(details);

@@ -98,7 +98,6 @@ const EXTERNAL: TargetTraits = {
   baseDoubt:
     'the external system may have run the current build on the base commit too; set baseSetup to rebuild it',
   refuses: {
-    '--require-sometimes': 'an external system has no sometimes(…) assertions; omit it',
     '--memory': 'an external system sets its own limit, with memoryMiB or in its compose file',
   },
 };

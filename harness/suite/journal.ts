@@ -28,6 +28,9 @@ const DEPTH_MAX = 6;
 
 const count = z.int().min(0);
 const texts = z.array(z.string());
+const assertions = z.array(
+  z.object({ kind: z.enum(['sometimes', 'always']), name: z.string(), at: z.string().optional() }),
+);
 /** A run's directory, relative to the store. Journals may come from elsewhere, so the pattern forbids `..`. */
 const directory = z.string().regex(/^\w[\w.-]*\/\w[\w.-]*$/);
 
@@ -56,9 +59,7 @@ const entryShape = z.object({
   /** The command that repeats a run, without the seed at its end. For a regression, the whole command. */
   command: z.string().optional(),
   /** The calls of `sometimes` and `always` in the node program. */
-  assertions: z
-    .array(z.object({ kind: z.enum(['sometimes', 'always']), name: z.string(), at: z.string().optional() }))
-    .optional(),
+  assertions: assertions.optional(),
   /** The names of the `sometimes` that a pass needs. */
   required: texts.optional(),
   /** The lines, functions and branches of the node program, if the entry asks for coverage. */
@@ -121,7 +122,7 @@ const runShape = z.object({
   /** The claims with a verdict, as indices into the entry's `claims`. Older journals have them only for passes. */
   tested: z.array(count).optional(),
   /** The `sometimes` that were true, and the `always` that ran. */
-  asserted: z.object({ sometimes: texts, always: texts }).optional(),
+  asserted: z.object({ sometimes: texts, always: texts, unreached: assertions.optional() }).optional(),
   /** One bit for each of the entry's `points`: whether the run has reached it. */
   covered: z.base64().optional(),
   /** Absent if no node was seen to lead, and in older journals. */

@@ -52,7 +52,8 @@ export function assertionsOf({ entries }: Header, runs: readonly RunLine[]): (re
   const counts = new Map<string, AssertionCount[]>();
   for (const [program, own] of Map.groupBy(entries, (_, place) => programs[place])) {
     const written = own.flatMap(({ assertions = [] }) => assertions);
-    counts.set(program, tallyOf(runsOf.get(program) ?? []).assertions(written));
+    const required = own.flatMap((entry) => entry.required ?? []);
+    counts.set(program, tallyOf(runsOf.get(program) ?? []).assertions(written, required));
   }
   return programs.map((program) => counts.get(program) ?? []);
 }

@@ -32,7 +32,7 @@ export interface CheckedFile {
   readonly isTimed: boolean;
 }
 
-const UNTIMED = 'The file has no times, so this page draws its entries one millisecond apart.';
+const UNTIMED = 'this page draws the entries one millisecond apart, because the file has no times';
 
 export function renderHistoryPage(file: CheckedFile): string {
   const record = toShownRecord(toRecord(file));

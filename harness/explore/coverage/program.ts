@@ -34,6 +34,8 @@ export interface ScannedProgram {
   readonly assertions: Assertion[];
   /** Places of the calls of `sometimes` whose name is computed. */
   readonly unnamed: readonly string[];
+  /** True for an external system, whose assertions only its runs show. */
+  readonly isExternal?: boolean;
   /** Empty unless asked for. */
   readonly files: FilePoints[];
   /** The points of `files` in the same order, with their probes. */
@@ -73,10 +75,12 @@ export async function scanTarget(
   withPoints: boolean,
 ): Promise<ScannedProgram> {
   const system = findSystem(target, variant);
-  if ((system?.kind !== 'roles' && system?.kind !== 'service') || !withPoints)
-    return scanProgram(findProgram(target, variant), withPoints);
+  if (system === undefined) return scanProgram(findProgram(target, variant), withPoints);
+  if ((system.kind !== 'roles' && system.kind !== 'service') || !withPoints)
+    return { ...NOTHING, isExternal: true };
   const { findEntries } = await import('./application.ts');
-  return scanApplication(modules.targetModule, findEntries(system, modules.targetModule));
+  const entries = findEntries(system, modules.targetModule);
+  return { ...(await scanApplication(modules.targetModule, entries)), isExternal: true };
 }
 
 /** Rejects with a UsageError if the program cannot be read. */
@@ -111,12 +115,16 @@ export async function writtenAssertions(target: Target, variant: string | undefi
 
 /** The names of the `sometimes` that are required: the given ones, or all. Throws a UsageError. */
 export function requiredOf(
-  { assertions, unnamed }: ScannedProgram,
+  { assertions, unnamed, isExternal }: ScannedProgram,
   asked: true | readonly string[],
 ): string[] {
   const refuse = (words: string): never => {
     throw new UsageError(`--require-sometimes: ${words}`);
   };
+  if (isExternal === true)
+    return asked === true
+      ? refuse('name the assertions, because an external system may not list those that it has not reached')
+      : [...asked];
   const names = assertions.filter(({ kind }) => kind === 'sometimes').map(({ name }) => name);
   if (asked === true && unnamed.length > 0)
     refuse(

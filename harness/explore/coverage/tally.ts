@@ -2,7 +2,7 @@
  * What runs have reached in a node program, as plain data and sums. A search, a suite and `splitbrain merge` add up
  * with the same code. All counts are numbers of runs, so they do not depend on how the runs were spread over processes.
  */
-import { assertionsIn } from '../../history/assertions.ts';
+import { assertionsIn, isDeclaration } from '../../history/assertions.ts';
 import type { CheckContext } from '../../history/checker.ts';
 
 export const POINT_KINDS = ['line', 'function', 'branch'] as const;
@@ -34,18 +34,28 @@ export interface Assertion {
 }
 
 /** The names of the `sometimes` that were true in a run, and of the `always` that it evaluated. */
-export type AssertionsReached = Record<Assertion['kind'], string[]>;
+export interface AssertionsReached extends Record<Assertion['kind'], string[]> {
+  /** The other assertions that the logs of an external system name. Its source is not read. */
+  readonly unreached?: Assertion[] | undefined;
+}
 
 export interface AssertionCount extends Assertion {
   /** The number of runs in which the `sometimes` was true, or in which the `always` was evaluated. */
   readonly runs: number;
 }
 
-/** Undefined if the run has reached no assertion. */
+/** Undefined if the logs have no assertion. */
 export function assertedIn(logs: CheckContext['logs']): AssertionsReached | undefined {
   const [sometimes, always] = (['sometimes', 'always'] as const).map((kind) => [
     ...new Set(assertionsIn(logs, kind).map(({ entry }) => entry.name)),
   ]);
+  const reached = { sometimes: new Set(sometimes), always: new Set(always) };
+  const declared = Object.values(logs).flatMap((log) => log.filter(isDeclaration));
+  const others = declared.filter(({ kind, name }) => !reached[kind].has(name));
+  const unreached = [
+    ...new Map(others.map(({ kind, name, at }) => [kind + name, { kind, name, at }])).values(),
+  ];
+  if (unreached.length > 0) return { sometimes, always, unreached };
   return sometimes.length + always.length === 0 ? undefined : { sometimes, always };
 }
 
@@ -68,11 +78,13 @@ export interface RunReach {
 export class Tally {
   readonly #points: number[] = [];
   readonly #names = { sometimes: new Map<string, number>(), always: new Map<string, number>() };
+  readonly #declared = new Map<string, Assertion>();
 
   see({ valid, asserted, covered = '' }: RunReach): this {
     for (const [place, byte] of Buffer.from(covered, 'base64').entries())
       for (let bit = 0; bit < 8; bit++)
         this.#points[8 * place + bit] = (this.#points.at(8 * place + bit) ?? 0) + ((byte >> bit) & 1);
+    for (const each of asserted?.unreached ?? []) this.#declared.set(each.kind + each.name, each);
     // A state that only a run without a verdict has reached was not tested.
     if (valid === 'unknown' || asserted === undefined) return this;
     for (const kind of ['sometimes', 'always'] as const)
@@ -80,12 +92,15 @@ export class Tally {
     return this;
   }
 
-  /** The written assertions and those that only logs have shown, the rarest first. */
-  assertions(written: readonly Assertion[]): AssertionCount[] {
+  /** The written assertions, those that only logs have shown, and the required `sometimes`. The rarest come first. */
+  assertions(written: readonly Assertion[], required: readonly string[] = []): AssertionCount[] {
+    const declared = [...this.#declared].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each);
     const logged = (['sometimes', 'always'] as const).flatMap((kind) =>
       [...this.#names[kind].keys()].sort().map((name) => ({ kind, name })),
     );
-    const calls = Map.groupBy<string, Assertion>([...written, ...logged], ({ kind, name }) => kind + name);
+    const asked = required.map((name) => ({ kind: 'sometimes', name }) as const);
+    const all: Assertion[] = [...written, ...declared, ...logged, ...asked];
+    const calls = Map.groupBy(all, ({ kind, name }) => kind + name);
     return [...calls.values()]
       .map(([first]) => ({ ...first, runs: this.#names[first.kind].get(first.name) ?? 0 }))
       .sort((left, right) => left.runs - right.runs);

@@ -206,6 +206,8 @@ async function requireReady(cluster: Cluster): Promise<void> {
   if (flaw !== undefined) throw new HarnessError(flaw);
 }
 
+const HELD_ALWAYS = /^\{"time":\d+,"level":"debug","event":"always",.*\n/gm;
+
 function copyLogs({ plan, logged, runs }: Kept, directory: string): void {
   for (const node of listStoredNodes(plan)) {
     const from = join(plan.directory, 'nodes', node, 'node.log');
@@ -213,7 +215,11 @@ function copyLogs({ plan, logged, runs }: Kept, directory: string): void {
     const log = readFileSync(from);
     // A silent program would leave an empty log, which gives the check of the logs no verdict.
     new OutputLog(directory, node).event('info', 'kept', { runs });
-    appendFileSync(join(directory, 'nodes', node, 'node.log'), log.subarray(logged.get(node)));
+    const to = join(directory, 'nodes', node, 'node.log');
+    // A process logs only the first time that an `always` holds, and goes on testing it in later runs.
+    const held = log.toString('utf8', 0, logged.get(node) ?? 0).match(HELD_ALWAYS) ?? [];
+    appendFileSync(to, held.join(''));
+    appendFileSync(to, log.subarray(logged.get(node)));
     logged.set(node, log.length);
   }
 }

@@ -47,8 +47,11 @@ export class ClusterOutput {
     else this.log(node).event('warn', RESTARTED, { message });
   }
 
-  requireWhole(): void {
-    for (const log of this.#logs.values()) log.requireWhole();
+  /** Reads the latest assertions. Rejects with a HarnessError if a log has lost entries. */
+  async complete(): Promise<void> {
+    const logs = [...this.#logs.values()];
+    await Promise.all(logs.map((log) => log.assertions.read(false)));
+    for (const log of logs) log.requireWhole();
   }
 
   log(node: NodeId): OutputLog {

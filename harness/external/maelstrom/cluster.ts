@@ -126,9 +126,11 @@ export class MaelstromCluster extends NodeGroup<MaelstromNode> implements Cluste
   }
 
   /** Logs and working directories are in the run's directory from the start. */
-  collect(): Promise<void> {
-    for (const { log } of this.members.values()) log.requireWhole();
-    return Promise.resolve();
+  async collect(): Promise<void> {
+    for (const { log } of this.members.values()) {
+      await log.assertions.read(false);
+      log.requireWhole();
+    }
   }
 
   async stop(): Promise<void> {

@@ -12,6 +12,7 @@ import type { RunMarks } from '../../platform/process/marks.ts';
 import { NodeProcess, type NodeProcessPlan } from '../../platform/process/node-process.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
+import { AssertionFile, SDK_OUTPUT } from '../assertions/file.ts';
 import { OutputLog } from '../output-log.ts';
 import { excerpt } from './message.ts';
 
@@ -69,8 +70,10 @@ export class MaelstromNode extends LocalNode {
     const { id, program, directory, marks, onLog, onFailure } = this.#plan;
     const cwd = join(directory, 'nodes', id, 'data');
     mkdirSync(cwd, { recursive: true });
+    const assertions = new AssertionFile(join(marks.privateDirectory(id), 'assertions.jsonl'));
     const incarnation = new NodeProcess({
       ...program,
+      env: { ...program.env, [SDK_OUTPUT]: assertions.path },
       node: id,
       cwd,
       stdio: ['pipe', 'pipe', 'pipe'],
@@ -80,12 +83,14 @@ export class MaelstromNode extends LocalNode {
     this.process = incarnation;
     this.#unfinished = '';
     this.log.started();
+    this.log.assertions.follow((hasExited) => assertions.take(hasExited));
     const { stderr } = incarnation.pipes;
     if (stderr !== null) this.log.follow(stderr);
     if (stderr !== null && onLog !== undefined) createInterface({ input: stderr }).on('line', onLog);
     incarnation.pipes.stdout?.setEncoding('utf8').on('data', (chunk: string) => this.#read(chunk));
     void incarnation.ended.then(() => {
       this.phase = 'down';
+      void this.log.assertions.read(true);
       if (!incarnation.wasKilled) this.log.ended('error', incarnation.end);
       onFailure(incarnation.wasKilled ? 'the node was killed' : `the program ended (${incarnation.end})`);
     });

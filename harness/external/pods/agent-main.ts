@@ -1,13 +1,16 @@
 /**
  * The agent (platform/agents/agent.ts) in the holder of a pod. It answers link probes on behalf of the user's program,
- * and disturbs the packets that leave the pod. Beside a database, it also runs the statement proxy.
+ * reads its assertions, and disturbs the packets that leave the pod. Beside a database, it runs the statement proxy.
  */
+import { chmodSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { dirname } from 'node:path';
 import type { LinkShape } from '../../cluster/cluster.ts';
 import type { Wire } from '../databases/wire.ts';
 import { invoke, serve } from '../../platform/agents/agent.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
+import { AssertionFile } from '../assertions/file.ts';
 import { StatementProxy } from '../statements/proxy.ts';
 import { Detour } from './detour.ts';
 import { ProbeListener } from './probe-listener.ts';
@@ -19,11 +22,16 @@ export interface AgentConfig {
   readonly peers: Readonly<Record<NodeId, string>>;
   readonly port: number;
   readonly seed: string;
+  /** The file with the assertions of the user's program. */
+  readonly assertions: string;
 }
 
-const { ip, peers, seed } = JSON.parse(process.argv[2]) as AgentConfig;
+const { ip, peers, seed, assertions } = JSON.parse(process.argv[2]) as AgentConfig;
+// The program may run as any user, and the SDK for C++ must own its file.
+chmodSync(dirname(assertions), 0o777);
 
 class PodAgent extends ProbeListener {
+  readonly #assertions = new AssertionFile(assertions);
   #detour: Detour | undefined;
   #proxy: StatementProxy | undefined;
 
@@ -38,6 +46,10 @@ class PodAgent extends ProbeListener {
 
   statements(...call: [method: string, ...args: unknown[]]): unknown {
     return this.#proxy && invoke(this.#proxy, call);
+  }
+
+  takeAssertions(hasExited: boolean): string[] {
+    return this.#assertions.take(hasExited);
   }
 
   shape(receivers: readonly string[], shape: LinkShape): void {

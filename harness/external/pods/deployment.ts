@@ -17,6 +17,7 @@ import { UsageError, messageOf } from '../../base/errors.ts';
 import type { JsonObject, Json } from '../../base/json.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import type { NodeId } from '../../node/program.ts';
+import type { AssertionSource } from '../assertions/reader.ts';
 import type { AllAddresses, Deployment, Site } from '../deployment.ts';
 import type { Stage } from '../launch.ts';
 import { Power } from '../power.ts';
@@ -24,6 +25,7 @@ import { type PlacedRole, findRole, splitApplication } from '../roles.ts';
 import type { StatementProxy } from '../statements/proxy.ts';
 import { type FileCalls, traceContainers } from '../strace/file-calls.ts';
 import type { AgentConfig } from './agent-main.ts';
+import { locateAssertions } from './assertions.ts';
 import { Holder, namesOf } from './holder.ts';
 import { awaitTurn } from './host-ports.ts';
 import { ensureUserImage } from './image.ts';
@@ -333,6 +335,7 @@ export class Pods implements Deployment {
         hasDetour: isNode && isShaped,
       });
       this.#holders.set(id, holder);
+      const takeAssertions: AssertionSource = (hasExited) => holder.agent.call('takeAssertions', hasExited);
       const plan = {
         infra,
         spec,
@@ -342,6 +345,7 @@ export class Pods implements Deployment {
         image: requireNode(images, id),
         log: log(id),
         additions: this.#resources.additions(id),
+        assertions: isNode ? { source: takeAssertions, isPolled: true } : undefined,
         mayComplete: !isNode && (spec.isJob === true || spec.ports.size === 0),
         ifCompleted: spec.ifCompleted,
         causeOfRestart: () => this.#outages.causeFor(id, log(id).tellingLine),
@@ -378,7 +382,7 @@ export class Pods implements Deployment {
     const { nodes, seed } = this.#plan;
     const port = this.#findFreePort(AGENT_PORT);
     const peers = Object.fromEntries([...ips].filter(([peer]) => peer !== id && nodes.includes(peer)));
-    return { ip: requireNode(ips, id), peers, port, seed: `${seed}/${id}` };
+    return { ip: requireNode(ips, id), peers, port, seed: `${seed}/${id}`, assertions: locateAssertions(id) };
   }
 
   /** Runs work on the holder at one end of each link, and passes it the addresses of the other ends. */

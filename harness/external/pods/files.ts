@@ -1,4 +1,4 @@
-/** Writes files into the user's container. It uses the engine's archives, because the image may have no shell. */
+/** Writes and reads files in the user's container. It uses Docker's archives, because the image may have no shell. */
 import type { IncomingMessage } from 'node:http';
 import { posix } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -60,11 +60,11 @@ async function ownerOf(container: Container, names: string): Promise<Owner> {
 /** The fields of the user or group with this name or number. */
 async function rowOf(container: Container, table: string, key: string): Promise<string[] | undefined> {
   if (key === '') return undefined;
-  const lines = (await textOf(container, table).catch(ifMissing))?.split('\n') ?? [];
+  const lines = (await readText(container, table).catch(ifMissing))?.split('\n') ?? [];
   return lines.map((line) => line.split(':')).find(([name, , number]) => name === key || number === key);
 }
 
-function textOf(container: Container, path: string): Promise<string> {
+export function readText(container: Container, path: string): Promise<string> {
   return container.askPatiently(`read ${path} in`, async (made) => {
     const chunks: Buffer[] = [];
     const parser = new Parser({ onReadEntry: (entry) => entry.on('data', (chunk) => chunks.push(chunk)) });

@@ -22,6 +22,7 @@ import type { AllAddresses } from '../deployment.ts';
 import type { AgentConfig, PodAgent } from './agent-main.ts';
 import { DETOUR_CONFIG, TUN_PATH, UNTRACK_DETOUR } from './detour.ts';
 import { closeToDrivers, portIsTaken, redirections, takenAmong } from './host-ports.ts';
+import { mountAssertions } from './assertions.ts';
 import { dataVolumeOf } from './mounts.ts';
 import type { HostPort, PodSpec } from './spec.ts';
 
@@ -219,6 +220,8 @@ function optionsOf(
   const { pod, ip, hosts, hasDetour } = plan;
   const { runId, image, network, published } = plan.infra;
   const volume = dataVolumeOf(pod, runId);
+  // The holder packs the data after the test (collect.ts).
+  const data = volume === undefined ? [] : [{ ...volumeMount(volume, DATA_DIRECTORY), ReadOnly: true }];
   const all = [...[...bindings].map(([inner, outer]) => ({ inner, outer, loopback: undefined })), ...fixed];
   const byPort = <T>(value: (ports: typeof all) => T): Record<string, T> =>
     Object.fromEntries(
@@ -237,8 +240,7 @@ function optionsOf(
     },
     HostConfig: {
       NetworkMode: network.name,
-      // The holder packs the data after the test (collect.ts).
-      Mounts: volume && [{ ...volumeMount(volume, DATA_DIRECTORY), ReadOnly: true }],
+      Mounts: [...data, mountAssertions(runId)],
       CapAdd: CAPABILITIES,
       // The engine adds the pod's own name. A program that listens on each address of a name fails if one comes twice.
       ExtraHosts: [

@@ -8,6 +8,8 @@ import { assignments, execIn } from '../../platform/docker/exec.ts';
 import { labelsFor } from '../../platform/docker/labels.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { NANOS_PER_MS, sleep } from '../../base/time.ts';
+import { SDK_OUTPUT } from '../assertions/file.ts';
+import { locateAssertions, mountAssertions } from './assertions.ts';
 import { copyData } from './collect.ts';
 import { copyInto, isFile } from './copy.ts';
 import { furnish } from './files.ts';
@@ -152,7 +154,13 @@ function failureOf(exitCode: number, output: string): string | undefined {
 }
 
 function optionsOf(plan: PodPlan): Docker.ContainerCreateOptions {
-  const options = describeContainer({ ...plan, runId: plan.infra.runId });
+  const { runId } = plan.infra;
+  const { mounts, env } = plan.additions;
+  const additions = plan.assertions && {
+    mounts: [...mounts, mountAssertions(runId)],
+    env: { ...env, [SDK_OUTPUT]: locateAssertions(plan.spec.id) },
+  };
+  const options = describeContainer({ ...plan, runId, additions: additions ?? plan.additions });
   return {
     ...options,
     HostConfig: { ...options.HostConfig, NetworkMode: `container:${plan.holder.container.id}` },

@@ -16,6 +16,7 @@ import { outputsOf } from '../../platform/docker/exec.ts';
 import { endWords, stateAfterFailure } from '../../platform/docker/container-state.ts';
 import { oneAtATime, settledWithin } from '../../base/settle.ts';
 import { sleep } from '../../base/time.ts';
+import type { AssertionSource } from '../assertions/reader.ts';
 import type { OutputLog } from '../output-log.ts';
 import type { ContainerSpec } from './spec.ts';
 
@@ -38,6 +39,8 @@ export interface ProgramOptions {
   readonly causeOfExit: () => string | undefined;
   /** The fault on another pod that explains an exit, if `restart` brings the program back. */
   readonly causeOfRestart: () => string | undefined;
+  /** Where the program's assertions are read. `isPolled` is false if each read is costly. */
+  readonly assertions?: { readonly source: AssertionSource; readonly isPolled: boolean } | undefined;
   readonly stopped: AbortSignal;
 }
 
@@ -155,7 +158,7 @@ export class Program {
   }
 
   async #begin(isRunning = false): Promise<void> {
-    const { log, tty, onStart } = this.#options;
+    const { log, tty, assertions, stopped, onStart } = this.#options;
     this.#isKilled = false;
     this.#isDue = false;
     const { drained } = await this.container.ask('follow', (container) =>
@@ -163,6 +166,11 @@ export class Program {
     );
     log.started();
     if (!isRunning) await this.container.start();
+    if (assertions !== undefined)
+      log.assertions.follow(
+        (hasExited) => (stopped.aborted ? [] : assertions.source(hasExited)),
+        assertions.isPolled,
+      );
     this.#incarnation = this.#inBackground(drained.then(() => this.#ended()));
     onStart();
   }
@@ -170,6 +178,7 @@ export class Program {
   async #ended(): Promise<void> {
     const { log, mayComplete, causeOfExit, causeOfRestart, stopped } = this.#options;
     const suffered = causeOfExit();
+    await log.assertions.read(true);
     if (this.#isKilled || stopped.aborted) return;
     const exitCode = await this.container.wait();
     const ending = await this.ending();

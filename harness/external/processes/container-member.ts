@@ -12,7 +12,7 @@ import type { Container } from '../../platform/docker/container.ts';
 import type { EngineRun } from '../../platform/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Site } from '../deployment.ts';
-import { Program } from '../pods/program.ts';
+import { Program, type ProgramOptions } from '../pods/program.ts';
 import type { Placement } from '../system.ts';
 import { findListener, staysConnected } from './container-ports.ts';
 
@@ -98,7 +98,7 @@ export abstract class ContainerMember {
     return Promise.resolve();
   }
 
-  protected watch(container: Container): void {
+  protected watch(container: Container, assertions?: ProgramOptions['assertions']): void {
     this.made = new Program(container, {
       log: this.site.log(this.id),
       restart: undefined,
@@ -107,6 +107,7 @@ export abstract class ContainerMember {
       onStart: () => (this.#isDown = false),
       causeOfExit: () => void (this.#isDown = true),
       causeOfRestart: () => undefined,
+      assertions,
       stopped: this.site.stopped,
     });
   }

@@ -3,8 +3,10 @@ import { posix } from 'node:path';
 import { LOOPBACK } from '../../cluster/ports.ts';
 import { Container } from '../../platform/docker/container.ts';
 import type { EngineRun } from '../../platform/engine-run.ts';
+import { SDK_OUTPUT } from '../assertions/file.ts';
 import type { Site } from '../deployment.ts';
-import { furnish } from '../pods/files.ts';
+import { locateAssertions } from '../pods/assertions.ts';
+import { furnish, readText } from '../pods/files.ts';
 import { addressesAt } from '../pods/holder.ts';
 import { describeContainer, explainRefusal } from '../pods/pod.ts';
 import { CONFIG, containerOf } from '../pods/service.ts';
@@ -40,7 +42,9 @@ export class ContainerNode extends ContainerMember {
     const listen = addressesAt('0.0.0.0', spec.ports);
     const inside = containerOf(role, { ...peers, data: spec.data, config: CONFIG, listen });
     this.#inside = inside;
-    const options = describeContainer({ runId: run.id, spec, inside, image });
+    const sdkFile = locateAssertions(this.id);
+    const additions = { mounts: [], env: { [SDK_OUTPUT]: sdkFile } };
+    const options = describeContainer({ runId: run.id, spec, inside, image, additions });
     const bindings = this.#listBindings();
     try {
       const container = await Container.make(run.engine, `the container of ${this.id}`, {
@@ -48,8 +52,14 @@ export class ContainerNode extends ContainerMember {
         ExposedPorts: Object.fromEntries(Object.keys(bindings).map((port) => [port, {}])),
         HostConfig: { ...options.HostConfig, NetworkMode: this.#plan.network, PortBindings: bindings },
       });
-      await furnish(container, inside, spec.data, spec.initialData);
-      this.watch(container);
+      // An entry point may switch to any user.
+      const files = {
+        files: { ...inside.files, [sdkFile]: '' },
+        permissions: { [sdkFile]: { mode: 0o666 } },
+      };
+      await furnish(container, files, spec.data, spec.initialData);
+      const source = async (): Promise<string[]> => (await readText(container, sdkFile)).split('\n');
+      this.watch(container, { source, isPolled: false });
     } catch (error) {
       throw explainRefusal(error, this.#plan);
     }

@@ -3,7 +3,7 @@
  * outside the run's, because files may hold secrets.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { isPortFree } from '../../cluster/ports.ts';
 import type { ProcessEntry } from '../../platform/process-table.ts';
 import { LocalNode } from '../../platform/process/local-node.ts';
@@ -14,6 +14,7 @@ import { type LocalUser, handOver } from '../../platform/process/user.ts';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import { eventually } from '../../base/polling.ts';
 import type { NodeId } from '../../node/program.ts';
+import { AssertionFile, SDK_OUTPUT } from '../assertions/file.ts';
 import type { Site } from '../deployment.ts';
 import { type Launch, inheritVariables } from '../launch.ts';
 import type { Service } from '../system.ts';
@@ -89,10 +90,12 @@ export class ServiceNode extends LocalNode {
         this.#marks.openPathTo(directory);
         handOver(directory, user);
       }
+    const assertions = new AssertionFile(join(this.config, '.assertions.jsonl'));
     const env = {
       ...inheritVariables(),
       ...(user !== undefined && { HOME: this.config, USER: undefined }),
       ...this.#launch?.env,
+      [SDK_OUTPUT]: assertions.path,
     };
     if (this.process === undefined) this.#program.prepareData?.(env, user);
     const start = { command, args: this.#launch?.args ?? [], env, user };
@@ -105,9 +108,11 @@ export class ServiceNode extends LocalNode {
     });
     this.process = incarnation;
     log.started();
+    log.assertions.follow((hasExited) => assertions.take(hasExited));
     for (const pipe of [incarnation.pipes.stdout, incarnation.pipes.stderr])
       if (pipe !== null) log.follow(pipe);
     void incarnation.ended.then(() => {
+      void log.assertions.read(true);
       if (!incarnation.wasKilled) log.ended('error', describeExit(incarnation));
     });
   }

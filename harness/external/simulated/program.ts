@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path';
 import type { InstanceProgram } from '../../simulator/application/instance.ts';
 import { type TargetSource, describeInstance, findBase, loadsTarget } from '../app/instance-program.ts';
 import { runInstance } from '../app/instance.ts';
+import { SDK_OUTPUT } from '../assertions/file.ts';
 import { type Launch, inheritVariables, launchOf } from '../launch.ts';
 import type { PlacedRole } from '../roles.ts';
 import type { Placement, Role } from '../system.ts';
@@ -25,7 +26,9 @@ export function createInstanceProgram(
 ): InstanceProgram {
   const { command = '', stopSignal = 'SIGTERM' } = role;
   const launch = launchOf(role, placement);
-  const place = { env: { ...inheritVariables(), ...launch.env }, cwd: findBase(target) };
+  // The simulated disk would lose assertions in a power failure.
+  const env = { ...inheritVariables(), ...launch.env, [SDK_OUTPUT]: '/dev/stderr' };
+  const place = { env, cwd: findBase(target) };
   if (loadsTarget(role)) {
     const config = describeInstance(target, name, placement);
     const main = withFiles(launch, (modules, own) =>

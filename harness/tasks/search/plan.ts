@@ -9,7 +9,7 @@ import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
-import { assertFlagApplies, findKind } from '../../run/kind.ts';
+import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { canSimulate } from '../../stock/registry.ts';
 import { findFaultTypo } from '../../suite/fault-typos.ts';
@@ -66,7 +66,6 @@ export async function prepareExploration(
   const subject = await loadSubject(target, flags, 'sim');
   const isReal = subject.runtime.simulates !== true;
   if (isReal) refuseSimulatorFlags(subject, flags);
-  assertFlagApplies(subject.testbed.target, '--require-sometimes', flags.requireSometimes);
   const shard = parseShard(flags.shard);
   const search = goPastFailures(planSearch(subject, flags), flags);
   const seeds = parseSeeds(flags.seeds, search.strategy.turns);

@@ -72,7 +72,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   // A kept cluster would take CPU time and fixed ports from shrinking.
   await realRuns?.close();
   const allNotes = [...notes.notes, ...(realRuns?.notes ?? [])];
-  const assertions = tally.assertions(await written);
+  const assertions = tally.assertions(await written, required);
   // Shards meet the requirements together, so `merge` checks them.
   const missing = shard.count === 1 && exploration.found.length === 0 ? checklist.missing : [];
   const neverTrue = shard.count === 1 ? unmet(assertions, required) : [];
