@@ -15,10 +15,11 @@ import type { Signatures } from '../../client/signature.ts';
 import {
   type Exchange,
   describeExchange,
+  hasData,
   hasResponse,
   hasServerError,
-  isBlank,
   mayHaveWritten,
+  withoutRedirects,
 } from '../../history/external/exchange.ts';
 import type { Misreport } from '../../history/checker.ts';
 import { type History, type Operation, callsAt } from '../../history/operation.ts';
@@ -28,7 +29,7 @@ import type { OperationLog } from './operation-log.ts';
 const SUCCESSES_STUDIED = 100;
 
 const REMEDIES = {
-  ok: 'Let the error propagate from the function, so that the outcome is recorded as unknown.',
+  ok: 'Await each request and let its error propagate from the function, so that the outcome is recorded as unknown.',
   fail:
     'The request may have taken effect. Throw a Refusal only if the system says that nothing happened, and let other ' +
     'errors propagate.',
@@ -61,7 +62,8 @@ export class MisreportDetector {
 
   /** Call when the function `code` has ended, before later events change the log. */
   add({ f, value }: Invocation, completion: Completion, log: OperationLog, code: unknown): void {
-    const { operation, exchanges } = log;
+    const { operation } = log;
+    const exchanges = withoutRedirects(log.exchanges);
     if (completion.type === 'info' || operation === undefined || exchanges.length === 0) return;
     const known = getOrInsert(this.#functions, f, () => ({
       code,
@@ -160,11 +162,6 @@ export class MisreportDetector {
 
 function hasProperResponse(exchange: Exchange): boolean {
   return hasResponse(exchange) && !hasServerError(exchange);
-}
-
-/** Whether a result has data of the system in it. Without a response, such a result comes from a cache. */
-function hasData(result: Json, argument: Json): boolean {
-  return !isBlank(result) && result !== true && !equal(result, argument);
 }
 
 /** The last exchange, if it may have written, has no proper response, and follows no successful write. */

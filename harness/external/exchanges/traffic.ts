@@ -46,6 +46,12 @@ export class SocketTraffic {
   /** Call for each address that the socket tries. `name` is the host that was looked up, if any. */
   dial(address: string, name: string | undefined, port: number): void {
     this.#addresses = [name ?? address, address].map((host) => joinAddress(host, port));
+    // A driver may write before the socket has dialled.
+    const { log, exchange } = this.#share ?? {};
+    if (log === undefined || exchange?.isSent !== false) return;
+    const dialled = chooseAddress(log, this.#addresses);
+    exchange.node = log.context.findNode(dialled);
+    exchange.address = exchange.node === undefined ? dialled : undefined;
   }
 
   write(bytes: number): void {
@@ -108,6 +114,10 @@ function beginTraffic(
   addresses: readonly string[],
   traffic: Share['traffic'],
 ): OpenExchange {
-  const address = addresses.find((each) => log.context.findNode(each) !== undefined) ?? addresses[0];
-  return Object.assign(log.begin(address), { traffic });
+  return Object.assign(log.begin(chooseAddress(log, addresses)), { traffic });
+}
+
+/** The form of an address by which a node is known, if there is one. */
+function chooseAddress(log: OperationLog, addresses: readonly string[]): string {
+  return addresses.find((each) => log.context.findNode(each) !== undefined) ?? addresses[0];
 }

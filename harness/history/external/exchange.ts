@@ -2,7 +2,7 @@
  * What an operation has really sent and received. The history has only what the client's function returned, which is
  * wrong if the function has a bug. A run keeps the exchanges in a file of their own, so its history stays the same.
  */
-import type { Json } from '../../base/json.ts';
+import { type Json, equal } from '../../base/json.ts';
 import { firstIndexWhere } from '../../base/searching.ts';
 import { plural } from '../../base/words.ts';
 
@@ -63,6 +63,19 @@ export function hasServerError({ status = 0 }: Exchange): boolean {
   return status >= 500;
 }
 
+/** The exchanges without those that only sent the client on to the next. After a POST, 302 and 303 mean success. */
+export function withoutRedirects(exchanges: readonly Exchange[]): readonly Exchange[] {
+  if (exchanges.length < 2) return exchanges;
+  const isRedirect = (exchange: Exchange): boolean =>
+    (mayHaveWritten(exchange) ? [307, 308] : [301, 302, 303, 307, 308]).includes(exchange.status ?? 0);
+  return exchanges.filter((exchange) => exchange === exchanges.at(-1) || !isRedirect(exchange));
+}
+
+/** Whether a result has data of the system in it. Without a response, such a result comes from a cache. */
+export function hasData(result: Json, argument: Json): boolean {
+  return !isBlank(result) && result !== true && !equal(result, argument);
+}
+
 /** Whether a result has no data in it, like those that a function returns in place of an error. */
 export function isBlank(result: Json): boolean {
   return typeof result === 'object' && result !== null ? Object.keys(result).length === 0 : !result;
@@ -80,7 +93,7 @@ export function findExchanges(
 
 /** The node of the last response. Undefined if a driver has had responses from several nodes, in an unknown order. */
 export function findResponder(exchanges: readonly Exchange[]): string | undefined {
-  const answered = exchanges.filter(hasResponse);
+  const answered = withoutRedirects(exchanges).filter(hasResponse);
   const last = answered.at(-1);
   return last?.traffic === undefined || answered.every(({ node }) => node === last.node)
     ? last?.node

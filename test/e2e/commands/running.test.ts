@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { listening, release } from '../../fixtures/external/loopback.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { formatAssertion } from '../../support/sdk-lines.ts';
 
 const targetOn = (nodes, operator, hasFaults) => `
 import { defineTarget, running } from 'splitbrain';
@@ -28,7 +29,7 @@ export default defineTarget({
     nodes: ${JSON.stringify(nodes)},
     ready: ({ post }) => post('client', '/read', { key: 'ready' }),
     leads: ({ id }) => id === 'db-2',
-    logs: ({ id }) => 'the log of ' + id,
+    logs: ({ id }) => 'the log of ' + id + '\\n' + (process.env.SDK_LINE ?? ''),
     faults: ${hasFaults ? 'faults' : 'undefined'},
   }),
   client: { read: send('read'), write: send('write'), cas: send('cas') },
@@ -99,6 +100,15 @@ describe('splitbrain test on a running cluster', () => {
     );
     assert.deepEqual([...inForce], []);
     assert.match(readFileSync(join(stored, 'nodes/db-2/node.log'), 'utf8'), /kill of db-2.*the log of db-2/s);
+  });
+
+  it('should fail for a broken assertion among the lines that `logs` returns', async () => {
+    await theirCluster({ hasFaults: false });
+    const { code, results } = await run(`${TEST} --time-limit 1s --no-shrink`, {
+      env: { SDK_LINE: formatAssertion() },
+    });
+    assert.equal(code, 1);
+    assert.match(results.summary, /violated its invariant "ordered" at raft\/log\.go:7/);
   });
 
   it('should give no verdict if these means do nothing', async () => {

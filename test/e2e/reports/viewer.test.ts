@@ -105,6 +105,33 @@ describe('viewer in a browser', () => {
   const browser = useBrowser();
   const open = useReportPages(browser);
 
+  it('should show the requests of the selected operation, with their bodies as text', async () => {
+    const text = '</script><img src=x onerror="document.title=1">';
+    const exchange = { node: 'n1', start: 500 * MS, end: 501 * MS, method: 'GET', path: '/a', isSent: true };
+    const exchanges = [
+      { operation: 0, exchanges: [{ ...exchange, method: 'PUT', body: 'sent', error: 'timed out' }] },
+      {
+        operation: 4,
+        exchanges: [
+          { ...exchange, status: 307 },
+          { ...exchange, node: 'n2', path: `/${text}`, status: 200, response: text },
+        ],
+      },
+    ];
+    const { page, finish } = await open({ ...smallRun(), exchanges });
+    await openTab(page, 'viewer');
+    assert.deepEqual(await page.locator('.exchanges summary').allInnerTexts(), [
+      'n1 GET /a → 307 1.0 ms',
+      `n2 GET /${text} → 200 1.0 ms`,
+    ]);
+    assert.ok((await textOf(page, '.exchanges details[open]')).includes(`Response body ${text}`));
+    assert.equal(await page.locator('img').count(), 0);
+    assert.deepEqual(await seriousFindings(page), []);
+    await page.click('#step-list :text("write 0.3")');
+    assert.match(await textOf(page, '.exchanges'), /n1 PUT \/a → no response: timed out .*Request body sent/);
+    await finish();
+  });
+
   it('should open at the culprit, with its logs, leader and code', async () => {
     const { page, finish } = await open(smallRun());
     await openTab(page, 'viewer');

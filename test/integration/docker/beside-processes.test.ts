@@ -14,6 +14,7 @@ import { runApp } from '../../fixtures/external/app/run.ts';
 import { Chatters, chatterService } from '../../fixtures/external/chatter.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { requirePrograms } from '../../support/programs.ts';
+import { listBroken } from '../../support/sdk-lines.ts';
 import { requireDocker } from './engine.ts';
 import { remainsOf } from './fixture.ts';
 
@@ -57,7 +58,9 @@ describe('a container beside processes', () => {
     await assert.rejects(nodes.ask('db', '/uid', 300));
     await cluster.resume('db');
     assert.equal(await nodes.ask('db', '/uid'), '1234');
+    assert.equal(await nodes.ask('db', '/assert/ordered'), 'ok');
     await cluster.kill('db');
+    assert.deepEqual(listBroken(nodes.log('db')), ['ordered']);
     assert.equal((await cluster.call('db', '_/health', {}, 1000)).kind, 'lost');
     await cluster.restart('db');
     assert.equal(await nodes.ask('db', '/read/data/kept'), '1');

@@ -7,6 +7,7 @@ import type { JsonObject } from '../../../harness/base/json.ts';
 import { maelstromRuntime } from '../../../harness/external/maelstrom/runtime.ts';
 import { readNodeLogs } from '../../../harness/store/node-logs.ts';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
+import { formatAssertion, listBroken } from '../../support/sdk-lines.ts';
 
 const ANSWER_MS = 60_000;
 const LINKS = [{ from: 'n0', to: 'n1' }];
@@ -39,7 +40,7 @@ describe("a cluster of Maelstrom's nodes", () => {
   const errors = (node: string): string[] =>
     Object.values(readNodeLogs(directory.path, [node]))
       .flat()
-      .filter(({ level }) => level === 'error')
+      .filter(({ level, event }) => level === 'error' && event !== 'always')
       .map(({ message }) => String(message));
 
   async function heard(node: string): Promise<string[]> {
@@ -68,6 +69,12 @@ describe("a cluster of Maelstrom's nodes", () => {
     assert.match(cluster.notes?.[0] ?? '', /messages per operation: 6 among nodes and services/);
     await call('n0', 'poll');
     assert.match(cluster.notes?.[0] ?? '', /per operation \(not comparable with Maelstrom's\): 6 /);
+  });
+
+  it("should log the assertions that a program writes to its SDK's file", async () => {
+    await call('n1', 'assert', { text: `${formatAssertion()}\n` });
+    await cluster.collect({ disks: false });
+    assert.deepEqual(listBroken(readNodeLogs(directory.path, ['n1']).n1), ['ordered']);
   });
 
   it('should give each session a client with message ids from 1', async () => {

@@ -23,7 +23,8 @@ describe('stored repros', () => {
       const judgement = await judge(run, testbed, CHECK_MS);
       const broken = outcomeOf(run, judgement, {});
       assert.deepEqual([broken.valid, broken.failure?.kind], [false, failure.kind]);
-      assert.deepEqual(findFalseClaimsOfRun(run, judgement.checks), []);
+      const results = { ...judgement, faults: run.faults, harnessProblems: [] };
+      assert.deepEqual(findFalseClaimsOfRun({ ...run, results }), []);
       assert.notEqual((await evaluatorHere(testbed).evaluate(mended)).valid, false);
     });
 });

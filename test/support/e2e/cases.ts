@@ -15,7 +15,7 @@ interface Case {
   readonly exit: number | readonly number[];
   /** Matches the output, in which each run of white space is one space. */
   readonly says: RegExp;
-  readonly check?: (output: string, store: string) => void;
+  readonly check?: (output: string, store: string) => void | Promise<void>;
 }
 
 export function testCases(folder: string, cases: Readonly<Record<string, Case>>): void {
@@ -28,7 +28,7 @@ export function testCases(folder: string, cases: Readonly<Record<string, Case>>)
         const output = (stdout + stderr).replaceAll(/\s+/g, ' ');
         assert.ok([one.exit].flat().includes(code), `exit code ${code}\n${stdout}${stderr}`);
         assert.match(output, one.says);
-        one.check?.(output, join(copy.path, 'store'));
+        await one.check?.(output, join(copy.path, 'store'));
       } finally {
         copy.remove();
       }

@@ -160,6 +160,12 @@ function tells({ explanation, operations = [], figures = [] }: Problem, example:
   );
 }
 
+/** A name such as `G-single-item-process` says that the cycle needs no real time. Real time includes process order. */
+function findFalseName(name: string, { cycle }: AnomalyExample): string[] {
+  const needsTime = cycle.some(({ type }) => type === 'realtime');
+  return name.endsWith('-process') && needsTime ? [`${name} has an arrow of real time`] : [];
+}
+
 export function findFalseAnomalies(
   history: History,
   { details, problems }: Verdict,
@@ -174,6 +180,10 @@ export function findFalseAnomalies(
   const versionsOf = (key: string) => getOrInsert(versions, key, () => new KeyVersions(all, key, options));
   return [
     ...[...new Set(examples)].flatMap((example) => new ExampleCheck(all, versionsOf, example).objections),
+    ...details.violated.flatMap(({ anomaly, example }) => findFalseName(anomaly, example)),
+    ...details.anomalies.flatMap(({ name, examples: own }) =>
+      own.flatMap((each) => findFalseName(name, each)),
+    ),
     ...problems
       .filter((problem) => !examples.some((example) => tells(problem, example)))
       .map(({ title }) => `"${title}" tells none of the examples`),

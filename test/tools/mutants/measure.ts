@@ -1,15 +1,13 @@
 /**
  * Measures one row: runs its tries one after another and prints a line for each.
  */
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { HarnessError } from '../../../harness/base/errors.ts';
 import { quoted } from '../../../harness/base/shell.ts';
 import { formatDuration } from '../../../harness/base/time.ts';
-import { readHistory } from '../../../harness/history/formats/read.ts';
-import { readNodeLogs } from '../../../harness/store/node-logs.ts';
-import { readResults } from '../../../harness/store/shapes.ts';
+import { loadRun } from '../../../harness/store/load.ts';
 import type { ExplorationReport } from '../../../reports/index.ts';
 import { findFalseClaimsOfRun } from '../../support/proofs/index.ts';
 import { splitbrain } from './command.ts';
@@ -65,9 +63,7 @@ async function tryOnce(
 async function verifyProofs(directory: string): Promise<void> {
   // A run that crashed its process has no results.
   if (!existsSync(join(directory, 'results.json'))) return;
-  const { history } = await readHistory(join(directory, 'history.jsonl'));
-  const logs = readNodeLogs(directory, readdirSync(join(directory, 'nodes')));
-  const claims = findFalseClaimsOfRun({ history, logs }, readResults(directory).checks);
+  const claims = findFalseClaimsOfRun(await loadRun(directory));
   if (claims.length > 0) throw new HarnessError(`a proof is false: ${claims[0]}`);
 }
 

@@ -17,10 +17,12 @@ import {
   type OperationExchanges,
   describeExchange,
   describeRequest,
+  hasData,
   hasResponse,
   hasServerError,
   isBlank,
   mayHaveWritten,
+  withoutRedirects,
 } from '../../../history/external/exchange.ts';
 import { type History, type Operation, callsAt } from '../../../history/operation.ts';
 import { keyText, show, showKey } from '../../../history/words.ts';
@@ -54,6 +56,8 @@ const BLANK_RESULTS_MIN = 5;
 const SUCCESS_FIELD =
   /^(?:is_?)?(?:ok|success(?:ful)?|succeeded|swapped|applied|updated|changed|matched|acquired|committed)$/i;
 
+const CACHED = 'If the client has a cache, the result came from there.';
+
 /** These show in the operation alone. An earlier operation on the same key may have caused the violation unnamed. */
 const RULES_FOR_KEY: readonly Rule[] = [
   findEarlyReturn,
@@ -79,7 +83,9 @@ export function addClientHints(
 ): readonly CheckResult[] {
   if (client === undefined || checks.every(({ valid }) => valid !== false)) return checks;
   const { functions, signatures } = client;
-  const byInvocation = new Map(kept.map(({ operation, exchanges }) => [operation, exchanges]));
+  const byInvocation = new Map(
+    kept.map(({ operation, exchanges }) => [operation, withoutRedirects(exchanges)]),
+  );
   const calls = callsAt([...byInvocation.keys()], history).flatMap(({ invoke, completion }) =>
     completion === undefined ? [] : { invoke, completion, exchanges: byInvocation.get(invoke.index) ?? [] },
   );
@@ -140,12 +146,19 @@ function findEarlyReturn({ completion, exchanges }: SeenCall): string | undefine
 function findIgnoredStatus({ invoke, completion, exchanges }: SeenCall): string | undefined {
   const last = exchanges.at(-1);
   if (completion.type !== 'ok' || last === undefined) return undefined;
-  const hasFailed = exchanges.every((exchange) => exchange.error !== undefined && !hasResponse(exchange));
+  // An earlier node may have named the leader in an error.
+  const hasFailed =
+    last.error !== undefined &&
+    !hasResponse(last) &&
+    exchanges.every((exchange) => !hasResponse(exchange) || (exchange.status ?? 0) >= 400);
   // A status such as 404 or 409 is a proper reason for an empty result, or for false.
-  const claimsEffect = invoke.value !== null && !isBlank(completion.value) && mayHaveWritten(last);
+  const isPositive = !isBlank(completion.value) || equal(completion.value, invoke.value);
+  const claimsEffect = invoke.value !== null && isPositive && mayHaveWritten(last);
   const isRejected =
     claimsEffect && exchanges.filter(mayHaveWritten).every(({ status = 0 }) => status >= 300);
   if (!hasFailed && !hasServerError(last) && !isRejected) return undefined;
+  if (invoke.value === null && hasData(completion.value, null))
+    return `returned ${show(completion.value)} after ${describeExchange(last)}. ${CACHED}`;
   return `reported a success after ${describeExchange(last)}. Throw an error unless the node reports a success.`;
 }
 
@@ -277,7 +290,7 @@ function findMissingRequest({ completion, exchanges }: SeenCall, { calls }: Inqu
   if (completion.type !== 'ok' || exchanges.length > 0) return undefined;
   const all = calls.flatMap((call) => call.exchanges);
   if (all.length === 0 || all.some(({ traffic }) => traffic !== undefined)) return undefined;
-  return 'reported a success without sending a request. If the client has a cache, the result came from there.';
+  return `reported a success without sending a request. ${CACHED}`;
 }
 
 function findBlankResults({ invoke: { f } }: SeenCall, { calls, signatures }: Inquiry): string | undefined {

@@ -17,6 +17,7 @@ import { pause } from '../../../../nemesis/process/pause.ts';
 import { slowLink } from '../../../../nemesis/network/slow-link.ts';
 import { Chatters, chatterService } from '../../../fixtures/external/chatter.ts';
 import { requirePrograms } from '../../../support/programs.ts';
+import { listBroken } from '../../../support/sdk-lines.ts';
 import { requireDocker } from '../engine.ts';
 import { remainsOf } from '../fixture.ts';
 import { engineWithoutKill } from '../other-engines.ts';
@@ -124,6 +125,19 @@ describe('pods', () => {
     );
   });
 
+  it('should read the assertions of a program that is not root, also those just before a kill', async () => {
+    const breakAssertion = async (name) => assert.equal(await pods.ask('n2', `/assert/${name}`), 'ok');
+    await breakAssertion('early');
+    await pods.until('the first assertion is logged', () => listBroken(pods.log('n2')).length > 0);
+    for (const message of ['late', 'last']) {
+      await pods.cluster.kill('n2');
+      await pods.cluster.restart('n2');
+      await breakAssertion(message);
+    }
+    await pods.cluster.collect({ disks: false });
+    assert.deepEqual(listBroken(pods.log('n2')), ['early', 'late', 'last']);
+  });
+
   it('should pause the children of the program as well', async () => {
     await pods.cluster.pause('n1');
     await Promise.all([assertUnheard('n2', 'n1'), assert.rejects(pods.ask('n1', '/uid', 300), /no answer/)]);
@@ -154,7 +168,7 @@ describe('pods', () => {
     await pods.until('n3 is down', async () => (await pods.cluster.state('n3')) === 'down');
     const errors = pods.cluster.nodes
       .flatMap((node) => pods.log(node))
-      .filter(({ level }) => level === 'error');
+      .filter(({ level, event }) => level === 'error' && event !== 'always');
     assert.deepEqual(
       errors.map(({ ending }) => ending),
       ['exit code 7'],

@@ -46,6 +46,15 @@ describe('the headline of a failed run', () => {
     assert.deepEqual(order(checks), ['assertions', 'fencing', 'lost-update']);
   });
 
+  it('should be a duplicate, whichever checker has found it', () => {
+    for (const kind of ['duplicated write', 'duplicate', 'duplicated message', 'committed twice'])
+      assert.deepEqual(
+        order([failing('other', 'wrong count'), failing('own', kind)]),
+        ['own', 'other'],
+        kind,
+      );
+  });
+
   it('should keep the order of checks that say equally much, or that have passed', () => {
     const passed = { ...failing('durability', 'lost write'), valid: true };
     assert.deepEqual(order([failing('b', 'other'), passed, failing('a', 'own')]), ['b', 'durability', 'a']);

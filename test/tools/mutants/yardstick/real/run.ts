@@ -60,7 +60,8 @@ async function search(subject: Subject, options: Options, signal: AbortSignal): 
     leaderChanges = 0,
     found,
   } = await run('explore', ...common, '--budget', '3m', '--no-shrink');
-  const { directory, summary, sentence } = found.at(0) ?? {};
+  const { directory, summary, sentence, clientHint } = found.at(0) ?? {};
+  if (clientHint !== undefined) throw new HarnessError(`a correct client was blamed: ${clientHint}`);
   const faultSeconds = subject.isCorrect ? await measureFaultSeconds(store) : undefined;
   const result = { valid, seconds, leaderChanges, faultSeconds, failure: sentence ?? summary };
   if (!options.shrink || directory === undefined) return result;

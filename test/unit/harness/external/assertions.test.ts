@@ -1,0 +1,150 @@
+import assert from 'node:assert/strict';
+import { appendFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { assertions } from '../../../../checkers/standard/assertions.ts';
+import { logPatterns } from '../../../../checkers/standard/log-patterns.ts';
+import { Tally, assertedIn } from '../../../../harness/explore/coverage/tally.ts';
+import { AssertionFile } from '../../../../harness/external/assertions/file.ts';
+import { OutputLog } from '../../../../harness/external/output-log.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
+import { formatAssertion, listBroken } from '../../../support/sdk-lines.ts';
+
+function logLines(...lines: string[]) {
+  const log = new OutputLog('', 'n1');
+  log.output(lines.join('\n'));
+  return log.entries;
+}
+
+const check = (checker, ...lines) => checker.check([], { logs: { n1: logLines(...lines) }, timeoutMs: 1e6 });
+const listUnreached = (...runs: string[][]) =>
+  runs
+    .reduce(
+      (tally, lines) => tally.see({ valid: true, asserted: assertedIn({ n1: logLines(...lines) }) }),
+      new Tally(),
+    )
+    .assertions([])
+    .filter(({ runs: count }) => count === 0)
+    .map(({ kind, name, at }) => `${kind} ${name} ${at}`);
+
+describe("the lines of Antithesis's SDKs", () => {
+  const UNREACHABLE = { assert_type: 'reachability', must_hit: false };
+  const kinds = { Always: {}, AlwaysOrUnreachable: { must_hit: false }, Unreachable: UNREACHABLE };
+  for (const [name, fields] of Object.entries(kinds)) {
+    it(`should fail a broken ${name}, with its line and details`, async () => {
+      const { valid, problems } = await check(
+        assertions,
+        formatAssertion({ ...fields, details: { term: 4 } }),
+      );
+      assert.deepEqual(
+        [valid, problems[0].sentence, problems[0].explanation],
+        [
+          false,
+          'n1 violated its invariant "ordered" at raft/log.go:7.',
+          'Its condition was false, with {"term":4}.',
+        ],
+      );
+    });
+
+    it(`should not fail for an ${name} that the program only lists`, async () => {
+      const lines = [
+        formatAssertion({ ...fields, hit: false }),
+        formatAssertion({ message: 'other', condition: true }),
+      ];
+      const { valid, summary } = await check(assertions, ...lines);
+      assert.deepEqual([valid, summary], [true, '1 invariant held.']);
+    });
+  }
+
+  for (const type of ['sometimes', 'reachability'])
+    it(`should list an assertion of the type ${type} until a run reaches it`, () => {
+      const listed = formatAssertion({ assert_type: type, hit: false });
+      assert.deepEqual(listUnreached([listed], []), ['sometimes ordered raft/log.go:7']);
+      assert.deepEqual(
+        listUnreached([listed], [formatAssertion({ assert_type: type, condition: true })]),
+        [],
+      );
+    });
+
+  it('should list an always that never ran, unless it need not run', () => {
+    assert.deepEqual(listUnreached([formatAssertion({ hit: false })]), ['always ordered raft/log.go:7']);
+    assert.deepEqual(listUnreached([formatAssertion({ hit: false, must_hit: false })]), []);
+  });
+
+  it('should not take the name of a listed assertion for a failure in the log', async () => {
+    const message = 'a client assertion failed';
+    const line = formatAssertion({ assert_type: 'sometimes', message });
+    assert.equal((await check(logPatterns(), line)).valid, true);
+    assert.equal((await check(logPatterns(), message)).valid, false);
+  });
+
+  it('should fail for an assertion in an unknown form, and drop the other lines of an SDK', async () => {
+    assert.equal((await check(logPatterns(), formatAssertion({ assert_type: 'eventually' }))).valid, false);
+    assert.deepEqual(logLines('{"antithesis_sdk":{}}', '{"antithesis_guidance":{}}'), []);
+    assert.equal(logLines('{"antithesis_assert": unfinished')[0].event, 'output');
+  });
+
+  it("should read Python's spaces, a missing location, and a line behind zero bytes", () => {
+    const spaced = formatAssertion({ message: 'a' }).replaceAll('":', '": ');
+    const lines = [spaced, formatAssertion({ message: 'b', location: null }), `\0\0${formatAssertion()}`];
+    assert.deepEqual(listBroken(logLines(...lines)), ['a', 'b', 'ordered']);
+  });
+
+  it('should log a repeated line once for each process, without passwords', () => {
+    const log = new OutputLog('', 'n1');
+    const line = formatAssertion({ details: { password: 'hunter2' } });
+    log.output(`${line}\n${line}`);
+    log.started();
+    log.output(line);
+    assert.deepEqual(listBroken(log.entries), ['ordered', 'ordered']);
+    assert.doesNotMatch(JSON.stringify(log.entries), /hunter2/);
+  });
+
+  it('should make a log incomplete if its file cannot be read', async () => {
+    const log = new OutputLog('', 'n1');
+    log.assertions.follow(() => [formatAssertion()], false);
+    await log.assertions.read(false);
+    log.requireWhole();
+    assert.equal(typeof log.entries[0].since, 'number');
+    log.assertions.follow(() => Promise.reject(new Error('gone')), false);
+    await log.assertions.read(true);
+    assert.throws(() => log.requireWhole(), /is incomplete: gone/);
+  });
+});
+
+describe('the file of an SDK', () => {
+  const [first, second] = ['first', 'second'].map((message) => formatAssertion({ message }));
+  let directory, file;
+  beforeEach(() => {
+    directory = temporaryDirectory();
+    file = new AssertionFile(join(directory.path, 'sdk.jsonl'));
+  });
+  afterEach(() => directory.remove());
+
+  it('should give each whole line once', () => {
+    assert.deepEqual(file.take(false), []);
+    writeFileSync(file.path, `{"antithesis_sdk":{}}\n${first}\n${second.slice(0, 30)}`);
+    assert.deepEqual(file.take(false), [first]);
+    appendFileSync(file.path, `${second.slice(30)}\n`);
+    assert.deepEqual([file.take(false), file.take(false)], [[second], []]);
+  });
+
+  it('should begin again after an exit, and after another process has emptied it', () => {
+    writeFileSync(file.path, `${first}\n`);
+    assert.deepEqual([file.take(true), existsSync(file.path)], [[first], false]);
+    writeFileSync(file.path, `${second}\n${first}\n`);
+    assert.deepEqual(file.take(false), [second, first]);
+    writeFileSync(file.path, `${second}\n`);
+    assert.deepEqual(file.take(false), [second]);
+  });
+
+  it('should read a line of any length', () => {
+    const long = formatAssertion({ details: { text: 'é'.repeat(2e6) } });
+    writeFileSync(file.path, `${first}\n${long}\n${second}\n`);
+    assert.deepEqual(file.take(false), [first, long, second]);
+  });
+
+  it('should leave anything but a file alone', () => {
+    mkdirSync(file.path);
+    assert.deepEqual([file.take(true), existsSync(file.path)], [[], true]);
+  });
+});
