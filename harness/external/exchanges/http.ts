@@ -28,30 +28,47 @@ interface UndiciRequest {
 
 /** Nearly every request has these headers, so their names tell nothing. */
 const USUAL_HEADER = /^(?:host|connection|accept.*|content-.*|transfer-encoding|user-agent|sec-.*)$/;
-/** undici passes each piece of a body to one of these methods, last. Its version 6 has no channels for bodies. */
-const UNDICI_BODIES = { sent: ['onBodySent'], received: ['onData', 'onResponseData'] };
-const NOT_TEXT = /(?![\t\n\r])\p{Cc}|\uFFFD./u;
+// oxlint-disable-next-line no-control-regex -- a property escape is several times slower
+const NOT_TEXT = /[\0-\x08\v\f\x0E-\x1F\x7F-\x9F]|\uFFFD./;
 
 /** The start of a body that arrives in pieces. */
 class BodyStart {
-  #bytes = Buffer.alloc(0);
+  /** Absent while the body is one short piece of text, as most are. */
+  #bytes: Buffer | undefined;
+  #text: string | undefined;
   #length = 0;
 
   /** Returns the text so far. */
   add(piece: string | Uint8Array): string | undefined {
-    const bytes = typeof piece === 'string' ? Buffer.from(piece.slice(0, TEXT_MAX + 1)) : piece;
-    this.#length += typeof piece === 'string' ? Buffer.byteLength(piece) : piece.length;
-    if (this.#bytes.length < TEXT_MAX)
-      this.#bytes = Buffer.concat([this.#bytes, bytes], Math.min(TEXT_MAX, this.#length));
-    if (this.#length === 0) return undefined;
+    const isFirst = this.#length === 0;
+    this.#length += piece.length;
+    if (isFirst && piece.length <= TEXT_MAX) {
+      const text =
+        piece instanceof Buffer || typeof piece === 'string' ? piece.toString() : decoder.decode(piece);
+      if (isPlainText(text)) return (this.#text = text) || undefined;
+    }
+    this.#bytes ??= Buffer.from(this.#text ?? '');
+    if (this.#bytes.length < TEXT_MAX) {
+      const bytes =
+        typeof piece === 'string' ? Buffer.from(piece.slice(0, TEXT_MAX)) : piece.subarray(0, TEXT_MAX);
+      this.#bytes = Buffer.concat([this.#bytes, bytes]).subarray(0, TEXT_MAX);
+    }
     const isGzip = this.#bytes[0] === 0x1f && this.#bytes[1] === 0x8b;
+    const compressed = this.#bytes;
     const plain = isGzip
-      ? attempt(() => gunzipSync(this.#bytes, { finishFlush: constants.Z_SYNC_FLUSH }))
+      ? attempt(() => gunzipSync(compressed, { finishFlush: constants.Z_SYNC_FLUSH }))
       : undefined;
     const text = (plain ?? this.#bytes).toString('utf8', 0, TEXT_MAX + 1);
     if (NOT_TEXT.test(text)) return `(${this.#length} bytes of binary data)`;
     return this.#length > TEXT_MAX ? text.slice(0, TEXT_MAX) + CUT : cutText(text);
   }
+}
+
+const decoder = new TextDecoder();
+
+/** False also for a piece that ends inside a character. */
+function isPlainText(text: string): boolean {
+  return !NOT_TEXT.test(text) && !text.endsWith('\uFFFD');
 }
 
 /** One request, from its creation to the end of its response. */
@@ -135,62 +152,78 @@ export function recordRequest(
   return record;
 }
 
-/** Calls `see` with the arguments of each call of the object's method. */
-function observeCalls(object: object, name: string, see: (parameters: unknown[]) => void): void {
-  const method: unknown = Reflect.get(object, name);
-  if (typeof method !== 'function') return;
-  Reflect.set(object, name, function (this: unknown, ...parameters: unknown[]): unknown {
-    see(parameters);
-    return Reflect.apply(method, this, parameters) as unknown;
-  });
+/** The key of the record on a request and its response. A WeakMap would slow down each garbage collection. */
+const RECORD = Symbol('exchange');
+
+interface Recorded {
+  [RECORD]?: RecordedRequest;
 }
 
-const recorded = new WeakMap<object, RecordedRequest>();
+type Method = (...parameters: unknown[]) => unknown;
+
+/** A method for a recorded object. It calls `see`, and then the method of that name in the object's class. */
+function createObserver(name: string, see: (record: RecordedRequest, parameters: unknown[]) => void): Method {
+  return function (this: Required<Recorded>, ...parameters) {
+    see(this[RECORD], parameters);
+    return (Object.getPrototypeOf(this) as Record<string, Method>)[name].apply(this, parameters);
+  };
+}
+
+const WRITE = createObserver('write', (record, [piece]) => record.addBody(piece));
+const END = createObserver('end', (record, [piece]) => record.addBody(piece));
+const PUSH = createObserver('push', (record, [piece]) =>
+  piece === null ? record.end() : record.addResponse(piece),
+);
+/** undici passes each piece of a body to one of these methods, last. Its version 6 has no channels for bodies. */
+const UNDICI_OBSERVERS = ['onBodySent', 'onData', 'onResponseData'].map((name) => {
+  const add = name === 'onBodySent' ? 'addBody' : 'addResponse';
+  return [name, createObserver(name, (record, parameters) => record[add](parameters.at(-1)))] as const;
+});
 
 /** An upgrade, as to a WebSocket, leads to another protocol, which traffic.ts records. */
-function recordUndiciRequest(request: UndiciRequest): void {
+function recordUndiciRequest(request: UndiciRequest & Recorded): void {
   const log = findVisit()?.log;
   if (log === undefined || request.upgrade) return;
-  const record = new RecordedRequest(log, findAddress(String(request.origin)), request.method, request.path);
-  recorded.set(request, record);
+  const origin = typeof request.origin === 'string' ? request.origin : request.origin.origin;
+  const address = withPort(origin.slice(origin.indexOf('//') + 2), origin.startsWith('https'));
+  const record = new RecordedRequest(log, address, request.method, request.path);
+  request[RECORD] = record;
   const { headers } = request;
   for (let at = 0; at + 1 < headers.length; at += 2) record.addHeader(String(headers[at]), headers[at + 1]);
-  for (const name of UNDICI_BODIES.sent) observeCalls(request, name, (given) => record.addBody(given.at(-1)));
-  for (const name of UNDICI_BODIES.received)
-    observeCalls(request, name, (given) => record.addResponse(given.at(-1)));
+  const methods = request as unknown as Record<string, Method | undefined>;
+  for (const [name, observer] of UNDICI_OBSERVERS) if (methods[name] !== undefined) methods[name] = observer;
 }
 
-function recordNodeRequest(request: ClientRequest): void {
+function recordNodeRequest(request: ClientRequest & Recorded): void {
   const log = findVisit()?.log;
   if (log === undefined || request.hasHeader('upgrade')) return;
-  const address = findAddress(`${request.protocol}//${String(request.getHeader('host') ?? request.host)}`);
+  const address = withPort(String(request.getHeader('host') ?? request.host), request.protocol === 'https:');
   const record = new RecordedRequest(log, address, request.method, request.path);
-  recorded.set(request, record);
-  const addBody = ([piece]: unknown[]): void => record.addBody(piece);
-  for (const name of ['write', 'end']) observeCalls(request, name, addBody);
-  request.once('socket', ignoreSocket);
+  request[RECORD] = record;
+  request.write = WRITE as typeof request.write;
+  request.end = END as typeof request.end;
+  request.on('socket', ignoreSocket);
   onceConnected(request, () => {
     // Only now, because the caller may set headers after it has created the request.
-    for (const [name, value] of Object.entries(request.getHeaders())) record.addHeader(name, value);
+    for (const name of request.getHeaderNames()) record.addHeader(name, request.getHeader(name));
     record.markSent(request.socket);
   });
 }
 
-function recordNodeResponse(record: RecordedRequest, response: IncomingMessage): void {
+function recordNodeResponse(record: RecordedRequest, response: IncomingMessage & Recorded): void {
   record.setStatus(response.statusCode);
-  observeCalls(response, 'push', ([piece]) => (piece === null ? record.end() : record.addResponse(piece)));
-  response.once('close', () => record.end(response.complete ? undefined : 'aborted'));
+  response[RECORD] = record;
+  response.push = PUSH as typeof response.push;
+  response.on('aborted', () => record.end('aborted'));
 }
 
-/** `host:port`, without a user or a password. */
-function findAddress(origin: string): string {
-  const url = URL.parse(origin);
-  if (url === null) return 'an invalid address';
-  return `${url.hostname}:${url.port || (url.protocol === 'https:' ? 443 : 80)}`;
+/** `host:port`. A host has no port if that is the default. */
+function withPort(host: string, isSecure: boolean): string {
+  return /:\d+$/.test(host) ? host : `${host}:${isSecure ? 443 : 80}`;
 }
 
 interface Message {
-  readonly request: UndiciRequest & ClientRequest;
+  readonly request: UndiciRequest & ClientRequest & Recorded;
   readonly response: IncomingMessage;
   readonly socket: Socket;
   readonly error: unknown;
@@ -208,4 +241,4 @@ const LISTENERS: Record<string, (message: Message, record: RecordedRequest | und
 };
 
 for (const [name, listener] of Object.entries(LISTENERS))
-  subscribe(name, (message) => listener(message as Message, recorded.get((message as Message).request)));
+  subscribe(name, (message) => listener(message as Message, (message as Message).request[RECORD]));

@@ -12,11 +12,13 @@ import { once } from 'node:events';
 import { copyFileSync, globSync, mkdtempSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
-import type { Benchmark, Measurement } from './benchmark.ts';
+import { type Benchmark, type Measurement, medianOf } from './benchmark.ts';
 import { runCommand } from './checkers/commands.ts';
 import { unpackRelease } from './simulator/version.ts';
 
 const RELEASE = '9303fb94';
+const UNRECORDED = 'e74e058f';
+const PAIRS = 5;
 const FIXTURES = join(ROOT, 'test/fixtures/external/busy-store');
 const LOAD = ['--concurrency', '48', '--fail-fast', '--nemesis', 'none', '--seed', '1'];
 
@@ -24,41 +26,74 @@ function measureCheckout(
   root: string,
   target: readonly string[],
   scratch: string,
+  timeLimit: string,
 ): Omit<Measurement, 'name'> {
   const command = [process.execPath, join(root, 'harness/cli/splitbrain.js'), 'test', ...target, ...LOAD];
   // A first run fills the compile cache.
   runCommand([...command, '--time-limit', '1s', '--out', join(scratch, 'warm-up')]);
   const out = mkdtempSync(join(scratch, 'store-'));
-  const { cpuMs, code, stdout } = runCommand([...command, '--time-limit', '30s', '--out', out]);
+  const { cpuMs, code, stdout } = runCommand([...command, '--time-limit', timeLimit, '--out', out]);
   assert.equal(code, 0, `${command.join(' ')} did not pass:\n${stdout}`);
   const { checks } = JSON.parse(readFileSync(globSync(`${out}/*/*/results.json`)[0], 'utf8'));
   const operations = checks.find(({ checker }) => checker === 'stats').examined.judged;
   return { ms: cpuMs, operations, outcome: `${operations} operations` };
 }
 
+/** Starts the mock store, and yields what `measure` yields for the arguments of its target. */
+async function* withBusyStore(
+  measure: (mock: readonly string[], scratch: string) => Iterable<Measurement>,
+): AsyncGenerator<Measurement> {
+  const scratch = temporaryDirectory();
+  const server = fork(join(FIXTURES, 'server.ts'));
+  try {
+    [process.env.BUSY_STORE] = await once(server, 'message');
+    // Within this checkout, the target would import this version of splitbrain in both runs.
+    const mock = join(scratch.path, 'busy-store.ts');
+    copyFileSync(join(FIXTURES, 'target.ts'), mock);
+    yield* measure([mock], scratch.path);
+  } finally {
+    server.kill();
+    scratch.remove();
+  }
+}
+
+function findBase(commit: string, scratch: string): string {
+  const { SPLITBRAIN_BASE: base } = process.env;
+  return base === undefined ? unpackRelease(commit, mkdtempSync(join(scratch, 'base-'))) : resolve(base);
+}
+
 export const harnessCpu: Benchmark = {
   name: 'harness-cpu',
-  async *run() {
-    const { SPLITBRAIN_BASE: base, SPLITBRAIN_TARGET: given } = process.env;
-    const scratch = temporaryDirectory();
-    const server = fork(join(FIXTURES, 'server.ts'));
-    try {
-      [process.env.BUSY_STORE] = await once(server, 'message');
-      // Within this checkout, the target would import this version of splitbrain in both runs.
-      const mock = join(scratch.path, 'busy-store.ts');
-      copyFileSync(join(FIXTURES, 'target.ts'), mock);
-      const target = given === undefined ? [mock] : [resolve(given), '--runtime', 'docker'];
-      const root =
-        base === undefined ? unpackRelease(RELEASE, mkdtempSync(join(scratch.path, 'base-'))) : resolve(base);
-      const before = measureCheckout(root, target, scratch.path);
+  run: () =>
+    withBusyStore(function* (mock, scratch) {
+      const { SPLITBRAIN_TARGET: given } = process.env;
+      const target = given === undefined ? mock : [resolve(given), '--runtime', 'docker'];
+      const before = measureCheckout(findBase(RELEASE, scratch), target, scratch, '30s');
       yield { ...before, name: 'the base' };
-      const after = measureCheckout(ROOT, target, scratch.path);
+      const after = measureCheckout(ROOT, target, scratch, '30s');
       const ratio = after.ms / after.operations / (before.ms / before.operations);
       const outcome = `${after.outcome}, ${ratio.toFixed(2)} of the base's CPU time for each`;
       yield { ...after, name: 'this checkout', outcome, values: { ratio } };
-    } finally {
-      server.kill();
-      scratch.remove();
-    }
-  },
+    }),
+};
+
+/** The operations in a second, beside the last commit that recorded no exchanges. The two take turns. */
+export const recording: Benchmark = {
+  name: 'recording',
+  run: () =>
+    withBusyStore(function* (mock, scratch) {
+      const base = findBase(UNRECORDED, scratch);
+      for (const client of ['helpers', 'fetch', 'node:http']) {
+        process.env.BUSY_CLIENT = client;
+        const pairs = Array.from({ length: PAIRS }, () =>
+          [base, ROOT].map((root) => measureCheckout(root, mock, scratch, '10s')),
+        );
+        const ratios = pairs.map(([before, after]) => after.operations / before.operations);
+        const ratio = medianOf(ratios);
+        const all = ratios.map((each) => each.toFixed(2)).join(', ');
+        const outcome = `${ratio.toFixed(2)} of the base's operations in a second (the median of ${all})`;
+        yield { ...pairs[0][1], name: client, outcome, values: { ratio } };
+      }
+      delete process.env.BUSY_CLIENT;
+    }),
 };

@@ -12,7 +12,7 @@ import { files } from './checkers/linearizable-files.ts';
 import { porcupine, timeouts } from './checkers/linearizable-porcupine.ts';
 import { faults } from './faults.ts';
 import { growth } from './growth.ts';
-import { harnessCpu } from './harness-cpu.ts';
+import { harnessCpu, recording } from './harness-cpu.ts';
 import { reportPage } from './report-page.ts';
 import { racesInTests } from './search/races-in-tests.ts';
 import { races } from './search/races.ts';
@@ -37,6 +37,7 @@ const benchmarks = [
   racesInTests,
   faults,
   harnessCpu,
+  recording,
   reportPage,
   ...growth,
 ];
