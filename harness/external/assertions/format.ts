@@ -20,6 +20,9 @@ import { toLoggable } from '../../node/assertions.ts';
 /** A process that has emptied the file leaves zero bytes before the next line of another process. */
 const LINE = /^\0*(\{\s*"antithesis_\w+"\s*:.*)/s;
 
+/** Python and C++ write these numbers in details, and JSON has no form for them. */
+const NOT_A_NUMBER = /(?<=[:,[]\s*)-?(?:NaN|Infinity|nan|inf)(?=\s*[,\]}])/g;
+
 const ASSERTION = z.object({
   assert_type: z.enum(['always', 'sometimes', 'reachability']),
   message: z.string(),
@@ -42,10 +45,11 @@ export interface SdkEntry {
 /** The entries for a line of an SDK: one or none. Undefined for any other line. */
 export function translateSdkLine(line: string): SdkEntry[] | undefined {
   const text = LINE.exec(line)?.[1];
-  const json = text === undefined ? undefined : tryParseJson(text);
-  if (!isJsonObject(json)) return undefined;
-  if (!('antithesis_assert' in json)) return [];
-  const { data } = ASSERTION.safeParse(json['antithesis_assert']);
+  // A kill may tear a line.
+  if (text?.trimEnd().endsWith('}') !== true) return undefined;
+  if (!text.includes('"antithesis_assert"')) return [];
+  const json = tryParseJson(text) ?? tryParseJson(text.replaceAll(NOT_A_NUMBER, (word) => `"${word}"`));
+  const { data } = ASSERTION.safeParse(isJsonObject(json) ? json['antithesis_assert'] : undefined);
   if (data !== undefined) return translate(data);
   // It may be a violation, so it must not vanish.
   return [{ level: 'error', event: 'unknown-sdk-line', fields: { message: toLoggable(text) } }];

@@ -89,6 +89,11 @@ describe("the lines of Antithesis's SDKs", () => {
     assert.deepEqual(listBroken(logLines(...lines)), ['a', 'b', 'ordered']);
   });
 
+  it('should read details with numbers that JSON lacks', () => {
+    const line = formatAssertion({ details: { rates: [1] } }).replace('[1]', '[NaN, -Infinity,inf]');
+    assert.deepEqual(logLines(line)[0].details, { rates: ['NaN', '-Infinity', 'inf'] });
+  });
+
   it('should log a repeated line once for each process, without passwords', () => {
     const log = new OutputLog('', 'n1');
     const line = formatAssertion({ details: { password: 'hunter2' } });
