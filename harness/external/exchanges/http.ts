@@ -30,6 +30,7 @@ interface UndiciRequest {
 const USUAL_HEADER = /^(?:host|connection|accept.*|content-.*|transfer-encoding|user-agent|sec-.*)$/;
 // oxlint-disable-next-line no-control-regex -- a property escape is several times slower
 const NOT_TEXT = /[\0-\x08\v\f\x0E-\x1F\x7F-\x9F]|\uFFFD./;
+const decoder = new TextDecoder();
 
 /** The start of a body that arrives in pieces. */
 class BodyStart {
@@ -63,8 +64,6 @@ class BodyStart {
     return this.#length > TEXT_MAX ? text.slice(0, TEXT_MAX) + CUT : cutText(text);
   }
 }
-
-const decoder = new TextDecoder();
 
 /** False also for a piece that ends inside a character. */
 function isPlainText(text: string): boolean {

@@ -1,4 +1,4 @@
-/** What a run records of its client's requests, and whom it blames: the client for its own bugs, and else the server. */
+/** What a run records of its client's requests, and whether it blames the client or the server. */
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
