@@ -62,9 +62,9 @@ export const TIERS = {
       ...named(
         // False passes.
         'corpus/*',
-        'e2e/alone/{races-{doubts,in-tests,jobs,verdicts},verdicts}',
+        'e2e/alone/{clients,races-{doubts,in-tests,jobs,verdicts},verdicts}',
         'e2e/check/*',
-        'e2e/commands/{claims,clients,target-mistakes}',
+        'e2e/commands/{claims,target-mistakes}',
         'e2e/search/{failovers,final-reads}',
         'e2e/gate/{false-passes,gate,gate-base,gate-shards,races,regressions}',
         'integration/process/{application/invariants,servers/{cluster-reuse,replica-reads,steps}}',

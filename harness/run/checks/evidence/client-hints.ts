@@ -285,10 +285,16 @@ function findUnsentInput(call: SeenCall, { calls }: Inquiry): string | undefined
   return `${sent}, for the values ${show(invoke.value)} and ${show(otherValue)}. Put the value into the request.`;
 }
 
-/** With another protocol than HTTP, a request may have gone unseen. */
-function findMissingRequest({ completion, exchanges }: SeenCall, { calls }: Inquiry): string | undefined {
+/**
+ * A function that never sends anything may work on a resource of the test, such as the one that a lock guards. With
+ * another protocol than HTTP, a request may have gone unseen.
+ */
+function findMissingRequest(
+  { invoke, completion, exchanges }: SeenCall,
+  { calls }: Inquiry,
+): string | undefined {
   if (completion.type !== 'ok' || exchanges.length > 0) return undefined;
-  const all = calls.flatMap((call) => call.exchanges);
+  const all = calls.flatMap((call) => (call.invoke.f === invoke.f ? call.exchanges : []));
   if (all.length === 0 || all.some(({ traffic }) => traffic !== undefined)) return undefined;
   return `reported a success without sending a request. ${CACHED}`;
 }

@@ -70,7 +70,7 @@ describe('a hint about the client', () => {
     'a success without a request': [
       /without sending a request/,
       [READ, ['read', null, 'ok', 7]],
-      [READ, READ],
+      [READ, ['update', 1, 'ok', 1]],
     ],
     'results that are always empty': [
       /returned 0 in all of its 5 successes/,

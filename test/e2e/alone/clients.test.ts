@@ -12,7 +12,7 @@ const LOAD = '--interval 2s --rate 40 --seed 1 --no-shrink';
 const simulated = (client, more = '') =>
   `test ./target.ts --runtime sim --time-limit 8s --nemesis kill,pause ${LOAD} --param client=${client} ${more}`.trim();
 const real = (client) =>
-  `test ./target.ts --runtime process --time-limit 1s --nemesis none ${LOAD} --param client=${client}`;
+  `test ./target.ts --runtime process --time-limit 2s --nemesis none ${LOAD} --rate 200 --param client=${client}`;
 
 const readLatest = (store, file) => readFileSync(join(store, 'latest', file), 'utf8');
 
@@ -139,7 +139,7 @@ describe('the client of a server', () => {
       exit: 2,
       says: /function "read" \(at \S*clients\.ts:\d+\) reported a success that no node can have given.* Await each/,
     },
-    'should end a search at a bug of the client': {
+    'should end a search at a bug of the client @full': {
       command: 'explore ./target.ts --runtime sim --runs 40 --jobs 1 --param client=refused-write',
       exit: 2,
       says: /function "write" .* reported a refusal that no node has given/,
@@ -225,7 +225,7 @@ describe('the assertions of a server', () => {
       exit: 254,
       says: /--require-sometimes: name the assertions/,
     },
-    'should count an always in each run of a kept cluster': {
+    'should count an always in each run of a kept cluster @full': {
       command: 'explore ./target.ts --runtime process --runs 2 --time-limit 1s --nemesis none',
       exit: 0,
       says: /PASS .* 2 runs/,
