@@ -62,7 +62,7 @@ export const TIERS = {
       ...named(
         // False passes.
         'corpus/*',
-        'e2e/alone/{clients,races-{doubts,in-tests,jobs,verdicts},verdicts}',
+        'e2e/alone/{clients/*,races-{doubts,in-tests,jobs,verdicts},verdicts}',
         'e2e/check/*',
         'e2e/commands/{claims,target-mistakes}',
         'e2e/search/{failovers,final-reads}',

@@ -46,9 +46,12 @@ export function countObserving(
   for (let place = 0; place < operations.length; place++) {
     const operation = operations.operation(place);
     if (operation.result === undefined || isDeclared(model, 'blind', operation)) continue;
-    // A model that rejects nothing may declare its reads pure all the same, so the first one needs a trial.
-    if (sample.count > 0 && isDeclared(model, 'pure', operation)) {
-      sample.count++;
+    if (isDeclared(model, 'pure', operation)) {
+      // A model that rejects nothing may declare its reads pure all the same, so the first read needs a trial.
+      const isUnchecked =
+        sample.count === 0 &&
+        allowsAnyResult(model, (states ??= statesFor(model, init, operations)), operation);
+      if (!isUnchecked) sample.count++;
       continue;
     }
     const known = trials.get(operation.f);
@@ -100,6 +103,14 @@ function statesFor(model: Model, init: Json | undefined, operations: Operations)
 function canBeRefused(model: Model, states: readonly unknown[], operation: ModelOperation): boolean {
   for (const state of states) if (after(model, state, operation) === undefined) return true;
   return after(model, states[0], { ...operation, result: another(operation) }) === undefined;
+}
+
+/** False unless the result is a number or a string. Only for those types is a wrong result easy to make. */
+function allowsAnyResult(model: Model, states: readonly unknown[], operation: ModelOperation): boolean {
+  const { result } = operation;
+  if (typeof result !== 'number' && typeof result !== 'string') return false;
+  const wrong = { ...operation, result: typeof result === 'number' ? -result - 1 : `${result}?` };
+  return !canBeRefused(model, states, operation) && !canBeRefused(model, states, wrong);
 }
 
 /** A wrong answer for a trial. In a transaction's answer, only nil and empty lists are replaced, to keep the steps. */

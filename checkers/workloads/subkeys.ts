@@ -10,7 +10,7 @@ import { pairCalls } from '../../harness/history/operation.ts';
 import { show } from '../../harness/history/words.ts';
 import { blame } from '../common/blame.ts';
 import { entriesOf } from '../common/calls.ts';
-import { type Answered, answered } from '../common/elements.ts';
+import { type Answered, answered, elementsIn } from '../common/elements.ts';
 import { finding, verdictOn } from '../common/findings.ts';
 
 interface Read {
@@ -34,11 +34,10 @@ export const subkeyOrder: Checker = {
   name: 'subkeys',
   prefixClosed: true,
   check(history) {
-    const reads = answered(pairCalls(history), 'read').flatMap((call): Read[] => {
-      const { value } = call.completion;
+    const reads = answered(pairCalls(history), 'read').map((call): Read => {
+      const parts = elementsIn(call);
       // The reader of the file may have taken the key out of the pair.
-      const list: unknown = Array.isArray(value) && Array.isArray(value[1]) ? value[1] : value;
-      return Array.isArray(list) ? [{ call, value: list as Json[] }] : [];
+      return { call, value: Array.isArray(parts[1]) ? (parts[1] as readonly Json[]) : parts };
     });
     const telling = reads.filter(({ value }) => value.slice(0, -1).some((subkey) => subkey !== null));
     const gaps = telling.filter(

@@ -36,6 +36,11 @@ describe("splitbrain check with a user's code", () => {
       exit: 2,
       says: /returned null .* To reject a result/,
     },
+    'should not pass with a model that rejects nothing': {
+      command: `${STALE} --model ./own.ts#trusting`,
+      exit: 2,
+      says: /The model cell rejected nothing/,
+    },
     'should not pass a history without any value': {
       command: `${STALE} --model register --nil-reads absent`,
       edits: [['stale-read.jsonl', /"value":\d/g, '"value":null']],

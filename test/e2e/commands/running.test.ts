@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { listening, release } from '../../fixtures/external/loopback.ts';
 import { splitbrain, temporaryDirectory } from '../../support/e2e/cli.ts';
-import { formatAssertion } from '../../support/sdk-lines.ts';
+import { formatAssertion } from '../../fixtures/external/sdk-lines.ts';
 
 const targetOn = (nodes, operator, hasFaults) => `
 import { defineTarget, running } from 'splitbrain';

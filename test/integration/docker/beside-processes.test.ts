@@ -14,7 +14,7 @@ import { runApp } from '../../fixtures/external/app/run.ts';
 import { Chatters, chatterService } from '../../fixtures/external/chatter.ts';
 import { temporaryDirectory } from '../../support/e2e/cli.ts';
 import { requirePrograms } from '../../support/programs.ts';
-import { listBroken } from '../../support/sdk-lines.ts';
+import { listBroken } from '../../fixtures/external/sdk-lines.ts';
 import { requireDocker } from './engine.ts';
 import { remainsOf } from './fixture.ts';
 

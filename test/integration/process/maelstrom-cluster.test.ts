@@ -7,7 +7,7 @@ import type { JsonObject } from '../../../harness/base/json.ts';
 import { maelstromRuntime } from '../../../harness/external/maelstrom/runtime.ts';
 import { readNodeLogs } from '../../../harness/store/node-logs.ts';
 import { ROOT, temporaryDirectory } from '../../support/e2e/cli.ts';
-import { formatAssertion, listBroken } from '../../support/sdk-lines.ts';
+import { formatAssertion, listBroken } from '../../fixtures/external/sdk-lines.ts';
 
 const ANSWER_MS = 60_000;
 const LINKS = [{ from: 'n0', to: 'n1' }];

@@ -17,7 +17,7 @@ import { pause } from '../../../../nemesis/process/pause.ts';
 import { slowLink } from '../../../../nemesis/network/slow-link.ts';
 import { Chatters, chatterService } from '../../../fixtures/external/chatter.ts';
 import { requirePrograms } from '../../../support/programs.ts';
-import { listBroken } from '../../../support/sdk-lines.ts';
+import { listBroken } from '../../../fixtures/external/sdk-lines.ts';
 import { requireDocker } from '../engine.ts';
 import { remainsOf } from '../fixture.ts';
 import { engineWithoutKill } from '../other-engines.ts';

@@ -7,7 +7,7 @@ import { Tally, assertedIn } from '../../../../harness/explore/coverage/tally.ts
 import { AssertionFile } from '../../../../harness/external/assertions/file.ts';
 import { OutputLog } from '../../../../harness/external/output-log.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
-import { formatAssertion, listBroken } from '../../../support/sdk-lines.ts';
+import { formatAssertion, listBroken } from '../../../fixtures/external/sdk-lines.ts';
 
 function logLines(...lines: string[]) {
   const log = new OutputLog('', 'n1');

@@ -81,8 +81,10 @@ describe('files of other tools', () => {
 
   it("should read named clients in Jepsen's text", async () => {
     for (const name of ['c1', ':c1', '"c1"', 'INFO  my.log - worker-1']) {
-      const log = (value: string): string => `${name}\t:invoke\t:read\tnil\n${name}\t:ok\t:read\t${value}\n`;
-      assert.deepEqual([(await check(log('nil'))).valid, (await check(log('7'))).valid], [true, false]);
+      const lines = (f, argument, result) =>
+        `${name}\t:invoke\t:${f}\t${argument}\n${name}\t:ok\t:${f}\t${result}\n`;
+      const log = (value: string): string => lines('write', 1, 1) + lines('read', 'nil', value);
+      assert.deepEqual([(await check(log('1'))).valid, (await check(log('7'))).valid], [true, false]);
     }
   });
 

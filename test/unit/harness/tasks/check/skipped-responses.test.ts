@@ -71,6 +71,7 @@ const SUBJECTS = [
   [{ checker: 'counter' }, COUNTER, '0'],
   [{ checker: 'bank' }, BANK],
   [{ checker: 'causal-reverse' }, set('write')],
+  [{ checker: 'subkeys' }, [call('write', 1), marked('read', ['1_1', '1_0'])]],
   [{ checker: 'total-queue' }, container('enqueue', 'dequeue')],
   [{ checker: 'total-queue' }, [call('enqueue', 1), marked('drain', [1])]],
   [{ checker: 'long-fork' }, transactions('w', 1)],

@@ -1,4 +1,4 @@
-/** Each sign of a bug in a client, beside a correct client that looks alike. test/e2e has more signs on real servers. */
+/** Each sign of a bug in a client, beside a correct client that looks alike. */
 import assert from 'node:assert/strict';
 import { addClientHints } from '../../../../../../harness/run/checks/evidence/client-hints.ts';
 import { history } from '../../../../checkers/histories.ts';

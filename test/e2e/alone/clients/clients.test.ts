@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { loadRun } from '../../../harness/store/load.ts';
-import { testCases } from '../../support/e2e/cases.ts';
-import { shareCommandProcess } from '../../support/e2e/command-lines.ts';
-import { findFalseClaimsOfRun } from '../../support/proofs/index.ts';
+import { loadRun } from '../../../../harness/store/load.ts';
+import { testCases } from '../../../support/e2e/cases.ts';
+import { shareCommandProcess } from '../../../support/e2e/command-lines.ts';
+import { findFalseClaimsOfRun } from '../../../support/proofs/index.ts';
 
 const TOKEN = 'c2VjcmV0LXRva2VuLTEyMw';
 const LOAD = '--interval 2s --rate 40 --seed 1 --no-shrink';
