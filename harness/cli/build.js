@@ -1,8 +1,8 @@
 /**
  * The second step of `npm run build`: writes the chunks (build/chunks.ts), and bundles `splitbrain check` and its
  * threads, each into one file beside its module in dist/. Most checks are so short that even the chunks would take
- * longer. A user's code cannot share the classes of those bundles, so the launcher takes them only if no model of a
- * user's will be loaded.
+ * longer. A user's code cannot share the classes of those bundles, so the launcher takes them only if no model or
+ * checker of a user's will be loaded.
  *
  * This file is plain JavaScript, because an installation from git may run it with an old Node.
  */
@@ -19,10 +19,12 @@ const MAIN = inDist('harness/cli/main');
 const COMMANDS = inDist('harness/cli/commands');
 const CHECK = inDist('harness/cli/check/command');
 const THREADS = ['harness/tasks/check/worker', 'checkers/linearizable/worker'].map(inDist);
-/** Code that loads targets stays outside. So do the classes of errors, which it shares with the bundle. */
+/** Code that loads users' modules or writes a page stays outside. So do the classes of errors, which it shares. */
 const OUTSIDE = [
   'harness/tasks/common/recheck',
   'harness/run/load-target',
+  'harness/run/checks/check-run',
+  'reports/html/history-page',
   'harness/base/loading/loader',
   'harness/base/errors',
 ].map(inDist);

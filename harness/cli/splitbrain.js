@@ -29,12 +29,11 @@ function handOver(node) {
   });
 }
 
-/** Whether the bundle of build.js can run these arguments: a check in which every `--model` is a plain name. */
+/** Whether the bundle of build.js can run these arguments: a check whose model and checker have plain names. */
 function isBundled(words) {
-  const parts = words.flatMap((word) => word.split(/(?<=^--model)=/));
-  return (
-    parts[0] === 'check' && parts.every((part, at) => parts[at - 1] !== '--model' || /^[\w-]+$/.test(part))
-  );
+  const parts = words.flatMap((word) => word.split(/(?<=^--(?:model|checker))=/));
+  const isModule = (part, at) => ['--model', '--checker'].includes(parts[at - 1]) && !/^[\w-]+$/.test(part);
+  return parts[0] === 'check' && !parts.some(isModule);
 }
 
 async function commandLine() {

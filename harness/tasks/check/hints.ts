@@ -120,8 +120,9 @@ export class MissingValues implements Transform {
   get doubt(): string | undefined {
     if (this.#hasValue || !this.#hasRead) return undefined;
     return (
-      'No operation has an argument or a result, so the reads cannot show a violation. If the file has values, name ' +
-      'their fields, as in --field input=<name>,output=<name>. Go writes only the fields whose names are capitalised.'
+      'No operation has an argument or a result: all are missing or empty. So the reads cannot show a violation. If ' +
+      'the file has values, name their fields, as in --field input=<name>,output=<name>. Go writes only the fields ' +
+      'whose names are capitalised.'
     );
   }
 }

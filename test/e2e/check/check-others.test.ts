@@ -352,9 +352,15 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       /add --init '""'/,
     ],
     [
-      json(...done(0, 'get', null, '', { key: 'a' }), ...done(0, 'get', null, '', { key: 'b' })),
+      json(...done(0, 'get', null, '', { key: 'a' }), ...done(0, 'put', 'x', 'x', { key: 'b' })),
       '--model kv --init ""',
       0,
+    ],
+    [
+      json(...done(0, 'put', '', '', { key: 'a' }), ...done(0, 'get', null, '', { key: 'a' })),
+      '--model kv --init ""',
+      2,
+      /all are missing or empty/,
     ],
     [json(...done(0, 'read', null, 0), ...done(0, 'write', 1)), '--consistency sessions', 1, /add --init 0/],
   ],
@@ -408,10 +414,10 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       1,
     ],
     [json(...done(0, 'read', null, ':a')), '--model register --init :a', 0],
-    [json(...done(0, 'read', null)), '--model register --init nil', 0],
+    [json(...done(0, 'read', null), ...done(0, 'write', 1)), '--model register --init nil', 0],
     [
-      edn(':process 0 :type :invoke :f :read :key :a', ':process 0 :type :ok :f :read :value nil'),
-      '--model register --only-key :a',
+      edn(':process 0 :type :invoke :f :read :key :a', ':process 0 :type :ok :f :read :value 1'),
+      '--model register --init 1 --only-key :a',
       0,
     ],
   ],
@@ -494,10 +500,10 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
     [
       edn(
         ':process 0 :type :invoke :f :read',
-        ':process 0 :type :ok :f :read',
+        ':process 0 :type :ok :f :read :value 1',
         ':process 0 :type :invoke :f :read',
       ).slice(0, -9),
-      '--model register',
+      '--model register --init 1',
       0,
       /line 3 is incomplete/,
     ],

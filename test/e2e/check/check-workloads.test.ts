@@ -189,7 +189,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, number,
       /--total has no effect with --checker set, only with --checker bank/,
     ],
     [GOOD, '--checker bank --total much', 254, /--total: "much" is not a number; expected the sum/],
-    [GOOD, '--checker sets', 254, /Allowed choices are set, set-full/],
+    [GOOD, '--checker sets', 254, /unknown checker "sets".*expected one of set, set-full/s],
   ],
 };
 

@@ -53,6 +53,11 @@ import { models } from 'splitbrain/checkers';
 export default { ...models.register, name: 'own' };
 `;
 
+const OWN_CHECKER = `
+import { linearizable, models } from 'splitbrain/checkers';
+export default linearizable(models.register);
+`;
+
 const ETCD = /```ts\n(\/\/ etcd\.ts.*?)\n```/s.exec(readFileSync(join(ROOT, 'README.md'), 'utf8'))[1];
 
 const PROGRAMS = PAGES.flatMap((page) =>
@@ -205,12 +210,13 @@ describe('the package', () => {
       assert.equal(existsSync(join(home, 'dist/harness/cli/main.js')), true);
     });
 
-    it("should check from its bundles, and share its modules with a user's model", async () => {
+    it("should check from its bundles, and share its modules with a user's model or checker", async () => {
       const entries = ['write', 'read'].flatMap((f) =>
         ['invoke', 'ok'].map((type) => JSON.stringify({ process: 0, type, f, value: 1 })),
       );
       writeFileSync(join(project, 'good.jsonl'), entries.join('\n'));
       writeFileSync(join(project, 'model.mjs'), OWN_MODEL);
+      writeFileSync(join(project, 'checker.mjs'), OWN_CHECKER);
       const check = (line: string): Promise<CliResult> =>
         run(project, ['sh', '-c', `"$0" "$1" check ${line}`, process.execPath, command]);
       // The second check starts from the cache of the first.
@@ -218,6 +224,7 @@ describe('the package', () => {
         'good.jsonl --model register',
         '- --model register < good.jsonl',
         'good.jsonl --model=./model.mjs',
+        'good.jsonl --checker=./checker.mjs',
       ]) {
         const { code, stdout, stderr } = await check(line);
         assert.equal(code, 0, stdout + stderr);
@@ -230,6 +237,9 @@ describe('the package', () => {
         ['good', 0],
       ])
         assert.equal((await check(`${name}.jsonl --model register`)).code, code);
+      assert.equal((await check('bad.jsonl --checker ./checker.mjs')).code, 1);
+      assert.equal((await check('bad.jsonl --model register --report page.html')).code, 1);
+      assert.match(readFileSync(join(project, 'page.html'), 'utf8'), /not linearizable/i);
       assert.equal((await check('good.jsonl --model rgister')).code, 254);
       const bundle = readFileSync(join(home, 'dist/harness/cli/main.bundle.js'), 'utf8');
       assert.deepEqual(new Set(bundle.match(/(?<=node_modules\/)[\w@-]+/g)), new Set(['commander']));

@@ -9,7 +9,10 @@ const OPTIONS = ['--nemesis=none', '--concurrency=1', '--time-limit=1s', '--no-s
 describe('final reads of an external system', () => {
   const store = temporaryDirectory();
   after(() => store.remove());
-  const run = (N3) => splitbrain(['test', TARGET, ...OPTIONS, '--out', store.path], { env: { N3 } });
+  const run = (N3) =>
+    splitbrain(['test', TARGET, ...OPTIONS, '--out', store.path], {
+      env: { N3, STREAMS: join(store.path, N3) },
+    });
 
   it('should find a loss on one replica', async () => {
     const { code, stdout } = await run('forgets');
