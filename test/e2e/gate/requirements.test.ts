@@ -114,8 +114,8 @@ describe('the requirements of a plan', () => {
     project = new FlawedProject(['404']);
     await project.expect(
       line,
-      2,
-      /\d+ of \d+ acknowledged writes could not be read back.* Errors "status 404" \(/,
+      1,
+      /No node served read on the key 0 .* after acknowledged writes: "status 404"/,
     );
     project.setFlaws();
     await project.expect(line, 0);

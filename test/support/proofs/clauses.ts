@@ -182,9 +182,16 @@ const writesAgain = ({ to, key }: Parts, text: string): boolean =>
   writesTo(to, key)
     .slice(0, -1)
     .some((value) => show(value) === text);
-/** A long list is shown around the place that matters. */
-const readList = (reader: Transaction, key: string, text: string): boolean =>
-  text.includes('…') || read(reader, key, text) || (text === '[]' && read(reader, key, 'nil'));
+
+/** A long list is shown around the place that matters, or by its length and the element that it lacks. */
+function readList(reader: Transaction, key: string, text: string): boolean {
+  const [, length, lacked] = /^(\d+) elements without (.+)$/.exec(text) ?? [];
+  if (lacked !== undefined)
+    return readsOf(reader, key)
+      .map((value) => asList(value))
+      .some((list) => list.length === Number(length) && list.every((element) => show(element) !== lacked));
+  return text.includes('…') || read(reader, key, text) || (text === '[]' && read(reader, key, 'nil'));
+}
 
 /** The clauses about anomalies that are not cycles. */
 export const FINDINGS: readonly Clause[] = [
