@@ -1,6 +1,6 @@
 /** Holds the isolation checker's examples against the history: their transactions, their arrows and their clauses. */
 import { getOrInsert } from '../../../harness/base/collections.ts';
-import { equal } from '../../../harness/base/json.ts';
+import { asList, equal } from '../../../harness/base/json.ts';
 import type { Problem, Verdict } from '../../../harness/history/checker.ts';
 import type { History } from '../../../harness/history/operation.ts';
 import { show } from '../../../harness/history/words.ts';
@@ -77,7 +77,8 @@ class ExampleCheck {
       ...found.asked.map((key) => `r ${key}`),
     ];
     for (const step of text.replace(/(, )?… [\d,]+ more$/, '').split(/, (?=(?:r|w|append) )/))
-      if (step !== '' && !steps.includes(step)) this.objections.push(`${name} has no step "${step}"`);
+      if (step !== '' && !steps.includes(step) && !found.reads.some((read) => isExcerptOfRead(step, read)))
+        this.objections.push(`${name} has no step "${step}"`);
   }
 
   /** Takes one proof from the list: either clauses, or two cases of which each has a proof. */
@@ -157,6 +158,16 @@ function tells({ explanation, operations = [], figures = [] }: Problem, example:
       ring.map(({ name, arrow, reason }) => [name, arrow, reason]),
       example.cycle.map(({ from, type, why }) => [from, type, why]),
     )
+  );
+}
+
+/** Whether the step shows a part of the list that was read, such as `r 0 → [… 2 more …, 3,12, … 3 more …]`. */
+function isExcerptOfRead(step: string, { key, value }: Transaction['reads'][number]): boolean {
+  const [, name, before = 0, shown, after = 0] =
+    /^r (.+) → \[(?:… (\d+) more …, )?([^…]+?)(?:, … (\d+) more …)?\]$/.exec(step) ?? [];
+  const list = asList(value);
+  return (
+    name === key && JSON.stringify(list.slice(Number(before), list.length - Number(after))) === `[${shown}]`
   );
 }
 
