@@ -66,6 +66,37 @@ describe('the verifier of proofs', () => {
     });
   });
 
+  describe('with a long list', () => {
+    const elements = Array.from({ length: 12 }, (_, at) => at + 1);
+    const append = (element) => ['append', 'x', element];
+    const appended = run(0, elements.map(append));
+    const excerpts = {
+      'a list that lacks an element': {
+        steps: [append(13), read('x', elements)],
+        damages: [
+          ['12 elements without', '11 elements without'],
+          ['without 13', 'without 12'],
+        ],
+      },
+      'a part of a list': {
+        steps: [read('x', elements.with(5, 99))],
+        damages: [
+          ['[… 2 more', '[… 1 more'],
+          ['5,99,7', '5,99,8'],
+        ],
+      },
+    };
+    for (const [what, { steps, damages }] of Object.entries(excerpts)) {
+      it(`should accept ${what} only as it was read`, async () => {
+        const entries = history(...appended, ...run(1, steps));
+        const verdict = await isolation().check(entries, CONTEXT);
+        assert.deepEqual(findFalseClaims(entries, verdict), []);
+        for (const [words, others] of damages)
+          assert.notDeepEqual(findFalseClaims(entries, reworded(verdict, words, others)), [], others);
+      });
+    }
+  });
+
   for (const { name, history: make, wrong, right } of [...ANOMALIES, ...SUBTLE_ANOMALIES]) {
     it(`should accept the proof of ${name} only for its own history`, async () => {
       const verdict = await isolation().check(make(wrong), CONTEXT);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { durability } from '../../../../checkers/index.ts';
-import { alone, type Entry } from '../histories.ts';
+import { alone, history, type Entry } from '../histories.ts';
 import {
   anyHistory,
   begun,
@@ -50,6 +50,21 @@ describe('durability', () => {
     const attempt = (type) => [[0, 'invoke', 'write', 1], [0, type, 'write', 1], ...write(2, 2), ...read(1)];
     assert.deepEqual(found(...attempt('fail')), ['Value 1 was unexpected']);
     assert.deepEqual(found(...attempt('info')), []);
+  });
+
+  it('should name the error that kept a write from being read back', () => {
+    const refused = [
+      [1, 'invoke', 'read', null],
+      [1, 'fail', 'read', null],
+    ];
+    const entries = history(...write(1), ...refused).map((entry) =>
+      entry.type === 'fail' ? { ...entry, error: 'status 404' } : entry,
+    );
+    assert.match(
+      register.check(entries, { logs: {}, timeoutMs: Infinity }).examined.unread,
+      /^1 of 1 acknowledged write could not be read back.*status 404.*return null/,
+    );
+    assert.equal(judged(register, ...write(1), ...read(1)).examined.unread, undefined);
   });
 
   it('should be unknown without a read after a write', () => {
