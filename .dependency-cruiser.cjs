@@ -18,20 +18,20 @@ const only = (name, comment, from, allowed) => ({
  */
 const LAYERS = {
   harness:
-    'base history node cluster platform programs simulator client generator external ' +
+    'base history node cluster platform programs simulator client generator databases external project ' +
     'store run explore stock plan suite races tasks api',
   'harness/base': 'threads',
   'harness/cli': 'common',
   'harness/platform': 'docker',
-  'harness/explore': 'coverage evaluate shrink',
+  'harness/explore': 'coverage evaluate strategies shrink',
+  'harness/databases': 'sql',
   'harness/history': 'findings',
   'harness/history/formats': 'entries',
-  'harness/external':
-    'assertions exchanges http databases statements strace origins app invariants cluster pods compose',
+  'harness/external': 'assertions exchanges http clients strace origins app invariants cluster pods compose',
   'harness/races': 'observation profile judge planning execution search sources kind',
   'harness/races/sources': 'record',
   'harness/simulator/builtins': 'files modules',
-  'harness/run': 'faults checks application phases repro',
+  'harness/run': 'target faults checks application phases repro',
   'harness/simulator': 'guard builtins',
   'harness/tasks': 'common pages failure suite',
   targets: 'lib workloads raft abd-register two-phase-commit dfs batch',
@@ -98,8 +98,8 @@ module.exports = {
         '^nemesis/',
         '^harness/(history|generator)/',
         '^harness/(client/(client|connection)|cluster/(access|cluster|membership))\\.ts',
-        '^harness/(node/(assertions|program)|external/client)\\.ts',
-        '^harness/run/(claim|define-target|define-workload|search-options|target|workload)\\.ts',
+        '^harness/(node/(assertions|program)|external/clients/client)\\.ts',
+        '^harness/run/target/(claim|define-target|define-workload|search-options|target|workload)\\.ts',
         '^harness/base/(collections|json|random|fnv|errors|module-url|time|words|searching)\\.ts',
       ],
     ),
@@ -117,7 +117,7 @@ module.exports = {
         '^(targets|checkers)/',
         '^reports/words\\.ts',
         '^harness/(base|history|stock|plan|tasks/common|cli/common)/',
-        '^harness/(cluster/(call|cluster)|node/program|run/load-target|store/directory)\\.ts',
+        '^harness/(cluster/(call|cluster)|node/program|run/target/load-target|store/directory)\\.ts',
       ],
     ),
     only('examples-see-the-package', 'Users copy these files, so each stands alone.', '^targets/external/', [

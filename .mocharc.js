@@ -38,13 +38,13 @@ const SLOW_UNIT = named(
   'unit/checkers/isolation/{assumptions,brute-force,database,random-transactions}',
   'unit/checkers/linearizable/{explain/*,frontier/optional,limits,worker-pool}',
   'unit/harness/{api/*,base/{loading/decorator-metadata,mistake},programs/docker/doctor}',
-  'unit/harness/explore/{shrink/shrink,swarm,trial}',
-  'unit/harness/external/{plan,statements/proxy}',
+  'unit/harness/explore/{shrink/shrink,strategies/swarm,trial}',
+  'unit/harness/{databases/statements/proxy,external/plan}',
   'unit/harness/history/formats/{formats,fuzz,stream}',
-  'unit/harness/run/{checks/{check-run,check-thread,follow},fail-fast,faults/triggers,names,run}',
+  'unit/harness/run/{checks/{check-run,check-thread,follow},fail-fast,faults/triggers,run,target/names}',
   'unit/harness/simulator/{application/disk,builtins/{differential,network/{dgram,install,net},sqlite}}',
   'unit/harness/suite/{plan,races}',
-  'unit/harness/tasks/{check/{numbers,properties,rereading,source},suite/{base-checkout,kubernetes/job}}',
+  'unit/harness/tasks/{check/{numbers,properties,reading/*},suite/{base-checkout,kubernetes/job}}',
   'unit/{nemesis/{membership/*,simulated},reports/html/report}',
 );
 
@@ -62,7 +62,7 @@ export const TIERS = {
       ...named(
         // False passes.
         'corpus/*',
-        'e2e/alone/{clients/*,races-{doubts,in-tests,jobs,verdicts},verdicts}',
+        'e2e/alone/{clients/*,in-tests/in-tests,races/{doubts,jobs,verdicts},verdicts}',
         'e2e/check/*',
         'e2e/commands/{claims,target-mistakes}',
         'e2e/search/{failovers,final-reads}',
@@ -81,7 +81,7 @@ export const TIERS = {
         'integration/serial/docker',
         'integration/sim/{application/{commands,stored},cluster,clusters/{raft,stored},context,instances,trouble}',
         // Databases.
-        'e2e/alone/races-applications',
+        'e2e/alone/races/applications',
         'integration/process/{application/{first-data,mysql},changes/*,statements/*}',
         'integration/sim/servers/{postgres,redis}',
         // Fault families.

@@ -41,7 +41,7 @@ export type {
 } from './node/program.ts';
 export { Refusal } from './node/program.ts';
 export { always, rarely, sometimes } from './node/assertions.ts';
-export type { OptionRange } from './run/search-options.ts';
+export type { OptionRange } from './run/target/search-options.ts';
 export type {
   Access,
   HttpRequest,
@@ -53,7 +53,7 @@ export type {
   UserSession,
 } from './cluster/access.ts';
 export { hostAndPort, HttpError, NeverSent } from './cluster/access.ts';
-export type { Call, Operations, Perform, Session } from './external/client.ts';
+export type { Call, Operations, Perform, Session } from './external/clients/client.ts';
 export type {
   Compose,
   Image,
@@ -71,26 +71,26 @@ export { compose, kubernetes, maelstrom, running, service } from './external/sys
 export type { App, AppProgram, AppWorker, InstanceCall, InstanceContext } from './external/app/app.ts';
 export { app } from './external/app/app.ts';
 export type { InstancePlace, UsedService } from './external/app/place.ts';
-export type { ReceivedRequest } from './external/databases/http/received.ts';
+export type { ReceivedRequest } from './databases/http/received.ts';
 export { httpMock } from './external/app/http-mock.ts';
 export type { ContainerBuilder, TestcontainerOptions } from './external/app/start-testcontainer.ts';
 export { testcontainer } from './external/app/testcontainer.ts';
-export type { Credentials } from './external/databases/credentials.ts';
-export type { MysqlOptions } from './external/databases/mysql/service.ts';
-export { mysql } from './external/databases/mysql/service.ts';
-export type { DatabaseOptions } from './external/databases/options.ts';
-export type { PostgresOptions } from './external/databases/postgres/service.ts';
-export { postgres } from './external/databases/postgres/service.ts';
-export { redis } from './external/databases/redis/service.ts';
+export type { Credentials } from './databases/credentials.ts';
+export type { MysqlOptions } from './databases/mysql/service.ts';
+export { mysql } from './databases/mysql/service.ts';
+export type { DatabaseOptions } from './databases/options.ts';
+export type { PostgresOptions } from './databases/postgres/service.ts';
+export { postgres } from './databases/postgres/service.ts';
+export { redis } from './databases/redis/service.ts';
 export type { DataInvariant } from './external/invariants/invariant.ts';
 export type { Database } from './external/invariants/reads.ts';
 export type { RaceRequest, Requests, RequestsContext } from './external/app/requests.ts';
 export type { Random } from './base/random.ts';
-export type { Claim, Happenings, Need } from './run/claim.ts';
-export type { OutsideTarget } from './run/define-target.ts';
-export type { Invariant, DefinedTarget as Target, Variant } from './run/target.ts';
-export type { Background, Workload, WorkloadOptions } from './run/workload.ts';
+export type { Claim, Happenings, Need } from './run/target/claim.ts';
+export type { OutsideTarget } from './run/target/define-target.ts';
+export type { Invariant, DefinedTarget as Target, Variant } from './run/target/target.ts';
+export type { Background, Workload, WorkloadOptions } from './run/target/workload.ts';
 export type { Shape } from './client/signature.ts';
 export type { Named, Tag } from './history/tag.ts';
-export { type TypedWorkload, defineWorkload, is } from './run/define-workload.ts';
-export { defineTarget } from './run/define-target.ts';
+export { type TypedWorkload, defineWorkload, is } from './run/target/define-workload.ts';
+export { defineTarget } from './run/target/define-target.ts';

@@ -12,7 +12,7 @@ import { startNode, type EmbeddedNode } from '../node/embedded.ts';
 import type { NodeId, NodeProgram } from '../node/program.ts';
 import { programIn } from '../node/start.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { loadTarget, requireNodeProgram, targetModuleOf } from '../run/load-target.ts';
+import { loadTarget, requireNodeProgram, targetModuleOf } from '../run/target/load-target.ts';
 
 const NODES = 3;
 

@@ -4,7 +4,7 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { requireNodeProgram } from '../run/load-target.ts';
+import { requireNodeProgram } from '../run/target/load-target.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { guardExit } from '../base/threads/exit-guard.ts';
 import { describeScenario } from '../explore/describe.ts';

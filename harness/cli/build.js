@@ -22,7 +22,7 @@ const THREADS = ['harness/tasks/check/worker', 'checkers/linearizable/worker'].m
 /** Code that loads users' modules or writes a page stays outside. So do the classes of errors, which it shares. */
 const OUTSIDE = [
   'harness/tasks/common/recheck',
-  'harness/run/load-target',
+  'harness/run/target/load-target',
   'harness/run/checks/check-run',
   'reports/html/history-page',
   'harness/base/loading/loader',

@@ -209,7 +209,7 @@ export interface TroubleTally {
   readonly obstacle: string | undefined;
 }
 
-/** The proxies in front of the addresses that clients dial (external/client-proxies.ts). A trouble is an object. */
+/** The proxies in front of the addresses that clients dial (external/clients/proxies.ts). A trouble is an object. */
 export interface ClientTroubles {
   begin(trouble: ClientTrouble): void;
   /** Ends this trouble, and resolves when it holds no connection any more. Calling it twice is safe. */
@@ -230,7 +230,7 @@ export interface InstanceSettings {
   readonly ports: readonly number[];
 }
 
-/** The part of a cluster that clients of an outside system use (external/client.ts). */
+/** The part of a cluster that clients of an outside system use (external/clients/client.ts). */
 export interface SystemAccess {
   /** The nodes over which clients are spread. */
   readonly entries: readonly NodeId[];

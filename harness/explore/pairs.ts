@@ -1,7 +1,7 @@
 /** The pairs of workload and fault family that a search has tested. A pass says nothing about the others. */
 import { COMPLETE_RUN } from '../run/checks/requirements.ts';
 import type { Outcome } from './evaluate/evaluate.ts';
-import type { SearchSpace, Strategy } from './strategy.ts';
+import type { SearchSpace, Strategy } from './strategies/strategy.ts';
 
 export interface PairCoverage {
   /** The number of pairs of workload and fault type that a passing run tested. */

@@ -13,7 +13,7 @@ import type { Transport } from './http/direct.ts';
 import type { Stage } from './launch.ts';
 import type { Tracer } from './origins/tracer.ts';
 import type { OutputLog } from './output-log.ts';
-import type { StatementProxy } from './statements/proxy.ts';
+import type { StatementProxy } from '../databases/statements/proxy.ts';
 import type { Placement } from './system.ts';
 
 export interface AllAddresses extends NodeAddresses {

@@ -9,7 +9,7 @@ import { didYouMean } from '../base/errors.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
 import { hostAndPort } from '../cluster/access.ts';
 import { NAMESPACE } from '../platform/kubectl.ts';
-import { PROTOCOLS } from './databases/wire.ts';
+import { PROTOCOLS } from '../databases/wire.ts';
 import { REPLACE_TESTCONTAINER, canRunAsProcesses } from './roles.ts';
 
 const INTERNAL = ['kind', 'locate', 'findServer', 'main', 'runs', 'container'];

@@ -7,10 +7,10 @@ import type { Link } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { Access, Addresses, NodeAccess } from '../cluster/access.ts';
 import type { Testcontainer } from './app/start-testcontainer.ts';
-import type { Credentials } from './databases/credentials.ts';
-import type { Wire } from './databases/wire.ts';
+import type { Credentials } from '../databases/credentials.ts';
+import type { Wire } from '../databases/wire.ts';
 import type { Address } from '../node/config.ts';
-import type { LoginFilter } from './statements/connection.ts';
+import type { LoginFilter } from '../databases/statements/connection.ts';
 
 /** Strings by name. */
 type Texts = Readonly<Record<string, string>>;

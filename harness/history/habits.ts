@@ -1,6 +1,6 @@
 /**
  * Unusual behaviours of a run's clients, which a search picks at random. A search draws them
- * (harness/explore/draw-clients.ts). An absent field means the usual behaviour, and draws nothing.
+ * (harness/explore/strategies/draw-clients.ts). An absent field means the usual behaviour, and draws nothing.
  */
 export interface Habits {
   /**

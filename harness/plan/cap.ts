@@ -13,7 +13,7 @@ import { supportedKinds, splitKind, type FaultFamily } from '../cluster/fault.ts
 import { createTrial } from '../explore/trial.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
 import { ableFamilies, parseNemesis, type NemesisPart } from '../run/faults/nemesis-spec.ts';
-import { requireNodeProgram } from '../run/load-target.ts';
+import { requireNodeProgram } from '../run/target/load-target.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { findRuntime, targets } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';

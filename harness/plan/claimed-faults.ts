@@ -5,9 +5,9 @@
 import type { Checker } from '../history/checker.ts';
 import { isClaimed } from '../run/checks/claims.ts';
 import { collectCheckers } from '../run/checks/checkers.ts';
-import type { Claim } from '../run/claim.ts';
+import type { Claim } from '../run/target/claim.ts';
 import { ableFamilies, familiesIn } from '../run/faults/nemesis-spec.ts';
-import type { Workload } from '../run/workload.ts';
+import type { Workload } from '../run/target/workload.ts';
 import { DEFAULT_NEMESIS } from './options.ts';
 import type { Plan } from './plan.ts';
 

@@ -20,13 +20,13 @@ import {
   requireFamilies,
   requireOperations,
   requireWorkloads,
-} from '../run/load-target.ts';
+} from '../run/target/load-target.ts';
 import { canProveProgress } from '../run/phases/progress.ts';
 import { planAudit } from '../run/phases/audit/plan.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';
 import type { FixedFields, Scenario } from '../run/repro/scenario.ts';
-import type { Target } from '../run/target.ts';
-import type { Devices, Workload } from '../run/workload.ts';
+import type { Target } from '../run/target/target.ts';
+import type { Devices, Workload } from '../run/target/workload.ts';
 import { changesFromText } from '../simulator/settings-text.ts';
 import { canSimulate, resolveRuntime } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';

@@ -1,29 +1,29 @@
 /**
  * Plans a search, for `explore`, a suite and `clusterProperty`, simulated or on real clusters. What the options leave
- * open is the search space, from which a strategy picks each run (explore/strategy.ts).
+ * open is the search space, from which a strategy picks each run (explore/strategies/strategy.ts).
  */
 import { type Ability, listAbilities } from '../cluster/abilities.ts';
 import { needsPeers, supportedKinds, requiredAbilities } from '../cluster/fault.ts';
-import { createApplicationTurns } from '../explore/application-turns.ts';
-import { type RoundRequest, createRounds, drawServerLoad } from '../explore/rounds.ts';
+import { createApplicationTurns } from '../explore/strategies/application-turns.ts';
+import { type RoundRequest, createRounds, drawServerLoad } from '../explore/strategies/rounds.ts';
 import {
   type SearchSpace,
   type Strategy,
   listParts,
   listRequirements,
   mixStrategies,
-} from '../explore/strategy.ts';
-import { createServerSwarm, createSwarm, drawProgramLoad } from '../explore/swarm.ts';
+} from '../explore/strategies/strategy.ts';
+import { createServerSwarm, createSwarm, drawProgramLoad } from '../explore/strategies/swarm.ts';
 import { listCheckers } from '../run/testbed.ts';
-import { WEIGHTS } from '../explore/weights.ts';
+import { WEIGHTS } from '../explore/strategies/weights.ts';
 import { targetInCommand } from '../run/checkout.ts';
 import { isClaimed } from '../run/checks/claims.ts';
 import { requiredParts } from '../run/checks/requirements.ts';
 import { type NemesisPart, ableFamilies, needsLeader, parseNemesis } from '../run/faults/nemesis-spec.ts';
 import { type Kind, findKind, hasLeader, namesLeader } from '../run/kind.ts';
-import { findWorkload } from '../run/load-target.ts';
-import { rangesByWorkload } from '../run/search-options.ts';
-import type { Workload } from '../run/workload.ts';
+import { findWorkload } from '../run/target/load-target.ts';
+import { rangesByWorkload } from '../run/target/search-options.ts';
+import type { Workload } from '../run/target/workload.ts';
 import {
   claimsNoFault,
   groupByClaims,

@@ -2,7 +2,7 @@
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import { createRandom } from '../base/random.ts';
-import { type Attacks, followWith, planFirstAttacks } from '../explore/attacks.ts';
+import { type Attacks, followWith, planFirstAttacks } from '../explore/strategies/attacks.ts';
 import { stallThresholdMs } from '../history/stalls.ts';
 import { targetInCommand } from '../run/checkout.ts';
 import {

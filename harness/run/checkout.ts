@@ -6,7 +6,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { UsageError } from '../base/errors.ts';
 import { git } from '../base/files/git.ts';
-import { followMove, isPath } from './load-target.ts';
+import { followMove, isPath } from './target/load-target.ts';
 import type { TestPlan } from '../store/results.ts';
 
 const GIT_LIMIT_MS = 2000;

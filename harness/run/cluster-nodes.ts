@@ -4,8 +4,8 @@ import type { Ability } from '../cluster/abilities.ts';
 import type { ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { TestPlan } from '../store/results.ts';
-import { withDrawn } from './search-options.ts';
-import { type Target, findProgram } from './target.ts';
+import { withDrawn } from './target/search-options.ts';
+import { type Target, findProgram } from './target/target.ts';
 
 /** Names of `count` nodes: n1, n2, … With `after`, the names that follow the first `after` nodes. */
 export function nodeNames(count: number, after = 0): NodeId[] {

@@ -15,7 +15,7 @@ import type { Runtime } from '../cluster/cluster.ts';
 import { listSettings } from '../external/operator.ts';
 import type { generateSchedule } from './faults/schedule.ts';
 import { generateStretches } from './faults/stretches.ts';
-import type { Target } from './target.ts';
+import type { Target } from './target/target.ts';
 
 /** The traits that a target tells without its runtime. An absent flag is false. */
 interface TargetTraits {

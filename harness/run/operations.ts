@@ -12,7 +12,7 @@ import { isGenerator, validate } from '../generator/validate.ts';
 import { type History, isClient } from '../history/operation.ts';
 import { atFunction, describeValue, describeThrown } from '../base/mistake.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
-import type { Workload, WorkloadOptions } from './workload.ts';
+import type { Workload, WorkloadOptions } from './target/workload.ts';
 import { nothing } from '../generator/basic.ts';
 import { type Steppable, isSteppable, steppable } from '../generator/steppable.ts';
 

@@ -57,7 +57,7 @@ import type { CheckResult, Gap } from '../store/results.ts';
 import { findKind } from './kind.ts';
 import { RunLog } from './run-log.ts';
 import { startCluster } from './start.ts';
-import type { Workload } from './workload.ts';
+import type { Workload } from './target/workload.ts';
 import { checkHere } from './testbed.ts';
 import type { TraceWriter } from './trace-writer.ts';
 import { formatSchedule } from './faults/schedule-file.ts';

@@ -10,7 +10,7 @@ import { simRuntime } from '../simulator/runtime.ts';
 import { readOrigin } from './checkout.ts';
 import { abortAfter } from './drive/cut.ts';
 import { type RunObserver, SILENT } from './drive/request.ts';
-import { findWorkload } from './load-target.ts';
+import { findWorkload } from './target/load-target.ts';
 import { ableFamilies, familiesIn } from './faults/nemesis-spec.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import type { TestPlan } from '../store/results.ts';

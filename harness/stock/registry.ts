@@ -5,7 +5,7 @@ import { processRuntime } from '../programs/process/runtime.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { runtimeNames, runtimeOfSystem } from '../external/runtimes.ts';
-import { type Target, findSystem } from '../run/target.ts';
+import { type Target, findSystem } from '../run/target/target.ts';
 
 export { faults } from '../../nemesis/index.ts';
 export { reporters } from './reports.ts';

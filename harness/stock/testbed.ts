@@ -7,8 +7,8 @@ import { withParam } from '../base/loading/parameters.ts';
 import { moduleBeside } from '../base/module-url.ts';
 import { type StoredRun, assertTargetMatches } from '../explore/replay.ts';
 import type { Testbed } from '../run/testbed.ts';
-import { loadTarget, requireClaims, targetModuleOf } from '../run/load-target.ts';
-import type { Target } from '../run/target.ts';
+import { loadTarget, requireClaims, targetModuleOf } from '../run/target/load-target.ts';
+import type { Target } from '../run/target/target.ts';
 
 /** Other threads and processes load the stock parts again from these URLs. */
 const STOCK_MODULES = {

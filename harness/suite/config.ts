@@ -1,6 +1,6 @@
 /** What a user writes in `splitbrain.config.ts`. config-shape.ts checks it, and entries.ts multiplies its lists. */
 import type { SuiteRunOptions } from '../plan/options.ts';
-import type { EachFaults } from '../run/names.ts';
+import type { EachFaults } from '../run/target/names.ts';
 
 /** A value, or a list of values. A test runs with every combination of its lists. */
 type Each<T> = T | readonly T[];

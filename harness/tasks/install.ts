@@ -15,7 +15,7 @@ import { findPlatformObstacle, findTurnsObstacle } from '../external/simulated/s
 import { MissingPackage, type Package, installPackages } from '../platform/apt.ts';
 import type { Finding } from '../programs/docker/diagnose.ts';
 import { loadSubject } from '../plan/plan.ts';
-import { findSystem } from '../run/target.ts';
+import { findSystem } from '../run/target/target.ts';
 import { findTestbed } from '../stock/testbed.ts';
 import { entriesOf } from '../suite/entries.ts';
 import { resolveTarget } from '../suite/plan-entry.ts';

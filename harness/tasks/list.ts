@@ -2,7 +2,7 @@
 import * as stock from '../../targets/workloads/index.ts';
 import * as registry from '../stock/registry.ts';
 import { models } from '../../checkers/models/index.ts';
-import { loadTarget } from '../run/load-target.ts';
+import { loadTarget } from '../run/target/load-target.ts';
 
 interface Entry {
   readonly name: string;

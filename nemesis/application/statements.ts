@@ -1,6 +1,6 @@
 /**
  * Faults between the instances of an application and its databases, at the places in a conversation where drivers and
- * retries go wrong. A proxy that knows the protocol finds those places (harness/external/statements). Resets at random
+ * retries go wrong. A proxy that knows the protocol finds those places (harness/databases/statements). Resets at random
  * moments rarely hit them.
  *
  * The application's own traffic confirms a fault: the proxy counts what it has affected, and the fault is masked if no

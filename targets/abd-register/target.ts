@@ -3,7 +3,7 @@
  */
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { readWrite, readWriteDelete } from '../workloads/read-write.ts';
 import { registerClient } from './client.ts';

@@ -1,9 +1,9 @@
 /** The part of the target that MapReduce and dataflow share: cluster, workloads and claims. */
 import { progress } from '../../checkers/replication/progress.ts';
 import { canonical, equal, isJsonObject } from '../../harness/base/json.ts';
-import type { Need } from '../../harness/run/claim.ts';
-import type { DefinedTarget } from '../../harness/run/target.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Need } from '../../harness/run/target/claim.ts';
+import type { DefinedTarget } from '../../harness/run/target/target.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { SEARCHED } from '../dfs/settings.ts';
 import { logged, noNodeFails, progressOf, narrowTo, safe, succeeded } from '../lib/claims.ts';
 import { batch, JOBS_KEPT } from '../workloads/batch.ts';

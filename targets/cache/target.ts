@@ -2,8 +2,8 @@
 import { progress } from '../../checkers/replication/progress.ts';
 import { canonical } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import type { Need } from '../../harness/run/claim.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import type { Need } from '../../harness/run/target/claim.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { cachedLarge, expiring, LEASE_MS, MAX_STALENESS_MS, readThrough, ROOM } from '../workloads/cached.ts';
 import { client } from './client.ts';

@@ -1,6 +1,6 @@
 /** The dataflow engine as a target, with its broken variants. */
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { engineTarget } from '../batch/engine-target.ts';
 import { variantsBeside } from '../lib/claims.ts';
 import { lineages, oddLineages } from '../workloads/batch.ts';

@@ -1,7 +1,7 @@
 /** The roles and sizes on which all nodes agree. Each node derives them from the names of the nodes and the options. */
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { NodeContext, NodeId } from '../../harness/node/program.ts';
-import type { OptionRange } from '../../harness/run/search-options.ts';
+import type { OptionRange } from '../../harness/run/target/search-options.ts';
 import { inOrder } from '../lib/node-order.ts';
 import {
   count,

@@ -2,8 +2,8 @@
 import { progress } from '../../checkers/replication/progress.ts';
 import { chunkReplication } from '../../checkers/replication/chunks.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import type { Need } from '../../harness/run/claim.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import type { Need } from '../../harness/run/target/claim.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { checked, logged, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { LOG_DEFAULTS } from '../lib/replicated-log/options.ts';
 import { files, pieces } from '../workloads/files.ts';

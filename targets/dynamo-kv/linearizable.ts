@@ -9,7 +9,7 @@
 import { linearizable } from '../../checkers/linearizable/index.ts';
 import { defineModel, oneOf } from '../../checkers/models/model.ts';
 import { canonical, equal, type Json } from '../../harness/base/json.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { siblings } from '../workloads/siblings.ts';
 import { readEveryKey } from '../workloads/keys.ts';
 import dynamo from './target.ts';

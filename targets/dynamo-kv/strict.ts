@@ -3,7 +3,7 @@
  * that two missing owners make a key unavailable. Pass this file to a command in place of the target's name.
  */
 import { freshReads } from '../../checkers/durability/fresh-reads.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { deletes, siblings } from '../workloads/siblings.ts';
 import sloppy from './target.ts';
 

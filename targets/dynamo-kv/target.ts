@@ -9,8 +9,8 @@ import type { Membership } from '../../harness/cluster/membership.ts';
 import type { NodeId } from '../../harness/node/program.ts';
 import { PROGRESS } from '../../harness/history/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import type { Need } from '../../harness/run/claim.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import type { Need } from '../../harness/run/target/claim.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import {
   CHANGE_MEMBERS,
   logged,

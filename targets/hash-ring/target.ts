@@ -9,7 +9,7 @@ import { interruption } from '../../checkers/replication/interruption.ts';
 import { progress } from '../../checkers/replication/progress.ts';
 import { withKeyLives } from '../../checkers/placement/key-moves.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { registerClient } from '../abd-register/client.ts';
 import { minorityOfOwners } from '../abd-register/owners.ts';
 import {

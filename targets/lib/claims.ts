@@ -9,8 +9,8 @@ import type { LogEntry } from '../../harness/history/checker.ts';
 import type { Operation } from '../../harness/history/operation.ts';
 import { canonical } from '../../harness/base/json.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import type { Claim, Happenings, Need } from '../../harness/run/claim.ts';
-import type { Variant } from '../../harness/run/target.ts';
+import type { Claim, Happenings, Need } from '../../harness/run/target/claim.ts';
+import type { Variant } from '../../harness/run/target/target.ts';
 
 /**
  * Faults that restore an old disk or delete synced data. A node then forgets its promises, and all safety

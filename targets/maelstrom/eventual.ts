@@ -20,7 +20,7 @@ import {
   untilOk,
 } from '../../harness/generator/index.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { TOPOLOGIES, neighbours } from './topology.ts';
 import {
   type Adjustable,

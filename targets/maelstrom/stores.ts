@@ -9,7 +9,7 @@ import type { Level } from '../../checkers/isolation/levels.ts';
 import type { Json } from '../../harness/base/json.ts';
 import { nothing } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { register } from '../workloads/register.ts';
 import { type TransactionWorkload, listAppend, rwRegister } from '../workloads/transactions.ts';
 import { COUNT, onKeyPool } from './key-pool.ts';

@@ -22,7 +22,7 @@ import { pairCalls, type Call } from '../../harness/history/operation.ts';
 import { operationWords } from '../../harness/history/words.ts';
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { NodeId } from '../../harness/node/program.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { availability } from './availability.ts';
 
 /** Operations per second. Programs that were written for Maelstrom log every message, and expect no higher rate. */

@@ -1,6 +1,6 @@
 /** MapReduce as a target, with its broken variants. */
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { engineTarget } from '../batch/engine-target.ts';
 import { variantsBeside } from '../lib/claims.ts';
 import { oddSpills, spills } from '../workloads/batch.ts';

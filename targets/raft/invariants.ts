@@ -5,7 +5,7 @@
  */
 import { equal } from '../../harness/base/json.ts';
 import type { NodeId, NodeStatus } from '../../harness/node/program.ts';
-import type { Invariant } from '../../harness/run/target.ts';
+import type { Invariant } from '../../harness/run/target/target.ts';
 import type { Members } from './members.ts';
 import { mostVoters } from './rules.ts';
 

@@ -2,7 +2,7 @@
  * Options of a Raft node: those that all logs with a leader share, leases for reads, and a limit on a
  * leader's tenure.
  */
-import type { OptionRange } from '../../harness/run/search-options.ts';
+import type { OptionRange } from '../../harness/run/target/search-options.ts';
 import {
   createOptionParser,
   defaultValues,

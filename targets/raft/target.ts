@@ -5,7 +5,7 @@ import { agreement } from '../../checkers/replication/agreement.ts';
 import { electionSafety } from '../../checkers/replication/election-safety.ts';
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { logClient } from '../lib/replicated-log/client.ts';
 import { storeWorkloads } from '../workloads/log.ts';

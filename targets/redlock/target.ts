@@ -4,7 +4,7 @@
  */
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { noNodeFails, progressOf } from '../lib/claims.ts';
 import { lockClaims } from '../lib/guarded-resource/claims.ts';
 import { LOCK_DEFAULTS, LOCK_RANGES } from '../lib/guarded-resource/options.ts';

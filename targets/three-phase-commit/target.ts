@@ -5,8 +5,8 @@
 import { nonBlocking } from '../../checkers/commit/non-blocking.ts';
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import type { Claim, Need } from '../../harness/run/claim.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import type { Claim, Need } from '../../harness/run/target/claim.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { checked, noNodeFails, progressOf, safe, variantsBeside } from '../lib/claims.ts';
 import { client } from '../lib/transactions/client.ts';
 import { DEFAULTS, SEARCH_OPTIONS } from '../lib/transactions/coordinator.ts';

@@ -1,7 +1,7 @@
 /** Two-phase commit as a target: a coordinator and three participants that are stores, and broken variants. */
 import { progress } from '../../checkers/replication/progress.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { noNodeFails, progressOf, variantsBeside } from '../lib/claims.ts';
 import { client } from '../lib/transactions/client.ts';
 import { DEFAULTS, SEARCH_OPTIONS } from '../lib/transactions/coordinator.ts';

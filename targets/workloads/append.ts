@@ -5,7 +5,7 @@
 import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
-import { defineWorkload, is } from '../../harness/run/define-workload.ts';
+import { defineWorkload, is } from '../../harness/run/target/define-workload.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 const READ_SHARE = 0.15;

@@ -6,7 +6,7 @@ import { bank as bankChecker } from '../../checkers/workloads/bank.ts';
 import { fromFunction, op, repeat, sequence, steppable } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
-import { defineWorkload, is } from '../../harness/run/define-workload.ts';
+import { defineWorkload, is } from '../../harness/run/target/define-workload.ts';
 import { ACCOUNTS } from '../lib/transactions/client.ts';
 import { OPENING_BALANCE } from '../lib/transactions/steps.ts';
 import { attempts } from './contention.ts';

@@ -20,7 +20,7 @@ import {
 } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import { createRandom, type Random } from '../../harness/base/random.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { readEveryKey } from './keys.ts';
 import { examples } from '../lib/batch-jobs/index.ts';
 

@@ -24,7 +24,7 @@ import {
   sleep,
   type Generator,
 } from '../../harness/generator/index.ts';
-import type { Workload, WorkloadOptions } from '../../harness/run/workload.ts';
+import type { Workload, WorkloadOptions } from '../../harness/run/target/workload.ts';
 import { large } from '../lib/large-values.ts';
 import { VALUE_BYTES_MAX } from '../lib/sizes.ts';
 import { onManyKeys, readEveryKey, type KeyedOperations } from './keys.ts';

@@ -6,7 +6,7 @@ import { atomicCommitment } from '../../checkers/commit/atomic-commitment.ts';
 import type { WorkloadChecker } from '../../checkers/common/known-functions.ts';
 import { op, sequence } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { attempts } from './contention.ts';
 
 /** Tells the checker to skip `in-doubt`, a query that changes nothing. Some checkers refuse unknown functions. */

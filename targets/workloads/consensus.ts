@@ -5,7 +5,7 @@
  */
 import { consensus as consensusChecker } from '../../checkers/replication/consensus.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
-import { defineWorkload, is } from '../../harness/run/define-workload.ts';
+import { defineWorkload, is } from '../../harness/run/target/define-workload.ts';
 import { numbered, readEveryKey, updateAndRead } from './keys.ts';
 
 /** A new instance begins after this many operations. */

@@ -21,7 +21,7 @@ import {
 } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
-import type { WorkloadOptions } from '../../harness/run/workload.ts';
+import type { WorkloadOptions } from '../../harness/run/target/workload.ts';
 import { limitKeyLife } from './key-life.ts';
 
 /** Limits the size of a resource's value, which grows with each update and is read whole. */

@@ -23,7 +23,7 @@ import {
   untilOk,
   weightedMix,
 } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { attempts, byContenders, RELEASED_WITHIN_MS, thought, withObserver } from './contention.ts';
 
 /** The candidates of one election, and one observer. */

@@ -14,7 +14,7 @@ import {
   untilOk,
   concurrentKeys,
 } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { large } from '../lib/large-values.ts';
 import { onManyKeys, updateAndRead } from './keys.ts';
 

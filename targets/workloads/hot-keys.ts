@@ -10,7 +10,7 @@ import { keyAffinity } from '../../checkers/placement/key-affinity.ts';
 import { ownAnswer } from '../../checkers/workloads/own-answer.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { fromFunction, onKey, op, repeat } from '../../harness/generator/index.ts';
-import type { Workload, WorkloadOptions } from '../../harness/run/workload.ts';
+import type { Workload, WorkloadOptions } from '../../harness/run/target/workload.ts';
 import { beginningOf, large } from '../lib/large-values.ts';
 import { HashRing } from '../lib/rings/ring.ts';
 import { VALUE_BYTES_MAX } from '../lib/sizes.ts';

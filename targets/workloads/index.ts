@@ -2,7 +2,7 @@
  * The registry of the workloads that targets share, one line each. A target lists those whose operations its
  * client implements.
  */
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { append } from './append.ts';
 import { backgroundJobs } from './application/background-jobs.ts';
 import { convergence, pubSub } from './application/devices.ts';

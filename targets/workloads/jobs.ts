@@ -20,7 +20,7 @@ import { jobTiming, queueClock } from '../../checkers/computation/scheduler/timi
 import { fromFunction, op, phases, repeat, timeLimit } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { retried } from './keys.ts';
 
 /** Operations in a round. Each round begins with its submissions, and its jobs depend only on each other. */

@@ -12,7 +12,7 @@ import {
   limit,
 } from '../../harness/generator/index.ts';
 import type { Operation } from '../../harness/history/operation.ts';
-import type { WorkloadOptions } from '../../harness/run/workload.ts';
+import type { WorkloadOptions } from '../../harness/run/target/workload.ts';
 
 class UnrefusedLimit extends Wrapper {
   readonly #left: number;

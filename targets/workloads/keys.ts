@@ -19,7 +19,7 @@ import {
   untilOk,
 } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
-import type { WorkloadOptions } from '../../harness/run/workload.ts';
+import type { WorkloadOptions } from '../../harness/run/target/workload.ts';
 import { varyByPhase } from './variation.ts';
 import { limitKeyLife } from './key-life.ts';
 

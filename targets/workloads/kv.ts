@@ -4,7 +4,7 @@
  */
 import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';
-import { defineWorkload, is } from '../../harness/run/define-workload.ts';
+import { defineWorkload, is } from '../../harness/run/target/define-workload.ts';
 import { appendOperations, appendUpdates } from './append.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 import { registerOperations, registerUpdates } from './register.ts';

@@ -26,7 +26,7 @@ import {
   sequence,
   stagger,
 } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import {
   attempts,
   byContenders,

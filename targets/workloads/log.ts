@@ -2,7 +2,7 @@
  * The workloads of replicated stores (targets/lib/replicated-log), one line each. Every target with such a store
  * uses all of them.
  */
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { append } from './append.ts';
 import { counter } from './counter.ts';
 import { kv } from './kv.ts';

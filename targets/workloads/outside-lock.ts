@@ -17,8 +17,8 @@ import {
   phases,
   sequence,
 } from '../../harness/generator/index.ts';
-import { type TypedWorkload, defineWorkload, is } from '../../harness/run/define-workload.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../harness/run/target/define-workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { type Holders, type LockProtocol, holdersOf } from '../lib/guarded-resource/outside-holders.ts';
 import { RELEASED_WITHIN_MS, CONTENDERS, attempts, withLockSteps } from './contention.ts';
 

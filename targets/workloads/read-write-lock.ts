@@ -22,7 +22,7 @@ import {
   op,
   sequence,
 } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { attempts, byContenders, RELEASED_WITHIN_MS, thought, holdLock } from './contention.ts';
 
 /** Clients that compete for a lock: two readers, a waiting writer, and one more. */

@@ -4,7 +4,7 @@
  */
 import { recordAppend, recordIntegrity } from '../../checkers/replication/records.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 const APPEND_SHARE = 0.8;

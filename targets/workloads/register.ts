@@ -6,7 +6,7 @@
 import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
-import { defineWorkload, is } from '../../harness/run/define-workload.ts';
+import { defineWorkload, is } from '../../harness/run/target/define-workload.ts';
 import { numbered, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 import { readWriteOperations } from './read-write.ts';
 

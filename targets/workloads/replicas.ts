@@ -8,7 +8,7 @@ import { models } from '../../checkers/models/index.ts';
 import { convergence } from '../../checkers/replication/convergence.ts';
 import { op, phases } from '../../harness/generator/index.ts';
 import type { Checker } from '../../harness/history/checker.ts';
-import { defineWorkload, is } from '../../harness/run/define-workload.ts';
+import { defineWorkload, is } from '../../harness/run/target/define-workload.ts';
 import { readEveryKey } from './keys.ts';
 import { readWriteOperations, readsAndWrites } from './read-write.ts';
 import { attempts } from './contention.ts';

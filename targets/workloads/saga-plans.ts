@@ -10,7 +10,7 @@ import { isTransaction, type Plan, type Transaction } from '../../checkers/commi
 import type { Json, JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
 import { fromFunction, isOperation, type Generator } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { retried } from './keys.ts';
 import { AUDIT, trip } from './trip.ts';
 

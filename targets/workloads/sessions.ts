@@ -17,7 +17,7 @@ import {
 } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { TTL_MS } from '../lib/guarded-resource/lock-service.ts';
 import { updateAndRead } from './keys.ts';
 import { attempts, byContenders, RELEASED_WITHIN_MS, withObserver } from './contention.ts';

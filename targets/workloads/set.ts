@@ -8,7 +8,7 @@ import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';
 import { type Generator, fromFunction, op, repeat } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { defineWorkload, is } from '../../harness/run/define-workload.ts';
+import { defineWorkload, is } from '../../harness/run/target/define-workload.ts';
 import { type KeyedOperations, numbered, numberOf, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 
 const READ_SHARE = 0.15;

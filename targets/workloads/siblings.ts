@@ -19,7 +19,7 @@ import {
   sleep,
   untilOk,
 } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { large } from '../lib/large-values.ts';
 import { onManyKeys, retried } from './keys.ts';
 import { readsAndWrites } from './read-write.ts';

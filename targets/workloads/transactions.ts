@@ -27,7 +27,7 @@ import {
   type TypedWorkload,
   defineWorkload,
   is,
-} from '../../harness/run/define-workload.ts';
+} from '../../harness/run/target/define-workload.ts';
 import { numberOf, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 import { requireOptions } from './messages/common.ts';
 import { KEY_SETTINGS, type KeySettings, applySettings } from './variation.ts';

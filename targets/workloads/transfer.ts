@@ -21,7 +21,7 @@ import {
   type Generator,
 } from '../../harness/generator/index.ts';
 import { canonical, type Json } from '../../harness/base/json.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { contendersOf } from './contention.ts';
 import { AUDIT, audit } from './trip.ts';
 

@@ -11,7 +11,7 @@ import type { Plan, Transaction } from '../../checkers/commit/saga/plan.ts';
 import { fromFunction, op, repeat, type Generator } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { retried } from './keys.ts';
 
 /** Travellers ask for the newest day and for some earlier ones. A new day begins after this many trips. */

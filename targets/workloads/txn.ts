@@ -7,7 +7,7 @@ import { linearizable } from '../../checkers/linearizable/index.ts';
 import { models } from '../../checkers/models/index.ts';
 import { type Generator, fromFunction, op, repeat } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { defineWorkload } from '../../harness/run/define-workload.ts';
+import { defineWorkload } from '../../harness/run/target/define-workload.ts';
 import { numberOf, onManyKeys, readEveryKey, updateAndRead } from './keys.ts';
 import { listOperations } from './transactions.ts';
 

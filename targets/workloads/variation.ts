@@ -10,8 +10,8 @@ import {
   isOperation,
 } from '../../harness/generator/index.ts';
 import type { Json } from '../../harness/base/json.ts';
-import { defineWorkload, getSignatures, listRepeatable } from '../../harness/run/define-workload.ts';
-import type { Workload, WorkloadOptions } from '../../harness/run/workload.ts';
+import { defineWorkload, getSignatures, listRepeatable } from '../../harness/run/target/define-workload.ts';
+import type { Workload, WorkloadOptions } from '../../harness/run/target/workload.ts';
 import { requireOptions } from './messages/common.ts';
 
 /** How a workload uses its keys. With an external system, a setting that you omit varies within each run. */

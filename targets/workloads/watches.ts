@@ -19,7 +19,7 @@ import {
   sleep,
   stagger,
 } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { attempts, byContenders } from './contention.ts';
 
 /** Clients that share one znode. */

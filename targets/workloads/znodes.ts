@@ -21,7 +21,7 @@ import {
 } from '../../harness/generator/index.ts';
 import type { JsonObject } from '../../harness/base/json.ts';
 import type { Random } from '../../harness/base/random.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 import { onManyKeys, updateAndRead } from './keys.ts';
 import { attempts } from './contention.ts';
 

@@ -11,7 +11,7 @@ import { simulate as run, type SimulatedRun } from '../../harness/explore/evalua
 import { formatLine } from '../../harness/history/formats/jsonl.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
 import { createRandom } from '../../harness/base/random.ts';
-import { findWorkload } from '../../harness/run/load-target.ts';
+import { findWorkload } from '../../harness/run/target/load-target.ts';
 import { parseNemesis } from '../../harness/run/faults/nemesis-spec.ts';
 import { generateSchedule } from '../../harness/run/faults/schedule.ts';
 import { faults } from '../../nemesis/index.ts';

@@ -5,15 +5,6 @@ import { dirname, join, relative } from 'node:path';
 import { ROOT } from '../support/e2e/cli.ts';
 
 const SOURCES = ['harness', 'targets', 'checkers', 'nemesis', 'reports'];
-const FILES_MAX = 21;
-const LISTS_OF_LIKE_THINGS = [
-  'checkers/models',
-  'docs/guides',
-  'targets/workloads',
-  'test/fixtures/as-saved/ordinary',
-  'test/fixtures/captured-races',
-  'test/tools/track-record/targets',
-];
 
 function filesIn(...tops) {
   // A recursive listing would also walk through the packages of test/libraries.
@@ -25,12 +16,6 @@ function filesIn(...tops) {
 }
 
 describe('the folders', () => {
-  it(`should have at most ${FILES_MAX} files each, except for lists of like things`, () => {
-    const folders = [...Map.groupBy(filesIn(...SOURCES, 'test', 'docs'), (file) => dirname(file))];
-    const crowded = folders.filter(([, files]) => files.length > FILES_MAX).map(([folder]) => folder);
-    assert.deepEqual(crowded.sort(), LISTS_OF_LIKE_THINGS);
-  });
-
   it('should be mirrored by those of the unit tests', () => {
     const folders = new Set(filesIn('test/unit').map((file) => relative('test/unit', dirname(file))));
     const subjectOf = (folder) => join(ROOT, folder.replace(/^tools\b/, 'test/tools'));

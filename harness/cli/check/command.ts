@@ -17,7 +17,7 @@ import { worst } from '../../history/checker.ts';
 import { FIELDS } from '../../history/formats/fields/vocabulary.ts';
 import { FORMAT_NAMES } from '../../history/formats/read.ts';
 import { formatFileCount } from '../../tasks/check/files.ts';
-import { NIL_MEANINGS } from '../../tasks/check/nil-reads.ts';
+import { NIL_MEANINGS } from '../../tasks/check/reading/nil-reads.ts';
 import { planJobs, runJobs } from '../../tasks/check/jobs.ts';
 import { parseCheckOptions, type CheckArguments } from './options.ts';
 import type { CheckerName, Consistency } from '../../tasks/check/property.ts';

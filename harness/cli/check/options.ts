@@ -12,7 +12,7 @@ import { LIMITS, withinLimit } from '../../base/limits.ts';
 import { FIELDS, type Field, type FieldNames } from '../../history/formats/fields/vocabulary.ts';
 import { findFormat } from '../../history/formats/read.ts';
 import { NANOS_PER_MS, parseDuration } from '../../base/time.ts';
-import { parseName, parseNameOptions } from '../../tasks/check/function-names.ts';
+import { parseName, parseNameOptions } from '../../tasks/check/reading/function-names.ts';
 import type { CheckOptions, PropertyName, SpecialOption } from '../../tasks/check/property.ts';
 import {
   checkers,
@@ -22,7 +22,7 @@ import {
   PROPERTIES,
 } from '../../tasks/check/properties.ts';
 import { translateElleModel } from './elle-cli.ts';
-import { assertCompleteValue } from '../../tasks/check/source.ts';
+import { assertCompleteValue } from '../../tasks/check/reading/source.ts';
 
 /** The options that need parsing, as typed. */
 interface TextOptions {

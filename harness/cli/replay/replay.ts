@@ -20,7 +20,7 @@ import { toFlag } from '../../plan/options.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Share } from '../../run/repro/repro.ts';
-import type { Target } from '../../run/target.ts';
+import type { Target } from '../../run/target/target.ts';
 import { canSimulate } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { findDecidingCheck } from '../../store/results.ts';

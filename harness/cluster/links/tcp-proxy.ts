@@ -1,7 +1,7 @@
 /**
  * The life cycle of every TCP proxy: listen, accept, track, connect upstream, reset and close. It moves no bytes. Each
  * proxy extends `ProxyConnection` with that: link-proxy.ts for the frames of node programs, and relay.ts for any
- * stream. A proxy that knows a protocol extends the relay, as external/client-connection.ts does.
+ * stream. A proxy that knows a protocol extends the relay, as external/clients/proxy-connection.ts does.
  */
 import { type Server, type ServerOpts, type Socket, connect, createServer } from 'node:net';
 import type { Address } from '../../node/config.ts';

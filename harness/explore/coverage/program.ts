@@ -15,7 +15,7 @@ import { createDerivedCache } from '../../base/loading/cache.ts';
 import { keepLocations } from '../../base/loading/compile.ts';
 import { STOCK, isSplitbrainFile } from '../../base/loading/entry-points.ts';
 import { fromHere } from '../../base/shell.ts';
-import { type Target, findProgram, findSystem } from '../../run/target.ts';
+import { type Target, findProgram, findSystem } from '../../run/target/target.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { AS_NODE_LOADS, leavingOutside } from './bundling.ts';
 import type { Bundle, ProbedPoint } from './syntax.ts';

@@ -23,7 +23,7 @@ import { selectStoppingCheckers } from '../../run/checks/online-checks.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
 import { startCluster } from '../../run/start.ts';
 import { findKind } from '../../run/kind.ts';
-import { findWorkload } from '../../run/load-target.ts';
+import { findWorkload } from '../../run/target/load-target.ts';
 import { type TestPlan, formatProblem } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';

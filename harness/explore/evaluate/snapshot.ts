@@ -4,7 +4,7 @@
  */
 import { HarnessError, UsageError, ignoreErrors } from '../../base/errors.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
-import { ChangeLog } from '../../external/databases/change-log.ts';
+import { ChangeLog } from '../../databases/change-log.ts';
 
 export interface Snapshot {
   /** Returns the table of each row that had changed, in order. Undefined if the data could not be restored. */

@@ -20,9 +20,9 @@ import type { Remote } from '../../platform/agents/agent.ts';
 import { STATEMENTS_FILE } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Tracer } from '../origins/tracer.ts';
-import { listFactsToSave } from '../statements/decode.ts';
-import type { StatementProxy } from '../statements/proxy.ts';
-import { findKind } from '../databases/kinds.ts';
+import { listFactsToSave } from '../../databases/statements/decode.ts';
+import type { StatementProxy } from '../../databases/statements/proxy.ts';
+import { findKind } from '../../databases/kinds.ts';
 import { CONTROL, CONTROL_PORT, type InstanceInfo } from './instance-protocol.ts';
 
 const SAVE_MS = 500;

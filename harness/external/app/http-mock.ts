@@ -11,7 +11,7 @@ import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { describeValue } from '../../base/mistake.ts';
 import { UNCAUGHT } from '../../history/external/background.ts';
-import { RECEIVED_PATH, type ReceivedRequest } from '../databases/http/received.ts';
+import { RECEIVED_PATH, type ReceivedRequest } from '../../databases/http/received.ts';
 import type { System } from '../system.ts';
 import { describeUncaught } from '../uncaught.ts';
 import { INSTANCE_PORT, formatEvent } from './instance-protocol.ts';

@@ -1,7 +1,7 @@
 /** The client of an application with a `start` function. It hands each operation to the function in its instance. */
 import type { Json } from '../../base/json.ts';
 import { Refusal } from '../../node/program.ts';
-import type { Call, Operations } from '../client.ts';
+import type { Call, Operations } from '../clients/client.ts';
 import { CONTROL, CONTROL_PORT, type Outcome, type Request } from './instance-protocol.ts';
 
 /** @param detached the names of the operations that the instance runs in the background */

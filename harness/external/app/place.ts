@@ -1,8 +1,8 @@
 /** What the programs of an application are told: their own addresses and directories, and the services. */
 import { hostAndPort } from '../../cluster/access.ts';
 import type { NodeId } from '../../node/program.ts';
-import { CREDENTIALS } from '../databases/credentials.ts';
-import { findKind } from '../databases/kinds.ts';
+import { CREDENTIALS } from '../../databases/credentials.ts';
+import { findKind } from '../../databases/kinds.ts';
 import type { Place, Placement, Role } from '../system.ts';
 import { INSTANCE_PORT } from './instance-protocol.ts';
 

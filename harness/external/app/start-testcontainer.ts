@@ -4,8 +4,8 @@
  */
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
-import type { Credentials } from '../databases/credentials.ts';
-import type { Wire } from '../databases/wire.ts';
+import type { Credentials } from '../../databases/credentials.ts';
+import type { Wire } from '../../databases/wire.ts';
 
 /**
  * A container of testcontainers that has not been started.

@@ -2,12 +2,12 @@
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { findCallingScript, pathOf } from '../../base/stack.ts';
-import { lookForDriverFrom } from '../databases/mysql/client.ts';
-import { mysql } from '../databases/mysql/service.ts';
-import { assertOptions } from '../databases/options.ts';
-import { postgres } from '../databases/postgres/service.ts';
-import { redis } from '../databases/redis/service.ts';
-import type { Wire } from '../databases/wire.ts';
+import { lookForDriverFrom } from '../../databases/mysql/client.ts';
+import { mysql } from '../../databases/mysql/service.ts';
+import { assertOptions } from '../../databases/options.ts';
+import { postgres } from '../../databases/postgres/service.ts';
+import { redis } from '../../databases/redis/service.ts';
+import type { Wire } from '../../databases/wire.ts';
 import { WIRE, only } from '../shape.ts';
 import type { Service, System } from '../system.ts';
 import type { ContainerBuilder, TestcontainerOptions } from './start-testcontainer.ts';

@@ -5,7 +5,7 @@ import { LOOPBACK } from '../../cluster/ports.ts';
 import type { BackgroundEvent } from '../../history/external/background.ts';
 import type { NodeId } from '../../node/program.ts';
 import { INSTANCE_PORT } from '../app/instance-protocol.ts';
-import type { ClientProxies } from '../client-proxies.ts';
+import type { ClientProxies } from '../clients/proxies.ts';
 import type { Deployment } from '../deployment.ts';
 import { HttpClient } from '../http/client.ts';
 import { Users } from '../http/users.ts';

@@ -3,7 +3,7 @@ import type { ClusterPlan } from '../../cluster/cluster.ts';
 import type { ApplicationControl } from '../app/control.ts';
 import type { Supervisor } from '../app/supervisor.ts';
 import type { Workers } from '../app/workers.ts';
-import type { ClientProxies } from '../client-proxies.ts';
+import type { ClientProxies } from '../clients/proxies.ts';
 import type { Deployment } from '../deployment.ts';
 import type { SystemSpec } from '../roles.ts';
 import type { ClusterAccess } from './access.ts';

@@ -15,9 +15,9 @@ import { within } from '../../base/settle.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { InvariantReads } from '../../history/external/background.ts';
 import type { Operation } from '../../history/operation.ts';
-import { findKind } from '../databases/kinds.ts';
-import { PROTOCOLS } from '../databases/wire.ts';
-import type { ReaderOptions, Readers } from '../databases/reader.ts';
+import { findKind } from '../../databases/kinds.ts';
+import { PROTOCOLS } from '../../databases/wire.ts';
+import type { ReaderOptions, Readers } from '../../databases/reader.ts';
 import { type Database, Reads } from './reads.ts';
 
 /** An SQL query that must return no rows, or a function that checks the databases. */

@@ -9,8 +9,8 @@ import type { Json } from '../../base/json.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { InvariantReads } from '../../history/external/background.ts';
 import { type UsedService, describeService } from '../app/place.ts';
-import type { ReceivedRequest } from '../databases/http/received.ts';
-import { type Reader, Unreachable } from '../databases/reader.ts';
+import type { ReceivedRequest } from '../../databases/http/received.ts';
+import { type Reader, Unreachable } from '../../databases/reader.ts';
 
 /** Lets an invariant's function read one database. Faults between instances and databases do not affect it. */
 export interface Database extends UsedService {

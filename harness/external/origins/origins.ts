@@ -10,7 +10,7 @@ import { type StackFrame, isOfPackage, placeName } from '../../base/stack.ts';
 import { callers } from '../../client/caller.ts';
 import type { Position } from '../../cluster/application.ts';
 import type { Statement } from '../../history/external/statement.ts';
-import { findPosition } from '../statements/connection.ts';
+import { findPosition } from '../../databases/statements/connection.ts';
 import { findCommonFrames } from './frames.ts';
 import { END, type Cause, type Notes, type Settled, type Write } from './recorder.ts';
 import { nameAccepted, nameDialled } from '../../cluster/links/connection-name.ts';

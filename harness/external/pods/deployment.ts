@@ -22,9 +22,9 @@ import type { AllAddresses, Deployment, Site } from '../deployment.ts';
 import type { Stage } from '../launch.ts';
 import { Power } from '../power.ts';
 import { type PlacedRole, findRole, splitApplication } from '../roles.ts';
-import type { StatementProxy } from '../statements/proxy.ts';
+import type { StatementProxy } from '../../databases/statements/proxy.ts';
 import { type FileCalls, traceContainers } from '../strace/file-calls.ts';
-import type { AgentConfig } from './agent-main.ts';
+import type { AgentConfig } from './agent/agent-main.ts';
 import { locateAssertions } from './assertions.ts';
 import { Holder, namesOf } from './holder.ts';
 import { awaitTurn } from './host-ports.ts';
@@ -319,7 +319,7 @@ export class Pods implements Deployment {
       namesOf(spec).map((name) => `${name}:${requireNode(ips, spec.id)}`),
     );
     const isShaped = SHAPES.some((ability) => abilities?.has(ability) ?? true);
-    const script = await bundleScript(moduleBeside(import.meta.url, './agent-main'));
+    const script = await bundleScript(moduleBeside(import.meta.url, './agent/agent-main'));
     // Two containers that fill the same volume at once would conflict.
     const enqueue = oneAtATime();
     const filled = new Set<string>();

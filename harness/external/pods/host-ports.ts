@@ -11,7 +11,7 @@ import { UsageError } from '../../base/errors.ts';
 import { tryListen } from '../../cluster/ports.ts';
 import type { BuildWatch } from '../../platform/image/build.ts';
 import { takeLock } from '../../platform/image/lock.ts';
-import { UNTRACK_DETOUR } from './detour.ts';
+import { UNTRACK_DETOUR } from './agent/detour.ts';
 import type { HostPort } from './spec.ts';
 
 export const HOST_NAME = 'host.docker.internal';

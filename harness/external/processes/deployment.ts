@@ -29,7 +29,7 @@ import {
   listPeers,
   splitApplication,
 } from '../roles.ts';
-import { type Entrance, StatementProxy } from '../statements/proxy.ts';
+import { type Entrance, StatementProxy } from '../../databases/statements/proxy.ts';
 import { findStraceObstacle } from '../strace/abilities.ts';
 import { type FileCalls, traceProcesses } from '../strace/file-calls.ts';
 import type { Placement, Role } from '../system.ts';

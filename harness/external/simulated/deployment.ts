@@ -15,14 +15,14 @@ import { type InstanceProgram, SimInstance } from '../../simulator/application/i
 import type { Simulation } from '../../simulator/application/simulation.ts';
 import { HARNESS } from '../../simulator/application/tcp.ts';
 import { supervisor } from '../../simulator/guard/supervisor.ts';
-import { DATABASES } from '../databases/kinds.ts';
+import { DATABASES } from '../../databases/kinds.ts';
 import type { Deployment, Site } from '../deployment.ts';
 import { FIRST_STAGE, type Stage, atStage } from '../launch.ts';
 import { NODE_HTTP } from '../http/client.ts';
 import type { Transport } from '../http/direct.ts';
 import { tracesRun } from '../origins/tracer.ts';
 import { type PlacedRole, isBystander, listClientNodes, listNodes, listPeers, findRole } from '../roles.ts';
-import { StatementProxy } from '../statements/proxy.ts';
+import { StatementProxy } from '../../databases/statements/proxy.ts';
 import type { Role, ServerProgram } from '../system.ts';
 import { SimulatedAddresses } from './addresses.ts';
 import { createSimulatedTransport } from './direct-http.ts';

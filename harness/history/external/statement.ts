@@ -23,7 +23,7 @@ export interface Reading {
   readonly sets?: Columns;
 }
 
-/** What became of a statement. Its database's folder tells (external/databases), so that nothing else reads words. */
+/** What became of a statement. Its database's folder tells (databases), so that nothing else reads words. */
 export interface Reply {
   /** `skipped`: an earlier statement of its batch has failed. `missing`: it has arrived, and got no reply. */
   readonly status: 'pending' | 'ok' | 'error' | 'rolled back' | 'skipped' | 'missing' | 'unsent';
@@ -79,7 +79,7 @@ export interface Statement {
   readonly connection: number;
   /** Shortened, and without passwords. */
   readonly text: string;
-  /** A log may leave it to the text, so ask `findReading` (external/statements/decode.ts). */
+  /** A log may leave it to the text, so ask `findReading` (databases/statements/decode.ts). */
   readonly reading?: Reading | undefined;
   /** The database's reply in a few words, for people. */
   readonly outcome: string;

@@ -9,7 +9,7 @@ import { settleAll } from '../../base/settle.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import { ChangeLog } from '../../external/databases/change-log.ts';
+import { ChangeLog } from '../../databases/change-log.ts';
 import type { DataInvariant } from '../../external/invariants/invariant.ts';
 import type { RequestOutcome } from '../../history/external/races.ts';
 import { type ObservedTrial, type Violation, isOk } from '../observation/observation.ts';

@@ -1,6 +1,6 @@
 /**
  * Left alone, a job may overtake the rest of its request, and two jobs may overlap, so no run would be serial. So the
- * polls of a trial wait at a gate in the proxy (external/statements/steering.ts), and pass it one at a time.
+ * polls of a trial wait at a gate in the proxy (databases/statements/steering.ts), and pass it one at a time.
  */
 import type { ClassifiedStatement } from '../observation/statement.ts';
 import type { JobWatch } from './job-watch.ts';

@@ -1,7 +1,7 @@
 /** One start of the application, as the parts of its session (app-session.ts) see it. */
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
-import type { ChangeLog } from '../../external/databases/change-log.ts';
+import type { ChangeLog } from '../../databases/change-log.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import type { LeakWatch } from './leak-watch.ts';
 import type { Traffic } from './traffic.ts';

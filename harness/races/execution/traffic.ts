@@ -4,9 +4,9 @@
  */
 import { sleep } from '../../base/time.ts';
 import type { Application, TracedStatement } from '../../cluster/application.ts';
-import type { ChangeLog } from '../../external/databases/change-log.ts';
-import { findFootprint } from '../../external/databases/footprint.ts';
-import { PROTOCOLS } from '../../external/databases/wire.ts';
+import type { ChangeLog } from '../../databases/change-log.ts';
+import { findFootprint } from '../../databases/footprint.ts';
+import { PROTOCOLS } from '../../databases/wire.ts';
 import {
   type ClassifiedStatement,
   type SentStatement,

@@ -4,7 +4,7 @@
  * own jobs run, or meets a fault at its breakpoint.
  */
 import type { RaceRequest } from '../../external/app/requests.ts';
-import type { IdRange } from '../../external/databases/change.ts';
+import type { IdRange } from '../../databases/change.ts';
 import {
   type Breakpoint,
   type Observation,

@@ -1,5 +1,5 @@
 /** Tells whether a request waits for a lock, in the database or by trying again and again. */
-import type { ChangeLog } from '../../external/databases/change-log.ts';
+import type { ChangeLog } from '../../databases/change-log.ts';
 import type { Observation } from '../observation/observation.ts';
 import { type SentStatement, now } from '../observation/statement.ts';
 

@@ -14,7 +14,7 @@ import { quoted } from '../../base/shell.ts';
 import { fromNow, sleep } from '../../base/time.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
-import { findBarrierObstacle } from '../../external/project/barrier/barrier.ts';
+import { findBarrierObstacle } from '../../project/barrier/barrier.ts';
 import { CREDENTIALS, SERVICES } from '../../history/external/background.ts';
 import {
   RACES,
@@ -31,7 +31,7 @@ import { findSecretsOfRun } from '../../store/secrets.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
 import { races } from './checker.ts';
 import { findUnchanged, writeRaceRepro } from './repro.ts';
-import { listDataInvariants } from '../../run/target.ts';
+import { listDataInvariants } from '../../run/target/target.ts';
 import { findServiceUse } from '../../run/application/background.ts';
 
 /** A log without a terminal gets no routine lines, so one of them stays this often. */

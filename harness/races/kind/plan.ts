@@ -5,17 +5,17 @@ import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { findKind } from '../../external/databases/kinds.ts';
-import { findBarrierObstacle } from '../../external/project/barrier/barrier.ts';
+import { findKind } from '../../databases/kinds.ts';
+import { findBarrierObstacle } from '../../project/barrier/barrier.ts';
 import { isMock, placeRoles } from '../../external/roles.ts';
 import { runtimeOfSystem } from '../../external/runtimes.ts';
 import type { System } from '../../external/system.ts';
 import { RACES, type RaceSettings, hasCommand, readRaceSettings } from '../../history/external/races.ts';
 import type { RunKindSettings } from '../../history/external/run-traits.ts';
 import { targetInCommand } from '../../run/checkout.ts';
-import { requireOperations } from '../../run/load-target.ts';
+import { requireOperations } from '../../run/target/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { type Target, findSystem } from '../../run/target.ts';
+import { type Target, findSystem } from '../../run/target/target.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { parseSettings } from '../../simulator/options.ts';
 import { assertHasProgram, resolveRuntime } from '../../stock/registry.ts';
@@ -51,8 +51,8 @@ export async function resolveRaceRuntime(
   const races = readRaceSettings(flags);
   const system = races.tests === undefined ? undefined : findSystem(target, flags.variant);
   if (system === undefined) return resolveRuntime(target, targetModule, flags);
-  const { adaptToTests } = await import('../../external/project/tests-system.ts');
-  const { chooseServers } = await import('../../external/project/servers.ts');
+  const { adaptToTests } = await import('../../project/tests-system.ts');
+  const { chooseServers } = await import('../../project/servers.ts');
   const targetFile = fileURLToPath(targetModule);
   const adapted = await adaptToTests(await chooseServers(system, targetFile, races), targetFile, races);
   return runtimeOfSystem(adapted, targetModule, 'process', flags.variant ?? '');
@@ -65,7 +65,7 @@ export async function confirmCommands(
   mayAsk?: boolean,
 ): Promise<void> {
   if (!hasCommand(readRaceSettings(run))) return;
-  const { confirmWithoutBarrier } = await import('../../external/project/barrier/consent.ts');
+  const { confirmWithoutBarrier } = await import('../../project/barrier/consent.ts');
   await confirmWithoutBarrier(dirname(fileURLToPath(modules.targetModule)), mayAsk);
 }
 

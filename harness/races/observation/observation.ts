@@ -1,6 +1,6 @@
 /** What was run, and what it has left. These are plain values, and all that the judge sees of a search. */
 import type { Json } from '../../base/json.ts';
-import type { Change, IdRange } from '../../external/databases/change.ts';
+import type { Change, IdRange } from '../../databases/change.ts';
 import type { RequestOutcome } from '../../history/external/races.ts';
 import type { ObservedStatement } from './statement.ts';
 

@@ -1,6 +1,6 @@
 /** The data that a run has left, with its noise masked, and how two such states differ. */
 import { addTo, getOrInsert, sum } from '../../base/collections.ts';
-import type { Change } from '../../external/databases/change.ts';
+import type { Change } from '../../databases/change.ts';
 import { hasMask, looksGenerated, splitWords } from './words.ts';
 
 export interface Row extends Change {

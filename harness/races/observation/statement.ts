@@ -1,7 +1,7 @@
 /** A statement, with what the search learns about it on its way from the proxy to the judge. */
 import type { TracedStatement } from '../../cluster/application.ts';
-import type { Change } from '../../external/databases/change.ts';
-import { ANY, type Footprint } from '../../external/databases/footprint.ts';
+import type { Change } from '../../databases/change.ts';
+import { ANY, type Footprint } from '../../databases/footprint.ts';
 import type { InTable } from './state.ts';
 
 export interface SentStatement extends TracedStatement {

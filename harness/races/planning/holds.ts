@@ -1,9 +1,9 @@
 /**
  * Where a request of a pair is held: before each write and commit that conflicts with the other request, and before
  * each read whose result the other request changes. Statements conflict if they may touch one table, and at least one
- * of them writes (external/databases/footprint.ts).
+ * of them writes (databases/footprint.ts).
  */
-import { ANY } from '../../external/databases/footprint.ts';
+import { ANY } from '../../databases/footprint.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
 import { listTables } from '../observation/state.ts';
 import {

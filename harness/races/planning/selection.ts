@@ -1,7 +1,7 @@
 /** Applies `--only` and `--shard` to the pairs of each starting state. */
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { fnv1a } from '../../base/fnv.ts';
-import { toRoute } from '../../external/databases/route.ts';
+import { toRoute } from '../../databases/route.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
 import { type Pair, type StartingState, namePair } from './starting-state.ts';
 

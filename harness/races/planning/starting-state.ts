@@ -1,6 +1,6 @@
 /** What the sources of requests (sources/) hand to the search. */
 import type { RaceRequest } from '../../external/app/requests.ts';
-import type { Position } from '../../external/databases/change-log.ts';
+import type { Position } from '../../databases/change-log.ts';
 import type { TestName } from '../../history/external/races.ts';
 
 export type Pair = readonly [string, string];

@@ -1,5 +1,5 @@
 /** The statements of one request as steps, each with the tables that it may touch, and as breakpoints. */
-import { ANY } from '../../external/databases/footprint.ts';
+import { ANY } from '../../databases/footprint.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
 import type { InTable } from '../observation/state.ts';
 import { type ObservedStatement, isClaim, isCommit, isRead } from '../observation/statement.ts';

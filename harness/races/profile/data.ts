@@ -4,7 +4,7 @@
  */
 import type { InTable } from '../observation/state.ts';
 import type { ObservedStatement, Poll } from '../observation/statement.ts';
-import type { Change } from '../../external/databases/change.ts';
+import type { Change } from '../../databases/change.ts';
 import type { Variation } from './variation.ts';
 
 /** By service, table, row and column, and then by the path in the value. */

@@ -3,8 +3,8 @@
  * queues. A poll that gets another kind of reply than in the idle application has found a job, and is a *claim*.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import { ANY } from '../../external/databases/footprint.ts';
-import { withoutIds } from '../../external/databases/framing.ts';
+import { ANY } from '../../databases/footprint.ts';
+import { withoutIds } from '../../databases/framing.ts';
 import {
   type ClassifiedStatement,
   type Poll,

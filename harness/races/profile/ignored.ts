@@ -1,7 +1,7 @@
 /** The changes that the judge does not see: those that the target's `ignore` names, and those of timers. */
 import { getOrInsert } from '../../base/collections.ts';
 import { canonical, equal } from '../../base/json.ts';
-import type { Change } from '../../external/databases/change.ts';
+import type { Change } from '../../databases/change.ts';
 import { type InTable, isInserted, isUpdated, labelRow, nameTable } from '../observation/state.ts';
 import { WORD, looksRandom } from '../observation/words.ts';
 import type { ProfileData, TimerWrites } from './data.ts';

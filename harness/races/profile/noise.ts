@@ -5,7 +5,7 @@
  */
 import { addTo, getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical, equal } from '../../base/json.ts';
-import type { Change } from '../../external/databases/change.ts';
+import type { Change } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';
 import {
   type Row,

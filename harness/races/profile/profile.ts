@@ -1,6 +1,6 @@
 /** Learns an application from its serial runs, and answers questions about it. data.ts has all that it knows. */
 import { getOrInsert } from '../../base/collections.ts';
-import { ANY } from '../../external/databases/footprint.ts';
+import { ANY } from '../../databases/footprint.ts';
 import type { Observation } from '../observation/observation.ts';
 import { type InTable, isInserted, nameTable } from '../observation/state.ts';
 import { type ObservedStatement, isClaim } from '../observation/statement.ts';

@@ -4,7 +4,7 @@
  * writes there too. A table that is polled may still be the application's, as `orders` is with a column `state`.
  */
 import type { Json } from '../../base/json.ts';
-import type { Change } from '../../external/databases/change.ts';
+import type { Change } from '../../databases/change.ts';
 import {
   type InTable,
   expires,

@@ -4,7 +4,7 @@
  * and a time keeps its distance from the present.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import type { ColumnRoles } from '../../external/databases/change.ts';
+import type { ColumnRoles } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';
 import {
   FRESH,

@@ -29,8 +29,8 @@ import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop, TestPlan } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import { stopsAtFailure } from '../checks/online-checks.ts';
-import { type Target, listDataInvariants } from '../target.ts';
-import type { Background, Workload } from '../workload.ts';
+import { type Target, listDataInvariants } from '../target/target.ts';
+import type { Background, Workload } from '../target/workload.ts';
 import { InvariantWatch } from './invariants.ts';
 
 const POLL_MS = 250;

@@ -24,7 +24,7 @@ import type { Lag } from '../../history/recovery.ts';
 import { MAY_FAIL } from '../../history/stalls.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { FaultRecord } from '../../store/results.ts';
-import type { Workload } from '../workload.ts';
+import type { Workload } from '../target/workload.ts';
 
 /** An operation that an instance has not got for this long is not expected of it. */
 const RECENT_NS = 10_000 * NANOS_PER_MS;

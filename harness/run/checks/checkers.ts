@@ -4,8 +4,8 @@ import { findAudit } from '../../history/recovery.ts';
 import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
 import { requireEvidence } from '../../history/examined.ts';
 import { PROGRESS } from '../../history/progress.ts';
-import { type Target, listNodesWithoutClients } from '../target.ts';
-import type { Workload } from '../workload.ts';
+import { type Target, listNodesWithoutClients } from '../target/target.ts';
+import type { Workload } from '../target/workload.ts';
 
 /**
  * A target's checker replaces its workload's checker of the same name. A standard checker neither replaces one nor is

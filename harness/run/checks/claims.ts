@@ -11,9 +11,9 @@ import { problemKind } from '../../history/problem-kind.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
 import type { CheckResult, ClaimResult, RunResults, TestPlan } from '../../store/results.ts';
-import type { Claim, Happenings, Need } from '../claim.ts';
-import type { Target } from '../target.ts';
-import type { Workload } from '../workload.ts';
+import type { Claim, Happenings, Need } from '../target/claim.ts';
+import type { Target } from '../target/target.ts';
+import type { Workload } from '../target/workload.ts';
 
 export const NONE_SUCCEEDED = 'no client operation succeeded';
 export const NO_DATABASE =

@@ -11,7 +11,7 @@ import type { CheckContext, Checker, LogEntry } from '../../history/checker.ts';
 import { faultSpans } from '../../history/faults.ts';
 import type { History } from '../../history/operation.ts';
 import { type CheckResult, type FaultRecord, type TestPlan, listClaimsOn } from '../../store/results.ts';
-import type { Claim } from '../claim.ts';
+import type { Claim } from '../target/claim.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
 import { isClaimed, isViolated } from './claims.ts';
 import { isPrefixClosed } from './online-checks.ts';

@@ -14,7 +14,7 @@ const { unpack } = await import('../../history/formats/packed.ts');
 const { collectCheckers } = await import('./checkers.ts');
 const { OnlineChecks } = await import('./online-checks.ts');
 const { PrefixChecks } = await import('./prefix-checks.ts');
-const { findWorkload, loadTarget } = await import('../load-target.ts');
+const { findWorkload, loadTarget } = await import('../target/load-target.ts');
 const target = await loadTarget(task.targetModule);
 const checkers = collectCheckers(target, findWorkload(target, task.workload));
 const followed = checkers.filter(({ name }) => task.checkers.includes(name));

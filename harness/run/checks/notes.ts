@@ -16,8 +16,8 @@ import {
 import type { CheckContext, Validity } from '../../history/checker.ts';
 import { pairCalls } from '../../history/operation.ts';
 import type { TestPlan } from '../../store/results.ts';
-import type { Happenings } from '../claim.ts';
-import type { Target } from '../target.ts';
+import type { Happenings } from '../target/claim.ts';
+import type { Target } from '../target/target.ts';
 
 /** The most kinds of notes that are kept for many runs. */
 const KINDS_MAX = 20;

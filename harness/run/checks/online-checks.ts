@@ -15,8 +15,8 @@ import { collectCheckers } from './checkers.ts';
 import { isClaimed } from './claims.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
 import { decides, type TestPlan } from '../../store/results.ts';
-import type { Target } from '../target.ts';
-import type { Workload } from '../workload.ts';
+import type { Target } from '../target/target.ts';
+import type { Workload } from '../target/workload.ts';
 import { keyText } from '../../history/words.ts';
 
 export interface Found extends Violation {

@@ -18,7 +18,7 @@ import type { Problem } from '../../history/checker.ts';
 import { STARTUP } from '../../history/external/startup.ts';
 import { placeAt, withoutPasswords } from '../../platform/read-place.ts';
 import type { CheckResult, TestPlan } from '../../store/results.ts';
-import type { Target } from '../target.ts';
+import type { Target } from '../target/target.ts';
 
 export interface TargetCode {
   readonly target: Target;

@@ -34,8 +34,8 @@ import {
 } from '../../store/results.ts';
 import { familiesIn } from '../faults/nemesis-spec.ts';
 import { findKind } from '../kind.ts';
-import { type Target, listDataInvariants } from '../target.ts';
-import type { Workload } from '../workload.ts';
+import { type Target, listDataInvariants } from '../target/target.ts';
+import type { Workload } from '../target/workload.ts';
 
 /** A subject of `WORDS`, and maybe a name: `fault`, `fault kill:leader`, `operation add`, `check durability`. */
 export type Requirement = string;

@@ -59,7 +59,7 @@ import {
 } from '../../store/results.ts';
 import { type ServiceRequest, judgeService } from './service.ts';
 import { findKind } from '../kind.ts';
-import type { Target } from '../target.ts';
+import type { Target } from '../target/target.ts';
 
 /**
  * Everything that counts for the verdict, from a run that has just ended, was simulated, or was read from its

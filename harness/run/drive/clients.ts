@@ -10,17 +10,17 @@ import type { FaultLedger } from '../../cluster/fault.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { withHabits } from '../../generator/habits.ts';
 import { staggerBy } from '../../generator/time.ts';
-import { findFunctions, withObservers } from '../../external/client.ts';
+import { findFunctions, withObservers } from '../../external/clients/client.ts';
 import { MisreportDetector } from '../../external/exchanges/misreports.ts';
 import { ExchangeWatch } from '../../external/exchanges/watch.ts';
-import { getSignatures } from '../define-workload.ts';
+import { getSignatures } from '../target/define-workload.ts';
 import type { ClientCode } from '../checks/evidence/client-hints.ts';
 import { type Kind, findKind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
 import type { DriveRequest } from './request.ts';
-import type { Target } from '../target.ts';
-import type { Workload } from '../workload.ts';
+import type { Target } from '../target/target.ts';
+import type { Workload } from '../target/workload.ts';
 import { followsRule } from '../../cluster/rules.ts';
 
 export interface Clients {

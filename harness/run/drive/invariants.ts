@@ -13,7 +13,7 @@ import { describeValue, describeThrown } from '../../base/mistake.ts';
 import type { Cluster, Inspection } from '../../cluster/cluster.ts';
 import type { Broken } from '../../history/assertions.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { Invariant, ProgramTarget } from '../target.ts';
+import type { Invariant, ProgramTarget } from '../target/target.ts';
 
 /** Milliseconds between two looks. A status can be costly, and a look at real nodes disturbs them. */
 const EVERY_MS = { simulated: 10, real: 250 };

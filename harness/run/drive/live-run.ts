@@ -20,7 +20,7 @@ import type { Cut } from '../../history/time-up.ts';
 import type { NodeId } from '../../node/program.ts';
 import { Instances, isMild } from '../application/instances.ts';
 import { ServiceRecord } from '../phases/audit/service-record.ts';
-import { listRepeatable } from '../define-workload.ts';
+import { listRepeatable } from '../target/define-workload.ts';
 import { type Clients, createClients } from './clients.ts';
 import { EarlyStopper } from './early-stop.ts';
 import { Failovers } from './failovers.ts';
@@ -33,7 +33,7 @@ import { type Kind, findKind } from '../kind.ts';
 import { FinalPhase } from '../phases/final.ts';
 import { planProgress, type ProgressPlan } from '../phases/progress.ts';
 import { Recovery } from '../phases/recovery.ts';
-import { listNodesWithoutClients } from '../target.ts';
+import { listNodesWithoutClients } from '../target/target.ts';
 
 /** Milliseconds between two probes of a node whose state triggers a fault. A simulated probe costs no real time. */
 const POLL_MS = { real: 20, simulated: 3 };

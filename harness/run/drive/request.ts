@@ -8,7 +8,7 @@ import type { RunFacts } from '../../store/running.ts';
 import type { Follower } from '../checks/follow.ts';
 import type { NemesisPart } from '../faults/nemesis-spec.ts';
 import type { GivenFault } from '../faults/schedule.ts';
-import { findWorkload, requireTarget } from '../load-target.ts';
+import { findWorkload, requireTarget } from '../target/load-target.ts';
 import type { ScheduledOperation } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
 

@@ -15,7 +15,7 @@ import {
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import type { NodeId } from '../../node/program.ts';
 import { listMaintenance, listSettings } from '../../external/operator.ts';
-import type { Target } from '../target.ts';
+import type { Target } from '../target/target.ts';
 
 /** A family of faults and the kinds to draw from. A kind may name the nodes to strike: `loss@leader`. */
 export interface NemesisPart {

@@ -7,7 +7,7 @@ import { NANOS_PER_MS, type Time, formatDuration } from '../../base/time.ts';
 import { type Generator, delay, onThreads, op, repeat, untilOk } from '../../generator/index.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import type { NodeId } from '../../node/program.ts';
-import type { Devices } from '../workload.ts';
+import type { Devices } from '../target/workload.ts';
 
 /** Idle time is nearly free in the simulator, so it outlasts the 90 s after which MQTT gives up a connection. */
 const WATCH_MS = { simulated: 100_000, real: 30_000 };

@@ -12,7 +12,7 @@ import { MAY_FAIL } from '../../history/stalls.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { Kind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
-import type { Workload } from '../workload.ts';
+import type { Workload } from '../target/workload.ts';
 import { ReplicaReads } from './replica-reads.ts';
 
 /** Default time limit for all final operations together. */

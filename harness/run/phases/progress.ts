@@ -19,8 +19,8 @@ import { createRandom } from '../../base/random.ts';
 import { countMinority, drawTaker, keepsToLast, listTakers, planRemoval } from './removal.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
-import type { Target } from '../target.ts';
-import type { Workload } from '../workload.ts';
+import type { Target } from '../target/target.ts';
+import type { Workload } from '../target/workload.ts';
 import { createGenerator } from '../operations.ts';
 
 const STATUS_TIMEOUT_MS = 500;

@@ -8,7 +8,7 @@ import type { Random } from '../../base/random.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import type { NodeId } from '../../node/program.ts';
 import { isClaimed } from '../checks/claims.ts';
-import type { Target } from '../target.ts';
+import type { Target } from '../target/target.ts';
 import type { NemesisFamily } from '../faults/nemesis.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 

@@ -10,8 +10,8 @@ import { WRITING } from '../../history/formats/fields/vocabulary.ts';
 import { ASKING } from '../../history/formats/independent.ts';
 import { pairCalls, type Call, type Operation } from '../../history/operation.ts';
 import { canonical, equal, isJsonObject, setElements, type Json } from '../../base/json.ts';
-import { hasSteps, TRANSACTIONAL, type Batches, type Transform, type Subject } from './transforms.ts';
-import { findWrapping, type Access, type Wrapping } from './wrapped-reads.ts';
+import { hasSteps, TRANSACTIONAL, type Batches, type Transform, type Subject } from './reading/transforms.ts';
+import { findWrapping, type Access, type Wrapping } from './reading/wrapped-reads.ts';
 
 interface ReadAs extends Subject {
   readonly isInitGiven: boolean;

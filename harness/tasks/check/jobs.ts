@@ -16,7 +16,7 @@ import type { CheckMessage } from './worker.ts';
 import { Pool, PoolWorker } from '../../base/threads/pool.ts';
 import { errorToOutcome, runJob, type CheckOutcome } from './job.ts';
 import type { CheckProgress } from './progress.ts';
-import { requireModel } from './source.ts';
+import { requireModel } from './reading/source.ts';
 import { loadChecker } from './workloads.ts';
 
 /** Throws a UsageError for an unknown model, or for a directory or pattern without any history. */

@@ -12,7 +12,7 @@ import type { History, Operation } from '../../history/operation.ts';
 import type { FormatName } from '../../history/formats/read.ts';
 import { formatDuration } from '../../base/time.ts';
 import type { Description } from './evidence.ts';
-import type { CheckSource, SourceOptions } from './source.ts';
+import type { CheckSource, SourceOptions } from './reading/source.ts';
 
 /** Consistency models for `--consistency`. */
 export type Consistency = 'linearizable' | 'sequential' | 'sessions' | '2-atomic' | 'staleness';

@@ -2,7 +2,7 @@
 import { REPEATS_MIN, ResponseCheck } from '../../../checkers/common/responses.ts';
 import { models } from '../../../checkers/models/index.ts';
 import { observeEntries, overrule, type Judgement, type CheckOptions } from './property.ts';
-import type { CheckSource } from './source.ts';
+import type { CheckSource } from './reading/source.ts';
 
 /** Runs the check. If it finds no violation, a response that differs from its request overrules its verdict. */
 export async function checkWithResponses<Found extends Judgement & { readonly notes?: readonly string[] }>(

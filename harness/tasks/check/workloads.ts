@@ -20,7 +20,7 @@ import {
   type Property,
   type SpecialOption,
 } from './property.ts';
-import type { CheckSource } from './source.ts';
+import type { CheckSource } from './reading/source.ts';
 
 function workloadProperty(
   meaning: string,

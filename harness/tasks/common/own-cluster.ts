@@ -11,7 +11,7 @@ import { MEMORY_MIB_MIN } from '../../programs/docker/settings.ts';
 import { ownMark } from '../../platform/owner.ts';
 import { messageOf, UsageError } from '../../base/errors.ts';
 import { clusterNodes, nodeNames, nodesOn } from '../../run/cluster-nodes.ts';
-import type { Target } from '../../run/target.ts';
+import type { Target } from '../../run/target/target.ts';
 import { RUN_FILES, discardDisks } from '../../store/directory.ts';
 import { noteFacts } from '../../store/running.ts';
 import { prepareRuntime, type Watch } from './cluster-steps.ts';

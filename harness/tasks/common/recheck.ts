@@ -20,7 +20,7 @@ import { addTimeoutAdvice } from '../../history/time-up.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { withParam } from '../../base/loading/parameters.ts';
 import { locateTarget } from '../../run/checkout.ts';
-import { findWorkload, loadTarget, targetModuleOf } from '../../run/load-target.ts';
+import { findWorkload, loadTarget, targetModuleOf } from '../../run/target/load-target.ts';
 import { type CheckResult, decides, formatProblem } from '../../store/results.ts';
 import { type Evidence, type Judgement, judgeRun, buildResults } from '../../run/checks/verdicts.ts';
 import { isRunning, loadRun, type LoadedRun } from '../../store/load.ts';

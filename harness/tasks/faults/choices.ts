@@ -3,7 +3,7 @@ import type { Runtime } from '../../cluster/cluster.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { UsageError } from '../../base/errors.ts';
 import { withParam } from '../../base/loading/parameters.ts';
-import { loadTarget, targetModuleOf } from '../../run/load-target.ts';
+import { loadTarget, targetModuleOf } from '../../run/target/load-target.ts';
 import { ableFamilies } from '../../run/faults/nemesis-spec.ts';
 import * as registry from '../../stock/registry.ts';
 

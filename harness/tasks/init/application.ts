@@ -9,7 +9,7 @@ import { type Environment, MOCK, SECRET, planEnvironment } from './environment.t
 import { type PackageManager, readManifest } from './package-manager.ts';
 import type { Template } from './project.ts';
 import { type Scripts, findMigration, findStartScript, findWorkers } from './scripts.ts';
-import { findExampleFile, parseVariables, readProjectFile } from '../../external/project/variables.ts';
+import { findExampleFile, parseVariables, readProjectFile } from '../../project/variables.ts';
 
 export const APPLICATION_TARGET = 'app.target';
 

@@ -14,8 +14,8 @@ import {
   findDatabases,
   findFixedValue,
   isAddress,
-} from '../../external/project/databases.ts';
-import type { Variable } from '../../external/project/variables.ts';
+} from '../../project/databases.ts';
+import type { Variable } from '../../project/variables.ts';
 
 /** The name of the mock that stands for all other services, and that of the constant for all secrets. */
 export const MOCK = 'mock';

@@ -6,7 +6,7 @@ import { tryReadFile } from '../../base/attempt.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
 import { quoted } from '../../base/shell.ts';
-import { PNPM_WORKSPACE, WORKSPACES, readWorkspaces } from '../../external/project/folders.ts';
+import { PNPM_WORKSPACE, WORKSPACES, readWorkspaces } from '../../project/folders.ts';
 
 export interface PackageManager {
   readonly name: 'npm' | 'pnpm' | 'yarn';

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { type ScannedProgram, requiredOf, scanTarget } from '../../explore/coverage/program.ts';
-import { dropUnplannedAttack } from '../../explore/attacks.ts';
+import { dropUnplannedAttack } from '../../explore/strategies/attacks.ts';
 import { keepGoing, withKnown } from '../../explore/findings/scenarios.ts';
 import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';

@@ -8,7 +8,7 @@ import { UsageError } from '../../base/errors.ts';
 import { reproText } from '../../run/repro/repro.ts';
 import { storedRepro } from '../../run/repro/run-repro.ts';
 import { targetFrom } from '../../run/checkout.ts';
-import { isPath } from '../../run/load-target.ts';
+import { isPath } from '../../run/target/load-target.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type Expected, joinAttempts } from '../../suite/attempts.ts';

@@ -2,7 +2,7 @@
 import { didYouMean, UsageError } from '../../base/errors.ts';
 import { parseJson } from '../../base/files/json-file.ts';
 import type { Json, JsonObject } from '../../base/json.ts';
-import type { Target } from '../../run/target.ts';
+import type { Target } from '../../run/target/target.ts';
 
 /** The target's options for people, with these changes. */
 export function parseNodeOptions(target: Target, changes: readonly string[] = []): JsonObject {

@@ -8,7 +8,7 @@ import { parseJson } from '../../../harness/base/files/json-file.ts';
 import { didYouMean, messageOf, UsageError } from '../../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
-import { loadTarget, requireNodeProgram } from '../../../harness/run/load-target.ts';
+import { loadTarget, requireNodeProgram } from '../../../harness/run/target/load-target.ts';
 import { writeRunFile } from '../../../harness/base/files/run-file.ts';
 import { createRunDirectory } from '../../../harness/store/directory.ts';
 import { parseHost, type OwnCluster } from '../../../harness/tasks/common/own-cluster.ts';

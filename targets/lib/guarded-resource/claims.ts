@@ -2,7 +2,7 @@
 import { asksForLock, endOfLease, isGrant, isShared } from '../../../checkers/locks/holds.ts';
 import { isClient, type Call, type History, type Operation } from '../../../harness/history/operation.ts';
 import { canonical, isJsonObject } from '../../../harness/base/json.ts';
-import type { Claim, Need } from '../../../harness/run/claim.ts';
+import type { Claim, Need } from '../../../harness/run/target/claim.ts';
 import { checked, narrowTo, safe } from '../claims.ts';
 
 const CONTENDERS = 'run longer, with several clients';

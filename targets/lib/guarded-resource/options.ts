@@ -1,5 +1,5 @@
 /** The options of lock servers and of the resource. */
-import type { OptionRange } from '../../../harness/run/search-options.ts';
+import type { OptionRange } from '../../../harness/run/target/search-options.ts';
 import { JOURNAL_BYTES } from '../storage/durable-state.ts';
 import { count, createOptionParser, defaultValues, option } from '../options.ts';
 

@@ -7,7 +7,7 @@
 import { getOrInsert } from '../../../harness/base/collections.ts';
 import { Refusal } from '../../../harness/node/program.ts';
 import type { Json } from '../../../harness/base/json.ts';
-import type { Call, Perform } from '../../../harness/external/client.ts';
+import type { Call, Perform } from '../../../harness/external/clients/client.ts';
 import { leaseEnd } from './lock-service.ts';
 
 /** How a client acquires and releases the lock `call.key`. Errors are handled as in any other operation. */

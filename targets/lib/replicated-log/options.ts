@@ -1,5 +1,5 @@
 /** The options that all replicated logs share. Their defaults suit a local cluster. */
-import type { OptionRange } from '../../../harness/run/search-options.ts';
+import type { OptionRange } from '../../../harness/run/target/search-options.ts';
 import {
   count,
   natural,

@@ -12,7 +12,7 @@ import {
   type NodeStatus,
   type RunningNode,
 } from '../../../harness/node/program.ts';
-import type { OptionRange } from '../../../harness/run/search-options.ts';
+import type { OptionRange } from '../../../harness/run/target/search-options.ts';
 import { Calls, pause } from '../calls.ts';
 import { count, positive, defaultValues, parseOptions, option } from '../options.ts';
 import { PIECE_BYTES_MAX, withinLimits } from '../sizes.ts';

@@ -2,7 +2,7 @@
 import { countWaitingJobs, hasRepeatedJob, jobsRun } from '../../../checkers/application/jobs.ts';
 import { delay, fromFunction } from '../../../harness/generator/index.ts';
 import { RAN } from '../../../harness/history/external/background.ts';
-import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/target/define-workload.ts';
 import { requireOptions } from '../messages/common.ts';
 
 /** The options of `backgroundJobs.with()`. */

@@ -8,8 +8,8 @@ import { type DeviceRules, deviceChecker, isSettled } from '../../../checkers/de
 import { pubSubRules } from '../../../checkers/devices/pub-sub.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import { type Generator, fromFunction, op, repeat, weightedMix } from '../../../harness/generator/index.ts';
-import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
-import type { Workload } from '../../../harness/run/workload.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/target/define-workload.ts';
+import type { Workload } from '../../../harness/run/target/workload.ts';
 import { requireOptions } from '../messages/common.ts';
 import { randomOperations, requireArbitraries } from './random-operations.ts';
 

@@ -6,7 +6,7 @@
 import { oneHolder as checker } from '../../../checkers/application/one-holder.ts';
 import { delay, fromFunction } from '../../../harness/generator/index.ts';
 import { HOLDING } from '../../../harness/history/external/background.ts';
-import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/target/define-workload.ts';
 import { requireOptions } from '../messages/common.ts';
 
 /** The options of `oneHolder.with()`. */

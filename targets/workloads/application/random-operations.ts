@@ -4,7 +4,7 @@ import { invariants } from '../../../checkers/standard/invariants.ts';
 import { UsageError } from '../../../harness/base/errors.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import { fromFunction } from '../../../harness/generator/index.ts';
-import type { Workload } from '../../../harness/run/workload.ts';
+import type { Workload } from '../../../harness/run/target/workload.ts';
 
 const RATE = 100;
 

@@ -19,7 +19,7 @@ import {
   phases,
   reserve,
 } from '../../../harness/generator/index.ts';
-import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/target/define-workload.ts';
 import { retried } from '../keys.ts';
 import { FINAL_MS } from '../messages/common.ts';
 import { requireFunctions } from './require-functions.ts';

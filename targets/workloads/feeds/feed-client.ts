@@ -8,7 +8,7 @@ import type { RecordedEvent } from '../../../checkers/feeds/changes.ts';
 import { FINAL } from '../../../checkers/messages/verdict.ts';
 import type { Json } from '../../../harness/base/json.ts';
 import { Refusal } from '../../../harness/node/program.ts';
-import type { Call, Perform } from '../../../harness/external/client.ts';
+import type { Call, Perform } from '../../../harness/external/clients/client.ts';
 import type { FeedEvent, FeedProtocol } from './protocol.ts';
 import { Subscription, type SubscriptionPlan } from './subscription.ts';
 

@@ -18,8 +18,8 @@ import {
 } from '../../../harness/generator/index.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
 import { Refusal } from '../../../harness/node/program.ts';
-import type { Call, Perform } from '../../../harness/external/client.ts';
-import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
+import type { Call, Perform } from '../../../harness/external/clients/client.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/target/define-workload.ts';
 import { retried } from '../keys.ts';
 import { RETRY_MS } from '../messages/common.ts';
 import { requireFunctions } from './require-functions.ts';

@@ -1,5 +1,5 @@
 /** What a target supplies to test a change feed. */
-import type { Call } from '../../../harness/external/client.ts';
+import type { Call } from '../../../harness/external/clients/client.ts';
 
 /** One change, as a subscriber gets it. */
 export interface FeedEvent {

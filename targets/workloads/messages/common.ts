@@ -13,7 +13,7 @@ import {
   sleep,
   untilOk,
 } from '../../../harness/generator/index.ts';
-import type { Workload, WorkloadOptions } from '../../../harness/run/workload.ts';
+import type { Workload, WorkloadOptions } from '../../../harness/run/target/workload.ts';
 import { limitKeyLife } from '../key-life.ts';
 
 /** The words that an option allows, its range, `ms` for a duration, or `any` if the caller checks it. */

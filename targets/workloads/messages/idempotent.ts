@@ -19,8 +19,8 @@ import {
   untilOk,
 } from '../../../harness/generator/index.ts';
 import { pairCalls } from '../../../harness/history/operation.ts';
-import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
-import type { Need } from '../../../harness/run/claim.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/target/define-workload.ts';
+import type { Need } from '../../../harness/run/target/claim.ts';
 import { updateAndRead } from '../keys.ts';
 import { type SettleOptions, finalReads, requireOptions } from './common.ts';
 

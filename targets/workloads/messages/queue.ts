@@ -4,7 +4,7 @@
  */
 import { delivery } from '../../../checkers/messages/delivery.ts';
 import { fromFunction, onKey, op, repeat, steppable } from '../../../harness/generator/index.ts';
-import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/target/define-workload.ts';
 import { numbered, retried } from '../keys.ts';
 import { ackDelivery, acking, drain } from './consumers.ts';
 import { FINAL_MS, RATE, type SettleOptions, onTwoKeys, requireOptions, settleMsOf } from './common.ts';

@@ -6,7 +6,7 @@
  */
 import { streamOrder } from '../../../checkers/messages/stream.ts';
 import { fromFunction, op, repeat, steppable } from '../../../harness/generator/index.ts';
-import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/define-workload.ts';
+import { type TypedWorkload, defineWorkload, is } from '../../../harness/run/target/define-workload.ts';
 import { numbered, updateAndRead } from '../keys.ts';
 import { RATE, type SettleOptions, finalReads, onTwoKeys, requireOptions } from './common.ts';
 

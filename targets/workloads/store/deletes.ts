@@ -8,7 +8,7 @@
 import { linearizable } from '../../../checkers/linearizable/index.ts';
 import { models } from '../../../checkers/models/index.ts';
 import { fromFunction } from '../../../harness/generator/index.ts';
-import type { Workload } from '../../../harness/run/workload.ts';
+import type { Workload } from '../../../harness/run/target/workload.ts';
 import { MISNUMBERINGS } from '../../lib/replicated-log/client.ts';
 import { onManyKeys } from '../keys.ts';
 import { register } from '../register.ts';

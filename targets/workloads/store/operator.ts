@@ -5,7 +5,7 @@
 import { any, delay, type Generator } from '../../../harness/generator/index.ts';
 import type { Checker } from '../../../harness/history/checker.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
-import type { Workload } from '../../../harness/run/workload.ts';
+import type { Workload } from '../../../harness/run/target/workload.ts';
 
 interface Operator extends Pick<Workload, 'name' | 'summary' | 'operations'> {
   /** The operator's requests, and the time between two of them. */

@@ -11,7 +11,7 @@ import { fromFunction } from '../../../harness/generator/index.ts';
 import { waitsIn } from '../../../harness/history/recovery.ts';
 import { faultSpans } from '../../../harness/history/faults.ts';
 import { findDecidingCheck } from '../../../harness/store/results.ts';
-import type { Target } from '../../../harness/run/target.ts';
+import type { Target } from '../../../harness/run/target/target.ts';
 import type { Ailment } from '../../fixtures/targets/ailing-target.ts';
 
 const TARGET = fileURLToPath(new URL('../../fixtures/targets/ailing-target.ts', import.meta.url));

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import { choosePort } from '../../../harness/cluster/ports.ts';
-import { postgres } from '../../../harness/external/databases/postgres/service.ts';
+import { postgres } from '../../../harness/databases/postgres/service.ts';
 import { findLocalUser } from '../../../harness/platform/process/user.ts';
 import { until } from '../until.ts';
 

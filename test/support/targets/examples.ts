@@ -11,7 +11,7 @@ import { parseNodeOptions } from '../../../harness/tasks/up/node-options.ts';
 import type { ClientContext } from '../../../harness/client/client.ts';
 import type { Reply } from '../../../harness/cluster/cluster.ts';
 import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
-import { loadTarget, targetModuleOf } from '../../../harness/run/load-target.ts';
+import { loadTarget, targetModuleOf } from '../../../harness/run/target/load-target.ts';
 import { targets } from '../../../targets/index.ts';
 import { ROOT } from '../e2e/cli.ts';
 import { argumentsOf } from '../e2e/page-steps.ts';

@@ -10,7 +10,7 @@ import type { Operation } from '../../../harness/history/operation.ts';
 import { memoryRecorder } from '../../../harness/history/recorder.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../../harness/base/json.ts';
 import { createRandom } from '../../../harness/base/random.ts';
-import type { Target } from '../../../harness/run/target.ts';
+import type { Target } from '../../../harness/run/target/target.ts';
 import { NANOS_PER_MS } from '../../../harness/base/time.ts';
 
 /** Duration of every message and every sync. */

@@ -14,7 +14,7 @@ import { runInNewContext } from 'node:vm';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import type { Client, ClientContext, Invocation } from '../../../harness/client/client.ts';
 import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
-import { loadTarget } from '../../../harness/run/load-target.ts';
+import { loadTarget } from '../../../harness/run/target/load-target.ts';
 import { targets } from '../../../targets/index.ts';
 import { simulated, type Simulated } from '../../support/targets/simulated.ts';
 import { cpuMs, type Benchmark, type Measurement } from './benchmark.ts';

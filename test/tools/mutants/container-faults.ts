@@ -4,7 +4,7 @@
  * turn. Then a mistake that needs wrong clocks or a hunted leader meets them in one of the first tries.
  */
 import { ableFamilies } from '../../../harness/run/faults/nemesis-spec.ts';
-import type { Target } from '../../../harness/run/target.ts';
+import type { Target } from '../../../harness/run/target/target.ts';
 import { isClaimed } from '../../../harness/run/checks/claims.ts';
 import type { FaultFamily } from '../../../harness/cluster/fault.ts';
 import type { Runtime } from '../../../harness/cluster/cluster.ts';

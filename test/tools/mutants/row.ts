@@ -2,7 +2,7 @@
  * The rows to measure. Each is a target, or one of its variants, on a runtime. Options select some of them.
  */
 import { UsageError } from '../../../harness/base/errors.ts';
-import type { Target, Variant } from '../../../harness/run/target.ts';
+import type { Target, Variant } from '../../../harness/run/target/target.ts';
 
 export const RUNTIMES = ['sim', 'docker'] as const;
 

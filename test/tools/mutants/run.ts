@@ -7,7 +7,7 @@ import { CommanderError } from 'commander';
 import { findRuntime, faults, targets as registry } from '../../../harness/stock/registry.ts';
 import { interruptibly } from '../../../harness/tasks/common/cluster-steps.ts';
 import { EXIT, HarnessError, UsageError } from '../../../harness/base/errors.ts';
-import { loadTarget } from '../../../harness/run/load-target.ts';
+import { loadTarget } from '../../../harness/run/target/load-target.ts';
 import { formatDuration } from '../../../harness/base/time.ts';
 import { describeVersion, writeRows } from '../figures/result-file.ts';
 import { faultsOfTry } from './container-faults.ts';

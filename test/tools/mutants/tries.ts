@@ -3,7 +3,7 @@
  * try, can be repeated.
  */
 import { PROGRESS } from '../../../harness/history/progress.ts';
-import type { Workload } from '../../../harness/run/workload.ts';
+import type { Workload } from '../../../harness/run/target/workload.ts';
 import type { Effort } from './effort.ts';
 import { CORRECT, nameOf, type Row } from './row.ts';
 

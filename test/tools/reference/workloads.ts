@@ -1,6 +1,6 @@
 /** Makes the page of workloads: operations from the exported values, and options from the types of their `with`. */
 import type ts from 'typescript';
-import type { Workload } from '../../../harness/run/workload.ts';
+import type { Workload } from '../../../harness/run/target/workload.ts';
 import { listExports, loadValues } from './exports.ts';
 import { formatTable, listFields } from './fields.ts';
 import { toSentences, wrap } from './wrap.ts';

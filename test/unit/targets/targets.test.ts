@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { standardCheckers } from '../../../checkers/standard/index.ts';
 import type { NodeProgram } from '../../../harness/node/program.ts';
-import { loadTarget } from '../../../harness/run/load-target.ts';
+import { loadTarget } from '../../../harness/run/target/load-target.ts';
 import { targets } from '../../../targets/index.ts';
 
 describe('registered targets', () => {

@@ -8,7 +8,7 @@ import {
 } from '../../../harness/generator/index.ts';
 import type { Operation } from '../../../harness/history/operation.ts';
 import { type Json, canonical } from '../../../harness/base/json.ts';
-import type { Workload } from '../../../harness/run/workload.ts';
+import type { Workload } from '../../../harness/run/target/workload.ts';
 import { NANOS_PER_MS } from '../../../harness/base/time.ts';
 import { isReadOnly, isUpdate, type StoreQuery } from '../../../targets/lib/replicated-log/operations.ts';
 import { Store } from '../../../targets/lib/replicated-log/store.ts';

@@ -6,7 +6,7 @@
 import type { Abilities } from '../../../cluster/abilities.ts';
 import type { FaultFamily } from '../../../cluster/fault.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
-import type { RangesByWorkload } from '../../../run/search-options.ts';
+import type { RangesByWorkload } from '../../../run/target/search-options.ts';
 import { isJsonObject, type Json } from '../../../base/json.ts';
 
 /** Progress of a pass; empty at its beginning. */

@@ -6,8 +6,8 @@
 import { attempt, tryParseJson } from '../../../base/attempt.ts';
 import { type Json, type JsonObject, isJsonObject } from '../../../base/json.ts';
 import { nameMessage, readRequestLine, readStatus } from '../../../simulator/application/message-names.ts';
-import { type Framing, OK, UNKNOWN } from '../../databases/framing.ts';
-import { PROTOCOLS, type Wire } from '../../databases/wire.ts';
+import { type Framing, OK, UNKNOWN } from '../../../databases/framing.ts';
+import { PROTOCOLS, type Wire } from '../../../databases/wire.ts';
 
 export interface Said {
   /** Types are counted and filtered by, so they have no values in them. */

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { attempt } from '../../../base/attempt.ts';
 import { HarnessError } from '../../../base/errors.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
-import type { Installation } from '../../databases/database.ts';
+import type { Installation } from '../../../databases/database.ts';
 import type { ServerProgram } from '../../system.ts';
 import { ENVIRONMENT, assertPreloadable, writeLibrary } from './library.ts';
 import { install } from './program.ts';

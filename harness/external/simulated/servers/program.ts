@@ -2,8 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Installation } from '../../databases/database.ts';
-import { DATABASES } from '../../databases/kinds.ts';
+import type { Installation } from '../../../databases/database.ts';
+import { DATABASES } from '../../../databases/kinds.ts';
 import type { ServerProgram } from '../../system.ts';
 import { DATA_PATH, ENVIRONMENT, describeLibrary, writeLibrary } from './library.ts';
 

@@ -14,7 +14,7 @@ import { runOnHost } from '../../../simulator/guard/host.ts';
 import type { MomentRandom } from '../../../simulator/moment-random.ts';
 import type { StreamEnd } from '../../../simulator/builtins/network/stream-end.ts';
 import { EPOCH_MS, EVENT, type World } from '../../../simulator/world.ts';
-import { DATABASES } from '../../databases/kinds.ts';
+import { DATABASES } from '../../../databases/kinds.ts';
 import type { ServerProgram } from '../../system.ts';
 import { Connections } from './connections.ts';
 import { type Input, Keeper, type Moment, type Note } from './keeper.ts';

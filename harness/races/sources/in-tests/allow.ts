@@ -5,7 +5,7 @@
  */
 import { resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
-import { type Destination, formatDestination, isLocal } from '../../../external/project/destination.ts';
+import { type Destination, formatDestination, isLocal } from '../../../project/destination.ts';
 
 const PORT_MAX = 65_535;
 const DATABASE_PORTS: Partial<Record<string, string>> = {

@@ -4,7 +4,7 @@
  *
  * The facts are that a test builds a `Request`, sends it nowhere, and then writes outside any recorded request.
  */
-import { toRoute } from '../../../external/databases/route.ts';
+import { toRoute } from '../../../databases/route.ts';
 import type { RequestLine } from './protocol.ts';
 
 /** A test may well insert rows after it has read something. */

@@ -1,7 +1,7 @@
 /** Says why a run of the tests is not enough for a pass, and what to do about it. */
 import { tryReadFile } from '../../../base/attempt.ts';
 import { plural } from '../../../base/words.ts';
-import { describeForeign, suggestRemedy } from '../../../external/project/foreign.ts';
+import { describeForeign, suggestRemedy } from '../../../project/foreign.ts';
 import type { RaceSettings } from '../../../history/external/races.ts';
 import { describeExit } from '../record/senders.ts';
 import { SERVE_HANDLER } from './direct-calls.ts';

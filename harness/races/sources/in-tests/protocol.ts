@@ -9,9 +9,9 @@ import { createInterface } from 'node:readline';
 import { tryParseJson } from '../../../base/attempt.ts';
 import type { HttpResponse } from '../../../cluster/access.ts';
 import type { TracerSettings } from '../../../external/origins/client.ts';
-import type { Destination } from '../../../external/project/destination.ts';
-import type { Foreign } from '../../../external/project/foreign.ts';
-import type { Routes } from '../../../external/project/routes.ts';
+import type { Destination } from '../../../project/destination.ts';
+import type { Foreign } from '../../../project/foreign.ts';
+import type { Routes } from '../../../project/routes.ts';
 import type { SentRequest } from '../record/exchange.ts';
 
 // Tests may replace these later.

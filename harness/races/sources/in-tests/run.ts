@@ -7,7 +7,7 @@ import { relative } from 'node:path';
 import { oneAtATime } from '../../../base/settle.ts';
 import { sleep } from '../../../base/time.ts';
 import { ProcessTracer } from '../../../external/origins/tracer.ts';
-import type { Foreign } from '../../../external/project/foreign.ts';
+import type { Foreign } from '../../../project/foreign.ts';
 import type { TestName } from '../../../history/external/races.ts';
 import type { StartingState } from '../../planning/starting-state.ts';
 import type { SearchContext } from '../../search/context.ts';

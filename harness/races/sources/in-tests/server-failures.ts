@@ -8,8 +8,8 @@ import { tryReadFile } from '../../../base/attempt.ts';
 import { UsageError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/shell.ts';
 import { removeDockerSteps } from './docker-steps.ts';
-import { explainBarrierFailure } from '../../../external/project/barrier/barrier.ts';
-import { listDependencies, listFolders, tryReadManifest } from '../../../external/project/folders.ts';
+import { explainBarrierFailure } from '../../../project/barrier/barrier.ts';
+import { listDependencies, listFolders, tryReadManifest } from '../../../project/folders.ts';
 import type { RaceSettings } from '../../../history/external/races.ts';
 import type { RunResult } from './run.ts';
 

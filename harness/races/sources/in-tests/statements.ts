@@ -1,6 +1,6 @@
 /** Follows the statements outside trials: those of the tests' requests, and those that the tests send themselves. */
 import { sleep } from '../../../base/time.ts';
-import { toRoute } from '../../../external/databases/route.ts';
+import { toRoute } from '../../../databases/route.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { type SentStatement, isWrite } from '../../observation/statement.ts';

@@ -4,7 +4,7 @@
  * or a rate limit that is named like the route is looked up too, but the request is not about it.
  */
 import { getOrInsert } from '../../../base/collections.ts';
-import type { Change } from '../../../external/databases/change.ts';
+import type { Change } from '../../../databases/change.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { RouteNames } from '../../planning/route-names.ts';
 

@@ -6,7 +6,7 @@
  * before the next such change.
  */
 import { formatCount, plural } from '../../../base/words.ts';
-import type { ChangeLog, Position } from '../../../external/databases/change-log.ts';
+import type { ChangeLog, Position } from '../../../databases/change-log.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { Exchange } from './exchange.ts';
 import { type ReaderOptions, type RecordedRequest, RequestReader } from './requests.ts';

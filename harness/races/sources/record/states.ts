@@ -7,7 +7,7 @@
  */
 import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
 import type { RaceRequest } from '../../../external/app/requests.ts';
-import { findIdempotencyKey } from '../../../external/databases/http/log.ts';
+import { findIdempotencyKey } from '../../../databases/http/log.ts';
 import { Refusal } from '../../../node/program.ts';
 import { type InTable, hasTable } from '../../observation/state.ts';
 import { type Pair, type StartingState, namePair } from '../../planning/starting-state.ts';

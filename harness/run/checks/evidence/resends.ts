@@ -3,7 +3,7 @@
  * commands when they have reconnected, and a correct library above them then fails. Only a trace can tell that from a
  * retry by the application (external/origins).
  */
-import { findReading, findReply } from '../../../external/statements/decode.ts';
+import { findReading, findReply } from '../../../databases/statements/decode.ts';
 import type { Problem } from '../../../history/checker.ts';
 import { wasBroken } from '../../../history/external/statement.ts';
 import { type History, callsAt } from '../../../history/operation.ts';

@@ -12,7 +12,7 @@ import { tryParseJson } from '../../../base/attempt.ts';
 import { isJsonObject, listScalars } from '../../../base/json.ts';
 import { SCRIPT } from '../../../base/loading/compile.ts';
 import { fromHere } from '../../../base/shell.ts';
-import { findReading } from '../../../external/statements/decode.ts';
+import { findReading } from '../../../databases/statements/decode.ts';
 import type { Problem } from '../../../history/checker.ts';
 import {
   INVARIANTS,

@@ -3,7 +3,7 @@
  * on a read that the other has made stale. No serial order of their requests has that.
  */
 import { ownField } from '../../../base/json.ts';
-import { findProtocol, findReading, findReply } from '../../../external/statements/decode.ts';
+import { findProtocol, findReading, findReply } from '../../../databases/statements/decode.ts';
 import { type InvariantReads, roleOf } from '../../../history/external/background.ts';
 import {
   type Action,

@@ -23,7 +23,7 @@ import { plansRemoval } from '../../phases/audit/plan.ts';
 import type { ServiceRecord, Tally } from '../../phases/audit/service-record.ts';
 import type { UnreadKey } from '../../phases/final.ts';
 import { isRead } from '../../phases/replica-reads.ts';
-import { listNodesWithoutClients } from '../../target.ts';
+import { listNodesWithoutClients } from '../../target/target.ts';
 import type { LiveRun } from '../live-run.ts';
 import { makeNodeNecessary } from './necessity.ts';
 import { PAUSE_MS, Retries, type Unmet } from './retries.ts';

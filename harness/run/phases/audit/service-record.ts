@@ -11,7 +11,7 @@ import { PROGRESS_STOP } from '../../../history/progress.ts';
 import { MAY_FAIL } from '../../../history/stalls.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { isRead } from '../replica-reads.ts';
-import type { Workload } from '../../workload.ts';
+import type { Workload } from '../../target/workload.ts';
 
 /**
  * Several nodes serve an operation side by side if a key's successes return to the previous node this often without

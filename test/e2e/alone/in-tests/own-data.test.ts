@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoted } from '../../../../harness/base/shell.ts';
-import { withPostgres } from '../../../../harness/external/databases/postgres/client.ts';
+import { withPostgres } from '../../../../harness/databases/postgres/client.ts';
 import { findOnPath } from '../../../../harness/platform/executable.ts';
 import { runCommand } from '../../../../harness/platform/run-command.ts';
 import { AS_NOBODY, WITHOUT_BARRIER, requireBarrier } from '../../../fixtures/barrier/machines.ts';

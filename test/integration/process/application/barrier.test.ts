@@ -7,7 +7,7 @@ import { createServer } from 'node:net';
 import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { choosePort } from '../../../../harness/cluster/ports.ts';
-import { prepareBarrier, readReports } from '../../../../harness/external/project/barrier/barrier.ts';
+import { prepareBarrier, readReports } from '../../../../harness/project/barrier/barrier.ts';
 import { AS_NOBODY, requireBarrier } from '../../../fixtures/barrier/machines.ts';
 import { ROOT, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';

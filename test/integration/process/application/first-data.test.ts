@@ -1,7 +1,7 @@
 /** A node runs `initdb` itself if the cache fails, so only the identifier of its cluster shows that the cache works. */
 import assert from 'node:assert/strict';
-import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { withPostgres } from '../../../../harness/external/databases/postgres/client.ts';
+import { postgres } from '../../../../harness/databases/postgres/service.ts';
+import { withPostgres } from '../../../../harness/databases/postgres/client.ts';
 import { serviceAsProcesses } from '../../../../harness/external/processes/runtime.ts';
 import { Chatters } from '../../../fixtures/external/chatter.ts';
 import { requirePrograms } from '../../../support/programs.ts';

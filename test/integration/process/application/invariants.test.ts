@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
-import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { redis } from '../../../../harness/external/databases/redis/service.ts';
-import { withPostgres } from '../../../../harness/external/databases/postgres/client.ts';
-import { withRedis } from '../../../../harness/external/databases/redis/client.ts';
+import { postgres } from '../../../../harness/databases/postgres/service.ts';
+import { redis } from '../../../../harness/databases/redis/service.ts';
+import { withPostgres } from '../../../../harness/databases/postgres/client.ts';
+import { withRedis } from '../../../../harness/databases/redis/client.ts';
 import { InvariantReader } from '../../../../harness/external/invariants/invariant.ts';
 import { FakeClock } from '../../../support/clock.ts';
 import { requirePrograms } from '../../../support/programs.ts';

@@ -1,11 +1,11 @@
 /** The log of changes of MySQL or MariaDB, whichever comes first on PATH. All cases share a real server. */
 import assert from 'node:assert/strict';
 import { createConnection } from 'mysql2/promise';
-import { openMysqlLog } from '../../../../harness/external/databases/mysql/log/server.ts';
-import { mysql } from '../../../../harness/external/databases/mysql/service.ts';
-import { readWhole } from '../../../../harness/external/databases/mysql/sql.ts';
-import { findFootprint } from '../../../../harness/external/databases/footprint.ts';
-import { MYSQL_PROTOCOL } from '../../../../harness/external/databases/mysql/protocol.ts';
+import { openMysqlLog } from '../../../../harness/databases/mysql/log/server.ts';
+import { mysql } from '../../../../harness/databases/mysql/service.ts';
+import { readWhole } from '../../../../harness/databases/mysql/sql.ts';
+import { findFootprint } from '../../../../harness/databases/footprint.ts';
+import { MYSQL_PROTOCOL } from '../../../../harness/databases/mysql/protocol.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { until } from '../../../support/until.ts';
 import { startServer } from '../statements/conversation.ts';

@@ -1,7 +1,7 @@
 /** A real PostgreSQL server for the tests of its log of changes. Each case begins with an empty schema. */
 import assert from 'node:assert/strict';
 import pg from 'pg';
-import { openPostgresLog } from '../../../../harness/external/databases/postgres/log/server.ts';
+import { openPostgresLog } from '../../../../harness/databases/postgres/log/server.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { startPostgres } from '../../../support/e2e/postgres.ts';
 import { requirePrograms } from '../../../support/programs.ts';

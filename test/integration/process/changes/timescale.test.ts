@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { attempt } from '../../../../harness/base/attempt.ts';
-import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
+import { postgres } from '../../../../harness/databases/postgres/service.ts';
 import { usePostgresLog } from './postgres-log.ts';
 import { skip } from '../../../support/skip.ts';
 

@@ -5,7 +5,7 @@ import { chmodSync } from 'node:fs';
 import { connect } from 'node:net';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
 import { findLocalUser } from '../../../../harness/platform/process/user.ts';
-import { DATABASES } from '../../../../harness/external/databases/kinds.ts';
+import { DATABASES } from '../../../../harness/databases/kinds.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { until } from '../../../support/until.ts';
 

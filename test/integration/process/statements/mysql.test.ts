@@ -4,10 +4,10 @@ import { connect } from 'node:net';
 import { Duplex, Transform } from 'node:stream';
 import { createConnection } from 'mysql2/promise';
 import { LOOPBACK, choosePort } from '../../../../harness/cluster/ports.ts';
-import { DATABASES } from '../../../../harness/external/databases/kinds.ts';
-import { mysql } from '../../../../harness/external/databases/mysql/service.ts';
+import { DATABASES } from '../../../../harness/databases/kinds.ts';
+import { mysql } from '../../../../harness/databases/mysql/service.ts';
 import { InvariantReader } from '../../../../harness/external/invariants/invariant.ts';
-import { MysqlFraming } from '../../../../harness/external/databases/mysql/framing.ts';
+import { MysqlFraming } from '../../../../harness/databases/mysql/framing.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { judge, startServer } from './conversation.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { withPostgres } from '../../../../harness/external/databases/postgres/client.ts';
-import { PostgresFraming } from '../../../../harness/external/databases/postgres/framing.ts';
+import { postgres } from '../../../../harness/databases/postgres/service.ts';
+import { withPostgres } from '../../../../harness/databases/postgres/client.ts';
+import { PostgresFraming } from '../../../../harness/databases/postgres/framing.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { converse, judge, startServer } from './conversation.ts';
 

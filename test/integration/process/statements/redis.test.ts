@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { redis } from '../../../../harness/external/databases/redis/service.ts';
-import { withRedis } from '../../../../harness/external/databases/redis/client.ts';
-import { RedisFraming } from '../../../../harness/external/databases/redis/framing.ts';
+import { redis } from '../../../../harness/databases/redis/service.ts';
+import { withRedis } from '../../../../harness/databases/redis/client.ts';
+import { RedisFraming } from '../../../../harness/databases/redis/framing.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { converse, judge, startServer } from './conversation.ts';
 

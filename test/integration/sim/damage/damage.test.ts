@@ -19,7 +19,7 @@ import { worst, type Checker, type Validity } from '../../../../harness/history/
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import { filterApplicable, runChecker } from '../../../../harness/run/checks/check-run.ts';
 import type { CheckResult } from '../../../../harness/store/results.ts';
-import type { Workload } from '../../../../harness/run/workload.ts';
+import type { Workload } from '../../../../harness/run/target/workload.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
 import { targets } from '../../../../targets/index.ts';
 import * as maelstrom from '../../../../targets/maelstrom/index.ts';

@@ -7,7 +7,7 @@ import type { Reply } from '../../../../harness/cluster/cluster.ts';
 import type { Json, JsonObject } from '../../../../harness/base/json.ts';
 import { DRAINED, HOLDING, RAN } from '../../../../harness/history/external/background.ts';
 import type { History } from '../../../../harness/history/operation.ts';
-import type { Workload } from '../../../../harness/run/workload.ts';
+import type { Workload } from '../../../../harness/run/target/workload.ts';
 import { requestKey } from '../../../../targets/workloads/index.ts';
 
 type Offsets = Readonly<Record<string, number>>;

@@ -1,8 +1,8 @@
 /** A simulated server in a world of its own, with clients whose messages take a millisecond each way. */
 import { Duplex } from 'node:stream';
 import pg from 'pg';
-import { postgres } from '../../../../harness/external/databases/postgres/service.ts';
-import { redis } from '../../../../harness/external/databases/redis/service.ts';
+import { postgres } from '../../../../harness/databases/postgres/service.ts';
+import { redis } from '../../../../harness/databases/redis/service.ts';
 import { Keeper } from '../../../../harness/external/simulated/servers/keeper.ts';
 import { SimulatedServer } from '../../../../harness/external/simulated/servers/server.ts';
 import { EVENT, World } from '../../../../harness/simulator/world.ts';

@@ -12,7 +12,7 @@ import type { prepareExploration } from '../../../../harness/tasks/search/plan.t
 import { processorMsOf } from '../../../../harness/platform/process-table.ts';
 import type { Evaluator, Extras, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { poolEvaluator, WorkerRequest } from '../../../../harness/explore/evaluate/pool.ts';
-import type { drawScenario } from '../../../../harness/explore/swarm.ts';
+import type { drawScenario } from '../../../../harness/explore/strategies/swarm.ts';
 import type { TestbedModules } from '../../../../harness/run/testbed.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
@@ -28,7 +28,7 @@ interface Functions {
 const FILES: Readonly<Record<keyof Functions, readonly string[]>> = {
   findTestbed: ['stock/testbed.ts', 'explore/testbed.ts'],
   prepareExploration: ['tasks/search/plan.ts', 'cli/explore-plan.ts'],
-  drawScenario: ['explore/swarm.ts'],
+  drawScenario: ['explore/strategies/swarm.ts'],
   poolEvaluator: ['explore/evaluate/pool.ts', 'explore/pool.ts'],
 };
 

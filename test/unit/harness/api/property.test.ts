@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { clusterProperty, fc } from '../../../../harness/api/explore.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import type { Checker } from '../../../../harness/history/checker.ts';
-import { defineTarget } from '../../../../harness/run/define-target.ts';
+import { defineTarget } from '../../../../harness/run/target/define-target.ts';
 import { kill } from '../../../../nemesis/index.ts';
 import { register } from '../../../../targets/workloads/index.ts';
 import threePhaseCommit from '../../../../targets/three-phase-commit/target.ts';

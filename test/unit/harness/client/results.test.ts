@@ -1,7 +1,7 @@
 /** A client that always returns the wrong type is the user's mistake. Garbage after right results is the system's. */
 import assert from 'node:assert/strict';
 import { ResultValidator } from '../../../../harness/client/results.ts';
-import { getSignatures } from '../../../../harness/run/define-workload.ts';
+import { getSignatures } from '../../../../harness/run/target/define-workload.ts';
 import { append, bank, counter, listAppend, register } from '../../../../targets/workloads/index.ts';
 
 function watching(workload, f, value = null) {

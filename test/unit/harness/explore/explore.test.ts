@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { HarnessError, UsageError } from '../../../../harness/base/errors.ts';
 import type { Evaluator, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { Explorer, type Exploration, type ExploreRequest } from '../../../../harness/explore/explore.ts';
-import { drawScenario } from '../../../../harness/explore/swarm.ts';
+import { drawScenario } from '../../../../harness/explore/strategies/swarm.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { didHarnessFail, judgeSearch } from '../../../../harness/tasks/search/search.ts';
 

@@ -4,9 +4,9 @@ import { type Subject, loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
 import { describeLeftOut, isClaimed } from '../../../../harness/run/checks/claims.ts';
-import type { Claim } from '../../../../harness/run/claim.ts';
+import type { Claim } from '../../../../harness/run/target/claim.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
-import type { Target } from '../../../../harness/run/target.ts';
+import type { Target } from '../../../../harness/run/target/target.ts';
 
 const PROGRAM = './test/fixtures/targets/ailing-target.ts';
 const SERVER = './test/fixtures/external/tally/target.ts';

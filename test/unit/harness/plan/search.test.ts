@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { WEIGHTS, familyWeights } from '../../../../harness/explore/weights.ts';
+import { WEIGHTS, familyWeights } from '../../../../harness/explore/strategies/weights.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { explainLeftOut, planSearch } from '../../../../harness/plan/search.ts';
 import { faults, kill } from '../../../../nemesis/index.ts';

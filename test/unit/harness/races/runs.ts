@@ -1,8 +1,8 @@
 /** Builds what the judge sees of a search: runs, a profile that has learned from them, and experiments. */
 import assert from 'node:assert/strict';
-import { findFootprint } from '../../../../harness/external/databases/footprint.ts';
-import { PROTOCOLS } from '../../../../harness/external/databases/wire.ts';
-import { findReading, findReply } from '../../../../harness/external/statements/decode.ts';
+import { findFootprint } from '../../../../harness/databases/footprint.ts';
+import { PROTOCOLS } from '../../../../harness/databases/wire.ts';
+import { findReading, findReply } from '../../../../harness/databases/statements/decode.ts';
 import { judge } from '../../../../harness/races/judge/judge.ts';
 import { ProfileData } from '../../../../harness/races/profile/data.ts';
 import { AppProfile } from '../../../../harness/races/profile/profile.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Runtime } from '../../../../harness/cluster/cluster.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import { scheduleFor } from '../../../../harness/run/faults/schedule.ts';
-import { findWorkload } from '../../../../harness/run/load-target.ts';
+import { findWorkload } from '../../../../harness/run/target/load-target.ts';
 import { parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
 import type { RunRecord } from '../../../../harness/store/reporter.ts';
 import type { RunResults, TestPlan } from '../../../../harness/store/results.ts';

@@ -5,8 +5,8 @@ import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
 import { assertFlagApplies, findKind } from '../../../../harness/run/kind.ts';
-import { requireTarget } from '../../../../harness/run/load-target.ts';
-import { findProgram } from '../../../../harness/run/target.ts';
+import { requireTarget } from '../../../../harness/run/target/load-target.ts';
+import { findProgram } from '../../../../harness/run/target/target.ts';
 import { resolveRuntime } from '../../../../harness/stock/registry.ts';
 import { register } from '../../../../targets/workloads/index.ts';
 

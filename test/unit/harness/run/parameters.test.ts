@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parameters, withParam } from '../../../../harness/base/loading/parameters.ts';
 import { bundleNode } from '../../../../harness/platform/bundle.ts';
-import { loadTarget } from '../../../../harness/run/load-target.ts';
+import { loadTarget } from '../../../../harness/run/target/load-target.ts';
 import { loadProgram } from '../../../../harness/simulator/instances.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 

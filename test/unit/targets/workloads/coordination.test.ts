@@ -13,7 +13,7 @@ import {
 } from '../../../../harness/generator/index.ts';
 import { pairCalls, type Operation } from '../../../../harness/history/operation.ts';
 import { canonical, isJsonObject, type Json, type JsonObject } from '../../../../harness/base/json.ts';
-import type { Workload } from '../../../../harness/run/workload.ts';
+import type { Workload } from '../../../../harness/run/target/workload.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';
 import { TTL_MS } from '../../../../targets/lib/guarded-resource/lock-service.ts';
 import { election, readWriteLock, sessions, watches, znodes } from '../../../../targets/workloads/index.ts';

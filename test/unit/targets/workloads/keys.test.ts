@@ -7,7 +7,7 @@ import {
   perfectOutcomes,
   simulate,
 } from '../../../../harness/generator/index.ts';
-import type { WorkloadOptions } from '../../../../harness/run/workload.ts';
+import type { WorkloadOptions } from '../../../../harness/run/target/workload.ts';
 import { register } from '../../../../targets/workloads/register.ts';
 
 /** The most clients and the most operations on one key. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { isolationLevels, type Level } from '../../../../checkers/index.ts';
 import { clients, perfectOutcomes, simulate } from '../../../../harness/generator/index.ts';
 import type { History } from '../../../../harness/history/operation.ts';
-import type { Workload } from '../../../../harness/run/workload.ts';
+import type { Workload } from '../../../../harness/run/target/workload.ts';
 import { txnListAppend, txnRwRegister } from '../../../../targets/maelstrom/index.ts';
 import { listAppend, rwRegister } from '../../../../targets/workloads/index.ts';
 import { alone, history } from '../../checkers/histories.ts';

@@ -1,7 +1,7 @@
 /** How the stock workloads vary their data within a run, and how `with` fixes it. */
 import assert from 'node:assert/strict';
 import { clients, invocationsOf, perfectOutcomes, simulate } from '../../../../harness/generator/index.ts';
-import { getSignatures } from '../../../../harness/run/define-workload.ts';
+import { getSignatures } from '../../../../harness/run/target/define-workload.ts';
 import { listAppend, register, set } from '../../../../targets/workloads/index.ts';
 import { withKeys } from '../../../../targets/workloads/variation.ts';
 

@@ -1,7 +1,7 @@
 /** Every variant, mutant and bug of the yardstick has a result. */
 import assert from 'node:assert/strict';
-import { loadTarget } from '../../../../harness/run/load-target.ts';
-import type { Target } from '../../../../harness/run/target.ts';
+import { loadTarget } from '../../../../harness/run/target/load-target.ts';
+import type { Target } from '../../../../harness/run/target/target.ts';
 import { targets as registry } from '../../../../targets/index.ts';
 import { readFindings } from '../../../tools/mutants/catalogue/findings.ts';
 import { readCatalogue } from '../../../tools/mutants/catalogue/sets.ts';

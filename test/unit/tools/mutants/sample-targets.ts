@@ -1,8 +1,8 @@
 /** Targets that never run: one with two kinds of variants, and one with fewer claims. */
 import type { Checker } from '../../../../harness/history/checker.ts';
-import { defineTarget } from '../../../../harness/run/define-target.ts';
-import type { Target } from '../../../../harness/run/target.ts';
-import type { Workload } from '../../../../harness/run/workload.ts';
+import { defineTarget } from '../../../../harness/run/target/define-target.ts';
+import type { Target } from '../../../../harness/run/target/target.ts';
+import type { Workload } from '../../../../harness/run/target/workload.ts';
 
 function checker(name: string, follows = false): Checker {
   return {

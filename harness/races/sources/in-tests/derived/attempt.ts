@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { RaceRequest } from '../../../../external/app/requests.ts';
-import type { Position } from '../../../../external/databases/change-log.ts';
+import type { Position } from '../../../../databases/change-log.ts';
 import type { AppSession, Trial } from '../../../execution/app-session.ts';
 import { ALONE, type Observation, hasSucceeded, listStatements } from '../../../observation/observation.ts';
 import { type InTable, hasTable, isSameState } from '../../../observation/state.ts';

@@ -1,7 +1,7 @@
 /** What is kept of the requests of earlier tests. It holds credentials, so it stays in memory. */
 import { getOrInsert } from '../../../../base/collections.ts';
 import { namesSecretHeader } from '../../../../base/passwords.ts';
-import { findIdempotencyKey } from '../../../../external/databases/http/log.ts';
+import { findIdempotencyKey } from '../../../../databases/http/log.ts';
 import type { Field } from '../../record/contents.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import type { Sample } from './sample.ts';

@@ -2,7 +2,7 @@
  * Lists the pairs that a test comes near, but does not send. A race needs a request that decides by data which the
  * other request changes. The more of that the recorded statements show, the more a pair promises.
  */
-import type { ChangeLog } from '../../../../external/databases/change-log.ts';
+import type { ChangeLog } from '../../../../databases/change-log.ts';
 import { nameTable } from '../../../observation/state.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import { ID_FIELD } from '../../record/requests.ts';

@@ -1,7 +1,7 @@
 /** The values that a request sends, and copies of it with other values. All other bytes stay as they are. */
 import { attempt } from '../../../../base/attempt.ts';
 import { namesSecretHeader } from '../../../../base/passwords.ts';
-import { toRoute } from '../../../../external/databases/route.ts';
+import { toRoute } from '../../../../databases/route.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 
 /** A string, with a colon if it is a key, or a number. Parsing would round large ids. */

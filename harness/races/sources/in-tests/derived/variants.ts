@@ -3,8 +3,8 @@
  * request first. They are only guesses: a request counts once it has succeeded alone (search.ts).
  */
 import { getOrInsert } from '../../../../base/collections.ts';
-import type { SqlLog, StoredRow } from '../../../../external/databases/change.ts';
-import { findIdempotencyKey } from '../../../../external/databases/http/log.ts';
+import type { SqlLog, StoredRow } from '../../../../databases/change.ts';
+import { findIdempotencyKey } from '../../../../databases/http/log.ts';
 import { listCredentials } from '../../../../base/passwords.ts';
 import { type InTable, nameTable } from '../../../observation/state.ts';
 import type { SentRequest } from '../../record/exchange.ts';

@@ -5,7 +5,7 @@
 import { channel } from 'node:diagnostics_channel';
 import { attempt } from '../../../../base/attempt.ts';
 import { PRELOAD_FILE, captureStack } from '../../../../external/origins/frames.ts';
-import { tests } from '../../../../external/project/foreign.ts';
+import { tests } from '../../../../project/foreign.ts';
 import type { HarnessCalls } from '../protocol.ts';
 import type { Servers } from './servers.ts';
 

@@ -21,10 +21,10 @@ import {
   isAmong,
   isLocal,
   readDestination,
-} from '../../../../external/project/destination.ts';
-import { tests } from '../../../../external/project/foreign.ts';
-import { refuseConnection } from '../../../../external/project/redirect.ts';
-import type { IsOwn } from '../../../../external/project/routes.ts';
+} from '../../../../project/destination.ts';
+import { tests } from '../../../../project/foreign.ts';
+import { refuseConnection } from '../../../../project/redirect.ts';
+import type { IsOwn } from '../../../../project/routes.ts';
 import { findCopy } from './context.ts';
 import { connectPlainly } from './own-network.ts';
 

@@ -8,9 +8,9 @@ import http, { type ClientRequest, type IncomingMessage, type RequestOptions } f
 import https from 'node:https';
 import { urlToHttpOptions } from 'node:url';
 import { attempt } from '../../../../base/attempt.ts';
-import { toRoute } from '../../../../external/databases/route.ts';
+import { toRoute } from '../../../../databases/route.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
-import { tests } from '../../../../external/project/foreign.ts';
+import { tests } from '../../../../project/foreign.ts';
 import { type Call, context, findOriginal } from './context.ts';
 import { connectTo, createOwnServer, request } from './own-network.ts';
 

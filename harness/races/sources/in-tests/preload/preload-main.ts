@@ -1,9 +1,9 @@
 /** Every Node process and thread of the user's test command loads this before its own code. */
 import { connectToTracer } from '../../../../external/origins/client.ts';
 import { learnSourceMaps } from '../../../../external/origins/frames.ts';
-import { formatDestination, isAmong } from '../../../../external/project/destination.ts';
-import { findVariables } from '../../../../external/project/foreign.ts';
-import { redirectDatabases } from '../../../../external/project/redirect.ts';
+import { formatDestination, isAmong } from '../../../../project/destination.ts';
+import { findVariables } from '../../../../project/foreign.ts';
+import { redirectDatabases } from '../../../../project/redirect.ts';
 import {
   type Caller,
   type HarnessCalls,

@@ -13,7 +13,7 @@ import {
   fixDashes,
 } from '../../../../../harness/cli/maelstrom/flags.ts';
 import { translate } from '../../../../../harness/cli/maelstrom/translate.ts';
-import { loadTarget } from '../../../../../harness/run/load-target.ts';
+import { loadTarget } from '../../../../../harness/run/target/load-target.ts';
 import { TOPOLOGIES } from '../../../../../targets/maelstrom/topology.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 

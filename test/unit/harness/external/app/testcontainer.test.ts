@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describeService } from '../../../../../harness/external/app/place.ts';
 import { readCredentials } from '../../../../../harness/external/app/start-testcontainer.ts';
-import { adaptToTests } from '../../../../../harness/external/project/tests-system.ts';
+import { adaptToTests } from '../../../../../harness/project/tests-system.ts';
 import { runtimeNames, runtimeOfSystem } from '../../../../../harness/external/runtimes.ts';
 import { SYSTEM } from '../../../../../harness/external/shape.ts';
 import { app, testcontainer } from '../../../../../harness/index.ts';

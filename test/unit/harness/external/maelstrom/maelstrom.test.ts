@@ -15,7 +15,7 @@ import type { Json, JsonObject } from '../../../../../harness/base/json.ts';
 import { drawLatency } from '../../../../../harness/external/maelstrom/network.ts';
 import { createServices, type Service } from '../../../../../harness/external/maelstrom/services.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import type { Workload } from '../../../../../harness/run/workload.ts';
+import type { Workload } from '../../../../../harness/run/target/workload.ts';
 import {
   broadcast,
   echo,

@@ -11,7 +11,7 @@ import {
 } from '../../../../../harness/index.ts';
 import { assertCanRace, planRaces } from '../../../../../harness/races/kind/plan.ts';
 import { planTest } from '../../../../../harness/plan/test.ts';
-import { requireTarget } from '../../../../../harness/run/load-target.ts';
+import { requireTarget } from '../../../../../harness/run/target/load-target.ts';
 import { parseScenario } from '../../../../../harness/run/repro/scenario.ts';
 import { stockTestbed } from '../../../../../harness/stock/testbed.ts';
 import { register } from '../../../../../targets/workloads/index.ts';

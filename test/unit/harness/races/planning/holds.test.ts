@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { findFootprint } from '../../../../../harness/external/databases/footprint.ts';
-import { PROTOCOLS } from '../../../../../harness/external/databases/wire.ts';
-import { findReading, findReply } from '../../../../../harness/external/statements/decode.ts';
-import { Steering } from '../../../../../harness/external/statements/steering.ts';
+import { findFootprint } from '../../../../../harness/databases/footprint.ts';
+import { PROTOCOLS } from '../../../../../harness/databases/wire.ts';
+import { findReading, findReply } from '../../../../../harness/databases/statements/decode.ts';
+import { Steering } from '../../../../../harness/databases/statements/steering.ts';
 import { listBreaks } from '../../../../../harness/races/planning/breakpoints.ts';
 import { HoldPlanner } from '../../../../../harness/races/planning/holds.ts';
 import { NOW, createProfile, run as observe } from '../runs.ts';

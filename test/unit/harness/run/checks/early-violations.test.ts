@@ -5,7 +5,7 @@ import type { Checker, LogEntry } from '../../../../../harness/history/checker.t
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import { checkRun } from '../../../../../harness/run/checks/check-run.ts';
 import { judgeRun } from '../../../../../harness/run/checks/verdicts.ts';
-import type { Claim } from '../../../../../harness/run/claim.ts';
+import type { Claim } from '../../../../../harness/run/target/claim.ts';
 import { checkHere } from '../../../../../harness/run/testbed.ts';
 import { findTestbed } from '../../../../../harness/stock/testbed.ts';
 import { type FaultRecord, type TestPlan, decides } from '../../../../../harness/store/results.ts';

@@ -4,7 +4,7 @@ import { worst } from '../../../../../harness/history/checker.ts';
 import { type Operation, countOutcomes } from '../../../../../harness/history/operation.ts';
 import { filterApplicable, runChecker } from '../../../../../harness/run/checks/check-run.ts';
 import type { CheckResult, FaultRecord } from '../../../../../harness/store/results.ts';
-import type { Claim } from '../../../../../harness/run/claim.ts';
+import type { Claim } from '../../../../../harness/run/target/claim.ts';
 import { asksForFaults } from '../../../../../harness/run/checks/requirements.ts';
 import { judgeRun, type Evidence, type Judgement } from '../../../../../harness/run/checks/verdicts.ts';
 

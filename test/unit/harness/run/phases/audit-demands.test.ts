@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { op, repeat } from '../../../../../harness/generator/index.ts';
-import { listRepeatable } from '../../../../../harness/run/define-workload.ts';
+import { listRepeatable } from '../../../../../harness/run/target/define-workload.ts';
 import { readWrite, withKeys } from '../../../../../targets/workloads/index.ts';
 import { Demands } from '../../../../../harness/run/phases/audit/demands.ts';
 import { ServiceRecord } from '../../../../../harness/run/phases/audit/service-record.ts';

@@ -1,7 +1,7 @@
 /** From dependencies and an example of `.env` to the databases and variables of a target. */
 import assert from 'node:assert/strict';
 import { planEnvironment } from '../../../../../harness/tasks/init/environment.ts';
-import { parseVariables } from '../../../../../harness/external/project/variables.ts';
+import { parseVariables } from '../../../../../harness/project/variables.ts';
 
 function plan(packages: string[], ...lines: string[]) {
   const { databases, settings } = planEnvironment(packages, parseVariables(lines.join('\n')));

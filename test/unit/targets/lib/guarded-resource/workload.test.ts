@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { clients, type Outcome, type Outcomes, simulate } from '../../../../../harness/generator/index.ts';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import { isJsonObject } from '../../../../../harness/base/json.ts';
-import type { Workload } from '../../../../../harness/run/workload.ts';
+import type { Workload } from '../../../../../harness/run/target/workload.ts';
 import { lock, optimistic } from '../../../../../targets/workloads/index.ts';
 
 const CLIENTS = 6;

@@ -4,7 +4,7 @@
  * 13 ms, and tells the participants.
  */
 import type { Completion } from '../../../../../harness/client/client.ts';
-import type { Target } from '../../../../../harness/run/target.ts';
+import type { Target } from '../../../../../harness/run/target/target.ts';
 import { StoryWorld } from '../../../../support/targets/story-world.ts';
 
 export type Story = (world: StoryWorld) => Promise<unknown>;

@@ -6,7 +6,7 @@ import { renameSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
-import { tests } from '../../../../../external/project/foreign.ts';
+import { tests } from '../../../../../project/foreign.ts';
 import { patchPackage, watchJestModules } from '../packages.ts';
 import { HOOKS, type Named, type Runner, isWanted, listTitles, writeModule } from './runner.ts';
 

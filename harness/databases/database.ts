@@ -1,0 +1,54 @@
+/**
+ * The contract of a kind of database, as the harness sees it. Each folder here has a `database.ts` that implements it,
+ * a `protocol.ts` for the statement proxy, and a `service.ts` with the function that users call to start it. Drivers
+ * and logs are loaded on first use, because every process that loads a target also loads this.
+ */
+import type { Catalog, DatabaseAddress } from '../cluster/application.ts';
+import type { DataDirectory, Snapshot } from '../platform/process/data-directory.ts';
+import type { ServerProgram } from '../external/system.ts';
+import type { LogOptions, ServiceLog, SqlLog } from './change.ts';
+import type { Credentials } from './credentials.ts';
+import type { Readers } from './reader.ts';
+
+export interface DatabaseKind {
+  /** @param address `host:port` */
+  toUrl(address: string, login?: Credentials): string;
+  /** Only if some drivers demand another form. */
+  toStandardUrl?(address: string, login?: Credentials): string;
+  /** A simulation loads the driver before it begins, because its time would pass during an import. */
+  loadDriver?(): Promise<unknown>;
+  /** Asks which commands or functions write. The statement proxy cannot see that in their replies. */
+  readCatalog?(address: string, timeoutMs: number): Promise<Catalog>;
+  /** For the invariants. */
+  createReaders?(): Readers;
+  /** For `races`, and for the restores between the runs of a shrinking. */
+  openLog?(service: DatabaseAddress, options?: LogOptions): Promise<ServiceLog | SqlLog>;
+  readonly simulation?: ServerKind;
+}
+
+/** What differs between the servers that the simulator runs (simulated/servers). */
+export interface ServerKind {
+  readonly stopSignal: 'SIGINT' | 'SIGTERM';
+  /** Sets up a server in an empty directory. */
+  install(program: ServerProgram, site: ServerSite): Installation;
+  /** Takes and returns what the server has sent on one connection in one turn, without what would not repeat. */
+  readonly rewriteOutput?: (bytes: Buffer) => Buffer;
+}
+
+export interface ServerSite {
+  /** Where the data directory is to be. */
+  readonly directory: string;
+  /** Its name for the programs, which is the same in every run. */
+  readonly dataPath: string;
+  /** Changes whenever `run` may give other results. */
+  describe(): unknown;
+  /** Runs a program with a fixed clock, process id and randomness. Returns its error, if it fails. */
+  run(executable: string, args: readonly string[], data: DataDirectory): string | undefined;
+}
+
+export interface Installation {
+  readonly args: readonly string[];
+  readonly data: DataDirectory;
+  /** The data with which each run begins. */
+  readonly template: Snapshot;
+}

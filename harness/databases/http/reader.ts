@@ -1,0 +1,63 @@
+/** How an invariant reads what an `httpMock` has received. The list only grows, so a look fetches only its new end. */
+import { messageOf } from '../../base/errors.ts';
+import { HttpClient, NODE_HTTP } from '../../external/http/client.ts';
+import { type Reader, type ReaderOptions, type Readers, Unreachable } from '../reader.ts';
+import { RECEIVED_PATH, type ReceivedRequest } from './received.ts';
+
+interface Lessons {
+  /** The requests that have been fetched. */
+  received?: readonly ReceivedRequest[];
+}
+
+type Options = ReaderOptions & { readonly lessons: Lessons };
+
+export function createMockReaders(): Readers {
+  let lessons: Lessons = {};
+  return { create: (options) => new MockReader({ ...options, lessons }), forget: () => (lessons = {}) };
+}
+
+class MockReader implements Reader {
+  /** The number of requests, once they have been read. */
+  readonly digests: string[] = [];
+  readonly tables = undefined;
+  readonly #options: Options;
+  #received: Promise<readonly ReceivedRequest[]> | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  get moments(): number {
+    return this.#received === undefined ? 0 : 1;
+  }
+
+  /** A copy, because the invariant may sort or change it. */
+  async list(): Promise<ReceivedRequest[]> {
+    return structuredClone([...(await (this.#received ??= this.#fetch()))]);
+  }
+
+  async digestAll(): Promise<void> {
+    await this.list();
+  }
+
+  /** No fault affects a mock. */
+  ping(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  async #fetch(): Promise<readonly ReceivedRequest[]> {
+    const { address, lessons, timeoutMs } = this.#options;
+    const { received: known = [] } = lessons;
+    const client = new HttpClient({}, NODE_HTTP);
+    try {
+      const { get } = client.to(() => ({ address, dial: address }), performance.now() + timeoutMs);
+      lessons.received = known.concat(await get<ReceivedRequest[]>('', `${RECEIVED_PATH}${known.length}`));
+    } catch (error) {
+      throw new Unreachable(messageOf(error), { cause: error });
+    } finally {
+      client.close();
+    }
+    this.digests.push(`${lessons.received.length} requests`);
+    return lessons.received;
+  }
+}

@@ -1,0 +1,24 @@
+/**
+ * The contract of a protocol, as the statement proxy sees it. It stands apart from database.ts, because the agent in a
+ * container is a bundle, and must not contain drivers.
+ */
+import type { Reading, Reply, Traits } from '../history/external/statement.ts';
+import type { Change } from './change.ts';
+import type { Framing, GetEffects } from './framing.ts';
+
+export interface WireProtocol {
+  readonly isSql: boolean;
+  /** That of the changes in its log. */
+  readonly dataKind: Change['kind'];
+  /** Whether traces call the bytes before the first statement a login. */
+  readonly showsLogin?: boolean;
+  /** For one connection. */
+  createFraming(getEffects?: GetEffects): Framing;
+  /** Takes what the framing has said of a statement. */
+  readTraits(text: string, source: string | undefined): Traits;
+  /** Gives a name in a reading as `Change.table` has it. A database whose log has a schema needs none. */
+  nameTable?(name: string, database: string | undefined): string;
+  /** These read saved statements (statements/decode.ts). The outcome is that of a statement that has succeeded. */
+  decode(text: string): Reading;
+  decodeReply(outcome: string, text: string): Reply;
+}

@@ -1,0 +1,30 @@
+/** Redis, as the harness sees it. */
+import type { Catalog } from '../../cluster/application.ts';
+import { formatUrl } from '../credentials.ts';
+import type { DatabaseKind, ServerKind } from '../database.ts';
+import { loadRedis, withRedis } from './client.ts';
+import { createRedisReaders } from './reader.ts';
+import { SIMULATION } from './simulation.ts';
+
+/** An entry of the response to COMMAND. Redis 6 has added the categories, and Redis 7 the subcommands. */
+type Command = [string, number, string[], number, number, number, string[]?, unknown?, unknown?, Command[]?];
+
+export const REDIS: DatabaseKind & { readonly simulation: ServerKind } = {
+  toUrl: (address, login) => formatUrl('redis', address, { user: login?.user, password: login?.password }),
+  loadDriver: loadRedis,
+  readCatalog: async (address, timeoutMs) =>
+    classify((await withRedis(address, timeoutMs, (client) => client.call('COMMAND'))) as Command[]),
+  createReaders: createRedisReaders,
+  openLog: async (service) => (await import('./log.ts')).openRedisLog(service),
+  simulation: SIMULATION,
+};
+
+/** A script, or PUBLISH, has neither flag. */
+function classify(commands: readonly Command[]): Catalog {
+  const all = commands.flatMap((command) => [command, ...(command[9] ?? [])]);
+  const list = (...marks: string[]): string[] =>
+    all.flatMap(({ 0: name, 2: flags, 6: categories = [] }) =>
+      [...flags, ...categories].some((mark) => marks.includes(mark)) ? name.toLowerCase() : [],
+    );
+  return { reads: list('readonly', '@connection', '@admin'), writes: list('write') };
+}

@@ -1,0 +1,179 @@
+/**
+ * The framing of Redis's protocol. A statement is a command.
+ *
+ * Not every value from the server is a reply, and not every command gets exactly one. That depends on the state of the
+ * connection and never on the content alone, because a list can hold what looks like a published message.
+ */
+import { hidePasswords } from '../../base/passwords.ts';
+import {
+  type Effect,
+  type Framed,
+  type FramedReply,
+  type Framing,
+  type GetEffects,
+  toFailure,
+  withoutReply,
+} from '../framing.ts';
+import { SCRIPTS, type Command, findEffect, frameCommand, mentionsSecret, readReply } from './commands.ts';
+import { type Value, Values } from './resp.ts';
+
+const SUBSCRIPTION = /^([PS]?)(UN)?SUBSCRIBE$/;
+const MONITORED = /^\d+\.\d+ \[/;
+const NO_EFFECT: Effect = { isCommit: false };
+
+export class RedisFraming implements Framing {
+  readonly #client = new Values('client');
+  readonly #server = new Values('server');
+  readonly #getEffects: GetEffects;
+  /** The commands that await their replies. */
+  readonly #commands: Command[] = [];
+  /** A transaction begins with WATCH, because a reconnect forgets the watched keys. */
+  #state: 'outside' | 'watching' | 'queueing' = 'outside';
+  #queued: Command[] = [];
+  /** Channels, patterns and shard channels, by the prefix of their commands. */
+  #subscriptions: Record<string, number> = { '': 0, P: 0, S: 0 };
+  /** How many of its channels the first command has had confirmed. */
+  #confirmed = 0;
+  #database: string | undefined;
+  #isResp2 = true;
+  #isMonitor = false;
+  /** As set by CLIENT REPLY. */
+  #replies: 'ON' | 'OFF' | 'SKIP' = 'ON';
+
+  constructor(getEffects: GetEffects = () => undefined) {
+    this.#getEffects = getEffects;
+  }
+
+  get isInTransaction(): boolean {
+    return this.#state !== 'outside';
+  }
+
+  /** The server then refuses most commands, and sends messages as plain arrays. */
+  get #isOnlySubscriber(): boolean {
+    return this.#isResp2 && Object.values(this.#subscriptions).some((count) => count > 0);
+  }
+
+  sent(bytes: Buffer): Framed[] {
+    // The server skips an empty command.
+    const values = this.#client.read(bytes).filter(({ size }) => size > 0);
+    return values.map(({ size, digest, strings: [name = '', ...words] }) => {
+      const command = { name: name.toUpperCase(), words, count: size - 1 };
+      this.#commands.push(command);
+      if (command.name === 'SELECT') this.#database = words[0] === '0' ? undefined : `db${words[0]}`;
+      // A driver sends a script in full once on each connection, and then by its digest.
+      const script = command.name === 'EVALSHA' ? words.at(0) : digest;
+      return { ...frameCommand(command), database: this.#database, source: script && `EVALSHA ${script}` };
+    });
+  }
+
+  received(bytes: Buffer, wantsChecksums = false): FramedReply[] {
+    return this.#server.read(bytes, wantsChecksums).flatMap((value) => {
+      const replies = this.#takeUnanswered();
+      const command = this.#commands.at(0);
+      if (!this.#isLastReply(value, command) || command === undefined) return replies;
+      this.#commands.shift();
+      const isError = value.type === '-' || value.type === '!';
+      const effect = isError ? this.#fail(command, value) : this.#apply(command, value);
+      // As with PostgreSQL's rows, text that was read could be anybody's secret.
+      const { type, strings, checksum } = value;
+      const isPlain = type === '+' || isError || strings.every((one) => /^(?:-?\d{1,5}|nil|OK)$/.test(one));
+      const mayBeSecret = mentionsSecret(command) && type !== ':' && !/^(?:OK|QUEUED|nil)$/.test(strings[0]);
+      const isShown = isPlain && !mayBeSecret;
+      const words = isShown ? hidePasswords(strings.join(' ')) : '…';
+      // A status such as `+secret` is shown only with its passwords hidden.
+      const reply = readReply(command, isShown ? words.split(' ').filter(Boolean) : strings, isShown);
+      return [
+        ...replies,
+        { ...(isError ? toFailure(words) : { outcome: words, reply }), checksum, ...effect },
+      ];
+    });
+  }
+
+  /** Takes the first commands for as long as CLIENT REPLY keeps the server from responding. */
+  #takeUnanswered(): FramedReply[] {
+    const replies: FramedReply[] = [];
+    for (const command of this.#commands) {
+      const before = this.#replies;
+      const asked = this.#isOnlySubscriber || this.#state === 'queueing' ? undefined : readReplyMode(command);
+      if (asked === 'ON' || (command.name === 'RESET' && before === 'OFF')) break;
+      if (before === 'ON' && asked === undefined) break;
+      if (changesReplies(command) && asked === undefined) throw new RangeError('its effect is unknown');
+      this.#apply(command, undefined);
+      this.#replies = before === 'OFF' ? before : (asked ?? 'ON');
+      replies.push({ ...withoutReply('missing'), ...NO_EFFECT });
+    }
+    this.#commands.splice(0, replies.length);
+    return replies;
+  }
+
+  /** False for what belongs to no command, and for all confirmations of a subscription but the last. */
+  #isLastReply({ type, strings }: Value, command: Command | undefined): boolean {
+    if (type === '+' && this.#isMonitor && MONITORED.test(strings[0])) return false;
+    const kind = strings.at(0)?.toUpperCase() ?? '';
+    const isAsked = kind === command?.name && SUBSCRIPTION.test(kind);
+    const isPush = type === '>' || (type === '*' && (isAsked || (this.#isOnlySubscriber && kind !== 'PONG')));
+    if (!isPush) return true;
+    const prefix = SUBSCRIPTION.exec(kind)?.[1];
+    if (prefix === undefined) return false;
+    // The server counts channels and patterns together.
+    const others = prefix === 'S' ? 0 : this.#subscriptions[prefix === 'P' ? '' : 'P'];
+    this.#subscriptions[prefix] = Number(strings[2]) - others;
+    if (!isAsked) return false;
+    const isLast =
+      command.count === 0 ? this.#subscriptions[prefix] === 0 : ++this.#confirmed === command.count;
+    if (isLast) this.#confirmed = 0;
+    return isLast;
+  }
+
+  #fail(command: Command, { strings: [message] }: Value): Effect {
+    if (message.startsWith('EXECABORT')) this.#state = 'outside';
+    // A script keeps what it has written before its error.
+    const hasRun = SCRIPTS.test(command.name) && !message.startsWith('NOSCRIPT');
+    return { isCommit: false, doubt: hasRun ? `${command.name} that failed` : undefined };
+  }
+
+  /** @param reply undefined if the server keeps it to itself */
+  #apply(command: Command, reply: Value | undefined): Effect {
+    const { name } = command;
+    const effects = this.#getEffects();
+    const isNil = reply !== undefined && reply.size < 0;
+    if (name === 'RESET') this.#reset();
+    else if (name === 'DISCARD') this.#state = 'outside';
+    else if (name === 'EXEC') {
+      this.#state = 'outside';
+      if (this.#queued.some(changesReplies)) throw new RangeError('its replies cannot be told apart');
+      if (effects !== undefined)
+        return combine(isNil ? [] : this.#queued.map((queued) => findEffect(queued, false, effects)));
+    } else if (this.#state === 'queueing') this.#queued.push(command);
+    else if (name === 'MULTI') [this.#state, this.#queued] = ['queueing', []];
+    else if (name === 'WATCH' || name === 'UNWATCH') this.#state = name === 'WATCH' ? 'watching' : 'outside';
+    else if (name === 'HELLO') this.#isResp2 = reply?.type === '*';
+    else if (name === 'MONITOR') this.#isMonitor = true;
+    else if (readReplyMode(command) === 'ON') this.#replies = 'ON';
+    return this.#state === 'queueing' ? NO_EFFECT : findEffect(command, isNil, effects);
+  }
+
+  #reset(): void {
+    this.#state = 'outside';
+    this.#subscriptions = { '': 0, P: 0, S: 0 };
+    this.#isResp2 = true;
+    this.#isMonitor = false;
+    this.#replies = 'ON';
+  }
+}
+
+function readReplyMode({ name, words }: Command): 'ON' | 'OFF' | 'SKIP' | undefined {
+  const asked = name === 'CLIENT' ? words.join(' ').toUpperCase() : '';
+  return (['ON', 'OFF', 'SKIP'] as const).find((mode) => asked === `REPLY ${mode}`);
+}
+
+/** In a transaction, or without replies, such a command makes the proxy lose track. It then sees only bytes. */
+function changesReplies(command: Command): boolean {
+  return SUBSCRIPTION.test(command.name) || command.name === 'HELLO' || readReplyMode(command) !== undefined;
+}
+
+function combine(effects: readonly Effect[]): Effect {
+  if (effects.some(({ isCommit }) => isCommit)) return { isCommit: true };
+  const doubts = new Set(effects.flatMap(({ doubt }) => doubt ?? []));
+  return { isCommit: false, doubt: [...doubts].join(', ') || undefined };
+}

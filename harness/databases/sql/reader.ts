@@ -1,0 +1,403 @@
+/**
+ * Reads the SQL of PostgreSQL and MySQL into a `Reading`, in one pass over its tokens. It follows brackets and clauses,
+ * and skips what it does not know.
+ *
+ * PostgreSQL's own parser refuses MySQL's texts and those that were cut, as in stored logs. It also needs a file of
+ * WebAssembly, which the agent of a container does not have. So it only checks this reader, in a test.
+ */
+import type { SqlToken } from '../../base/sql.ts';
+import type { Action, Reading, StatementKind, TableUse } from '../../history/external/statement.ts';
+import { VALUE_MAX } from '../framing.ts';
+
+/** Of one statement. A bulk insert must not fill the log. */
+const VALUES_MAX = 40;
+const CHANGES = byWord<Action>({
+  insert: 'insert replace load',
+  update: 'update merge',
+  delete: 'delete truncate',
+});
+/** By a statement's verb. Any other, such as CALL or ALTER, may write anything. */
+const KINDS = byWord<StatementKind>({
+  read: 'select with table values show explain describe desc use copy declare fetch move',
+  write: 'insert replace load update merge delete truncate notify',
+  begin: 'begin start',
+  commit: 'commit end',
+  rollback: 'rollback abort',
+  other: 'set reset savepoint release lock unlock prepare deallocate discard close listen unlisten',
+});
+/** These end a list of tables, or of assignments. */
+const CLAUSE =
+  /^(?:where|group|order|having|limit|offset|window|union|intersect|except|returning|for|conflict)$/;
+const BEFORE_TABLE = /^(?:only|lateral|into|tables?|ignore|low_priority|high_priority|delayed|quick)$/;
+const QUERY = /^(?:select|with|values)$/;
+const BEFORE_BRACKET =
+  /^(?:select|from|join|on|using|where|and|or|not|in|any|exists|as|values|conflict|set)$/;
+
+/** One of the statements of a text. */
+export interface Part {
+  /** In lower case. After WITH, that of the main statement. */
+  verb: string;
+  kind: StatementKind;
+  readonly functions: string[];
+}
+
+/** A text before its parameters have values. */
+export interface ReadSql {
+  readonly parts: readonly Part[];
+  readonly reading: Reading;
+  readonly slots: readonly Slot[];
+  readonly parameters: number;
+}
+
+/** A literal, or the position of a parameter. */
+type Slot = readonly [role: 'picks' | 'sets', column: string, value: string | number];
+
+/** A statement, or what a pair of brackets encloses. */
+interface Level {
+  /** Empty in an expression, where FROM can be a part of a function, as in `extract(year FROM day)`. */
+  verb: string;
+  clause: '' | 'with' | 'tables' | 'set' | 'values';
+  /** What is done to the table whose name comes next, and to those after a comma. */
+  next?: Action | undefined;
+  listed?: Action;
+  /** The number of tables that were found before it. */
+  readonly start: number;
+  /** The names that WITH has given. Without RECURSIVE, a query does not see its own, which is then `pending`. */
+  readonly aliases: string[];
+  pending?: string | undefined;
+  isRecursive?: boolean;
+  /** Those of an INSERT. */
+  columns?: readonly string[];
+  /** MySQL changes several tables at once. These are their names or aliases; an unknown one may mean any table. */
+  readonly targets: string[];
+  /** Its own tables, each with its name and the word after it, which may be an alias. */
+  readonly joined: { readonly use: TableUse; readonly names: readonly (string | undefined)[] }[];
+}
+
+/** @param isCut whether the text goes on after its last token */
+export function readSql(tokens: readonly SqlToken[], dialect: 'postgres' | 'mysql', isCut: boolean): ReadSql {
+  const reader = new Reader(tokens, dialect);
+  const { parts, slots, parameters } = reader;
+  // The main statement was cut off.
+  if (isCut && parts.at(-1)?.verb === 'with') parts[parts.length - 1].kind = 'write';
+  const kinds = parts.map(({ kind }) => kind);
+  const control = kinds.findLast((kind) => kind === 'begin' || kind === 'commit' || kind === 'rollback');
+  const kind = (['write', 'read'] as const).find((one) => kinds.includes(one)) ?? control ?? 'other';
+  const tables = [...new Map(reader.tables.map((use) => [use.join(' '), use])).values()];
+  const calls = [...new Set(parts.flatMap(({ functions }) => functions))];
+  const reading: Reading = {
+    kind,
+    ...(control !== undefined && control !== kind && { control }),
+    ...(tables.length > 0 && { tables }),
+    ...(calls.length > 0 && { calls }),
+    ...((isCut || reader.isOpaque) && { isPartial: true }),
+  };
+  return { parts, reading, slots: slots.slice(0, VALUES_MAX), parameters };
+}
+
+/** Its literals come from the text that has its secrets hidden. That text may have lost a parameter, as in `pwd=?`. */
+export function withShownLiterals(read: ReadSql, shown: ReadSql): ReadSql {
+  const isLiteral = ([, , value]: Slot): boolean => typeof value === 'string';
+  return {
+    ...read,
+    slots: [...read.slots.filter((slot) => !isLiteral(slot)), ...shown.slots.filter(isLiteral)],
+  };
+}
+
+class Reader {
+  readonly parts: Part[] = [];
+  readonly tables: TableUse[] = [];
+  readonly slots: Slot[] = [];
+  /** Whether a statement may write anything. */
+  isOpaque = false;
+  readonly #tokens: readonly SqlToken[];
+  /** For each token. Empty for a sign, a value, and a word that is certainly a name. */
+  readonly #keywords: readonly string[];
+  readonly #isMysql: boolean;
+  /** The position of each parameter among the statement's values. */
+  readonly #parameters = new Map<SqlToken, number>();
+  #levels: Level[] = [];
+  #part: Part = { verb: '', kind: 'other', functions: [] };
+  #at = 0;
+
+  constructor(tokens: readonly SqlToken[], dialect: 'postgres' | 'mysql') {
+    this.#tokens = tokens;
+    this.#keywords = tokens.map(({ text, word = '' }, at) =>
+      /^["`]/.test(text) || (at > 0 && /^(?:\.|as)$/i.test(tokens[at - 1].text)) ? '' : word,
+    );
+    this.#isMysql = dialect === 'mysql';
+    for (const token of tokens)
+      if (this.#isMysql ? token.text === '?' : /^\$\d/.test(token.text))
+        this.#parameters.set(token, this.#isMysql ? this.#parameters.size : Number(token.text.slice(1)) - 1);
+    for (; this.#at < tokens.length; this.#at++) if (this.#text(0) !== ';') this.#readPart();
+  }
+
+  get parameters(): number {
+    return new Set(this.#parameters.values()).size;
+  }
+
+  get #level(): Level {
+    return this.#levels[this.#levels.length - 1];
+  }
+
+  #token(offset: number): SqlToken | undefined {
+    return this.#tokens[this.#at + offset];
+  }
+
+  #text(offset: number): string {
+    return this.#token(offset)?.text ?? '';
+  }
+
+  #keyword(offset: number): string {
+    return this.#keywords[this.#at + offset] ?? '';
+  }
+
+  #readPart(): void {
+    const words: string[] = [];
+    for (let at = 0; !['', ';'].includes(this.#text(at)); at++) words.push(this.#keyword(at));
+    const verb = nameVerb(words.filter(Boolean));
+    // In MySQL, DO only evaluates an expression.
+    const kind = verb === 'do' && this.#isMysql ? 'read' : KINDS.get(verb);
+    const part: Part = { verb, kind: kind ?? 'write', functions: [] };
+    const end = this.#at + words.length;
+    this.parts.push((this.#part = part));
+    this.#levels = [];
+    this.#enter();
+    this.isOpaque ||= kind === undefined;
+    // These have another grammar, or contain a statement that does not run.
+    const isSkipped =
+      kind === undefined || /^(?:prepare|explain|show|savepoint|release|listen|notify)$/.test(verb);
+    for (; this.#at < end && !isSkipped; this.#at++) this.#readToken();
+    this.#at = end;
+    if (this.#isMysql) this.#addTargets(this.#levels[0]);
+  }
+
+  /** As in `UPDATE a JOIN b SET b.x = 1` and `DELETE b FROM a JOIN b`. */
+  #addTargets({ verb, targets, joined }: Level): void {
+    if ((verb !== 'update' && verb !== 'delete') || targets.length === 0) return;
+    // The tables stand in brackets.
+    this.isOpaque ||= joined.length === 0;
+    const isUnclear = targets.some((target) => !joined.some(({ names }) => names.includes(target)));
+    for (const { use, names } of joined) {
+      const [, ...name] = use;
+      const isTarget = isUnclear || targets.some((target) => names.includes(target));
+      this.tables[this.tables.indexOf(use)] = [isTarget ? verb : 'read', ...name];
+    }
+  }
+
+  #enter(): void {
+    this.#levels.push({
+      verb: '',
+      clause: '',
+      start: this.tables.length,
+      aliases: [],
+      targets: [],
+      joined: [],
+    });
+  }
+
+  #readToken(): void {
+    const level = this.#level;
+    const text = this.#text(0);
+    const keyword = this.#keyword(0);
+    if (text === '(' || text === '[') this.#open(level);
+    else if (text === ')' || text === ']') {
+      if (this.#levels.length > 1) this.#levels.pop();
+      const { aliases, pending } = this.#level;
+      if (pending !== undefined && this.#keyword(1) !== 'as') aliases.push(pending);
+    } else if (text === ',' && level.clause === 'tables') level.next = level.listed;
+    else if (this.#token(0)?.word === undefined) return;
+    else if (level.next !== undefined && !QUERY.test(keyword) && keyword !== 'from') {
+      if (!BEFORE_TABLE.test(keyword)) this.#readTable(level.next);
+    } else if (!this.#readVerb(keyword) && !this.#readClause(keyword)) this.#readName();
+  }
+
+  #open(outer: Level): void {
+    this.#enter();
+    if (outer.clause === 'values' && /^(?:,|values?)$/i.test(this.#text(-1)))
+      for (const [place, item] of this.#listItems(0).entries())
+        this.#addValue('picks', outer.columns?.at(place) ?? '', item);
+    // Joins in brackets, or a subquery.
+    if (outer.next === 'read') this.#listTables('read');
+    outer.next = undefined;
+  }
+
+  /** Returns whether the word begins a statement, which may lie inside another. */
+  #readVerb(keyword: string): boolean {
+    const level = this.#level;
+    const isOutermost = this.#levels.length === 1;
+    // PostgreSQL does not reserve the verbs of writes, so a column can have such a name.
+    const mayBegin =
+      level.clause === 'with'
+        ? this.#text(-1) === ')'
+        : level.verb === '' && (isOutermost || this.#beginsInnerStatement());
+    const action = CHANGES.get(keyword);
+    const mayHaveWith = mayBegin || this.#text(-1) === '(' || level.verb === 'insert';
+    if (keyword === 'with' && level.clause !== 'with' && mayHaveWith) {
+      level.isRecursive = this.#keyword(1) === 'recursive';
+      this.#beginClause('with');
+      return true;
+    }
+    if (keyword === 'select') this.#beginClause('');
+    else if (keyword === 'table') this.#listTables('read');
+    else if (!mayBegin) return false;
+    else if (keyword === 'lock') this.#listTables('lock');
+    else if (keyword === 'copy' && this.#text(1) !== '(')
+      this.#listTables(this.#isCopyFrom() ? 'insert' : 'read');
+    else if (action === undefined) return false;
+    else if (keyword !== 'delete' && keyword !== 'load') this.#listTables(action);
+    // The table of these two comes only after FROM or INTO.
+    else level.clause = '';
+    level.verb = keyword;
+    if (action !== undefined) this.#part.kind = 'write';
+    if (isOutermost && this.#part.verb === 'with') this.#part.verb = keyword;
+    return true;
+  }
+
+  /** As in `WITH moved AS (DELETE …)` and `COPY (DELETE …)`. */
+  #beginsInnerStatement(): boolean {
+    return this.#text(-1) === '(' && /^(?:as|materialized|copy)$/i.test(this.#text(-2));
+  }
+
+  #isCopyFrom(): boolean {
+    return this.#tokens.slice(this.#at).find(({ text }) => /^(?:from|to)$/i.test(text))?.word === 'from';
+  }
+
+  /** Returns whether the word begins a clause. */
+  #readClause(keyword: string): boolean {
+    const level = this.#level;
+    const { verb, clause } = level;
+    const before = this.#keyword(-1);
+    const isLock = /^(?:update|share)$/.test(keyword) && /^(?:for|key|in)$/.test(before) && verb === 'select';
+    if (keyword === 'from' && before !== 'distinct' && /^(?:select|update|delete)$/.test(verb))
+      this.#listTables(verb === 'delete' && clause !== 'tables' ? 'delete' : 'read');
+    else if (keyword === 'join' || (keyword === 'straight_join' && clause === 'tables'))
+      this.#listTables('read');
+    else if (keyword === 'using' && level.listed !== 'read' && /^(?:delete|merge)$/.test(verb))
+      this.#listTables('read');
+    else if (keyword === 'into' && (verb === 'load' || !this.#isMysql)) this.#listTables('insert');
+    else if (before === 'then' && verb === 'merge' && CHANGES.has(keyword)) this.#addMergeAction(keyword);
+    else if (keyword === 'update' && this.#keyword(-2) === 'duplicate') level.clause = 'set';
+    else if (isLock) this.#lock(level.start);
+    else if (keyword === 'set' && (CHANGES.has(verb) || before === 'update')) level.clause = 'set';
+    else if (/^values?$/.test(keyword) && clause !== 'set' && this.#text(1) === '(' && clause !== 'with')
+      this.#beginClause(CHANGES.has(verb) ? 'values' : '');
+    else if (CLAUSE.test(keyword) && (keyword !== 'conflict' || before === 'on')) level.clause = '';
+    else return false;
+    return true;
+  }
+
+  #beginClause(clause: Level['clause']): void {
+    Object.assign(this.#level, { clause, next: undefined });
+  }
+
+  #listTables(action: Action): void {
+    Object.assign(this.#level, { clause: 'tables', next: action, listed: action });
+  }
+
+  #addMergeAction(keyword: string): void {
+    const target = this.tables.findLast(([action]) => action === 'update');
+    const [, ...name] = target ?? ['read', ''];
+    this.tables.push([CHANGES.get(keyword) as Action, ...name]);
+    this.#level.clause = '';
+  }
+
+  #lock(start: number): void {
+    for (const [at, [action, ...name]] of this.tables.entries())
+      if (at >= start && action === 'read') this.tables[at] = ['lock', ...name];
+  }
+
+  #readTable(action: Action): void {
+    const level = this.#level;
+    const readName = (): string => {
+      const text = this.#text(0);
+      return /^["`]/.test(text) ? text.slice(1, -1).replaceAll('""', '"') : text.toLowerCase();
+    };
+    let schema: string | undefined;
+    for (; this.#text(1) === '.' && this.#token(2)?.word !== undefined; this.#at += 2) schema = readName();
+    const name = readName();
+    const isAlias =
+      schema === undefined && this.#levels.some(({ aliases }) => aliases.includes(name.toLowerCase()));
+    level.next = undefined;
+    if (action === 'read' && this.#text(1) === '(' && level.verb !== 'copy') this.#readName();
+    else if (action !== 'read' || !isAlias) {
+      const use: TableUse = schema === undefined ? [action, name] : [action, name, schema];
+      this.tables.push(use);
+      level.joined.push({
+        use,
+        names: [name.toLowerCase(), this.#token(this.#keyword(1) === 'as' ? 2 : 1)?.word],
+      });
+    }
+    if (action !== 'insert') return;
+    this.#part.kind = 'write';
+    level.clause = '';
+    const open = this.#keyword(1) === 'as' ? 3 : 1;
+    if (!QUERY.test(this.#keyword(open + 1)))
+      level.columns = this.#listItems(open).map((item) => this.#token(item)?.word ?? '');
+  }
+
+  /** Of a column, a function, or a query after WITH. */
+  #readName(): void {
+    const level = this.#level;
+    const name = this.#token(0)?.word ?? '';
+    const next = this.#text(1);
+    if (level.clause === 'with' && /^(?:with|recursive|,)$/i.test(this.#text(-1))) {
+      level.pending = name;
+      if (level.isRecursive === true) level.aliases.push(name);
+    } else if (level.verb === 'delete' && level.listed === undefined) {
+      if (!BEFORE_TABLE.test(this.#keyword(0))) level.targets.push(name);
+    } else if (next === '(') {
+      if (!BEFORE_BRACKET.test(this.#keyword(0)) && this.#keyword(-1) !== 'as')
+        this.#part.functions.push(name);
+    } else if (next === '=') {
+      let start = 0;
+      while (this.#text(start - 1) === '.') start -= 2;
+      const isAssigned = level.clause === 'set' && /^(?:set|update|,)$/i.test(this.#text(start - 1));
+      if (isAssigned) level.targets.push(start === 0 ? '' : (this.#token(-2)?.word ?? ''));
+      if (isAssigned || level.clause !== 'set') this.#addValue(isAssigned ? 'sets' : 'picks', name, 2);
+    } else if (this.#keyword(1) === 'in' && name !== 'not')
+      for (const item of this.#listItems(2)) this.#addValue('picks', name, item);
+  }
+
+  /** The offsets at which the items of a list in brackets begin. Empty if no list opens here. */
+  #listItems(open: number): number[] {
+    const items: number[] = [];
+    for (let at = open, depth = 0; this.#token(at + 1) !== undefined; at++) {
+      const text = this.#text(at);
+      depth += Number(text === '(' || text === '[') - Number(text === ')' || text === ']');
+      if (depth <= 0) break;
+      if (at === open || (depth === 1 && text === ',')) items.push(at + 1);
+    }
+    return items;
+  }
+
+  /** Does nothing unless a parameter or a literal stands there by itself. */
+  #addValue(role: Slot[0], column: string, offset: number): void {
+    const sign = this.#text(offset) === '-' ? '-' : '';
+    const token = this.#token(offset + sign.length);
+    if (token === undefined || /^[-+*/|.]$/.test(this.#text(offset + sign.length + 1))) return;
+    const literal = token.literal?.replaceAll("''", "'");
+    const value = /^(?:\d+|true|false)$/i.test(token.text)
+      ? sign + token.text.toLowerCase()
+      : (this.#parameters.get(token) ?? literal);
+    if (value === undefined) return;
+    const isLong = typeof value === 'string' && value.length > VALUE_MAX;
+    this.slots.push([role, column, isLong ? `${value.slice(0, VALUE_MAX)}…` : value]);
+  }
+}
+
+/** `with` also stands for the other prefixes of a statement: EXPLAIN ANALYZE, and MariaDB's SET STATEMENT … FOR. */
+function nameVerb(words: readonly string[]): string {
+  const [first = 'with', second] = words;
+  if (first === 'rollback' && words.includes('to')) return 'savepoint';
+  if (first === 'xa' && second === 'rollback') return 'rollback';
+  if (first === 'begin' && second === 'not') return 'call';
+  if ((first === 'set' && second === 'statement') || (first === 'explain' && second === 'analyze'))
+    return 'with';
+  return first;
+}
+
+function byWord<Value extends string>(lists: Partial<Record<Value, string>>): ReadonlyMap<string, Value> {
+  const entries = Object.entries(lists) as [Value, string][];
+  return new Map(entries.flatMap(([value, words]) => words.split(' ').map((word) => [word, value] as const)));
+}

@@ -1,0 +1,182 @@
+/**
+ * Lets a search for races (harness/races) follow the statements of one proxy, and hold or break one of them.
+ * It can also make the polls of workers wait at a *gate*, so that the search decides when a job begins.
+ *
+ * The number of a request's statements varies with the application's caches. So a breakpoint names its statement by
+ * a template, which is the text without values, and by how often that template has come before.
+ */
+import type { Breakpoint, Position, Trace, TracedStatement } from '../../cluster/application.ts';
+import type { Reply, Statement } from '../../history/external/statement.ts';
+import type { WireProtocol } from '../protocol.ts';
+import { PROTOCOLS, type Wire } from '../wire.ts';
+
+export interface Steerable {
+  readonly isInTransaction: boolean;
+  /** Whether further bytes wait behind a statement that is held. */
+  readonly hasQueue: boolean;
+  readonly from: string;
+  hold(isHeld: boolean, way?: 'forth' | 'back'): void;
+  break(): void;
+}
+
+export type Sent = Pick<TracedStatement, 'reading' | 'database' | 'backend' | 'ports' | 'bytes'> & {
+  /** The whole text, where the statement's own is shortened. */
+  readonly source: string | undefined;
+};
+export type LiveStatement = Statement & { readonly reply: Reply };
+type Extra = Omit<TracedStatement, keyof Statement> & Pick<TracedStatement, 'reading'>;
+
+interface Latest {
+  readonly id: number;
+  /** The latest write of the connection's transaction. */
+  readonly write: { readonly template: string; readonly statement: LiveStatement } | undefined;
+}
+
+const isBlocking = (extra: Extra | undefined): boolean => extra?.traits.blocksMs !== undefined;
+const now = (): number => performance.timeOrigin + performance.now();
+
+export class Steering {
+  readonly #protocol: WireProtocol;
+  /** The statements that are open, or have ended since the last `take`. */
+  readonly #pending = new Map<LiveStatement, Extra>();
+  readonly #latest = new Map<Steerable, Latest>();
+  readonly #gated = new Map<LiveStatement, Steerable>();
+  #gate: readonly string[] = [];
+  #breakpoint: Breakpoint | undefined;
+  #occurrences = 0;
+  #held: Steerable | undefined;
+  #count = 0;
+
+  constructor(wire: Wire) {
+    this.#protocol = PROTOCOLS[wire];
+  }
+
+  get resets(): boolean | undefined {
+    return this.#breakpoint?.resets;
+  }
+
+  /** Lets go of what the previous breakpoint has held. */
+  setBreakpoint(breakpoint: Breakpoint | undefined): void {
+    this.#breakpoint = breakpoint;
+    this.#occurrences = 0;
+    this.#held?.hold(false);
+    this.#held = undefined;
+  }
+
+  /** Breaks the connections on which statements of this instance are held or gated, so that those never arrive. */
+  drop(from: string): void {
+    for (const one of [this.#held, ...this.#gated.values()]) if (one?.from === from) one.break();
+  }
+
+  setGate(names: readonly string[]): void {
+    this.#gate = names;
+    for (const statement of this.#gated.keys()) if (!this.#mustWait(statement)) this.#release(statement);
+  }
+
+  admit(id: number): void {
+    for (const statement of this.#gated.keys())
+      if (this.#pending.get(statement)?.id === id) this.#release(statement);
+  }
+
+  /**
+   * Call before the statement is forwarded. Returns whether its connection must be broken.
+   *
+   * @param isAlone whether it can wait without keeping another statement back
+   */
+  begin(
+    statement: LiveStatement,
+    { source, ...sent }: Sent,
+    connection: Steerable,
+    isAlone = false,
+  ): boolean {
+    const { isSql } = this.#protocol;
+    const traits = this.#protocol.readTraits(statement.text, source);
+    const earlierWrite = statement.continues ? this.#latest.get(connection)?.write : undefined;
+    const { kind, tables = [] } = sent.reading;
+    const template = kind === 'commit' && isSql ? nameCommit(earlierWrite) : traits.template;
+    const { pollName = template } = traits;
+    const breakpoint = this.#breakpoint;
+    const isAtBreakpoint = breakpoint?.isClaim !== true && this.#meetsBreakpoint(template);
+    const extra = { id: ++this.#count, template, pollName, traits, isAtBreakpoint, isOpen: true, ...sent };
+    this.#pending.set(statement, extra);
+    // Redis has MULTI only for writes.
+    const isMulti = kind === 'begin' && !isSql;
+    const takesLocks = kind === 'write' || isMulti || tables.some(([action]) => action === 'lock');
+    this.#latest.set(connection, {
+      id: extra.id,
+      write: takesLocks ? { template: traits.template, statement } : earlierWrite,
+    });
+    if (isAtBreakpoint && breakpoint?.action === 'break') return true;
+    if (isAtBreakpoint && breakpoint?.action !== 'lose') this.#held = connection;
+    else if (isAlone && this.#mustWait(statement) && !isBlocking(extra))
+      this.#gated.set(statement, connection);
+    else return false;
+    connection.hold(true);
+    return false;
+  }
+
+  /** Call before the reply is forwarded. Returns whether it must be lost. */
+  receive(statement: LiveStatement, reply: Reply, connection: Steerable): boolean {
+    const extra = this.#pending.get(statement);
+    if (extra === undefined) return false;
+    // A blocking command is at the server before its job is, so it is the reply that waits.
+    if (this.#mustWait(statement) && isBlocking(extra) && reply.rows !== 0) {
+      this.#gated.set(statement, connection);
+      connection.hold(true, 'back');
+    }
+    if (this.#breakpoint?.action !== 'lose') return false;
+    if (this.#breakpoint.isClaim !== true || reply.rows === 0 || !this.#meetsBreakpoint(extra.template))
+      return extra.isAtBreakpoint;
+    this.#pending.set(statement, { ...extra, isAtBreakpoint: true });
+    return true;
+  }
+
+  end(statement: LiveStatement, position?: Position, checksum?: number): void {
+    const extra = this.#pending.get(statement);
+    if (extra !== undefined) Object.assign(extra, position, { checksum, isOpen: false, endedMs: now() });
+  }
+
+  forget(connection: Steerable): void {
+    this.#latest.delete(connection);
+    for (const [statement, one] of this.#gated) if (one === connection) this.#gated.delete(statement);
+  }
+
+  take(): Trace {
+    // A client of Redis may share its connection between a worker and the requests.
+    for (const [statement, { hasQueue }] of this.#gated)
+      if (hasQueue && !this.#protocol.isSql) this.#release(statement);
+    const statements = [...this.#pending].map(([statement, extra]): TracedStatement => {
+      if (this.#gated.has(statement)) return { ...statement, ...extra, isOpen: true, isGated: true };
+      if (!extra.isOpen) this.#pending.delete(statement);
+      const atMs = isBlocking(extra) ? extra.endedMs : undefined;
+      return Object.assign({}, statement, extra, { atMs: atMs ?? statement.atMs });
+    });
+    const uncommitted = [...this.#latest].flatMap(([{ isInTransaction }, { id, write }]) =>
+      isInTransaction && write !== undefined ? id : [],
+    );
+    const unended = [...this.#latest].flatMap(([{ isInTransaction }, { id }]) => (isInTransaction ? id : []));
+    return { statements, uncommitted, unended, hasQueue: this.#held?.hasQueue === true };
+  }
+
+  #meetsBreakpoint(template: string): boolean {
+    return this.#breakpoint?.template === template && ++this.#occurrences === this.#breakpoint.occurrence;
+  }
+
+  #mustWait(statement: LiveStatement): boolean {
+    return this.#gate.some((name) => name === this.#pending.get(statement)?.pollName);
+  }
+
+  #release(statement: LiveStatement): void {
+    const connection = this.#gated.get(statement);
+    const extra = this.#pending.get(statement);
+    this.#gated.delete(statement);
+    if (extra?.isOpen === false) this.#pending.set(statement, { ...extra, endedMs: now() });
+    connection?.hold(false, isBlocking(extra) ? 'back' : 'forth');
+  }
+}
+
+/** All commits have the same text, also that of a poll which has found no job. */
+function nameCommit(write: Latest['write']): string {
+  if (write === undefined) return 'commit after reads';
+  return `commit after ${write.template}${write.statement.reply.rows === 0 ? ' in vain' : ''}`;
+}

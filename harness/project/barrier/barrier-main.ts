@@ -1,0 +1,75 @@
+/**
+ * Runs a command behind the barrier, and ends as the command does. A seccomp filter holds for one thread and for what
+ * that thread starts later. So the supervisor's thread is started first, and can still connect.
+ *
+ * Where Linux restricts tracing, a process may read only the memory of its descendants. So this process is the
+ * command's parent, and adopts its daemons.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { writeSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
+import { constants } from 'node:os';
+import { Worker } from 'node:worker_threads';
+import { attempt } from '../../base/attempt.ts';
+import { messageOf } from '../../base/errors.ts';
+import { moduleBeside } from '../../base/module-url.ts';
+import { libc } from './libc.ts';
+import type { BarrierSettings, EnclosedCommand } from './protocol.ts';
+import { installFilter } from './seccomp.ts';
+
+const SET_CHILD_SUBREAPER = 36;
+/** The arguments and the result of `waitid`. */
+const WAIT = {
+  anyChild: 0,
+  onePid: 1,
+  exited: 4,
+  noHang: 1,
+  keep: 0x1_00_00_00,
+  infoBytes: 128,
+  pidOffset: 16,
+};
+/** As with `env` and `timeout`, 125 means that the wrapper itself has failed. */
+const EXIT = { barrierFailed: 125, signalBase: 128 };
+/** These go to the whole process group. The command may need connections while it cleans up. */
+const IGNORED_SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const;
+
+/** A script that stops a daemon waits until its process is gone. Node waits only for the command itself. */
+function reapDaemons(): void {
+  for (;;) {
+    const info = Buffer.alloc(WAIT.infoBytes);
+    attempt(() => libc.waitid(WAIT.anyChild, 0, info, WAIT.exited | WAIT.noHang | WAIT.keep));
+    const pid = info.readInt32LE(WAIT.pidOffset);
+    if (pid === 0 || pid === child.pid) return;
+    libc.waitid(WAIT.onePid, pid, info, WAIT.exited);
+  }
+}
+
+// `process.exit` would wait for the thread that waits for the next call, so this process always ends by `libc.exit`.
+process.on('uncaughtException', (error) => {
+  writeSync(2, `splitbrain's barrier has failed: ${messageOf(error)}\n`);
+  libc.exit(EXIT.barrierFailed);
+});
+for (const signal of IGNORED_SIGNALS) process.on(signal, () => undefined);
+process.on('SIGCHLD', reapDaemons);
+libc.prctl(SET_CHILD_SUBREAPER, 1, 0, 0, 0);
+
+const [settings, enclosed] = JSON.parse(process.argv[2]) as [BarrierSettings, EnclosedCommand];
+const supervisor = new Worker(new URL(moduleBeside(import.meta.url, './supervisor-main')), {
+  workerData: settings,
+});
+supervisor.postMessage(installFilter(), []);
+const child = spawn(enclosed.command, enclosed.args, {
+  ...enclosed.user,
+  env: { ...process.env, NODE_OPTIONS: enclosed.nodeOptions },
+  // The last descriptor is the tag of the process group.
+  stdio: [0, 1, 2, 3],
+});
+// Node would do this only in an ordinary exit.
+flushCompileCache();
+
+const [code, signal] = (await once(child, 'exit')) as [number, null] | [null, NodeJS.Signals];
+supervisor.postMessage('drain', []);
+await once(supervisor, 'message');
+if (signal !== null) process.removeAllListeners(signal).kill(process.pid, signal);
+libc.exit(signal === null ? code : EXIT.signalBase + constants.signals[signal]);

@@ -1,0 +1,33 @@
+/** Tells a database on this machine by its program, for a client whose bytes show nothing, as with TLS. */
+import { readdirSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
+import { tryReadFile } from '../../base/attempt.ts';
+import { socketsOf } from '../../platform/process/socket-table.ts';
+import type { Database } from '../databases.ts';
+import { type Destination, isLocal } from '../destination.ts';
+import { KINDS } from '../routes.ts';
+
+const PROGRAMS = {
+  postgres: /^(?:postgres|postmaster|pgbouncer)$/,
+  mysql: /^(?:mysqld|mariadbd)$/,
+  redis: /^(?:(?:redis|valkey|keydb)-(?:server|sentinel)|dragonfly)$/,
+};
+
+export function identifyProgram(pid: number): Database | undefined {
+  const name = tryReadFile(`/proc/${pid}/comm`).trim();
+  return KINDS.find((kind) => PROGRAMS[kind].test(name));
+}
+
+/** Only Redis needs this, because the other servers show themselves before any encryption. */
+export async function isRedisPort(to: Destination): Promise<boolean> {
+  const addresses = Object.values(networkInterfaces()).flat();
+  if (!isLocal(to) && !addresses.some((own) => own?.address === to.host)) return false;
+  const pids = readdirSync('/proc')
+    .map(Number)
+    .filter((pid) => pid > 0 && identifyProgram(pid) === 'redis');
+  // The sockets of another user's process are hidden, but Redis has its port in its title.
+  const title = new RegExp(String.raw`^\S+ \S+:${to.endpoint}\b`);
+  if (pids.some((pid) => title.test(tryReadFile(`/proc/${pid}/cmdline`)))) return true;
+  const sockets = await socketsOf(pids);
+  return sockets.some(({ port, peerPort }) => peerPort === undefined && String(port) === to.endpoint);
+}

@@ -1,0 +1,186 @@
+/**
+ * The servers that a project declares in its Compose files, and in the workflows of GitHub Actions and GitLab. Each of
+ * these formats lists them under `services`. The files are only hints, so whatever cannot be read is skipped. That is
+ * why the strict fields of compose/ are not used here.
+ */
+import { readdirSync, statSync } from 'node:fs';
+import { basename, dirname, join, posix, resolve } from 'node:path';
+import { attempt } from '../base/attempt.ts';
+import { readText, refuseAt } from '../external/compose/text-file.ts';
+import { interpolate } from '../external/compose/variables.ts';
+import { parseYaml } from '../external/compose/yaml.ts';
+import { type ServerImage, parseImage } from './images.ts';
+import { type Variable, findExampleFile, parseVariables } from './variables.ts';
+
+export interface DeclaredServer extends ServerImage {
+  readonly file: string;
+  /** The first port that the service publishes. */
+  readonly port?: string | undefined;
+  /** The role and the database that the image creates at its first start. */
+  readonly user: string | undefined;
+  readonly database: string | undefined;
+  /** The files that the image then runs, in their order. */
+  readonly scripts: readonly string[];
+}
+
+type Fields = Readonly<Partial<Record<string, unknown>>>;
+
+/** Compose files are looked for in these, and in the folders directly below. */
+const USUAL_FOLDERS = new Set(
+  `docker .docker compose docker-compose .devcontainer test tests e2e dev ci .ci db database scripts tools infra
+  infrastructure deploy .github`.split(/\s+/),
+);
+const COMPOSE_FILE = /(?:compose|^\.?docker\/).*\.ya?ml$/;
+const WORKFLOW = /^(?:\.github\/workflows\/.*|\.gitlab-ci)\.ya?ml$/;
+const FOR_TESTS = /(?<![a-z])(?:test(?:s|ing)?|e2e|ci|integration)(?![a-z])/i;
+const FOR_PRODUCTION = /(?<![a-z])(?:prod(?:uction)?|staging|deploy|release)(?![a-z])/i;
+const SCRIPTS_FOLDER = '/docker-entrypoint-initdb.d';
+const SCRIPT = /\.(?:sql|sql\.gz|sh)$/;
+
+/** The server that the tests most likely use comes first. */
+export function listDeclaredServers(folders: readonly string[]): DeclaredServer[] {
+  const files = folders.flatMap((folder) => {
+    // `compose.yaml` is shorter than its variants, and than the files in folders.
+    const names = listPaths(folder).sort((a, b) => a.length - b.length);
+    return [COMPOSE_FILE, WORKFLOW]
+      .map((pattern) => names.filter((name) => pattern.test(name)))
+      .flatMap((group) => putFirst(group, (name) => FOR_TESTS.test(name)))
+      .map((name) => ({ folder, name }));
+  });
+  return putFirst(files, ({ name }) => !FOR_PRODUCTION.test(name)).flatMap(
+    ({ folder, name }) => attempt(() => readServers(join(folder, name), folder)) ?? [],
+  );
+}
+
+/** A project may have the address of its database only in the workflow that declares the server. */
+export function listWorkflowVariables(servers: readonly DeclaredServer[]): Variable[] {
+  const files = servers
+    .map(({ file }) => file)
+    .filter((file) => /\/\.(?:github\/|gitlab-ci)/.test(resolve(file)));
+  const variables = [...new Set(files)].flatMap((file) => parseVariables(readText(file, refuseAt(file))));
+  return variables.filter(({ name, isOptional }) => !isOptional && name === name.toUpperCase());
+}
+
+/** A glob takes far longer, and a monorepo may have hundreds of packages. */
+function listPaths(folder: string): string[] {
+  const list = (path: string): string[] =>
+    (attempt(() => readdirSync(join(folder, path))) ?? []).sort().map((name) => posix.join(path, name));
+  const top = list('');
+  const inside = top.filter((name) => USUAL_FOLDERS.has(name)).flatMap(list);
+  return [...top, ...inside, ...inside.flatMap(list)];
+}
+
+function putFirst<T>(items: readonly T[], isFirst: (item: T) => boolean): T[] {
+  return [...items.filter(isFirst), ...items.filter((item) => !isFirst(item))];
+}
+
+function readServers(file: string, folder: string): DeclaredServer[] {
+  // An alias is a reference, and nothing here walks the whole tree.
+  const root = readFields(parseYaml(readText(file, refuseAt(file))).document.toJS({ maxAliasCount: -1 }));
+  const envFiles = [folder, dirname(file)].flatMap((home) =>
+    [findExampleFile(home) ?? [], '.env'].flat().map((name) => join(home, name)),
+  );
+  const outer = { ...readEnvFiles(envFiles), ...process.env };
+  // GitLab has its jobs at the top.
+  const jobs = putFirst(Object.entries(readFields(root['jobs'] ?? root)), ([name]) => FOR_TESTS.test(name));
+  return [root, ...jobs.map(([, job]) => readFields(job))].flatMap((job) => {
+    const matrix = readFields(readFields(job['strategy'])['matrix']);
+    const included = [matrix['include']].flat().at(0);
+    const ofJob = merge([root['variables'], job['variables']]);
+    const variables = merge([outer, root['env'], job['env'], ofJob, included, matrix]);
+    const { services } = job;
+    const entries = Object.entries(Array.isArray(services) ? services : readFields(services));
+    return putFirst(entries, ([name]) => FOR_TESTS.test(name)).flatMap(([, service]) => {
+      const fields = typeof service === 'string' ? { image: service } : readFields(service);
+      return readService(fields, file, ofJob, (value) => expand(value, variables)) ?? [];
+    });
+  });
+}
+
+/** @param ofJob the variables that GitLab passes to each service */
+function readService(
+  service: Fields,
+  file: string,
+  ofJob: Fields,
+  read: (value: unknown) => string,
+): DeclaredServer | undefined {
+  const image = parseImage(read(service['image'] ?? service['name']));
+  if (image === undefined) return undefined;
+  const locate = (path: string): string => resolve(dirname(file), path);
+  const envFiles = [service['env_file'] ?? []]
+    .flat()
+    .map((item) => locate(read(readFields(item)['path'] ?? item)));
+  const given = service['environment'] ?? service['env'] ?? service['variables'];
+  const env = merge([
+    ofJob,
+    readEnvFiles(envFiles),
+    Array.isArray(given) ? parseEnv(given.join('\n')) : given,
+  ]);
+  const find = (part: RegExp): string | undefined =>
+    Object.keys(env)
+      .filter((name) => part.test(name))
+      .map((name) => read(env[name]))
+      .find((value) => value !== '');
+  const mounts = [service['volumes'] ?? []].flat().map((volume) => {
+    const { source, target } = readFields(volume);
+    return typeof volume === 'string' ? read(volume).split(':') : [read(source), read(target)];
+  });
+  const ports = [service['ports']].flat().at(0);
+  const isPostgres = image.kind === 'postgres';
+  const user = isPostgres ? (find(/^POSTGRES(?:QL)?_USER(?:NAME)?$/) ?? 'postgres') : undefined;
+  return {
+    ...image,
+    file,
+    port: read(readFields(ports)['published']) || /(\d+):\d+(?:\/tcp)?$/.exec(read(ports))?.[1],
+    user,
+    database: find(isPostgres ? /^POSTGRES(?:QL)?_(?:DB|DATABASE)$/ : /^(?:MYSQL|MARIADB)_DATABASE$/) ?? user,
+    scripts: listScripts(mounts, locate),
+  };
+}
+
+/** The image runs its scripts in the order of their names inside the container. */
+function listScripts(mounts: readonly string[][], locate: (path: string) => string): string[] {
+  const scripts = mounts.flatMap(([source, target = '']): [name: string, file: string][] => {
+    if (source === '') return [];
+    const inside = posix.resolve('/', target);
+    if (dirname(inside) === SCRIPTS_FOLDER) return [[basename(inside), locate(source)]];
+    const names = inside === SCRIPTS_FOLDER ? attempt(() => readdirSync(locate(source))) : [];
+    return (names ?? []).map((name) => [name, join(locate(source), name)]);
+  });
+  return scripts
+    .filter(([name, file]) => SCRIPT.test(name) && attempt(() => statSync(file).isFile()) === true)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([, file]) => file);
+}
+
+/** Replaces `${NAME:-default}` and `${{ matrix.name }}`. A list, as in a matrix, stands for its first value. */
+function expand(value: unknown, variables: Fields): string {
+  const toText = (given: unknown): string | undefined =>
+    typeof given === 'string' || typeof given === 'number' ? String(given) : undefined;
+  const get = (name: string): string | undefined => toText([variables[name]].flat().at(0));
+  const text = (toText(value) ?? '').replaceAll(
+    /\$\{\{(.*?)\}\}/g,
+    (_, expression: string) => get(expression.trim().replace(/^(?:matrix|env)\./, '')) ?? '',
+  );
+  return attempt(() => interpolate(text, { get, missed: () => undefined }, refuseAt('')))?.trim() ?? '';
+}
+
+/** The entries of a map, with those of its merge key. Any other value has none. */
+function readFields(value: unknown): Fields {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return {};
+  const { '<<': bases = [], ...fields } = value as Fields;
+  return { ...merge([bases].flat().toReversed()), ...fields };
+}
+
+function merge(maps: readonly unknown[]): Fields {
+  return Object.fromEntries(maps.flatMap((map) => Object.entries(readFields(map))));
+}
+
+function readEnvFiles(files: readonly string[]): Fields {
+  return merge(files.map((file) => attempt(() => parseEnv(readText(file, refuseAt(file))))));
+}
+
+function parseEnv(text: string): Fields {
+  const variables = parseVariables(text).filter(({ isOptional }) => !isOptional);
+  return Object.fromEntries(variables.map(({ name, value }) => [name, value]));
+}

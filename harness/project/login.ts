@@ -1,0 +1,56 @@
+/** The user, name and port of the SQL server for a project that names none, or those of `--database`. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { UsageError } from '../base/errors.ts';
+import { type SqlDatabase, findFixedValue } from './databases.ts';
+
+const ADDRESS =
+  /^(?:postgres(?:ql)?|mysql):\/\/(?:([\w.-]+)@)?(?:localhost|127\.0\.0\.1)(?::([1-9]\d*))?(?:\/([\w.-]+)?)?$/;
+const EXAMPLES = {
+  postgres: 'postgres://shop@localhost:5432/shop_test',
+  mysql: 'mysql://shop@localhost:3306/shop_test',
+};
+
+export interface Login {
+  readonly kind: SqlDatabase;
+  readonly user: string;
+  readonly name: string;
+  /** What the project's variables get even if they have a value. */
+  readonly replaces: readonly ('user' | 'name')[];
+  /** Default: any free one. */
+  readonly port?: number | undefined;
+}
+
+export function parseLogin(url: string | undefined, defaultName: string, kind: SqlDatabase): Login {
+  const match: (string | undefined)[] | null = url === undefined ? [] : ADDRESS.exec(url);
+  if (match === null || Number(match[2]) > 65_535)
+    throw new UsageError(
+      '--database: expected the address on localhost that the tests insist on, without its password, such as ' +
+        `${EXAMPLES[kind]}. splitbrain starts its own server there, and uses no existing one`,
+    );
+  if (url?.startsWith(kind) === false)
+    throw new UsageError(
+      `--database: the tests get ${kind}(), so expected an address such as ${EXAMPLES[kind]}. ` +
+        "For another database, change the target's `uses`",
+    );
+  const [, user = String(findFixedValue(kind, 'user')), port, name = defaultName] = match;
+  const replaces = (['user', 'name'] as const).filter((_, at) => match[1 + 2 * at] !== undefined);
+  return { kind, user, name, replaces, port: port === undefined ? undefined : Number(port) };
+}
+
+/** `localhost` has two addresses, and the tests could reach another server at the one that we do not take. */
+export async function assertUnused(port: number): Promise<void> {
+  for (const host of ['127.0.0.1', '::1']) {
+    const socket = connect(port, host);
+    const isUsed = await once(socket, 'connect').then(
+      () => true,
+      () => false,
+    );
+    socket.destroy();
+    if (isUsed)
+      throw new UsageError(
+        `--database: another program listens on port ${port}, and races works only on a server that it has started; ` +
+          'stop that program',
+      );
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * PostgreSQL's clients take their address from a connection string, then from options, then from a service file, and
+ * only then from variables. So the address is removed from the first three, and set in the variables. No argument is
+ * added, because where options end depends on the platform.
+ */
+import { readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { unescape } from 'node:querystring';
+import { attempt } from '../../base/attempt.ts';
+import type { Call, ChoosePort } from './launch.ts';
+
+/** For each program, the short options that have a value, besides -h, -p and -U. */
+export const POSTGRES_CLIENTS: Record<string, string> = {
+  psql: 'cdfFLoPRTv',
+  createdb: 'DElOST',
+  dropdb: '',
+  createuser: 'acgmv',
+  dropuser: '',
+  clusterdb: 'dt',
+  reindexdb: 'dijSt',
+  vacuumdb: 'djnNPt',
+  vacuumlo: 'l',
+  oid2name: 'dfHot',
+  pgbench: 'bcdDfFIjLMPRstT',
+  pg_amcheck: 'dDiIjrRsStT',
+  pg_basebackup: 'cdDFilrsStTXZ',
+  pg_dump: 'deEfFjnNStTZ',
+  pg_dumpall: 'dEflS',
+  pg_isready: 'dt',
+  pg_receivewal: 'dDEsSZ',
+  pg_recvlogical: 'dEfFIoPsS',
+  pg_restore: 'dfFIjLnNPStT',
+};
+/** No operand of these is a connection string. */
+const HAS_OTHER_OPERAND = /^(?:create|drop|pg_restore|pg_basebackup)/;
+/** The long options whose value names a server, or may look as if it did. Debian's clients add `cluster`. */
+const LONG_OPTIONS =
+  'host port dbname maintenance-db cluster command set variable pset define option file output table-attr'.split(
+    ' ',
+  );
+/** The parameters, and the variables without their PG, that name a server or ask for what splitbrain's lacks. */
+const PLACE = /^(?:host|port|service$|ssl|gss|require|channel_?binding)/i;
+const VARIABLES = {
+  user: 'PGUSER',
+  password: 'PGPASSWORD',
+  dbname: 'PGDATABASE',
+  options: 'PGOPTIONS',
+  port: 'PGPORT',
+};
+
+const URI = /^postgres(?:ql)?:\/\/(?:([^@/:]*)(?::([^@/]*))?@)?[^/?]*?(?::(\d*))?(?:\/([^?]*))?(?:\?(.*))?$/s;
+const PARAMETER = /([^\s=]+)\s*=\s*(?:'((?:\\.|[^'\\])*)'|((?:\\.|[^\s\\])*))/gs;
+
+type Parameters = Partial<Record<string, string>>;
+
+interface Argument {
+  /** The letter or the full name of an option with a value. Empty for an operand. */
+  readonly name?: string;
+  /** The words, the last of which ends with the value. */
+  readonly words: readonly string[];
+  readonly value: string;
+}
+
+export function rewritePostgres(program: string, call: Call, choosePort: ChoosePort): Call {
+  const given = readArguments(program, call.args);
+  const strings = given.map(({ name, value }) => {
+    const isDatabase =
+      name === '' ? !HAS_OTHER_OPERAND.test(program) : /^(?:d|dbname|maint.*)$/.test(name ?? '');
+    return isDatabase ? parseConnectionString(value) : undefined;
+  });
+  // pgbench and vacuumdb read a connection string from this variable too.
+  const inVariable = parseConnectionString(call.env['PGDATABASE'] ?? '');
+  const inArguments = strings.findLast(Boolean);
+  const service = inArguments?.['service'] ?? inVariable?.['service'] ?? call.env['PGSERVICE'];
+  const defaults = { ...(service && readService(service, call.env)), ...inVariable };
+
+  const env = { ...call.env, ...(inVariable && { PGDATABASE: undefined }) } as NodeJS.ProcessEnv;
+  for (const [key, name] of Object.entries(VARIABLES)) env[name] = defaults[key] ?? env[name];
+  const portOption = given.findLast(({ name }) => name === 'p' || name === 'port');
+  const port = String(choosePort(inArguments?.['port'] ?? portOption?.value ?? env['PGPORT']));
+  for (const name of Object.keys(env))
+    if (name.startsWith('PG') && PLACE.test(name.slice(2))) env[name] = undefined;
+
+  const args = given.flatMap(({ name = '', words, value }, at) => {
+    const head = words[words.length - 1].slice(0, words[words.length - 1].length - value.length);
+    // The flags before the letter stay, as in -Xqh.
+    if (/^[hHp]$/.test(name)) return (words.length > 1 ? words[0] : head).slice(0, -1).match(/^-.+/) ?? [];
+    if (/^(?:host|port|cluster)$/.test(name)) return [];
+    const parameters = strings[at];
+    return parameters ? [...words.slice(0, -1), head + formatConnectionString(parameters, port)] : words;
+  });
+  return { args, env: { ...env, PGHOST: '127.0.0.1', PGPORT: port, PGSSLMODE: 'disable' } };
+}
+
+/** As getopt_long does, which also accepts the beginning of a long name. */
+function readArguments(program: string, args: readonly string[]): Argument[] {
+  const short = new RegExp(`^-(?!-).*?([hpU${POSTGRES_CLIENTS[program]}])(.+)?$`, 's');
+  const found: Argument[] = [];
+  const rest = [...args];
+  let hasOptionsEnded = false;
+  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    hasOptionsEnded ||= word === '--';
+    const long = /^--([^=]+)(?:=(.*))?$/s.exec(word);
+    const [, start, attached] = (long ?? short.exec(word) ?? []) as (string | undefined)[];
+    const name = long ? LONG_OPTIONS.find((option) => option.startsWith(long[1])) : start;
+    // Before version 17, pgbench's -d has no value.
+    const isFlag = name === undefined || (word === '-d' && rest.at(0)?.startsWith('-'));
+    if (hasOptionsEnded || !word.startsWith('-')) found.push({ name: '', words: [word], value: word });
+    else if (isFlag) found.push({ words: [word], value: '' });
+    else if (attached !== undefined) found.push({ name, words: [word], value: attached });
+    else found.push({ name, value: rest.at(0) ?? '', words: [word, ...rest.splice(0, 1)] });
+  }
+  return found;
+}
+
+/** Undefined for the mere name of a database. */
+function parseConnectionString(text: string): Parameters | undefined {
+  const uri = URI.exec(text) as (string | undefined)[] | null;
+  if (uri === null) {
+    const pairs = [...text.matchAll(PARAMETER)].map(([, key, inQuotes, bare]) => [
+      key,
+      (inQuotes || bare || '').replaceAll(/\\(.)/gs, '$1'),
+    ]);
+    return pairs.length > 0 ? (Object.fromEntries(pairs) as Parameters) : undefined;
+  }
+  const [, user, password, port, dbname, query = ''] = uri;
+  const options = [...query.matchAll(/([^&=]+)=([^&]*)/g)].map(([, key, value]) => [key, value]);
+  const pairs = [...Object.entries({ user, password, port, dbname }), ...options];
+  return Object.fromEntries(
+    pairs.flatMap(([key = '', value]) => (value ? [[unescape(key), unescape(value)]] : [])),
+  );
+}
+
+function formatConnectionString(parameters: Parameters, port: string): string {
+  const kept = Object.entries(parameters)
+    .filter(([key]) => !PLACE.test(key))
+    .map(([key, value = '']) => `${key}='${value.replaceAll(/['\\]/g, String.raw`\$&`)}'`);
+  return [...kept, `port=${port}`].join(' ');
+}
+
+function readService(name: string, env: Call['env']): Parameters {
+  const files = [
+    env['PGSERVICEFILE'] ?? join(homedir(), '.pg_service.conf'),
+    join(env['PGSYSCONFDIR'] ?? '/etc/postgresql-common', 'pg_service.conf'),
+  ];
+  const section = files
+    .flatMap((file) => attempt(() => readFileSync(file, 'utf8').split(/^\s*\[/m)) ?? [])
+    .find((text) => text.startsWith(`${name}]`));
+  if (section === undefined)
+    throw new Error(`The service "${name}" is not in ${files.join(' or ')}. Set PGSERVICEFILE to its file`);
+  return Object.fromEntries(
+    [...section.matchAll(/^\s*(\w+)=(.*)/gm)].map(([, key, value]) => [key, value.trim()]),
+  );
+}

@@ -1,0 +1,129 @@
+/**
+ * Chooses the servers for a project without a target. Each is what the project declares, if this machine has that as a
+ * program or as an image. Otherwise it is the nearest server that is installed, and a note says so: most tests pass on
+ * another version, and a first try should not wait for a download.
+ */
+import { basename, dirname } from 'node:path';
+import { fromHere, quoted } from '../base/shell.ts';
+import { formatList } from '../base/words.ts';
+import { findEngine } from '../platform/docker/engine.ts';
+import { inspectMachine } from '../platform/docker/machine.ts';
+import { publishesElsewhere } from '../platform/docker/reach.ts';
+import { hasImage } from '../platform/image/image.ts';
+import { app } from '../external/app/app.ts';
+import { listMysqlServers } from '../databases/mysql/service.ts';
+import type { DatabaseOptions, InstalledServer } from '../databases/options.ts';
+import { listPostgresServers } from '../databases/postgres/service.ts';
+import { listRedisServers } from '../databases/redis/service.ts';
+import type { Service, System } from '../external/system.ts';
+import type { Database, SqlDatabase } from './databases.ts';
+import type { DeclaredServer } from './declared.ts';
+import { MANIFEST } from './folders.ts';
+import { runInitScripts } from './init-scripts.ts';
+import { type ProjectDatabases, SERVERS, readDatabases } from './project.ts';
+
+const INSTALLED = { postgres: listPostgresServers, mysql: listMysqlServers, redis: listRedisServers };
+const DEBIAN_PACKAGES = { postgres: 'PostgreSQL', mysql: 'MariaDB', redis: 'Redis' };
+const SQL_WORDS = { postgres: /\b(?:postgres(?:ql)?|psql|pg)\b/i, mysql: /\b(?:mysql|mariadb)\b/i };
+const DOCKER_MS = 5000;
+/** An init script may be a large dump. */
+const SCRIPTS_MS = 600_000;
+
+/** What this machine can run. */
+export interface Supply {
+  readonly listInstalled: (kind: Database) => readonly InstalledServer[];
+  readonly hasImage: (image: string) => Promise<boolean>;
+}
+
+type Commands = Readonly<Partial<Record<'database' | 'migrate' | 'tests', string>>>;
+
+interface Choice {
+  readonly options: DatabaseOptions;
+  /** Present if the tests get another server than the project declares. */
+  readonly note?: string;
+}
+
+const MACHINE: Supply = {
+  listInstalled: (kind) => INSTALLED[kind](),
+  async hasImage(image) {
+    const engine = findEngine(DOCKER_MS);
+    return !publishesElsewhere(engine, await inspectMachine()) && hasImage(engine, image);
+  },
+};
+
+/** A target has chosen its servers itself, so its system stays as it is. */
+export async function chooseServers(
+  system: System,
+  targetFile: string,
+  commands: Commands,
+  supply = MACHINE,
+): Promise<System> {
+  if (basename(targetFile) !== MANIFEST) return system;
+  const directory = dirname(targetFile);
+  const wanted = findWantedSql(commands, readDatabases(directory).declared);
+  const { sql, kinds, mayUseRedis, declared } = readDatabases(directory, wanted);
+  const describe = async (kind: Database): Promise<System> => {
+    const server = declared[kind];
+    if (server === undefined) return SERVERS[kind]();
+    const { options, note } = await chooseServer(server, supply);
+    return { ...SERVERS[kind](options), ...prepareAsDeclared(server, note) };
+  };
+  // An idle Redis costs little, but a missing one must not stop a project that may not need it.
+  const hasRedis = kinds.includes('redis') || (mayUseRedis && supply.listInstalled('redis').length > 0);
+  return app<string>({
+    uses: { db: await describe(sql), ...(hasRedis && { redis: await describe('redis') }) },
+  });
+}
+
+/** A project may support both kinds of server. It then has commands such as `test:mysql`. */
+function findWantedSql(
+  { database, migrate, tests }: Commands,
+  declared: ProjectDatabases['declared'],
+): SqlDatabase | undefined {
+  const kinds = ['postgres', 'mysql'] as const;
+  if (database !== undefined) return kinds.find((kind) => database.startsWith(kind));
+  const named = kinds.filter((kind) => kind in declared && SQL_WORDS[kind].test(`${migrate} ${tests}`));
+  return named.length === 1 ? named[0] : undefined;
+}
+
+async function chooseServer(declared: DeclaredServer, supply: Supply): Promise<Choice> {
+  const { kind, product, series, image, hasExtensions, isStartable, file } = declared;
+  const installed = supply.listInstalled(kind);
+  const ofProduct = installed.filter((server) => server.product === product);
+  const findSeries = (prefix: string | undefined): InstalledServer | undefined =>
+    ofProduct.find(({ version }) => prefix === undefined || `${version}.`.startsWith(`${prefix}.`));
+  const same = findSeries(series);
+  if (same !== undefined && !hasExtensions) return { options: { version: same.version } };
+  if (isStartable && (await supply.hasImage(image).catch(() => false))) return { options: { image } };
+  const nearest = same ?? findSeries(series?.split('.')[0]) ?? ofProduct.at(0) ?? installed.at(0);
+  const used = nearest ? `${nearest.product} ${nearest.version}` : `Debian's ${DEBIAN_PACKAGES[kind]}`;
+  const install = hasExtensions
+    ? 'install the extensions that the tests need'
+    : `put ${[product, series ?? []].flat().join(' ')} on PATH${product === 'Valkey' ? ' as redis-server' : ''}`;
+  return {
+    options: nearest ? { version: nearest.version } : {},
+    note:
+      `The tests get ${used}, but ${fromHere(file)} has ${image}. If that matters, ${install}` +
+      `${isStartable ? `, or run \`docker pull ${quoted(image)}\`` : ''}.`,
+  };
+}
+
+function prepareAsDeclared(
+  declared: DeclaredServer,
+  note: string | undefined,
+): Pick<Service, 'notes' | 'readyTimeoutMs' | 'setup'> {
+  const notes = new Set(note === undefined ? [] : [note]);
+  const scripts = declared.scripts.filter((file) => !file.endsWith('.sh'));
+  if (scripts.length > 0)
+    notes.add(
+      `The database begins with ${formatList(scripts.map(fromHere))}, as in ${fromHere(declared.file)}.`,
+    );
+  return {
+    notes,
+    ...(scripts.length > 0 && { readyTimeoutMs: SCRIPTS_MS }),
+    async setup({ reach, timeoutMs }) {
+      const problems = await runInitScripts(declared, { address: Object.values(reach)[0], timeoutMs });
+      for (const problem of problems) notes.add(problem);
+    },
+  };
+}

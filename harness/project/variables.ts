@@ -1,0 +1,63 @@
+/**
+ * Reads a project's files of variables. `.env` itself holds real secrets, so `init` reads only its example.
+ * The syntax is dotenv's, which skips what it does not understand; Compose's reader would refuse such files.
+ */
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { readText, refuseAt } from '../external/compose/text-file.ts';
+
+export interface Variable {
+  readonly name: string;
+  readonly value: string;
+  /** The example has it in a comment, so the user's `.env` may set it. */
+  readonly isOptional: boolean;
+}
+
+const EXAMPLE_FILES = [
+  '.env.example',
+  '.env.sample',
+  '.env.template',
+  '.env.dist',
+  '.example.env',
+  'example.env',
+  'env.example',
+];
+
+const QUOTED = ['"', "'", '`'].map((quote) => String.raw`${quote}(?:\\.|[^${quote}\\])*${quote}`).join('|');
+const DEFINITION = new RegExp(
+  String.raw`^[ \t]*(?:export[ \t]+)?([A-Za-z_][\w.-]*)(?:[ \t]*=|: )[ \t]*(?:(${QUOTED})[ \t]*(?:#[^\n]*)?$|([^\n]*))`,
+  'gms',
+);
+const COMMENTED = /^[ \t]*#+[ \t]*((?:export[ \t]+)?[A-Z][A-Z\d_]*[ \t]*=.*)/gm;
+/** Without quotes, the last line of a key would look like a definition, with a part of the key as its name. */
+const PEM_KEY = /(?<=-----BEGIN [A-Z ]+-----)[A-Za-z\d+/=\s]+(?=-----END )/g;
+
+/** The first of the example files that exists. One that is a link to `.env` does not count. */
+export function findExampleFile(project: string): string | undefined {
+  return EXAMPLE_FILES.find((name) => {
+    const file = join(project, name);
+    return existsSync(file) && EXAMPLE_FILES.includes(basename(realpathSync(file)));
+  });
+}
+
+/** Throws a UsageError that names the file. */
+export function readProjectFile(project: string, name: string): string {
+  return readText(join(project, name), refuseAt(name));
+}
+
+export function parseVariables(text: string): Variable[] {
+  const plain = text.replaceAll(PEM_KEY, '');
+  const active = new Map(listDefinitions(plain));
+  const commented = new Map([...plain.matchAll(COMMENTED)].flatMap(([, line]) => listDefinitions(line)));
+  return [
+    ...[...active].map(([name, value]) => ({ name, value, isOptional: false })),
+    ...[...commented].flatMap(([name, value]) => (active.has(name) ? [] : { name, value, isOptional: true })),
+  ];
+}
+
+function listDefinitions(text: string): [name: string, value: string][] {
+  return [...text.matchAll(DEFINITION)].map((found) => [
+    found[1],
+    found.at(2)?.slice(1, -1) ?? found[3].replace(/(?:^|\s)#.*/, '').trim(),
+  ]);
+}

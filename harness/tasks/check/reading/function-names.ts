@@ -1,0 +1,126 @@
+/**
+ * `--rename` and `--ignore`. Every test names its functions differently, and the checks know only one name for each.
+ * The names are changed while the file is read, so that every check sees the new ones.
+ */
+import { UnknownFunctionError } from '../../../../checkers/models/guard.ts';
+import { didYouMean, UsageError } from '../../../base/errors.ts';
+import type { LeftOut } from '../../../history/checker.ts';
+import { isClient, type Operation } from '../../../history/operation.ts';
+import type { Batches, Transform } from './transforms.ts';
+
+export interface NameOptions {
+  /** Maps a function's name in the file to the name that the check knows. */
+  readonly rename?: ReadonlyMap<string, string>;
+  /** Functions that change nothing, and whose operations are left out. */
+  readonly ignore?: readonly string[];
+  /** Whether the same options apply to other files, so that a name need not occur in this one. */
+  readonly isOneOfSeveral?: boolean;
+}
+
+/** The most functions that an error message lists. */
+const NAMED_MAX = 12;
+
+/** Users copy keywords from EDN, which are read without their colon. */
+export const parseName = (text: string): string => text.trim().replace(/^:/, '');
+
+/** Reads the options, each of which may be repeated and may be a list. Throws a UsageError for a wrong one. */
+export function parseNameOptions(
+  renames: readonly string[] = [],
+  ignored: readonly string[] = [],
+): NameOptions {
+  const ignore = ignored.flatMap((text) => text.split(',')).map(parseName);
+  if (ignore.includes(''))
+    throw new UsageError('--ignore: expected names of functions, such as ping,compact');
+  const rename = new Map<string, string>();
+  for (const item of renames.flatMap((text) => text.split(','))) {
+    const names = item.split('=').map(parseName);
+    if (names.length !== 2 || names.includes('')) {
+      throw new UsageError(
+        `--rename: "${item}" is not a pair of names; expected the name in the file and the new one, such as incr=add`,
+      );
+    }
+    const [from, to] = names;
+    const earlier = rename.get(from) ?? to;
+    if (earlier !== to) throw new UsageError(`--rename: ${from} cannot become both ${earlier} and ${to}`);
+    if (ignore.includes(from))
+      throw new UsageError(`--rename: --ignore names ${from} too; remove one of the two options`);
+    rename.set(from, to);
+  }
+  return { ...(rename.size > 0 && { rename }), ...(ignore.length > 0 && { ignore }) };
+}
+
+/** Renames and leaves out clients' operations. Throws a UsageError if the only file lacks a function to rename. */
+export class FunctionNames implements Transform {
+  readonly #given: ReadonlyMap<string, string>;
+  readonly #rename: ReadonlyMap<string, string>;
+  readonly #ignore: readonly string[];
+  readonly #isOneOfSeveral: boolean;
+  /** Numbers of invocations, by the function's name in the file. */
+  readonly #counts = new Map<string, number>();
+
+  constructor(
+    { rename = new Map(), ignore = [], isOneOfSeveral = false }: NameOptions,
+    model: string | undefined,
+  ) {
+    this.#isOneOfSeveral = isOneOfSeveral;
+    this.#given = rename;
+    // The set checkers accept Maelstrom's `broadcast` for `add`, so the set model should too.
+    this.#rename = model === 'set' ? new Map([['broadcast', 'add'], ...rename]) : rename;
+    this.#ignore = ignore;
+  }
+
+  get leftOut(): readonly LeftOut[] {
+    return [...this.#counts].flatMap(([f, count]) =>
+      this.#ignore.includes(f) ? [{ f, count, matters: false }] : [],
+    );
+  }
+
+  apply(batches: Batches): Batches {
+    return this.#rename.size + this.#ignore.length > 0 ? this.#convert(batches) : batches;
+  }
+
+  async *#convert(batches: Batches): Batches {
+    const isCounted = this.#given.size + this.#ignore.length > 0;
+    for await (const batch of batches) {
+      const isAffected = isCounted || batch.some(({ f }) => this.#rename.has(f));
+      yield isAffected
+        ? batch.map((entry) => this.#take(entry)).filter((entry) => entry !== undefined)
+        : batch;
+    }
+    const absent = [...this.#given.keys()].find((f) => !this.#counts.has(f));
+    if (absent === undefined || this.#isOneOfSeveral) return;
+    const all = [...this.#counts.keys()];
+    const named = [...all.slice(0, NAMED_MAX), ...(all.length > NAMED_MAX ? ['…'] : [])].join(', ');
+    throw new UsageError(
+      `--rename: no operation is called "${absent}"${didYouMean(absent, all)}; the history has ${named || 'none'}. ` +
+        'The name in the file comes first',
+    );
+  }
+
+  #take(entry: Operation): Operation | undefined {
+    if (!isClient(entry)) return entry;
+    const { f, type } = entry;
+    if (type === 'invoke') this.#counts.set(f, (this.#counts.get(f) ?? 0) + 1);
+    if (this.#ignore.includes(f)) return undefined;
+    const name = this.#rename.get(f);
+    return name === undefined ? entry : { ...entry, f: name };
+  }
+}
+
+/** Suggests `--rename` and `--ignore` if a check refused a function. The checks themselves know no options. */
+function suggestNameOptions(f: string): string {
+  if (/^\d+$/.test(f))
+    return 'if the file has numbers for functions, name them, as in --rename 0=get,1=put,2=append';
+  return `--rename ${f}=<name> renames the operation, and --ignore ${f} skips it`;
+}
+
+/** The weaker checks name a refused function only in words: their results are public, and have no field for it. */
+export function nameHints(summary: string): readonly string[] {
+  const f = /is a "(.{1,200}?)", which is neither/.exec(summary)?.[1];
+  return f === undefined ? [] : [suggestNameOptions(f)];
+}
+
+export function rethrowWithNameHint(error: unknown): never {
+  if (!(error instanceof UnknownFunctionError)) throw error;
+  throw new UsageError(`${error.message}; ${suggestNameOptions(error.f)}`, { cause: error });
+}

@@ -1,0 +1,319 @@
+/**
+ * Opens a history file that any program may have written, and decides what the file leaves open: the model, the initial
+ * state, where keys are, and how to parse values that the user typed. Options that the user omits follow from the
+ * format. Checks get entries in the form that the models expect (transforms.ts).
+ */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { ModelSource } from '../../../../checkers/index.ts';
+import { models } from '../../../../checkers/models/index.ts';
+import { loadModel } from '../../../../checkers/models/load.ts';
+import { UsageError } from '../../../base/errors.ts';
+import { parseJson } from '../../../base/files/json-file.ts';
+import type { LeftOut, Validity } from '../../../history/checker.ts';
+import { onlyForm } from '../../../history/formats/edn/reader.ts';
+import { parseExact } from '../../../history/formats/entries/json-reader.ts';
+import type { Operation } from '../../../history/operation.ts';
+import {
+  withHistory,
+  type FormatName,
+  type HistoryStream,
+  type ReadOptions,
+} from '../../../history/formats/read.ts';
+import { canonical, type Json } from '../../../base/json.ts';
+import { locateHistory, type HistoryFile } from '../files.ts';
+import { FunctionNames, type NameOptions } from './function-names.ts';
+import { Preview, type Batches, type Transform, chooseTransforms } from './transforms.ts';
+import { FailedWrites, HistoryHead, MissingValues } from '../hints.ts';
+import { chooseNilTransforms, type NilMeaning } from './nil-reads.ts';
+import type { Wrapping } from './wrapped-reads.ts';
+
+/** How to read a file. Absent options follow from the format or from the entries. */
+export interface SourceOptions
+  extends NameOptions, Pick<ReadOptions, 'fields' | 'isCut' | 'keptProcess' | 'needsClients'> {
+  /** A built-in model's name, or a module of the user's own: `./model.ts`, `./model.ts#export`. */
+  readonly model?: string;
+  /** The name given with `--checker`, if any. Such a checker accepts operations that no model has. */
+  readonly checker?: string;
+  /** The first state as the user typed it: JSON, or the notation of the file. */
+  readonly init?: string;
+  /** Where an entry has its key: in a field, as the first element of a value `[key, value]`, or nowhere. */
+  readonly key?: 'field' | 'tuple' | 'none';
+  /** Check only operations of this key, given as the user typed it. */
+  readonly onlyKey?: string;
+  readonly format?: FormatName;
+  /** What determines the order of entries. Default: the file, unless the times contradict it (rereading.ts). */
+  readonly order?: 'file' | 'time';
+  /** Whether a history of transactions may consist of completions only. */
+  readonly mayLackInvocations?: boolean;
+  /** What a read of nil means. Default: see nil-reads.ts. */
+  readonly nilReads?: NilMeaning;
+}
+
+export interface CheckSource {
+  readonly path: string;
+  readonly format: FormatName;
+  readonly info: HistoryStream['info'];
+  /** Undefined if neither the user nor the format names one. */
+  readonly model: string | undefined;
+  /** The initial state. Absent if the model's default applies. */
+  readonly init?: Json;
+  /** The entries to check, in batches of some thousand. They can be read once. */
+  readonly operations: Batches;
+  /** A faster way to read transactions, in place of `operations`. Undefined if format or options rule it out. */
+  readonly readSteps: HistoryStream['readSteps'];
+  holdsTransactions(): Promise<boolean>;
+  /** The operations that were read but left out of the check. Complete after the last entry. */
+  leftOut(): readonly LeftOut[];
+  /** Why the history cannot pass without a further option. Complete after the last entry. */
+  findDoubt(): string | undefined;
+  /** Where the results of reads have the written values, if they wrap them. */
+  findWrapping(): Wrapping | undefined;
+  /**
+   * Notes for the user on how the file was read, one sentence each; complete after the last entry. Given the outcome
+   * of the check, they also name the clients in it and the mistakes in the file that may explain a violation.
+   *
+   * @param areTransactions whether the check was about transactions, which have no such mistakes
+   */
+  notes(outcome?: { readonly valid: Validity }, areTransactions?: boolean): readonly string[];
+}
+
+/** Formats that are used for one kind of object only. */
+const FORMAT_DEFAULTS: Partial<Record<FormatName, { readonly model: string; readonly init: Json }>> = {
+  'etcd-log': { model: 'cas-register', init: null },
+  'porcupine-kv': { model: 'kv', init: '' },
+  plume: { model: 'multi-register', init: null },
+};
+
+/** The model of etcd takes whole requests and responses. */
+const ETCD_FIELDS = { input: 'Input', output: 'Output', key: '' };
+
+/**
+ * Opens the history in this file, in this run's directory or, for `-`, on standard input, and closes it after the use.
+ * Throws a UsageError if it cannot be read.
+ */
+export async function withSource<T>(
+  path: string,
+  given: SourceOptions,
+  use: (source: CheckSource) => Promise<T>,
+): Promise<T> {
+  const found = await locateHistory(path);
+  const isEtcds = (given.model ?? given.checker ?? found.recordedBy) === 'etcd';
+  const options = isEtcds ? { ...given, model: 'etcd', fields: { ...ETCD_FIELDS, ...given.fields } } : given;
+  return withHistory(found.file, chooseReadOptions(found, options), (stream) =>
+    use(createSource(path, found, stream, options)),
+  );
+}
+
+/** Chooses how to parse the file. A run's own history is always read in our format, with its strict validation. */
+function chooseReadOptions({ recordedBy, parts }: HistoryFile, options: SourceOptions): ReadOptions {
+  const { format = recordedBy === 'splitbrain' ? 'jsonl' : undefined, key, model, order } = options;
+  return {
+    ...options,
+    format,
+    parts,
+    order: order === 'time' ? order : undefined,
+    independent: key && key === 'tuple',
+    // Our format has a field for keys, and a user's own model or checker may take tuples as they are.
+    findTuples:
+      format !== 'jsonl' &&
+      (model === undefined ? !/[./\\]/.test(options.checker ?? '') : Object.hasOwn(models, model)),
+  };
+}
+
+function createSource(
+  path: string,
+  { file, recordedBy }: HistoryFile,
+  stream: HistoryStream,
+  options: SourceOptions,
+): CheckSource {
+  const { format } = stream;
+  const { checker } = options;
+  // A run of Jepsen gets the same model, whichever copy of its history is read.
+  const formatDefaults =
+    FORMAT_DEFAULTS[format] ?? (recordedBy === 'jepsen' ? FORMAT_DEFAULTS['etcd-log'] : undefined);
+  const defaults = checker === undefined ? formatDefaults : undefined;
+  const model = options.model ?? defaults?.model;
+  const given = options.init === undefined ? undefined : parseValue(options.init, format);
+  const init = given === undefined && model === defaults?.model ? defaults?.init : given;
+  const subject = { model, checker, init };
+  const head = new HistoryHead({
+    ...subject,
+    isInitGiven: given !== undefined,
+    isKeyGiven: options.key !== undefined,
+    isNilSettled: options.nilReads !== undefined,
+  });
+  const { onlyKey, nilReads: meaning } = options;
+  const isJepsens = recordedBy === 'jepsen' || options.format !== undefined;
+  const writes = new FailedWrites();
+  const transforms: readonly Transform[] = [
+    new FunctionNames(options, model),
+    new MissingValues(),
+    ...chooseTransforms(subject),
+    ...(onlyKey === undefined ? [] : [{ apply: (all: Batches) => filterByKey(path, onlyKey, format, all) }]),
+    ...chooseNilTransforms(stream, subject, { meaning, isJepsens }),
+    head,
+  ];
+  const all = transforms.reduce<Batches>((batches, transform) => transform.apply(batches), stream.operations);
+  const operations = new Preview(writes.apply(all));
+  const changesEntries =
+    (options.rename ?? options.ignore ?? options.onlyKey ?? options.key ?? options.fields) !== undefined;
+  const readSteps = changesEntries || options.order === 'time' ? undefined : stream.readSteps;
+  return {
+    path,
+    readSteps,
+    format,
+    info: stream.info,
+    model,
+    ...(init !== undefined && { init }),
+    operations,
+    holdsTransactions: async () => readSteps !== undefined || operations.beginsWithTransaction(),
+    leftOut: () => transforms.flatMap(({ leftOut = [] }) => leftOut),
+    findDoubt: () => transforms.find(({ doubt }) => doubt !== undefined)?.doubt,
+    findWrapping: () => head.findWrapping(),
+    notes: (outcome, areTransactions = false) => [
+      ...(outcome?.valid === false && !areTransactions ? head.findHints() : []),
+      ...writes.notes,
+      ...(recordedBy === 'jepsen' ? [`this is a run of Jepsen or Maelstrom: only ${file} was read`] : []),
+      ...(model === 'etcd'
+        ? ['etcd watches, and the keys in reads of past revisions, were not checked']
+        : []),
+      ...stream.info.notes,
+      ...clientNotes(stream.info.clients, outcome),
+      ...transforms.flatMap(({ notes = [] }) => notes),
+    ],
+  };
+}
+
+/** The model to check with. Throws a UsageError that asks for it if neither the user nor the format names it. */
+export async function resolveModel(source: CheckSource): Promise<ModelSource> {
+  const { path, model, format } = source;
+  if (model !== undefined) return parseModelOption(model);
+  if (await source.holdsTransactions()) {
+    throw new UsageError(
+      `${path}: transactions need a model here: --model multi-list if they append, --model multi-register if they ` +
+        'write; to learn which isolation level holds, remove --consistency, --algorithm and --witness',
+    );
+  }
+  throw new UsageError(
+    `${path}: a ${format} history needs a model; ` +
+      'name one, for instance --model cas-register (splitbrain list shows all)',
+  );
+}
+
+/** Throws a UsageError if the text that follows `--model` names no model. */
+export async function requireModel(text: string): Promise<void> {
+  await loadModel(await parseModelOption(text));
+}
+
+/** `./model.ts#export` names a module, everything else a built-in model. */
+async function parseModelOption(text: string): Promise<ModelSource> {
+  if (Object.hasOwn(models, text)) return text;
+  // This loads zod and much of the harness, which a built-in model does not need.
+  const { isPath } = await import('../../../run/target/load-target.ts');
+  const [path, name] = text.split('#') as [string, string?];
+  if (!isPath(path)) return text;
+  if (!existsSync(path))
+    throw new UsageError(
+      `--model: there is no file ${path}; a model is a registered name or the path of a module`,
+    );
+  const module = pathToFileURL(resolve(path)).href;
+  return name === undefined ? { module } : { module, export: name };
+}
+
+/** Formats whose values are JSON. All others write EDN. */
+const JSON_FORMATS: readonly FormatName[] = ['jsonl', 'jepsen-json', 'csv'];
+/** The beginning of a list, an object, a set or a quoted text. */
+const COMPOSITE = /^(#?\{|[[("])/;
+
+/**
+ * The value that a user typed for a file of this format. Users copy keywords, nil and sets from an EDN history. A word
+ * without another meaning is text.
+ */
+function parseValue(text: string, format: FormatName): Json {
+  const json = tryParseJson(text);
+  if (json !== undefined) return json;
+  // Our own output shows null as nil for every format.
+  if (text === 'nil') return null;
+  const isEdn = !JSON_FORMATS.includes(format) || COMPOSITE.test(text);
+  return (isEdn ? onlyForm(text) : undefined) ?? text;
+}
+
+function tryParseJson(text: string): Json | undefined {
+  const isJson = parseJson(text, '--init or --only-key', () => undefined) !== undefined;
+  return isJson ? parseExact(text) : undefined;
+}
+
+/** Throws a UsageError if the text only begins like a composite value: `{"x":` is a typing mistake. */
+export function assertCompleteValue(option: string, text: string): void {
+  if (!COMPOSITE.test(text) || tryParseJson(text) !== undefined || onlyForm(text) !== undefined) return;
+  throw new UsageError(
+    `${option}: ${text} is neither JSON nor EDN; expected a value such as 0, unlocked, [1,2] or '{"x":1}'`,
+  );
+}
+
+/** The most keys that an error lists when the wanted one does not occur. */
+const KEYS_NAMED = 8;
+
+/**
+ * The operations of one key, as one batch. They are picked while the file is read, so that one key of a huge history
+ * takes the memory of that key only. Throws a UsageError that names other keys if this one does not occur.
+ */
+async function* filterByKey(path: string, text: string, format: FormatName, operations: Batches): Batches {
+  const wanted = canonical(parseValue(text, format));
+  const found: Operation[] = [];
+  /** Operations whose key is the typed text as a string. `7` selects the key "7" if no key is the number 7. */
+  const alike: Operation[] = [];
+  const others = new Set<string>();
+  /** The open invocation of each process. Either it or its completion may leave out the key. */
+  const open = new Map<Operation['process'], Operation>();
+  for await (const batch of operations) {
+    for (const operation of batch) {
+      const { process, type } = operation;
+      const invocation = type === 'invoke' ? undefined : open.get(process);
+      if (type === 'invoke') open.set(process, operation);
+      else open.delete(process);
+      const key = invocation?.key === undefined ? operation.key : invocation.key;
+      if (process === 'nemesis' || key === undefined) continue;
+      const name = canonical(key);
+      const kept = name === wanted ? found : key === text ? alike : undefined;
+      if (invocation !== undefined && invocation.key === undefined) kept?.push({ ...invocation, key });
+      kept?.push(operation);
+      if (kept === undefined && others.size < KEYS_NAMED) others.add(name);
+    }
+  }
+  if (found.length + alike.length > 0)
+    yield (found.length > 0 ? found : alike).sort((a, b) => a.index - b.index);
+  else if (others.size === 0) {
+    throw new UsageError(`${path}: no operation has a key; if values are [key, value], add --key tuple`);
+  } else {
+    const named = [...others, ...(others.size < KEYS_NAMED ? [] : ['…'])].join(', ');
+    throw new UsageError(`${path}: no operation has the key ${wanted}; there are ${named}`);
+  }
+}
+
+const CLIENTS_NAMED = 8;
+
+/**
+ * Clients are renumbered if a file names them by text or by numbers that are too large. This note lists the new
+ * numbers: of all clients, or if there are many, of the clients in the outcome.
+ */
+function clientNotes(clients: ReadonlyMap<number, string>, outcome: unknown): readonly string[] {
+  if (clients.size === 0) return [];
+  const isFew = clients.size <= CLIENTS_NAMED;
+  const named = (isFew ? [...clients.keys()] : [...new Set(findProcesses(outcome))])
+    .filter((process) => clients.has(process))
+    .slice(0, CLIENTS_NAMED)
+    .map((process) => `process ${process} is ${clients.get(process) ?? ''}`);
+  const all = isFew ? '' : ` (${clients.size} clients, in order of appearance)`;
+  return [`clients are numbered here${all}${named.length === 0 ? '' : `: ${named.join(', ')}`}`];
+}
+
+function* findProcesses(evidence: unknown): Generator<number, void> {
+  if (typeof evidence !== 'object' || evidence === null) return;
+  for (const [name, value] of Object.entries(evidence)) {
+    if (name === 'process' && typeof value === 'number') yield value;
+    else yield* findProcesses(value);
+  }
+}
