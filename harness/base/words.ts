@@ -13,10 +13,10 @@ export function spanWords(nanos: number): string {
 }
 
 /** `n1`, `n1 and n2`, `n1, n2 and n3`. */
-export function formatList(items: readonly string[]): string {
+export function formatList(items: readonly string[], conjunction: 'and' | 'or' = 'and'): string {
   return items.length < 2
     ? items.join('')
-    : `${items.slice(0, -1).join(', ')} and ${items[items.length - 1]}`;
+    : `${items.slice(0, -1).join(', ')} ${conjunction} ${items[items.length - 1]}`;
 }
 
 /** `a, b, c and 7 more`. Repeated items count once. */

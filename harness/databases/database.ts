@@ -8,6 +8,7 @@ import type { DataDirectory, Snapshot } from '../platform/process/data-directory
 import type { ServerProgram } from '../external/system.ts';
 import type { LogOptions, ServiceLog, SqlLog } from './change.ts';
 import type { Credentials } from './credentials.ts';
+import type { ProjectSupport } from './project-support.ts';
 import type { Readers } from './reader.ts';
 
 export interface DatabaseKind {
@@ -19,10 +20,14 @@ export interface DatabaseKind {
   loadDriver?(): Promise<unknown>;
   /** Asks which commands or functions write. The statement proxy cannot see that in their replies. */
   readCatalog?(address: string, timeoutMs: number): Promise<Catalog>;
+  /** For a server that the user has set up: continues a sentence about its restart, if a kill loses its writes. */
+  explainVolatility?(address: string, timeoutMs: number): Promise<string | undefined>;
   /** For the invariants. */
   createReaders?(): Readers;
   /** For `races`, and for the restores between the runs of a shrinking. */
   openLog?(service: DatabaseAddress, options?: LogOptions): Promise<ServiceLog | SqlLog>;
+  /** For `races -- <tests>` and `init`, together with `redirection` of the protocol. */
+  readonly project?: ProjectSupport;
   readonly simulation?: ServerKind;
 }
 

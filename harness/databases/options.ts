@@ -7,9 +7,10 @@ import { spawnSync } from 'node:child_process';
 import { delimiter } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../base/errors.ts';
+import { only } from '../base/strict-object.ts';
 import { MissingPackage } from '../platform/apt.ts';
 import { findOnPath } from '../platform/executable.ts';
-import { IMAGE, only } from '../external/shape.ts';
+import { IMAGE } from '../platform/image/shape.ts';
 import type { Image } from '../external/system.ts';
 
 /** Options of `redis`. */

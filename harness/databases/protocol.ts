@@ -5,6 +5,7 @@
 import type { Reading, Reply, Traits } from '../history/external/statement.ts';
 import type { Change } from './change.ts';
 import type { Framing, GetEffects } from './framing.ts';
+import type { Redirection } from './redirection.ts';
 
 export interface WireProtocol {
   readonly isSql: boolean;
@@ -21,4 +22,6 @@ export interface WireProtocol {
   /** These read saved statements (statements/decode.ts). The outcome is that of a statement that has succeeded. */
   decode(text: string): Reading;
   decodeReply(outcome: string, text: string): Reply;
+  /** For `races -- <tests>`, together with `project` of the database. */
+  readonly redirection?: Redirection;
 }

@@ -7,24 +7,12 @@ import { z } from 'zod';
 import { attempt } from '../base/attempt.ts';
 import { didYouMean } from '../base/errors.ts';
 import { LIMITS, atMost } from '../base/limits.ts';
+import { only } from '../base/strict-object.ts';
 import { hostAndPort } from '../cluster/access.ts';
+import { IMAGE } from '../platform/image/shape.ts';
 import { NAMESPACE } from '../platform/kubectl.ts';
 import { PROTOCOLS } from '../databases/wire.ts';
 import { REPLACE_TESTCONTAINER, canRunAsProcesses } from './roles.ts';
-
-const INTERNAL = ['kind', 'locate', 'findServer', 'main', 'runs', 'container'];
-
-/** An object with these fields and no others. */
-export function only<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields, z.core.$strict> {
-  const names = Object.keys(fields).filter((name) => !INTERNAL.includes(name));
-  return z.strictObject(fields, {
-    error: (issue) =>
-      issue.code === 'unrecognized_keys'
-        ? `there is no option "${issue.keys[0]}"${didYouMean(issue.keys[0], names)}; ` +
-          `the options are ${names.join(', ')}`
-        : undefined,
-  });
-}
 
 const isAddress = (text: string): boolean => attempt(() => hostAndPort(text)) !== undefined;
 
@@ -58,15 +46,6 @@ const PROTOCOL = z
   .partial().shape;
 
 export const WIRE = z.enum(Object.keys(PROTOCOLS));
-
-export const IMAGE = z.union(
-  [
-    TEXT,
-    only({ debian: LIST }),
-    only({ build: TEXT, dockerfile: TEXT.optional(), args: TEXTS.optional(), target: TEXT.optional() }),
-  ],
-  "expected the name of an image, { debian: ['package', …] } or { build: 'directory' }",
-);
 
 const PROGRAM_FIELDS = {
   image: IMAGE.optional(),

@@ -1,32 +1,17 @@
 /** Finds a project's databases and their variables, from its dependencies and its example of `.env`. */
+import assert from 'node:assert/strict';
+import { DATABASES } from '../databases/kinds.ts';
+import type { ProjectSupport } from '../databases/project-support.ts';
+import { type Database, KINDS, REDIRECTIONS, isDatabase, isMain } from './kinds.ts';
 import type { Variable } from './variables.ts';
 
-export type SqlDatabase = 'postgres' | 'mysql';
-export type Database = SqlDatabase | 'redis';
-
-const DATABASES = {
-  postgres: {
-    packages:
-      /^(?:pg|pg-promise|pg-boss|postgres|slonik|graphile-worker|@prisma\/adapter-pg|@mikro-orm\/postgresql)$/,
-    word: /^(?:pg|postgres|postgresql)$/i,
-    port: '5432',
-    // The server accepts any password, and many applications refuse an empty one.
-    parts: { user: 'postgres', password: 'unused', name: 'postgres' },
-  },
-  mysql: {
-    packages: /^(?:mysql2?|mariadb|@prisma\/adapter-mariadb|@mikro-orm\/(?:mysql|mariadb))$/,
-    word: /^(?:mysql2?|mariadb)$/i,
-    port: '3306',
-    parts: { user: 'root', password: '', name: 'app' },
-  },
-  redis: {
-    packages: /^(?:redis|ioredis|iovalkey|bull|bullmq|bee-queue|@redis\/client|@keyv\/redis)$/,
-    word: /^(?:rediss?|valkey)$/i,
-    port: '6379',
-    parts: { user: '', password: '', name: 0 },
-  },
-} as const;
-const KINDS = Object.keys(DATABASES) as Database[];
+export const SUPPORT = Object.fromEntries(
+  KINDS.map((kind) => {
+    const { project } = DATABASES[kind];
+    assert(project, `the protocol ${kind} has a redirection, so its database needs a project`);
+    return [kind, project];
+  }),
+) as Readonly<Record<Database, ProjectSupport>>;
 
 /** What a variable names, by the end of its name. */
 const PARTS = {
@@ -45,8 +30,11 @@ export type Part = NamedPart | 'hostAndPort';
 
 const SCHEME = /^([a-z][a-z\d]*)(?:\+\w+)?:\/\//i;
 const HOST_AND_PORT = /^[\w.-]*[a-z.][\w.-]*:\d{2,5}(?:,|$)/i;
-const ANY_SQL = /(?:^|_)(?:DB|DATABASE|SQL|TYPEORM|RDS)(?:_|$)/;
+const ANY_DATABASE = /(?:^|_)(?:DB|DATABASE|SQL|TYPEORM|RDS)(?:_|$)/;
 const OTHER_DATABASE = /MONGO|DYNAMO|INFLUX|COUCH|ELASTIC|CLICKHOUSE|CASSANDRA|NEO4J|MSSQL|ORACLE|SQLITE/;
+/** The service in a name without a separator, such as `PG` in `PGHOST`. */
+const JOINED_NAME = /^[A-Z]+?(?=HOST|PORT|USER|PASS|NAME|DATABASE|SSL)/;
+const BARE_SERVICE = /^(?:DB|DATABASE|MONGO|MONGODB)$/;
 const DIALECT = /_(?:CLIENT|DIALECT|DRIVER|TYPE|CONNECTION)$/;
 
 export interface Parsed extends Variable {
@@ -60,7 +48,7 @@ export interface Parsed extends Variable {
 
 export interface FoundDatabases {
   readonly kinds: readonly Database[];
-  readonly sql: SqlDatabase | undefined;
+  readonly main: Database | undefined;
   readonly all: readonly Parsed[];
   /** For each of `all`: the database that it is about. */
   readonly owners: readonly (Database | undefined)[];
@@ -70,24 +58,24 @@ export interface FoundDatabases {
 export function findDatabases(
   packages: readonly string[],
   variables: readonly Variable[],
-  given?: SqlDatabase,
+  given?: Database,
 ): FoundDatabases {
   const all = variables.map(parse);
-  const installed = KINDS.filter((kind) => packages.some((name) => DATABASES[kind].packages.test(name)));
-  const sql = given ?? chooseSqlDatabase(all, installed);
-  const owners = all.map((variable) => findDatabase(variable, all, sql));
+  const installed = KINDS.filter((kind) => packages.some((name) => SUPPORT[kind].packages.test(name)));
+  const main = given ?? chooseMain(all, installed);
+  const owners = all.map((variable) => findDatabase(variable, all, main));
   // A flag such as REDIS_ENABLED alone is no reason to start a server.
   const addressed = owners.filter((_, at) => isAddress(all[at]) && !all[at].isOptional);
   const kinds = KINDS.filter(
-    (kind) => kind === sql || addressed.includes(kind) || (kind === 'redis' && installed.includes(kind)),
+    (kind) => kind === main || addressed.includes(kind) || (!isMain(kind) && installed.includes(kind)),
   );
-  return { kinds, sql, all, owners };
+  return { kinds, main, all, owners };
 }
 
 /** Undefined for the parts of an address, which differ between runs. */
 export function findFixedValue(kind: Database, part: Part): string | number | undefined {
   const fixed: Partial<Record<Part, string | number>> = {
-    ...DATABASES[kind].parts,
+    ...SUPPORT[kind].login,
     tls: 'false',
     tlsMode: 'disable',
   };
@@ -98,12 +86,12 @@ function parse(variable: Variable): Parsed {
   const words = variable.name
     .replaceAll(/(?<=[a-z])(?=[A-Z])|[_.-]+/g, '_')
     .toUpperCase()
-    .replace(/^(PG|DB|MYSQL|REDIS)(?=HOST|PORT|USER|PASS|NAME|DATABASE|SSL)/, '$1_');
+    .replace(JOINED_NAME, (service) => (service === 'DB' || findKind(service) ? `${service}_` : service));
   const scheme = SCHEME.exec(variable.value)?.[1].toLowerCase();
   const named = (Object.keys(PARTS) as NamedPart[]).find((part) => PARTS[part].test(words));
   const isFlag = /^(?:true|false)$/i.test(variable.value) && named !== 'tls';
   const isMail = /MAIL|FROM|SENDER/.test(words) && words.endsWith('ADDRESS');
-  const isBareService = /^(?:DB|DATABASE|POSTGRES|MYSQL|REDIS|MONGO|MONGODB)$/.test(words);
+  const isBareService = BARE_SERVICE.test(words) || isDatabase(words.toLowerCase());
   const isUrl = scheme !== undefined || (isBareService && variable.value === '');
   const byValue = isUrl ? 'url' : HOST_AND_PORT.test(variable.value) ? 'hostAndPort' : undefined;
   const group = named === undefined ? words : words.slice(0, words.search(PARTS[named]));
@@ -115,30 +103,33 @@ export function isAddress({ part }: Parsed): boolean {
 }
 
 function findKind(word: string): Database | undefined {
-  return KINDS.find((kind) => DATABASES[kind].word.test(word));
+  return KINDS.find((kind) => SUPPORT[kind].variableWords.test(word));
 }
 
 /** The database that a variable names by its scheme, its name, or the port of its group. */
 function findNamedDatabase({ scheme, words, group }: Parsed, all: readonly Parsed[]): Database | undefined {
   if (scheme !== undefined) return findKind(scheme);
   const port = all.find((other) => other.group === group && other.part === 'port')?.value;
-  return words.split('_').map(findKind).find(Boolean) ?? KINDS.find((kind) => DATABASES[kind].port === port);
+  return (
+    words.split('_').map(findKind).find(Boolean) ??
+    KINDS.find((kind) => String(REDIRECTIONS[kind].port) === port)
+  );
 }
 
 /** A project may have the drivers of several databases. Its example shows which one it uses. */
-function chooseSqlDatabase(all: readonly Parsed[], installed: readonly Database[]): SqlDatabase | undefined {
+function chooseMain(all: readonly Parsed[], installed: readonly Database[]): Database | undefined {
   const active = all.filter(({ isOptional }) => !isOptional);
   const dialects = active.filter(({ words }) => DIALECT.test(words)).map(({ value }) => findKind(value));
   const named = active.filter(isAddress).map((variable) => findNamedDatabase(variable, all));
-  return [...dialects, ...named, ...installed].find((kind) => kind !== undefined && kind !== 'redis');
+  return [...dialects, ...named, ...installed].find((kind) => kind !== undefined && isMain(kind));
 }
 
 function findDatabase(
   variable: Parsed,
   all: readonly Parsed[],
-  sql: Database | undefined,
+  main: Database | undefined,
 ): Database | undefined {
   const { scheme, words } = variable;
-  const isAnySql = scheme === undefined && ANY_SQL.test(words) && !OTHER_DATABASE.test(words);
-  return findNamedDatabase(variable, all) ?? (isAnySql ? sql : undefined);
+  const meansMain = scheme === undefined && ANY_DATABASE.test(words) && !OTHER_DATABASE.test(words);
+  return findNamedDatabase(variable, all) ?? (meansMain ? main : undefined);
 }

@@ -6,20 +6,19 @@
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, posix, resolve } from 'node:path';
 import { attempt } from '../base/attempt.ts';
+import type { ImageAccount } from '../databases/project-support.ts';
 import { readText, refuseAt } from '../external/compose/text-file.ts';
 import { interpolate } from '../external/compose/variables.ts';
 import { parseYaml } from '../external/compose/yaml.ts';
+import { SUPPORT } from './databases.ts';
 import { type ServerImage, parseImage } from './images.ts';
 import { type Variable, findExampleFile, parseVariables } from './variables.ts';
 
-export interface DeclaredServer extends ServerImage {
+export interface DeclaredServer extends ServerImage, ImageAccount {
   readonly file: string;
   /** The first port that the service publishes. */
   readonly port?: string | undefined;
-  /** The role and the database that the image creates at its first start. */
-  readonly user: string | undefined;
-  readonly database: string | undefined;
-  /** The files that the image then runs, in their order. */
+  /** The files that the image runs at its first start, in their order. */
   readonly scripts: readonly string[];
 }
 
@@ -126,14 +125,11 @@ function readService(
     return typeof volume === 'string' ? read(volume).split(':') : [read(source), read(target)];
   });
   const ports = [service['ports']].flat().at(0);
-  const isPostgres = image.kind === 'postgres';
-  const user = isPostgres ? (find(/^POSTGRES(?:QL)?_USER(?:NAME)?$/) ?? 'postgres') : undefined;
   return {
     ...image,
     file,
     port: read(readFields(ports)['published']) || /(\d+):\d+(?:\/tcp)?$/.exec(read(ports))?.[1],
-    user,
-    database: find(isPostgres ? /^POSTGRES(?:QL)?_(?:DB|DATABASE)$/ : /^(?:MYSQL|MARIADB)_DATABASE$/) ?? user,
+    ...SUPPORT[image.kind].images?.readAccount?.(find),
     scripts: listScripts(mounts, locate),
   };
 }

@@ -3,10 +3,17 @@ import type { Socket } from 'node:net';
 import { attempt } from '../base/attempt.ts';
 import { quoted } from '../base/shell.ts';
 import { wrapMethod } from '../external/origins/wrap-method.ts';
-import type { Database } from './databases.ts';
 import { type Destination, formatDestination } from './destination.ts';
+import {
+  DEFAULT_DATABASE,
+  type Database,
+  MAIN_KINDS,
+  REDIRECTIONS,
+  isMain,
+  nameUrlVariable,
+} from './kinds.ts';
 import { HANDSHAKE_BYTES_MAX, recognizeHandshake } from './recognize.ts';
-import { type IsOwn, TITLES, parseUrl } from './routes.ts';
+import { type IsOwn, parseUrl } from './routes.ts';
 
 export type Foreign =
   | {
@@ -46,7 +53,7 @@ export function watchForLogin(
       const kind = first && recognizeHandshake('client', first)?.kind;
       if (kind === undefined || isOwn(to)) return write();
       onFound({ cause: 'unrecognized', kind, address: formatDestination(to) });
-      return socket.destroy(new Error(`splitbrain has not started this ${TITLES[kind]}`));
+      return socket.destroy(new Error(`splitbrain has not started this ${REDIRECTIONS[kind].title}`));
     });
 }
 
@@ -60,7 +67,7 @@ export function findVariables(port: number): string[] {
 /** Continues a sentence such as "The tests connect to". */
 export function describeForeign(foreign: Foreign): string {
   if (foreign.cause === 'native') return `a server at port ${foreign.port} with a driver outside JavaScript`;
-  return `${TITLES[foreign.kind]} at ${foreign.address}`;
+  return `${REDIRECTIONS[foreign.kind].title} at ${foreign.address}`;
 }
 
 export function explainForMigration(foreign: Foreign): string {
@@ -77,13 +84,13 @@ export function suggestRemedy(foreign: Foreign, given: readonly string[] = [], c
   if (cause === 'unsupported')
     return (
       "splitbrain's servers speak neither TLS nor MySQL's X protocol. Let the client use a plain connection, " +
-      `as with the address in ${kind === 'redis' ? 'REDIS_URL' : 'DATABASE_URL'}`
+      `as with the address in ${nameUrlVariable(kind)}`
     );
   const target = `a target that has ${kind}() in \`uses\``;
-  return `splitbrain has started no ${TITLES[kind]}. ${
-    kind === 'redis'
-      ? `Add REDIS_URL=redis://localhost to .env.test, or name ${target}`
-      : `Add --database ${kind}://localhost, or name ${target}`
+  return `splitbrain has started no ${REDIRECTIONS[kind].title}. ${
+    isMain(kind)
+      ? `Add --database ${kind}://localhost, or name ${target}`
+      : `Add ${nameUrlVariable(kind)}=${kind}://localhost to .env.test, or name ${target}`
   }`;
 }
 
@@ -92,7 +99,10 @@ function suggestForNative(
   given: readonly string[],
   command: string,
 ): string {
-  const [scheme, portName] = given.includes('PGPORT') ? ['postgres', 'PGPORT'] : ['mysql', 'MYSQL_TCP_PORT'];
+  // splitbrain sets the port's variable only for the database that it has started.
+  const started = MAIN_KINDS.find((kind) => given.includes(REDIRECTIONS[kind].portVariable ?? ''));
+  const scheme = started ?? DEFAULT_DATABASE;
+  const { portVariable = 'DATABASE_URL' } = REDIRECTIONS[scheme];
   const orMove =
     `or stop that server and add --database ${scheme}://localhost:${port}, ` +
     'which accepts any user, password and database';
@@ -100,6 +110,6 @@ function suggestForNative(
   if (name === undefined) return `No variable has that address. Read it from DATABASE_URL, ${orMove}`;
   if (given.includes(name))
     return `A script or an env file overwrites ${name}. Let it keep what is set, ${orMove}`;
-  const value = /port/i.test(name) ? portName : 'DATABASE_URL';
+  const value = /port/i.test(name) ? portVariable : 'DATABASE_URL';
   return `Set ${name}, as in ${quoted(`${name}=$${value} ${command}`)}, ${orMove}`;
 }

@@ -1,18 +1,19 @@
-/** The user, name and port of the SQL server for a project that names none, or those of `--database`. */
+/** The user, name and port of the main database for a project that names none, or those of `--database`. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { UsageError } from '../base/errors.ts';
-import { type SqlDatabase, findFixedValue } from './databases.ts';
+import { SUPPORT } from './databases.ts';
+import { type Database, MAIN_KINDS, REDIRECTIONS } from './kinds.ts';
 
-const ADDRESS =
-  /^(?:postgres(?:ql)?|mysql):\/\/(?:([\w.-]+)@)?(?:localhost|127\.0\.0\.1)(?::([1-9]\d*))?(?:\/([\w.-]+)?)?$/;
-const EXAMPLES = {
-  postgres: 'postgres://shop@localhost:5432/shop_test',
-  mysql: 'mysql://shop@localhost:3306/shop_test',
-};
+const SCHEME = MAIN_KINDS.flatMap((kind) =>
+  REDIRECTIONS[kind].schemes.filter((name) => name.startsWith(kind)),
+);
+const ADDRESS = new RegExp(
+  String.raw`^(?:${SCHEME.join('|')})://(?:([\w.-]+)@)?(?:localhost|127\.0\.0\.1)(?::([1-9]\d*))?(?:/([\w.-]+)?)?$`,
+);
 
 export interface Login {
-  readonly kind: SqlDatabase;
+  readonly kind: Database;
   readonly user: string;
   readonly name: string;
   /** What the project's variables get even if they have a value. */
@@ -21,19 +22,20 @@ export interface Login {
   readonly port?: number | undefined;
 }
 
-export function parseLogin(url: string | undefined, defaultName: string, kind: SqlDatabase): Login {
+export function parseLogin(url: string | undefined, defaultName: string, kind: Database): Login {
+  const example = `${kind}://shop@localhost:${REDIRECTIONS[kind].port}/shop_test`;
   const match: (string | undefined)[] | null = url === undefined ? [] : ADDRESS.exec(url);
   if (match === null || Number(match[2]) > 65_535)
     throw new UsageError(
       '--database: expected the address on localhost that the tests insist on, without its password, such as ' +
-        `${EXAMPLES[kind]}. splitbrain starts its own server there, and uses no existing one`,
+        `${example}. splitbrain starts its own server there, and uses no existing one`,
     );
   if (url?.startsWith(kind) === false)
     throw new UsageError(
-      `--database: the tests get ${kind}(), so expected an address such as ${EXAMPLES[kind]}. ` +
+      `--database: the tests get ${kind}(), so expected an address such as ${example}. ` +
         "For another database, change the target's `uses`",
     );
-  const [, user = String(findFixedValue(kind, 'user')), port, name = defaultName] = match;
+  const [, user = SUPPORT[kind].login.user, port, name = defaultName] = match;
   const replaces = (['user', 'name'] as const).filter((_, at) => match[1 + 2 * at] !== undefined);
   return { kind, user, name, replaces, port: port === undefined ? undefined : Number(port) };
 }

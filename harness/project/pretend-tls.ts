@@ -4,41 +4,15 @@
  */
 import { Socket } from 'node:net';
 import tls from 'node:tls';
-import { CAPABILITY } from '../databases/mysql/packets.ts';
 import { wrapMethod } from '../external/origins/wrap-method.ts';
-import type { Database } from './databases.ts';
+import { type Database, REDIRECTIONS } from './kinds.ts';
 
-const SSL_REQUEST = Buffer.from('0000000804d2162f', 'hex');
-/** From the end of the server's version to its capabilities: a zero, the id, a part of the salt, and a zero. */
-const CAPABILITIES_OFFSET = 14;
 /** It is valid for any host. */
 const CERTIFICATE = {};
 /** What drivers ask a secure socket. Some do not check the certificate of a session that they have seen before. */
 const TRUSTED = { authorized: true, isSessionReused: () => true, getPeerCertificate: () => CERTIFICATE };
 // Tests may fake their timers.
 const { setImmediate } = globalThis;
-
-/** Makes the server seem to offer TLS. Redis has no such step. */
-const OFFERS: Partial<Record<Database, (socket: Socket) => void>> = {
-  postgres(socket) {
-    const restore = wrapMethod(socket, '_write', (_, [data, , done], write) => {
-      restore();
-      if (!(data instanceof Uint8Array) || !SSL_REQUEST.equals(data)) return write();
-      setImmediate(() => socket.push('S'));
-      return (done as () => unknown)();
-    });
-  },
-  // The driver's request for TLS is dropped by the proxy (mysql/logins.ts).
-  mysql(socket) {
-    const restore = wrapMethod(socket, 'push', (_, [greeting], push) => {
-      restore();
-      if (!Buffer.isBuffer(greeting)) return push();
-      const at = greeting.indexOf(0, 5) + CAPABILITIES_OFFSET;
-      if (at + 2 <= greeting.length) greeting.writeUInt16LE(greeting.readUInt16LE(at) | CAPABILITY.tls, at);
-      return push();
-    });
-  },
-};
 
 /**
  * Returns a function that must get each connection to one of splitbrain's servers.
@@ -80,7 +54,7 @@ export function pretendTls(
   });
   return (socket, kind) => {
     sockets.add(socket);
-    OFFERS[kind]?.(socket);
+    REDIRECTIONS[kind].offerTls?.(socket);
   };
 }
 

@@ -8,41 +8,30 @@ import { attempt } from '../base/attempt.ts';
 import { UsageError } from '../base/errors.ts';
 import { readJson } from '../base/files/json-file.ts';
 import { app } from '../external/app/app.ts';
-import { lookForDriverFrom } from '../databases/mysql/client.ts';
-import { mysql } from '../databases/mysql/service.ts';
-import type { DatabaseOptions } from '../databases/options.ts';
-import { postgres } from '../databases/postgres/service.ts';
-import { redis } from '../databases/redis/service.ts';
+import { addDriverRoot } from '../databases/driver-roots.ts';
 import type { System } from '../external/system.ts';
-import { type Database, type FoundDatabases, type SqlDatabase, findDatabases } from './databases.ts';
+import { type FoundDatabases, SUPPORT, findDatabases } from './databases.ts';
 import { type DeclaredServer, listDeclaredServers, listWorkflowVariables } from './declared.ts';
 import { MANIFEST, MANIFEST_FIELDS, listDependencies, listFolders } from './folders.ts';
+import { DEFAULT_DATABASE, type Database, KINDS, SECONDARY_KINDS, isMain } from './kinds.ts';
 import { type Variable, findExampleFile, parseVariables, readProjectFile } from './variables.ts';
 
-/** No search for races kills the server. Tests may leave a pool open for each file. */
-export const SERVERS: Record<Database, (options?: DatabaseOptions) => System> = {
-  postgres: (options) =>
-    postgres({ ...options, settings: { fsync: 'off', synchronous_commit: 'off', max_connections: 300 } }),
-  mysql: (options) =>
-    mysql({ ...options, settings: { innodb_flush_log_at_trx_commit: 0, max_connections: 300 } }),
-  redis,
-};
 /**
  * A variable that is left out could lead the tests to a real database. Of the values, only the name of a test
  * database is used.
  */
 const ENV_FILES = ['.env.test.local', '.env.test', '.env.test.example', '.env.local', '.env'];
+/** They are in comments, which makes them optional. */
 const USUAL_VARIABLES = parseVariables(
-  '#DATABASE_URL=\n#REDIS_URL=redis://\n#PGHOST=\n#PGPORT=\n#PGUSER=\n#PGDATABASE=\n#MYSQL_HOST=\n#MYSQL_TCP_PORT=',
+  ['DATABASE_URL=', ...KINDS.flatMap((kind) => SUPPORT[kind].usualVariables)]
+    .map((line) => `#${line}`)
+    .join('\n'),
 );
 
-/** Such packages bring their own driver, as `@nestjs/bullmq` and `connect-redis` do. */
-const NEAR_REDIS = /redis|valkey|\bbull(?:mq)?\b/;
-
 export interface ProjectDatabases extends FoundDatabases {
-  readonly sql: SqlDatabase;
-  /** `kinds` has Redis if the project's own folder shows it. This holds for any sign of it. */
-  readonly mayUseRedis: boolean;
+  readonly main: Database;
+  /** The secondary databases of which there is any sign. `kinds` has only those that the project's own folder shows. */
+  readonly mayUse: readonly Database[];
   readonly declared: Readonly<Partial<Record<Database, DeclaredServer>>>;
 }
 
@@ -54,17 +43,16 @@ interface Signs {
 
 /** Loading a target must be quick, so servers.ts looks at the machine only when a search begins. */
 export function describeProject(directory: string): { name: string; system: System } {
-  const { sql, mayUseRedis } = readDatabases(directory);
-  const system = app<string>({
-    uses: { db: SERVERS[sql](), ...(mayUseRedis && { redis: redis() }) },
-  });
+  const { main, mayUse } = readDatabases(directory);
+  const secondary = Object.fromEntries(mayUse.map((kind) => [kind, SUPPORT[kind].createServer()]));
+  const system = app<string>({ uses: { db: SUPPORT[main].createServer(), ...secondary } });
   return { name: /\w[\w.-]*$/.exec(readName(directory))?.[0] ?? 'app', system };
 }
 
 /** @param given the server that a target has chosen */
-export function readDatabases(directory: string, given?: SqlDatabase): ProjectDatabases {
+export function readDatabases(directory: string, given?: Database): ProjectDatabases {
   const folders = listFolders(directory);
-  for (const folder of folders) lookForDriverFrom(resolve(folder, MANIFEST));
+  for (const folder of folders) addDriverRoot(resolve(folder, MANIFEST));
   const servers = listDeclaredServers(folders);
   const near: Signs = { packages: listDependencies(directory), variables: readEnvFiles(directory) };
   const further = folders.slice(1).flatMap((folder) => attempt(() => readEnvFiles(folder)) ?? []);
@@ -72,29 +60,32 @@ export function readDatabases(directory: string, given?: SqlDatabase): ProjectDa
     packages: folders.flatMap(listDependencies),
     variables: [...near.variables, ...further, ...listWorkflowVariables(servers)],
   };
-  const declaredSql = servers.flatMap(({ kind }) => (kind === 'redis' ? [] : kind));
-  // A project that shows no database gets PostgreSQL, and so do names such as DB_HOST.
-  const sql =
-    given ?? chooseSql(near, declaredSql) ?? chooseSql(wide, declaredSql) ?? declaredSql.at(0) ?? 'postgres';
-  const found = findDatabases(wide.packages, [...wide.variables, ...USUAL_VARIABLES], sql);
+  const declaredMain = servers.map(({ kind }) => kind).filter(isMain);
+  const main =
+    given ??
+    chooseMain(near, declaredMain) ??
+    chooseMain(wide, declaredMain) ??
+    declaredMain.at(0) ??
+    DEFAULT_DATABASE;
+  const found = findDatabases(wide.packages, [...wide.variables, ...USUAL_VARIABLES], main);
   const declared = Object.fromEntries(servers.toReversed().map((server) => [server.kind, server]));
-  const hasRedisPackage = wide.packages.some((name) => NEAR_REDIS.test(name));
+  const hasRelatedPackage = (kind: Database): boolean =>
+    wide.packages.some((name) => SUPPORT[kind].relatedPackages?.test(name));
   return {
     ...found,
-    sql,
-    kinds: findDatabases(near.packages, near.variables, sql).kinds,
-    mayUseRedis: found.kinds.includes('redis') || hasRedisPackage || 'redis' in declared,
+    main,
+    kinds: findDatabases(near.packages, near.variables, main).kinds,
+    mayUse: SECONDARY_KINDS.filter(
+      (kind) => found.kinds.includes(kind) || hasRelatedPackage(kind) || kind in declared,
+    ),
     declared,
   };
 }
 
 /** Variables say the most. Of several drivers, the tests use one whose server the project declares. */
-function chooseSql(
-  { packages, variables }: Signs,
-  declared: readonly SqlDatabase[],
-): SqlDatabase | undefined {
-  const served = packages.filter((name) => declared.some((kind) => kind === findDatabases([name], []).sql));
-  return findDatabases(served.length > 0 ? served : packages, variables).sql;
+function chooseMain({ packages, variables }: Signs, declared: readonly Database[]): Database | undefined {
+  const served = packages.filter((name) => declared.some((kind) => kind === findDatabases([name], []).main));
+  return findDatabases(served.length > 0 ? served : packages, variables).main;
 }
 
 function readEnvFiles(folder: string): Variable[] {
@@ -109,14 +100,14 @@ function readEnvFiles(folder: string): Variable[] {
  * none means the one that its init scripts have filled.
  */
 export function nameTestDatabase(
-  { all, owners, sql, declared }: ProjectDatabases,
+  { all, owners, main, declared }: ProjectDatabases,
   projectName?: string,
 ): string {
   const names = all.flatMap(({ part, value }, at) => {
-    if (owners[at] !== sql) return [];
+    if (owners[at] !== main) return [];
     return part === 'name' ? value : (URL.parse(value)?.pathname.slice(1) ?? []);
   });
-  const filled = declared[sql]?.scripts.length ? declared[sql].database : undefined;
+  const filled = declared[main]?.scripts.length ? declared[main].database : undefined;
   return names.find((name) => /^[\w-]*test[\w-]*$/i.test(name)) ?? projectName ?? filled ?? 'splitbrain_test';
 }
 

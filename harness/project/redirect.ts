@@ -1,25 +1,20 @@
 /**
- * Runs in each Node process of the tests and of their migration, and leads every connection to PostgreSQL, MySQL or
- * Redis to splitbrain's server, whatever address it names. The choice is made before the connection: a host such as
- * `db` has no address, a client of MySQL waits for the server, and the user's own database must not even be dialled.
+ * Runs in each Node process of the tests and of their migration, and leads every connection to a database (kinds.ts) to
+ * splitbrain's server, whatever address it names. The choice is made before the connection: a host such as `db` has no
+ * address, some clients wait for the server's greeting, and the user's own database must not even be dialled.
  */
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
 import { wrapMethod } from '../external/origins/wrap-method.ts';
-import type { Database } from './databases.ts';
 import { type Destination, formatDestination, readDestination } from './destination.ts';
 import { type Foreign, tests, watchForLogin } from './foreign.ts';
+import { type Database, KINDS, REDIRECTIONS } from './kinds.ts';
 import { pretendTls } from './pretend-tls.ts';
 import { redirectChildren } from './programs/children.ts';
 import { findServer, recognizeAddress } from './recognize.ts';
-import { type IsOwn, KINDS, type Routes, parseUrl, redirectUrls } from './routes.ts';
+import { type IsOwn, type Routes, parseUrl, redirectUrls } from './routes.ts';
 
-const DRIVERS = {
-  postgres: /\/node_modules\/(?:pg|postgres)\//,
-  mysql: /\/node_modules\/(?:mysql2?|mariadb)\//,
-  redis: /\/node_modules\/(?:ioredis|iovalkey|redis|@(?:node-)?redis\/client)\//,
-};
 /** Node's functions that only pass a call of `connect` on. */
 const PASSES_ON = /^(?:node:)?(?:net|_tls_wrap|internal\/tls\/wrap)(?:\.js)?$/;
 const HTTP_CLIENTS = /^node:(?:_?http|internal\/http2)|\/undici\//;
@@ -49,9 +44,9 @@ export function redirectDatabases(routes: Routes, isOwn: IsOwn, onForeign: (fore
     offerTls(socket, kind);
     return connect();
   });
-  // node-redis looks up its host before it connects.
   wrapMethod(dns, 'lookup', (_, args, lookUp) => {
-    if (DRIVERS.redis.test(findCaller())) args[0] = '127.0.0.1';
+    const kind = findDriver(findCaller());
+    if (kind !== undefined && REDIRECTIONS[kind].looksUpHost === true) args[0] = '127.0.0.1';
     return lookUp();
   });
   redirectNativeCode((text) => redirectUrls(text, routes, isOwn));
@@ -74,12 +69,16 @@ function recognize(to: Destination, routes: Routes): Database | undefined {
   if (HTTP_CLIENTS.test(caller)) return undefined;
   const { env } = tests.global.process;
   return (
-    KINDS.find((kind) => DRIVERS[kind].test(caller)) ??
+    findDriver(caller) ??
     recognizeAddress(to, routes) ??
     Object.values(env)
       .map((value) => parseUrl(String(value)))
       .find((url) => url?.to.endpoint === to.endpoint)?.kind
   );
+}
+
+function findDriver(file: string): Database | undefined {
+  return KINDS.find((kind) => REDIRECTIONS[kind].driverFiles.test(file));
 }
 
 /** The file that connects. Frames further down do not count: a driver calls back code that may connect elsewhere. */

@@ -1,6 +1,6 @@
 /** Where the connections of the user's commands are led. The harness writes this, and the preloaded scripts read it. */
-import type { Database } from './databases.ts';
 import { type Destination, isAmong } from './destination.ts';
+import { type Database, KINDS, MAIN_KINDS, REDIRECTIONS } from './kinds.ts';
 
 /** Carries the routes from the description of the system to the command of the tests, as JSON. */
 export const ROUTES_VARIABLE = 'SPLITBRAIN_ROUTES';
@@ -17,10 +17,13 @@ export interface Routes {
 /** Whether splitbrain or the tests have started the server at this address. */
 export type IsOwn = (to: Destination) => boolean;
 
-export const TITLES = { postgres: 'PostgreSQL', mysql: 'MySQL', redis: 'Redis' };
-export const DEFAULT_PORTS = { postgres: '5432', mysql: '3306', redis: '6379' };
-const SCHEMES = { postgres: 'postgres(?:ql)?', mysql: 'mysql2?|mariadb', redis: 'rediss?|valkeys?' };
-export const KINDS = Object.keys(TITLES) as Database[];
+/** The schemes of these databases, as alternatives of a regular expression. */
+function listSchemes(kinds: readonly Database[]): string {
+  return kinds
+    .map((kind) => REDIRECTIONS[kind])
+    .flatMap(({ schemes, tlsSchemes = {} }) => [...schemes, ...Object.keys(tlsSchemes)])
+    .join('|');
+}
 
 /** Each option that names a place or asks for TLS, which the servers do not speak. */
 const PLACE_OPTION = /^(?:ssl|tls|channel_binding|requiressl|host|port|socket|unix_socket)/i;
@@ -40,36 +43,39 @@ export function parseUrl(text: string): DatabaseUrl | undefined {
   const match = /^([\w+]+):\/\/(?:([^?]*)@)?([^/?]*?)(?::([^/?:\]]*))?(?:\/([^?]*))?(?:\?(.*))?$/.exec(text);
   if (match === null) return undefined;
   const [, scheme, login = '', host, port, name = '', options = ''] = match;
-  const kind = KINDS.find((candidate) => new RegExp(`^(?:${SCHEMES[candidate]})\\b`).test(scheme));
+  const kind = KINDS.find((candidate) => new RegExp(`^(?:${listSchemes([candidate])})\\b`).test(scheme));
   if (kind === undefined) return undefined;
-  const to = { host: host.replace(/^\[(.*)]$/, '$1'), endpoint: port || DEFAULT_PORTS[kind] };
+  const to = { host: host.replace(/^\[(.*)]$/, '$1'), endpoint: port || String(REDIRECTIONS[kind].port) };
   return { kind, scheme, login, to, name, options };
 }
 
 /** The same user, database and options, at a port on loopback. */
-export function formatUrl({ scheme, login, name, options }: Omit<DatabaseUrl, 'to'>, port: number): string {
+export function formatUrl(
+  { kind, scheme, login, name, options }: Omit<DatabaseUrl, 'to'>,
+  port: number,
+): string {
   // Go's driver, as in dbmate, requires TLS by default.
   const keep = (option: string): string[] => {
     if (option.startsWith('sslmode=')) return ['sslmode=disable'];
     return PLACE_OPTION.test(option) ? [] : [option];
   };
   const query = options.split('&').flatMap(keep).join('&');
-  const plainScheme = scheme.replace(/^(redis|valkey)s$/, '$1');
+  const plainScheme = REDIRECTIONS[kind].tlsSchemes?.[scheme] ?? scheme;
   return `${plainScheme}://${login && `${login}@`}127.0.0.1:${port}${name && `/${name}`}${query && `?${query}`}`;
 }
 
-const SQL_URL = new RegExp(
-  String.raw`\b(?:${SCHEMES.postgres}|${SCHEMES.mysql})://(?:[^\s"'\x60/]*@)?[^\s"'\x60\\;|()<>&]+(?:&\w+=[\w%.+-]*)*`,
+const MAIN_URL = new RegExp(
+  String.raw`\b(?:${listSchemes(MAIN_KINDS)})://(?:[^\s"'\x60/]*@)?[^\s"'\x60\\;|()<>&]+(?:&\w+=[\w%.+-]*)*`,
   'g',
 );
 
-/** Leads the URLs of SQL servers in a text to splitbrain's, unless a shell must expand them first. */
+/** Leads the URLs of main databases in a text to splitbrain's, unless a shell must expand them first. */
 export function redirectUrls(
   text: string,
   { servers, ownPorts }: Routes,
   isOwn: IsOwn = (to) => isAmong(to, ownPorts),
 ): string {
-  return text.replace(SQL_URL, (found) => {
+  return text.replace(MAIN_URL, (found) => {
     const url = parseUrl(found);
     const port = url && servers[url.kind];
     if (url === undefined || port === undefined) return found;

@@ -11,20 +11,15 @@ import { inspectMachine } from '../platform/docker/machine.ts';
 import { publishesElsewhere } from '../platform/docker/reach.ts';
 import { hasImage } from '../platform/image/image.ts';
 import { app } from '../external/app/app.ts';
-import { listMysqlServers } from '../databases/mysql/service.ts';
 import type { DatabaseOptions, InstalledServer } from '../databases/options.ts';
-import { listPostgresServers } from '../databases/postgres/service.ts';
-import { listRedisServers } from '../databases/redis/service.ts';
 import type { Service, System } from '../external/system.ts';
-import type { Database, SqlDatabase } from './databases.ts';
+import { SUPPORT } from './databases.ts';
 import type { DeclaredServer } from './declared.ts';
 import { MANIFEST } from './folders.ts';
 import { runInitScripts } from './init-scripts.ts';
-import { type ProjectDatabases, SERVERS, readDatabases } from './project.ts';
+import { type Database, MAIN_KINDS, SECONDARY_KINDS } from './kinds.ts';
+import { type ProjectDatabases, readDatabases } from './project.ts';
 
-const INSTALLED = { postgres: listPostgresServers, mysql: listMysqlServers, redis: listRedisServers };
-const DEBIAN_PACKAGES = { postgres: 'PostgreSQL', mysql: 'MariaDB', redis: 'Redis' };
-const SQL_WORDS = { postgres: /\b(?:postgres(?:ql)?|psql|pg)\b/i, mysql: /\b(?:mysql|mariadb)\b/i };
 const DOCKER_MS = 5000;
 /** An init script may be a large dump. */
 const SCRIPTS_MS = 600_000;
@@ -44,7 +39,7 @@ interface Choice {
 }
 
 const MACHINE: Supply = {
-  listInstalled: (kind) => INSTALLED[kind](),
+  listInstalled: (kind) => SUPPORT[kind].listInstalled?.() ?? [],
   async hasImage(image) {
     const engine = findEngine(DOCKER_MS);
     return !publishesElsewhere(engine, await inspectMachine()) && hasImage(engine, image);
@@ -60,29 +55,32 @@ export async function chooseServers(
 ): Promise<System> {
   if (basename(targetFile) !== MANIFEST) return system;
   const directory = dirname(targetFile);
-  const wanted = findWantedSql(commands, readDatabases(directory).declared);
-  const { sql, kinds, mayUseRedis, declared } = readDatabases(directory, wanted);
+  const wanted = findWantedMain(commands, readDatabases(directory).declared);
+  const { main, kinds, mayUse, declared } = readDatabases(directory, wanted);
   const describe = async (kind: Database): Promise<System> => {
     const server = declared[kind];
-    if (server === undefined) return SERVERS[kind]();
+    if (server === undefined) return SUPPORT[kind].createServer();
     const { options, note } = await chooseServer(server, supply);
-    return { ...SERVERS[kind](options), ...prepareAsDeclared(server, note) };
+    return { ...SUPPORT[kind].createServer(options), ...prepareAsDeclared(server, note) };
   };
-  // An idle Redis costs little, but a missing one must not stop a project that may not need it.
-  const hasRedis = kinds.includes('redis') || (mayUseRedis && supply.listInstalled('redis').length > 0);
-  return app<string>({
-    uses: { db: await describe(sql), ...(hasRedis && { redis: await describe('redis') }) },
-  });
+  // An idle cache costs little, but a missing server must not stop a project that may not need it.
+  const secondary = SECONDARY_KINDS.filter(
+    (kind) => kinds.includes(kind) || (mayUse.includes(kind) && supply.listInstalled(kind).length > 0),
+  );
+  const uses: Record<string, System> = { db: await describe(main) };
+  for (const kind of secondary) uses[kind] = await describe(kind);
+  return app<string>({ uses });
 }
 
-/** A project may support both kinds of server. It then has commands such as `test:mysql`. */
-function findWantedSql(
+/** A project may support several kinds of main database. It then has commands such as `test:mysql`. */
+function findWantedMain(
   { database, migrate, tests }: Commands,
   declared: ProjectDatabases['declared'],
-): SqlDatabase | undefined {
-  const kinds = ['postgres', 'mysql'] as const;
-  if (database !== undefined) return kinds.find((kind) => database.startsWith(kind));
-  const named = kinds.filter((kind) => kind in declared && SQL_WORDS[kind].test(`${migrate} ${tests}`));
+): Database | undefined {
+  if (database !== undefined) return MAIN_KINDS.find((kind) => database.startsWith(kind));
+  const named = MAIN_KINDS.filter(
+    (kind) => kind in declared && SUPPORT[kind].commandWords?.test(`${migrate} ${tests}`),
+  );
   return named.length === 1 ? named[0] : undefined;
 }
 
@@ -96,7 +94,9 @@ async function chooseServer(declared: DeclaredServer, supply: Supply): Promise<C
   if (same !== undefined && !hasExtensions) return { options: { version: same.version } };
   if (isStartable && (await supply.hasImage(image).catch(() => false))) return { options: { image } };
   const nearest = same ?? findSeries(series?.split('.')[0]) ?? ofProduct.at(0) ?? installed.at(0);
-  const used = nearest ? `${nearest.product} ${nearest.version}` : `Debian's ${DEBIAN_PACKAGES[kind]}`;
+  const used = nearest
+    ? `${nearest.product} ${nearest.version}`
+    : `Debian's ${SUPPORT[kind].images?.debianProduct ?? product}`;
   const install = hasExtensions
     ? 'install the extensions that the tests need'
     : `put ${[product, series ?? []].flat().join(' ')} on PATH${product === 'Valkey' ? ' as redis-server' : ''}`;

@@ -1,15 +1,10 @@
 /**
  * The variables of the tests and their migration. They lead to splitbrain's servers, for programs that redirect.ts
  * cannot reach, and for projects that have no address of their own. A user, a password and the name of a database stay
- * as the project has them, because scripts and roles depend on them, and the servers accept any (logins.ts).
+ * as the project has them, because scripts and roles depend on them, and the servers accept any.
  */
-import {
-  type Database,
-  type FoundDatabases,
-  type Parsed,
-  findDatabases,
-  findFixedValue,
-} from './databases.ts';
+import { type FoundDatabases, type Parsed, findDatabases, findFixedValue } from './databases.ts';
+import { type Database, REDIRECTIONS, isMain } from './kinds.ts';
 import type { Login } from './login.ts';
 import { type Routes, formatUrl, parseUrl } from './routes.ts';
 
@@ -25,7 +20,7 @@ interface Setting extends Parsed {
 }
 
 /** The variables about databases. Of several with one name, the first counts, and the shell comes before the files. */
-export function listSettings({ all, sql }: FoundDatabases, shell: NodeJS.ProcessEnv): Setting[] {
+export function listSettings({ all, main }: FoundDatabases, shell: NodeJS.ProcessEnv): Setting[] {
   const given = Object.entries(shell).map(([name, value = '']) => ({ name, value, isOptional: false }));
   const variables = [...given, ...all];
   const lookUp = (_: string, name: string, fallback = `{${name}}`): string =>
@@ -34,7 +29,7 @@ export function listSettings({ all, sql }: FoundDatabases, shell: NodeJS.Process
     ...variable,
     value: variable.value.replaceAll(/\$\{(\w+)(?::?-([^}]*))?}/g, lookUp),
   }));
-  const found = findDatabases([], expanded, sql);
+  const found = findDatabases([], expanded, main);
   const settings = found.all.flatMap((variable, at) => {
     const kind = found.owners[at];
     if (kind === undefined || variable.part === undefined) return [];
@@ -77,11 +72,11 @@ function chooseValue(
   port: number,
   login: Login,
 ): string | number {
-  const isMain = kind === login.kind;
+  const hasLogin = kind === login.kind;
   const choose = (field: 'user' | 'name', given: string): string => {
-    if (isMain && login.replaces.includes(field)) return login[field];
+    if (hasLogin && login.replaces.includes(field)) return login[field];
     if (isPlain(given)) return given;
-    return isMain ? login[field] : String(findFixedValue(kind, field) || '');
+    return hasLogin ? login[field] : String(findFixedValue(kind, field) || '');
   };
   switch (part) {
     case 'url': {
@@ -90,7 +85,7 @@ function chooseValue(
       const parts = {
         kind,
         // A project may check that the URL begins as its example does.
-        scheme: url?.scheme ?? scheme ?? (kind === 'postgres' ? 'postgresql' : kind),
+        scheme: url?.scheme ?? scheme ?? REDIRECTIONS[kind].schemes[0],
         login: choose('user', user) + (isPlain(password) ? password : ''),
         name: choose('name', url?.name ?? ''),
         options: url?.options ?? '',
@@ -101,7 +96,7 @@ function chooseValue(
     case 'name':
       return choose(part, value) || (findFixedValue(kind, part) ?? '');
     case 'password':
-      return value || (kind === 'redis' ? '' : PASSWORD);
+      return value || (isMain(kind) ? PASSWORD : '');
     case 'port':
       return port;
     case 'hostAndPort':

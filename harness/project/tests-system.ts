@@ -16,12 +16,12 @@ import { bundlePreload } from '../external/origins/tracer.ts';
 import { listPorts } from '../external/roles.ts';
 import type { Placement, Role, System } from '../external/system.ts';
 import { prepareBarrier } from './barrier/barrier.ts';
-import { findFixedValue } from './databases.ts';
+import { SUPPORT } from './databases.ts';
 import { MANIFEST } from './folders.ts';
+import { DEFAULT_DATABASE, MAIN_KINDS, isDatabase } from './kinds.ts';
 import { type Login, assertUnused, parseLogin } from './login.ts';
-import { acceptAnyLogin } from './logins.ts';
 import { nameTestDatabase, readDatabases } from './project.ts';
-import { KINDS, ROUTES_VARIABLE, type Routes, redirectUrls } from './routes.ts';
+import { ROUTES_VARIABLE, type Routes, redirectUrls } from './routes.ts';
 import { findDatabaseName, listKindsByPort, listSettings, pointVariables } from './test-variables.ts';
 import { writeWrappers } from './wrappers.ts';
 
@@ -43,24 +43,25 @@ export async function adaptToTests(
   if (application === undefined)
     throw new UsageError('--tests: only an app(…) can run inside tests; use --record for this system');
   const [name, own] = application;
-  // The tests' own logins are let in by a server that asks for no password (logins.ts).
-  const unfit = roles.find(
-    ([, { container, protocol }]) => container && KINDS.some((kind) => kind === protocol),
-  );
+  // The tests' own logins are let in by a server that asks for no password.
+  const unfit = roles.find(([, { container, protocol }]) => container && isDatabase(protocol));
   if (unfit !== undefined)
     throw new UsageError(
       `uses.${unfit[0]}: races inside tests cannot use a database in testcontainer(…); ` +
         `write ${unfit[1].protocol}({ image }) instead, or use --record`,
     );
-  const server = roles.find(([, { protocol }]) => protocol === 'postgres' || protocol === 'mysql')?.[1];
-  const found = readDatabases(dirname(targetFile), server?.protocol === 'mysql' ? 'mysql' : 'postgres');
+  const server = roles.find(([, { protocol }]) => MAIN_KINDS.some((kind) => kind === protocol))?.[1];
+  const found = readDatabases(
+    dirname(targetFile),
+    isDatabase(server?.protocol) ? server.protocol : DEFAULT_DATABASE,
+  );
   const settings = listSettings(found, process.env);
   const hasTarget = basename(targetFile) !== MANIFEST;
-  const projectName = findDatabaseName(settings, found.sql);
+  const projectName = findDatabaseName(settings, found.main);
   const chosen = parseLogin(
     database,
-    hasTarget ? String(findFixedValue(found.sql, 'name')) : nameTestDatabase(found, projectName),
-    found.sql,
+    hasTarget ? String(SUPPORT[found.main].login.name) : nameTestDatabase(found, projectName),
+    found.main,
   );
   // The `setup` of a target has filled only its own database.
   const login: Login = hasTarget ? { ...chosen, replaces: [...chosen.replaces, 'name'] } : chosen;
@@ -72,7 +73,7 @@ export async function adaptToTests(
   const findRoutes = (node: Placement): Routes => {
     const addresses = describePlace(node).roles;
     const ports = services
-      .filter(([, { filterLogins }]) => filterLogins !== undefined)
+      .filter(([, { protocol }]) => isDatabase(protocol))
       .map(([service, { protocol, proxyPort }]) => [
         protocol,
         proxyPort ?? hostAndPort(addresses[service][0]).port,
@@ -129,13 +130,9 @@ export async function adaptToTests(
 
 /** @param login for the server that the project's variables mean */
 function openToLogins(server: Role, login: Login | undefined): Role {
-  const kind = KINDS.find((candidate) => candidate === server.protocol);
-  if (kind === undefined) return server;
-  return {
-    ...server,
-    ...defined({ proxyPort: login?.port }),
-    filterLogins: acceptAnyLogin(kind, login),
-  };
+  if (!isDatabase(server.protocol)) return server;
+  const filterLogins = SUPPORT[server.protocol].acceptAnyLogin?.(login);
+  return { ...server, ...defined({ proxyPort: login?.port, filterLogins }) };
 }
 
 /** A process in which the script cannot run must end, because its connections would reach the user's own databases. */

@@ -9,14 +9,11 @@ import { moduleBeside } from '../base/module-url.ts';
 import { quoted } from '../base/shell.ts';
 import { findOnPath } from '../platform/executable.ts';
 import { suggestRemedy } from './foreign.ts';
+import { KINDS, REDIRECTIONS } from './kinds.ts';
 import { ALL_WRAPPERS, type LaunchSettings, SETTINGS_FILE, linkWrappers } from './programs/launch.ts';
-import { MYSQL_CLIENTS } from './programs/mysql.ts';
-import { POSTGRES_CLIENTS } from './programs/postgres.ts';
-import { REDIS_CLIENTS } from './programs/redis.ts';
-import { KINDS, type Routes } from './routes.ts';
+import type { Routes } from './routes.ts';
 
 const MAIN = fileURLToPath(moduleBeside(import.meta.url, './programs/wrapper-main'));
-const CLIENTS = { postgres: Object.keys(POSTGRES_CLIENTS), mysql: MYSQL_CLIENTS, redis: REDIS_CLIENTS };
 /** In a script of Yarn, `yarn` starts Node by its full path. */
 const NODE_PROGRAMS = ['node', 'yarn'];
 const CONTAINER_TOOLS = ['docker', 'docker-compose', 'podman', 'podman-compose'];
@@ -63,7 +60,7 @@ export function writeWrappers(
     const error = `Error: ${suggestRemedy({ cause: 'no server', kind, address: '' })}.`;
     const preparation =
       routes.servers[kind] === undefined ? `echo ${quoted(error)} >&2; exit 1` : rewrite(kind);
-    for (const name of CLIENTS[kind]) write(name, preparation);
+    for (const name of REDIRECTIONS[kind].clients?.names ?? []) write(name, preparation);
   }
   linkWrappers(directory, path);
 }

@@ -10,6 +10,7 @@ import { UsageError, messageOf } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import { hidePasswords } from '../base/passwords.ts';
 import { readStoredRun } from '../explore/replay.ts';
+import { PROTOCOLS } from '../databases/wire.ts';
 import { placeRoles } from '../external/roles.ts';
 import { findPlatformObstacle, findTurnsObstacle } from '../external/simulated/servers/library.ts';
 import { MissingPackage, type Package, installPackages } from '../platform/apt.ts';
@@ -46,12 +47,6 @@ interface Use {
   readonly runtime?: string | undefined;
 }
 
-/** By protocol. */
-const DATABASES: Readonly<Partial<Record<string, string>>> = {
-  postgres: 'PostgreSQL',
-  redis: 'Redis',
-  mysql: 'MySQL',
-};
 const DATABASE_REMEDY =
   "install that server from its makers, change `version` in the target, or use runtime: 'docker'";
 const COMPILER: Need = {
@@ -137,8 +132,8 @@ async function listNeeds({ target, param, variant, runtime }: Use): Promise<Need
     return [{ name: target, findObstacle: () => ({ message: hidePasswords(error.message), packages: [] }) }];
   }
   if (system?.kind !== 'service' && system?.kind !== 'roles') return [];
-  const databases = placeRoles(system).flatMap(({ spec: { protocol = '', locate, findServer } }) => {
-    const name = DATABASES[protocol];
+  const databases = placeRoles(system).flatMap(({ spec: { protocol = 'bytes', locate, findServer } }) => {
+    const name = PROTOCOLS[protocol].redirection?.title;
     if (name === undefined || locate === undefined) return [];
     const find = runtime === 'sim' ? (findServer ?? locate) : locate;
     return { name, findObstacle: () => catchObstacle(find), remedy: DATABASE_REMEDY };

@@ -83,7 +83,7 @@ type ReproSize = Pick<NonNullable<FoundFailure['shrunk']>, 'operations' | 'fault
 export function describeNeeds(finding: Pick<Sightings, 'needs' | 'triggers' | 'isProved'>): string {
   const { needs, triggers = [needs], isProved } = finding;
   if (needs.length === 0) return isProved ? 'needs no fault' : 'may need no fault (not proved)';
-  const faults = triggers.map(formatList).join(', or ');
+  const faults = triggers.map((trigger) => formatList(trigger)).join(', or ');
   return isProved ? `needs ${faults}` : `may need ${faults} (not proved)`;
 }
 

@@ -5,12 +5,11 @@
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { type Socket, connect } from 'node:net';
-import { join } from 'node:path';
-import { attempt } from '../../base/attempt.ts';
 import { UsageError } from '../../base/errors.ts';
 import { within } from '../../base/settle.ts';
 import { hostAndPort } from '../../cluster/access.ts';
 import { CREDENTIALS } from '../credentials.ts';
+import { resolveDriver } from '../driver-roots.ts';
 import { PROTOCOL_VERSION } from './packets.ts';
 
 const DRIVER = 'mysql2/promise';
@@ -33,20 +32,12 @@ interface Driver {
   createConnection(options: object): Promise<MysqlClient>;
 }
 
-const projectFiles = new Set<string>();
 let driver: Driver | undefined;
-
-/** In a monorepo, the driver may be installed only for the package of the target. */
-export function lookForDriverFrom(file: string): void {
-  projectFiles.add(file);
-}
 
 /** Throws a UsageError that says how to install the driver. */
 export function loadMysqlDriver(): Driver {
   if (driver !== undefined) return driver;
-  const file = [...projectFiles, join(process.cwd(), 'package.json'), import.meta.url]
-    .map((from) => attempt(() => createRequire(from).resolve(DRIVER)))
-    .find((found) => found !== undefined);
+  const file = resolveDriver(DRIVER);
   if (file === undefined)
     throw new UsageError(
       'splitbrain needs the package mysql2 to query MySQL; run `npm install --save-dev mysql2`',

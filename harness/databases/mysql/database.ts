@@ -2,6 +2,7 @@
 import { formatUrl } from '../credentials.ts';
 import type { DatabaseKind } from '../database.ts';
 import { MYSQL_DATABASE, SYSTEM_SCHEMAS, withMysql } from './client.ts';
+import { MYSQL_PROJECT } from './project.ts';
 import { MysqlReader } from './reader.ts';
 
 /** A function's own declaration, such as READS SQL DATA, is not enforced. */
@@ -18,4 +19,5 @@ export const MYSQL: DatabaseKind = {
   },
   createReaders: () => ({ create: (options) => new MysqlReader(options) }),
   openLog: async (service, options) => (await import('./log/server.ts')).openMysqlLog(service, options),
+  project: MYSQL_PROJECT,
 };

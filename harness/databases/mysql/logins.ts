@@ -28,7 +28,7 @@ export class MysqlLogins {
   #capabilities: number | undefined;
   /** Until the client's next command. */
   #isLoggingIn = true;
-  /** A request for TLS (pretend-tls.ts) is dropped, so the client's numbers of packets are ahead of the server's. */
+  /** A request for TLS (redirection.ts) is dropped, so the client's numbers of packets are ahead of the server's. */
   #dropped = 0;
   #hasPassword = false;
   #isCaching = false;

@@ -5,7 +5,8 @@ import { findCallingScript, pathOf } from '../../base/stack.ts';
 import { hostAndPort } from '../../cluster/access.ts';
 import { findLocalUser } from '../../platform/process/user.ts';
 import type { Placement, System } from '../../external/system.ts';
-import { MYSQL_DATABASE, isGreeting, lookForDriverFrom, withMysql } from './client.ts';
+import { MYSQL_DATABASE, isGreeting, withMysql } from './client.ts';
+import { addDriverRoot } from '../driver-roots.ts';
 import { runScript } from './script.ts';
 import {
   type DatabaseOptions,
@@ -84,7 +85,7 @@ export function mysql(options: MysqlOptions = {}): System<'db'> {
   assertOptions('mysql', { ...OPTIONS, setup: SETUP }, options);
   const { version, image, settings, setup } = options;
   const file = findSetupFile(setup, mysql);
-  lookForDriverFrom(pathOf(findCallingScript(mysql)));
+  addDriverRoot(pathOf(findCallingScript(mysql)));
   const flags = Object.entries({ ...MYSQL_SETTINGS, ...settings }).map(
     ([name, value]) => `--${name}=${value}`,
   );

@@ -4,8 +4,15 @@
  */
 import { HIDDEN, hidePasswords, isSecret, listSecretSettings, namesSecret } from '../../base/passwords.ts';
 import { type SqlToken, listSqlValues } from '../../base/sql.ts';
-import { type Part, readSql, withShownLiterals } from '../sql/reader.ts';
+import { type SqlDialect, type Part, readSql, withShownLiterals } from '../sql/reader.ts';
 import { type SqlStatement, cacheByText } from '../sql/statement.ts';
+
+export const MYSQL_DIALECT: SqlDialect = {
+  numbersParameters: false,
+  hasCodeBlocks: false,
+  writesJoins: true,
+  selectsIntoTables: false,
+};
 
 /** The server runs what a comment with `!` contains, so only the beginning of such a comment is left out. */
 export const COMMENT = String.raw`(?:--(?!\S)|#).*|/\*M?!\d*|/\*[^]*?(?:\*/|$)`;
@@ -41,9 +48,11 @@ export const readCut = cacheByText((sql) => parse(sql, true));
 function parse(sql: string, isCut: boolean): Sql {
   const tokens = tokenizeMysql(sql);
   const shown = { ...hideSecrets(sql, tokens), source: toSource(tokens), database: findDatabase(tokens) };
-  const own = readSql(tokens, 'mysql', isCut);
+  const own = readSql(tokens, MYSQL_DIALECT, isCut);
   const read =
-    shown.text === sql ? own : withShownLiterals(own, readSql(tokenizeMysql(shown.text), 'mysql', isCut));
+    shown.text === sql
+      ? own
+      : withShownLiterals(own, readSql(tokenizeMysql(shown.text), MYSQL_DIALECT, isCut));
   if (!isCut) return { ...read, ...shown };
   const unseen: Part = { verb: UNSEEN, kind: 'write', functions: [] };
   const last = read.parts.at(-1) ?? unseen;

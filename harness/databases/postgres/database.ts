@@ -2,6 +2,7 @@
 import { formatUrl } from '../credentials.ts';
 import type { DatabaseKind, ServerKind } from '../database.ts';
 import { DEFAULT_LOGIN, loadPostgres, withPostgres } from './client.ts';
+import { POSTGRES_PROJECT } from './project.ts';
 import { createPostgresReaders } from './reader.ts';
 import { SIMULATION } from './simulation.ts';
 
@@ -22,5 +23,6 @@ export const POSTGRES: DatabaseKind & { readonly simulation: ServerKind } = {
   },
   createReaders: createPostgresReaders,
   openLog: async (service, options) => (await import('./log/server.ts')).openPostgresLog(service, options),
+  project: POSTGRES_PROJECT,
   simulation: SIMULATION,
 };

@@ -2,10 +2,17 @@
 import { hideInSql, hidePasswords, isSecret, namesSecret } from '../../base/passwords.ts';
 import { listSqlValues, toOneLine, tokenizeSql } from '../../base/sql.ts';
 import { TEXT_MAX } from '../framing.ts';
-import { readSql, withShownLiterals } from '../sql/reader.ts';
+import { type SqlDialect, readSql, withShownLiterals } from '../sql/reader.ts';
 import { type SqlStatement, cacheByText } from '../sql/statement.ts';
 import { SQL_BYTES } from './messages.ts';
 import { type Suspects, findSuspects } from './writes.ts';
+
+export const POSTGRES_DIALECT: SqlDialect = {
+  numbersParameters: true,
+  hasCodeBlocks: true,
+  writesJoins: false,
+  selectsIntoTables: true,
+};
 
 /** A fault takes a longer message for one that may write, as it did for stored repros. */
 const HEAD_BYTES = 4096;
@@ -41,9 +48,9 @@ function parse(sql: string, isCut: boolean): Sql {
   const tokens = tokenizeSql(sql);
   const line = toOneLine(sql);
   const text = hidePasswords(hideInSql(line));
-  const read = readSql(tokens, 'postgres', isCut);
+  const read = readSql(tokens, POSTGRES_DIALECT, isCut);
   const { reading, slots } =
-    text === line ? read : withShownLiterals(read, readSql(tokenizeSql(text), 'postgres', isCut));
+    text === line ? read : withShownLiterals(read, readSql(tokenizeSql(text), POSTGRES_DIALECT, isCut));
   return {
     text: shortenColumns(text),
     source: sql,

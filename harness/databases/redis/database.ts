@@ -3,6 +3,7 @@ import type { Catalog } from '../../cluster/application.ts';
 import { formatUrl } from '../credentials.ts';
 import type { DatabaseKind, ServerKind } from '../database.ts';
 import { loadRedis, withRedis } from './client.ts';
+import { REDIS_PROJECT } from './project.ts';
 import { createRedisReaders } from './reader.ts';
 import { SIMULATION } from './simulation.ts';
 
@@ -14,8 +15,15 @@ export const REDIS: DatabaseKind & { readonly simulation: ServerKind } = {
   loadDriver: loadRedis,
   readCatalog: async (address, timeoutMs) =>
     classify((await withRedis(address, timeoutMs, (client) => client.call('COMMAND'))) as Command[]),
+  async explainVolatility(address, timeoutMs) {
+    const info = await withRedis(address, timeoutMs, (client) => client.info('persistence')).catch(() => '');
+    if (!info.includes('aof_enabled:0')) return undefined;
+    const remedy = "add .withCommand(['redis-server', '--appendonly', 'yes'])";
+    return `and without \`appendonly\` Redis loses writes in a kill; ${remedy}`;
+  },
   createReaders: createRedisReaders,
   openLog: async (service) => (await import('./log.ts')).openRedisLog(service),
+  project: REDIS_PROJECT,
   simulation: SIMULATION,
 };
 

@@ -3,6 +3,7 @@ import type { WireProtocol } from '../protocol.ts';
 import { toKeyPattern } from '../route.ts';
 import { readCommand, readReply, readTraits } from './commands.ts';
 import { RedisFraming } from './framing.ts';
+import { REDIS_REDIRECTION } from './redirection.ts';
 
 export const REDIS_PROTOCOL: WireProtocol = {
   isSql: false,
@@ -18,4 +19,5 @@ export const REDIS_PROTOCOL: WireProtocol = {
     const [name, ...words] = text.split(' ');
     return readCommand({ name, words, count: words.length }, words);
   },
+  redirection: REDIS_REDIRECTION,
 };

@@ -33,6 +33,18 @@ const QUERY = /^(?:select|with|values)$/;
 const BEFORE_BRACKET =
   /^(?:select|from|join|on|using|where|and|or|not|in|any|exists|as|values|conflict|set)$/;
 
+/** The differences between servers that matter to the reader. */
+export interface SqlDialect {
+  /** Whether parameters are written as `$1`, and not as `?`. */
+  readonly numbersParameters: boolean;
+  /** Whether DO runs code that may write, and does not only evaluate an expression. */
+  readonly hasCodeBlocks: boolean;
+  /** Whether one UPDATE or DELETE can change several tables of a join. */
+  readonly writesJoins: boolean;
+  /** Whether SELECT … INTO fills a table, and not variables or a file. */
+  readonly selectsIntoTables: boolean;
+}
+
 /** One of the statements of a text. */
 export interface Part {
   /** In lower case. After WITH, that of the main statement. */
@@ -75,7 +87,7 @@ interface Level {
 }
 
 /** @param isCut whether the text goes on after its last token */
-export function readSql(tokens: readonly SqlToken[], dialect: 'postgres' | 'mysql', isCut: boolean): ReadSql {
+export function readSql(tokens: readonly SqlToken[], dialect: SqlDialect, isCut: boolean): ReadSql {
   const reader = new Reader(tokens, dialect);
   const { parts, slots, parameters } = reader;
   // The main statement was cut off.
@@ -113,22 +125,26 @@ class Reader {
   readonly #tokens: readonly SqlToken[];
   /** For each token. Empty for a sign, a value, and a word that is certainly a name. */
   readonly #keywords: readonly string[];
-  readonly #isMysql: boolean;
+  readonly #dialect: SqlDialect;
   /** The position of each parameter among the statement's values. */
   readonly #parameters = new Map<SqlToken, number>();
   #levels: Level[] = [];
   #part: Part = { verb: '', kind: 'other', functions: [] };
   #at = 0;
 
-  constructor(tokens: readonly SqlToken[], dialect: 'postgres' | 'mysql') {
+  constructor(tokens: readonly SqlToken[], dialect: SqlDialect) {
     this.#tokens = tokens;
     this.#keywords = tokens.map(({ text, word = '' }, at) =>
       /^["`]/.test(text) || (at > 0 && /^(?:\.|as)$/i.test(tokens[at - 1].text)) ? '' : word,
     );
-    this.#isMysql = dialect === 'mysql';
+    this.#dialect = dialect;
+    const { numbersParameters } = dialect;
     for (const token of tokens)
-      if (this.#isMysql ? token.text === '?' : /^\$\d/.test(token.text))
-        this.#parameters.set(token, this.#isMysql ? this.#parameters.size : Number(token.text.slice(1)) - 1);
+      if (numbersParameters ? /^\$\d/.test(token.text) : token.text === '?')
+        this.#parameters.set(
+          token,
+          numbersParameters ? Number(token.text.slice(1)) - 1 : this.#parameters.size,
+        );
     for (; this.#at < tokens.length; this.#at++) if (this.#text(0) !== ';') this.#readPart();
   }
 
@@ -156,8 +172,7 @@ class Reader {
     const words: string[] = [];
     for (let at = 0; !['', ';'].includes(this.#text(at)); at++) words.push(this.#keyword(at));
     const verb = nameVerb(words.filter(Boolean));
-    // In MySQL, DO only evaluates an expression.
-    const kind = verb === 'do' && this.#isMysql ? 'read' : KINDS.get(verb);
+    const kind = verb === 'do' && !this.#dialect.hasCodeBlocks ? 'read' : KINDS.get(verb);
     const part: Part = { verb, kind: kind ?? 'write', functions: [] };
     const end = this.#at + words.length;
     this.parts.push((this.#part = part));
@@ -169,7 +184,7 @@ class Reader {
       kind === undefined || /^(?:prepare|explain|show|savepoint|release|listen|notify)$/.test(verb);
     for (; this.#at < end && !isSkipped; this.#at++) this.#readToken();
     this.#at = end;
-    if (this.#isMysql) this.#addTargets(this.#levels[0]);
+    if (this.#dialect.writesJoins) this.#addTargets(this.#levels[0]);
   }
 
   /** As in `UPDATE a JOIN b SET b.x = 1` and `DELETE b FROM a JOIN b`. */
@@ -275,7 +290,8 @@ class Reader {
       this.#listTables('read');
     else if (keyword === 'using' && level.listed !== 'read' && /^(?:delete|merge)$/.test(verb))
       this.#listTables('read');
-    else if (keyword === 'into' && (verb === 'load' || !this.#isMysql)) this.#listTables('insert');
+    else if (keyword === 'into' && (verb === 'load' || this.#dialect.selectsIntoTables))
+      this.#listTables('insert');
     else if (before === 'then' && verb === 'merge' && CHANGES.has(keyword)) this.#addMergeAction(keyword);
     else if (keyword === 'update' && this.#keyword(-2) === 'duplicate') level.clause = 'set';
     else if (isLock) this.#lock(level.start);

@@ -5,7 +5,7 @@
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Credentials } from '../../databases/credentials.ts';
-import type { Wire } from '../../databases/wire.ts';
+import { PROTOCOLS, type Wire } from '../../databases/wire.ts';
 
 /**
  * A container of testcontainers that has not been started.
@@ -97,7 +97,10 @@ export function readCredentials(
     return typeof value === 'string' && value !== '' ? value : undefined;
   };
   const url = get('getConnectionUri') ?? get('getConnectionUrl') ?? '';
-  const spoken = /^(?:postgres|mysql|redis)/.exec(url.replace(/^mariadb/, 'mysql'))?.[0] ?? protocol;
+  const spoken =
+    Object.keys(PROTOCOLS).find((wire) =>
+      PROTOCOLS[wire].redirection?.schemes.some((scheme) => url.startsWith(scheme)),
+    ) ?? protocol;
   if (spoken !== protocol && protocol !== 'bytes')
     throw new UsageError(
       `${field}: this container is a database; write testcontainer(…, { protocol: '${spoken}' })`,

@@ -2,19 +2,16 @@
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { findCallingScript, pathOf } from '../../base/stack.ts';
-import { lookForDriverFrom } from '../../databases/mysql/client.ts';
-import { mysql } from '../../databases/mysql/service.ts';
+import { only } from '../../base/strict-object.ts';
+import { addDriverRoot } from '../../databases/driver-roots.ts';
+import { DATABASES } from '../../databases/kinds.ts';
 import { assertOptions } from '../../databases/options.ts';
-import { postgres } from '../../databases/postgres/service.ts';
-import { redis } from '../../databases/redis/service.ts';
-import type { Wire } from '../../databases/wire.ts';
-import { WIRE, only } from '../shape.ts';
+import { WIRE } from '../shape.ts';
 import type { Service, System } from '../system.ts';
 import type { ContainerBuilder, TestcontainerOptions } from './start-testcontainer.ts';
 
 const TEXT = z.string();
 const LOGIN = only({ user: TEXT, password: TEXT, database: TEXT, rootPassword: TEXT }).partial();
-const SERVERS: Partial<Record<Wire, () => System>> = { postgres, mysql, redis };
 
 /**
  * Defines a service of an `app` whose container you build with testcontainers. The function returns a new container,
@@ -35,9 +32,9 @@ export function testcontainer(
         'write testcontainer(() => new GenericContainer(…)), without .start()',
     );
   assertOptions('testcontainer', { protocol: WIRE, port: z.int().positive(), login: LOGIN }, options);
-  lookForDriverFrom(pathOf(findCallingScript(testcontainer)));
+  addDriverRoot(pathOf(findCallingScript(testcontainer)));
   const { protocol = 'bytes' } = options;
-  const { ready } = { ...SERVERS[protocol]?.() } as Partial<Service>;
+  const { ready } = { ...DATABASES[protocol].project?.createServer() } as Partial<Service>;
   const container = { ...options, create };
   return { kind: 'service', ports: ['db'], protocol, container, ...(ready && { ready }) };
 }

@@ -16,7 +16,8 @@ import type { EngineRun } from '../../platform/engine-run.ts';
 import type { NodeId } from '../../node/program.ts';
 import { type Testcontainer, readCredentials, startTestcontainer } from '../app/start-testcontainer.ts';
 import { CREDENTIALS } from '../../databases/credentials.ts';
-import { withRedis } from '../../databases/redis/client.ts';
+import type { DatabaseKind } from '../../databases/database.ts';
+import { DATABASES } from '../../databases/kinds.ts';
 import type { Site } from '../deployment.ts';
 import { ANSWER_MS } from '../readiness.ts';
 import { copyOut } from './container-files.ts';
@@ -70,7 +71,7 @@ export class TestcontainerNode extends ContainerMember {
       relay.open(this.isDown ? undefined : this.#published);
       return relay;
     }, port);
-    this.#volatility = await findVolatility(details, this.#spec.protocol === 'redis' ? address : undefined);
+    this.#volatility = await findVolatility(details, DATABASES[this.#spec.protocol ?? 'bytes'], address);
   }
 
   async start(): Promise<void> {
@@ -137,18 +138,13 @@ function choosePort(
   );
 }
 
-/** Both are common in tests, and would make the application seem to lose writes. */
+/** A tmpfs and a server without a log are common in tests, and would make the application seem to lose writes. */
 async function findVolatility(
   { HostConfig }: Docker.ContainerInspectInfo,
-  redisAddress: string | undefined,
+  database: DatabaseKind,
+  address: string,
 ): Promise<string | undefined> {
   const [tmpfs] = Object.keys({ ...HostConfig.Tmpfs }) as (string | undefined)[];
   if (tmpfs !== undefined) return `which has emptied ${tmpfs}; if its data is there, remove .withTmpFs(…)`;
-  if (redisAddress === undefined) return undefined;
-  const info = await withRedis(redisAddress, ANSWER_MS, (client) => client.info('persistence')).catch(
-    () => '',
-  );
-  if (!info.includes('aof_enabled:0')) return undefined;
-  const remedy = "add .withCommand(['redis-server', '--appendonly', 'yes'])";
-  return `and without \`appendonly\` Redis loses writes in a kill; ${remedy}`;
+  return database.explainVolatility?.(address, ANSWER_MS);
 }

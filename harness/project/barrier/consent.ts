@@ -3,10 +3,11 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
-import { printable } from '../../base/words.ts';
+import { formatList, printable } from '../../base/words.ts';
 import { formatDestination } from '../destination.ts';
+import { KINDS, REDIRECTIONS } from '../kinds.ts';
 import { readDatabases } from '../project.ts';
-import { DEFAULT_PORTS, TITLES, parseUrl } from '../routes.ts';
+import { parseUrl } from '../routes.ts';
 import { listSettings } from '../test-variables.ts';
 import { BARRIER_VARIABLE, findBarrierObstacle, isSwitchedOff } from './barrier.ts';
 
@@ -33,12 +34,13 @@ export async function confirmWithoutBarrier(directory: string, mayAsk = true): P
 export function describeRisk(obstacle: string, addresses: readonly string[]): string {
   const shown = addresses.slice(0, ADDRESSES_SHOWN_MAX);
   const more = addresses.length - shown.length;
+  const titles = KINDS.map((kind) => REDIRECTIONS[kind].title);
   const lines = [
     `warning: splitbrain's barrier is not available: ${obstacle}.`,
     'Without it, a native driver or a script can reach your own databases, and change or drop their data. At risk are:',
     ...shown.map((address) => `  ${address}`),
     ...(more > 0 ? [`  ${more} more addresses in the project's files`] : []),
-    '  any PostgreSQL, MySQL or Redis at its usual port, or at an address in your code',
+    `  any ${formatList(titles, 'or')} at its usual port, or at an address in your code`,
   ];
   return lines.map((line) => `${printable(line)}\n`).join('');
 }
@@ -51,7 +53,7 @@ export function listAddresses(directory: string, shell: NodeJS.ProcessEnv): stri
     const listValues = (wanted: string): string[] =>
       settings.filter((other) => other.group === group && other.part === wanted).map((other) => other.value);
     const url = parseUrl(value);
-    const describe = (address: string): string => `${TITLES[kind]} at ${address} (${name})`;
+    const describe = (address: string): string => `${REDIRECTIONS[kind].title} at ${address} (${name})`;
     // A `?` in a password makes the login look like the host.
     if (url?.options.includes('@') === true) return describe('the address in a variable');
     if (url !== undefined)
@@ -60,10 +62,10 @@ export function listAddresses(directory: string, shell: NodeJS.ProcessEnv): stri
     if (part === 'port') return listValues('host').length === 0 ? describe(`localhost:${value}`) : [];
     if (part !== 'host') return [];
     const ports = listValues('port');
-    return (ports.length > 0 ? ports : [DEFAULT_PORTS[kind]]).map((port) => describe(`${value}:${port}`));
+    return (ports.length > 0 ? ports : [REDIRECTIONS[kind].port]).map((port) => describe(`${value}:${port}`));
   });
   const ofServices = Object.values(found.declared).flatMap(({ kind, port, file }) =>
-    port === undefined ? [] : `${TITLES[kind]} at localhost:${port} (${fromHere(file)})`,
+    port === undefined ? [] : `${REDIRECTIONS[kind].title} at localhost:${port} (${fromHere(file)})`,
   );
   return [...new Set([...ofVariables, ...ofServices])];
 }

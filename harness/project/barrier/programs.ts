@@ -3,29 +3,28 @@ import { readdirSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { tryReadFile } from '../../base/attempt.ts';
 import { socketsOf } from '../../platform/process/socket-table.ts';
-import type { Database } from '../databases.ts';
 import { type Destination, isLocal } from '../destination.ts';
-import { KINDS } from '../routes.ts';
-
-const PROGRAMS = {
-  postgres: /^(?:postgres|postmaster|pgbouncer)$/,
-  mysql: /^(?:mysqld|mariadbd)$/,
-  redis: /^(?:(?:redis|valkey|keydb)-(?:server|sentinel)|dragonfly)$/,
-};
+import { type Database, KINDS, REDIRECTIONS } from '../kinds.ts';
 
 export function identifyProgram(pid: number): Database | undefined {
   const name = tryReadFile(`/proc/${pid}/comm`).trim();
-  return KINDS.find((kind) => PROGRAMS[kind].test(name));
+  return KINDS.find((kind) => REDIRECTIONS[kind].serverPrograms?.test(name));
 }
 
-/** Only Redis needs this, because the other servers show themselves before any encryption. */
-export async function isRedisPort(to: Destination): Promise<boolean> {
+/** Reading the sockets of processes is slow, so this skips the databases that show themselves before any encryption. */
+export async function identifyPort(to: Destination): Promise<Database | undefined> {
+  for (const kind of KINDS)
+    if (REDIRECTIONS[kind].hidesBehindTls === true && (await listensAt(kind, to))) return kind;
+  return undefined;
+}
+
+async function listensAt(kind: Database, to: Destination): Promise<boolean> {
   const addresses = Object.values(networkInterfaces()).flat();
   if (!isLocal(to) && !addresses.some((own) => own?.address === to.host)) return false;
   const pids = readdirSync('/proc')
     .map(Number)
-    .filter((pid) => pid > 0 && identifyProgram(pid) === 'redis');
-  // The sockets of another user's process are hidden, but Redis has its port in its title.
+    .filter((pid) => pid > 0 && identifyProgram(pid) === kind);
+  // The sockets of another user's process are hidden, but a server such as Redis has its port in its title.
   const title = new RegExp(String.raw`^\S+ \S+:${to.endpoint}\b`);
   if (pids.some((pid) => title.test(tryReadFile(`/proc/${pid}/cmdline`)))) return true;
   const sockets = await socketsOf(pids);

@@ -6,15 +6,15 @@
 import { type Socket, connect } from 'node:net';
 import { attempt } from '../../base/attempt.ts';
 import { oneAtATime } from '../../base/settle.ts';
-import type { Database } from '../databases.ts';
 import { type Destination, formatDestination } from '../destination.ts';
 import type { Foreign } from '../foreign.ts';
+import { type Database, REDIRECTIONS } from '../kinds.ts';
 import { HANDSHAKE_BYTES_MAX, type Handshake, isHttp, isTls, recognizeHandshake } from '../recognize.ts';
 import type { Routes } from '../routes.ts';
-import { identifyProgram, isRedisPort } from './programs.ts';
+import { identifyPort, identifyProgram } from './programs.ts';
 import { RawSocket } from './sockets.ts';
 
-/** A client of MySQL waits for the server. A client of HTTP on such a port has this long to speak first. */
+/** Some databases greet first, so their clients are silent. A client of HTTP on such a port has this long to speak. */
 const SILENCE_MS = 50;
 export const SOCKET_OPTIONS = { allowHalfOpen: true, noDelay: true };
 
@@ -49,10 +49,11 @@ export class Relay {
   start(server: Socket | undefined): void {
     this.#follow('client', this.#client);
     if (server !== undefined) this.#useServer(server);
-    if (this.#plan.expected !== 'mysql') return;
+    const { expected } = this.#plan;
+    if (expected === undefined || REDIRECTIONS[expected].greetsFirst !== true) return;
     const greet = (): void => {
       if (this.#server === undefined && this.#client.readable)
-        this.#redirect({ kind: 'mysql', isSupported: true });
+        this.#redirect({ kind: expected, isSupported: true });
     };
     setTimeout(() => this.#enqueue(greet), SILENCE_MS);
   }
@@ -119,7 +120,7 @@ export class Relay {
 
   async #identifyProgram(): Promise<Database | undefined> {
     const { to } = this.#plan;
-    if (to.host !== '') return (await isRedisPort(to)) ? 'redis' : undefined;
+    if (to.host !== '') return identifyPort(to);
     const { fd } = Object(Reflect.get(Object(this.#server), '_handle')) as { fd: number };
     return attempt(() => identifyProgram(new RawSocket(fd).peerPid));
   }

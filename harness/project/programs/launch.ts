@@ -5,6 +5,7 @@
 import { readdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
+import type { Call } from '../../databases/redirection.ts';
 import { findOnPath } from '../../platform/executable.ts';
 import type { Routes } from '../routes.ts';
 
@@ -22,15 +23,6 @@ export interface LaunchSettings {
   readonly option: string;
   readonly routes: Routes;
 }
-
-/** A call of a wrapped program. A variable that is undefined is not set. */
-export interface Call {
-  readonly args: readonly string[];
-  readonly env: Readonly<NodeJS.ProcessEnv>;
-}
-
-/** Gets the port that a client was given, and returns the port on loopback that it must use. */
-export type ChoosePort = (given: string | undefined) => number;
 
 /** A script may ask whether a program exists, so a wrapper appears only once its program has been on a PATH. */
 export function linkWrappers(wrappers: string, path: string): void {

@@ -1,11 +1,9 @@
 /** Gets a wrapper's call (wrappers.ts), and prints the shell's commands that change its arguments and variables. */
 import { readFileSync } from 'node:fs';
-import { basename } from 'node:path';
 import { quoted } from '../../base/shell.ts';
-import { type Call, type LaunchSettings, rewriteEnv } from './launch.ts';
-import { rewriteMysql } from './mysql.ts';
-import { rewritePostgres } from './postgres.ts';
-import { rewriteRedis } from './redis.ts';
+import type { Call } from '../../databases/redirection.ts';
+import { REDIRECTIONS, isDatabase } from '../kinds.ts';
+import { type LaunchSettings, rewriteEnv } from './launch.ts';
 
 const [settingsFile, kind, file, NODE_OPTIONS, ...args] = process.argv.slice(2);
 const settings = JSON.parse(readFileSync(settingsFile, 'utf8')) as LaunchSettings;
@@ -19,12 +17,11 @@ function choosePort(given: string | undefined): number {
   return isSecond ? port : Number(Reflect.get(servers, kind));
 }
 
-const REWRITES: Record<string, () => Call> = {
-  postgres: () => rewritePostgres(basename(file), call, choosePort),
-  mysql: () => rewriteMysql(file, call, choosePort),
-  redis: () => rewriteRedis(call, choosePort),
-  env: () => rewriteEnv(call, settings),
-};
+/** The only wrapped program that is not the client of a database is `env`. */
+function rewriteCall(): Call {
+  const clients = isDatabase(kind) ? REDIRECTIONS[kind].clients : undefined;
+  return clients === undefined ? rewriteEnv(call, settings) : clients.redirect(file, call, choosePort);
+}
 
 function formatChanges(changed: Call): string {
   const variables = Object.entries(changed.env)
@@ -40,7 +37,7 @@ function formatChanges(changed: Call): string {
 }
 
 try {
-  process.stdout.write(formatChanges(REWRITES[kind]()));
+  process.stdout.write(formatChanges(rewriteCall()));
 } catch (error) {
   process.stderr.write(`${String(error)}.\n`);
   process.exitCode = 1;

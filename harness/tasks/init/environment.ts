@@ -7,14 +7,8 @@
  * so a value is copied only if it has a form that is known to be harmless.
  */
 import { namesSecretVariable } from '../../base/passwords.ts';
-import {
-  type Database,
-  type Parsed,
-  type Part,
-  findDatabases,
-  findFixedValue,
-  isAddress,
-} from '../../project/databases.ts';
+import { type Parsed, type Part, findDatabases, findFixedValue, isAddress } from '../../project/databases.ts';
+import { type Database, nameUrlVariable } from '../../project/kinds.ts';
 import type { Variable } from '../../project/variables.ts';
 
 /** The name of the mock that stands for all other services, and that of the constant for all secrets. */
@@ -53,8 +47,8 @@ const QUANTITY_NAME =
   /(?:^|_)(?:TTL|TIMEOUT|EXPIR\w*|MAX|MIN|LIMIT|SIZE|LENGTH|COUNT|INTERVAL|DELAY|ROUNDS|CONCURRENCY|RETRIES|MS)(?:_|$)/;
 
 export function planEnvironment(packages: readonly string[], variables: readonly Variable[]): Environment {
-  const { all, owners, kinds, sql } = findDatabases(packages, variables);
-  const databases = new Map(kinds.map((kind) => [kind, kind === (sql ?? kinds[0]) ? 'db' : `${kind}Db`]));
+  const { all, owners, kinds, main } = findDatabases(packages, variables);
+  const databases = new Map(kinds.map((kind) => [kind, kind === (main ?? kinds[0]) ? 'db' : `${kind}Db`]));
   const settings = all.flatMap((variable, at) => {
     const kind = owners[at];
     const service = kind && databases.get(kind);
@@ -63,7 +57,7 @@ export function planEnvironment(packages: readonly string[], variables: readonly
   const guessed = [...databases]
     .filter(([, service]) => !settings.some(({ reads }) => reads?.includes(service)))
     .map(([kind, service]) => ({
-      name: kind === 'redis' ? 'REDIS_URL' : 'DATABASE_URL',
+      name: nameUrlVariable(kind),
       code: `${service}.url`,
       reads: [service],
       todo: 'use the name that the application reads',

@@ -1,16 +1,22 @@
 /**
  * The extension rule for databases: a new one needs its own folder, and one line in each of two tables. This test adds
- * the toy database of test/fixtures/shelf to a copy of the project, and searches an application on it for races.
+ * the toy database of test/fixtures/shelf to a copy of the project, and searches an application on it for races:
+ * with a target, and with only the application's own tests.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Searched, listFindings, searchRaces } from '../../../fixtures/external/races/search.ts';
+import {
+  type Searched,
+  listFindings,
+  listPairs,
+  searchRaces,
+} from '../../../fixtures/external/races/search.ts';
 import { type CliResult, ROOT, splitbrain } from '../../../support/e2e/cli.ts';
 import { copyOfProject } from '../../../support/e2e/copy.ts';
 
-const FIXTURE = join(ROOT, 'test/fixtures/shelf');
+const FIXTURE = join(ROOT, 'test/fixtures/on-shelf');
 /** As deep as the fixture, so the imports of the folder work in each place. */
 const DATABASES = 'harness/databases';
 const LINES = {
@@ -26,9 +32,9 @@ describe('a new database', () => {
   before(async () => {
     copy = copyOfProject();
     const options = { root: copy.path, cwd: copy.path };
-    cpSync(join(FIXTURE, 'shelf'), join(copy.path, DATABASES, 'shelf'), { recursive: true });
+    cpSync(join(ROOT, 'test/fixtures/shelf'), join(copy.path, DATABASES, 'shelf'), { recursive: true });
     const target = readFileSync(join(FIXTURE, 'target.ts'), 'utf8');
-    writeFileSync(join(copy.path, 'target.ts'), target.replaceAll('./shelf/', `./${DATABASES}/shelf/`));
+    writeFileSync(join(copy.path, 'target.ts'), target.replaceAll('../shelf/', `./${DATABASES}/shelf/`));
     unregistered = await splitbrain(['races', './target.ts'], options);
     for (const [table, line] of Object.entries(LINES))
       appendFileSync(join(copy.path, DATABASES, table), line);
@@ -65,6 +71,30 @@ describe('a new database', () => {
     assert.deepEqual(search.findings.map(({ table }) => table).sort(), ['drafts', 'wallets'], search.output);
     assert.deepEqual(search.reached?.toSorted(), ['coupons', 'drafts', 'letters', 'vaults', 'wallets']);
     assert.deepEqual(search.doubts, []);
+  });
+
+  describe("in a project's own tests", () => {
+    const searchTests = (env = {}) => {
+      const cwd = join(copy.path, 'wallets');
+      cpSync(join(FIXTURE, 'project'), cwd, { recursive: true });
+      cpSync(join(cwd, 'shelf-client'), join(cwd, 'node_modules/shelf-client'), { recursive: true });
+      return searchRaces('./package.json', ['--', 'node --test'], { root: copy.path, cwd, env });
+    };
+
+    it('should be found by its driver, get the connections to another host, and show a lost update', async () => {
+      const { code, findings, doubts, output } = await searchTests();
+      assert.deepEqual([code, doubts], [1, []], output);
+      assert.deepEqual(
+        findings.map(({ kind, table }) => `${kind} in ${table}`),
+        ['lost update in wallets'],
+        output,
+      );
+    });
+
+    it('should pass if the update checks the version', async () => {
+      const found = await searchTests({ CHECKS_VERSION: '1' });
+      assert.deepEqual([found.code, listPairs(found, 'passed').length], [0, 1], found.output);
+    });
   });
 
   it('should pass the type check, which still catches a misspelt protocol @full', () => {

@@ -25,9 +25,9 @@ describe('a project without a target', () => {
   function listVariables(url, shell = {}) {
     const found = readDatabases(project.path);
     const settings = listSettings(found, shell);
-    const name = nameTestDatabase(found, findDatabaseName(settings, found.sql));
-    const login = parseLogin(url, name, found.sql);
-    return pointVariables(settings, { [found.sql]: login.port ?? 1, redis: 2 }, login);
+    const name = nameTestDatabase(found, findDatabaseName(settings, found.main));
+    const login = parseLogin(url, name, found.main);
+    return pointVariables(settings, { [found.main]: login.port ?? 1, redis: 2 }, login);
   }
 
   it('should get Redis only if it uses it', () => {

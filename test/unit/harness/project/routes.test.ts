@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { acceptAnyLogin } from '../../../../harness/project/logins.ts';
+import { SUPPORT } from '../../../../harness/project/databases.ts';
 import { redirectPrisma } from '../../../../harness/project/redirect.ts';
 import { redirectUrls } from '../../../../harness/project/routes.ts';
 
@@ -36,7 +36,7 @@ describe('the URLs for native code', () => {
 });
 
 describe('a login', () => {
-  const createFilter = (kind) => acceptAnyLogin(kind)({ host: '127.0.0.1', port: 1 })();
+  const createFilter = (kind) => SUPPORT[kind].acceptAnyLogin()({ host: '127.0.0.1', port: 1 })();
 
   for (const [given, expected = given] of [
     ['AUTH secret', 'AUTH default any'],

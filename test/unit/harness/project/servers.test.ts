@@ -121,15 +121,15 @@ describe('the servers of a project without a target', () => {
 
   it('should look in parent folders, but not above the repository', () => {
     write({ 'compose.yml': compose('mysql:8'), 'a/api/package.json': '{}', 'b/.git': '' });
-    assert.equal(read('a/api').sql, 'mysql');
-    assert.deepEqual([read('b').sql, listImages('b')], ['postgres', []]);
+    assert.equal(read('a/api').main, 'mysql');
+    assert.deepEqual([read('b').main, listImages('b')], ['postgres', []]);
   });
 
   it('should let a declared server decide between drivers, but not against them', () => {
     write({ 'compose.yml': compose('mariadb'), 'package.json': manifest(['pg', 'mysql2']) });
-    assert.equal(read().sql, 'mysql');
+    assert.equal(read().main, 'mysql');
     write({ 'package.json': manifest(['pg']) });
-    assert.equal(read().sql, 'postgres');
+    assert.equal(read().main, 'postgres');
   });
 
   it('should list init scripts in their order, and give the tests the database that they fill', () => {
@@ -161,11 +161,11 @@ describe('the servers of a project without a target', () => {
       'packages/broken/package.json': '{',
     });
     for (const folder of ['', 'packages/api']) {
-      assert.deepEqual([read(folder).sql, read(folder).mayUseRedis], ['mysql', false]);
+      assert.deepEqual([read(folder).main, read(folder).mayUse], ['mysql', []]);
       assert.ok(read(folder).all.some(({ name }) => name === 'SHOP_DB_HOST'));
     }
     write({ 'packages/jobs/package.json': manifest(['@nestjs/bullmq']) });
-    assert.deepEqual([read().mayUseRedis, read('packages/api').mayUseRedis], [true, false]);
+    assert.deepEqual([read().mayUse, read('packages/api').mayUse], [['redis'], []]);
   });
 
   describe('on a machine', () => {

@@ -7,6 +7,7 @@ import { HttpFraming } from '../../../../../harness/databases/http/framing.ts';
 import * as mysql from '../../../../../harness/databases/mysql/sql.ts';
 import { PostgresFraming } from '../../../../../harness/databases/postgres/framing.ts';
 import { RedisFraming } from '../../../../../harness/databases/redis/framing.ts';
+import { POSTGRES_DIALECT } from '../../../../../harness/databases/postgres/sql.ts';
 import { readSql } from '../../../../../harness/databases/sql/reader.ts';
 import { addValues, toFramed } from '../../../../../harness/databases/sql/statement.ts';
 import { findReading, listFactsToSave } from '../../../../../harness/databases/statements/decode.ts';
@@ -140,7 +141,7 @@ describe("the reading of PostgreSQL's statements", () => {
     const property = fc.property(fc.constantFrom(...OF_ORMS, ...BY_HAND), fc.nat(), (sql, seed) => {
       const tokens = tokenizeSql(sql);
       const listNames = (count) =>
-        readSql(tokens.slice(0, count), 'postgres', true).reading.tables?.map(([, name]) => name) ?? [];
+        readSql(tokens.slice(0, count), POSTGRES_DIALECT, true).reading.tables?.map(([, name]) => name) ?? [];
       // The last name may be that of a schema, or of a function.
       const lost = listNames(seed % tokens.length).filter((name) => !listNames(Infinity).includes(name));
       assert.ok(lost.length <= 1, lost.join());

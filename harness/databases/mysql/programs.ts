@@ -3,7 +3,7 @@
  * counts. So splitbrain's address comes last.
  */
 import { spawnSync } from 'node:child_process';
-import type { Call, ChoosePort } from './launch.ts';
+import type { Call, ChoosePort } from '../redirection.ts';
 
 export const MYSQL_CLIENTS = [
   'mysql',

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { rewriteMysql } from '../../../../../harness/project/programs/mysql.ts';
-import { rewritePostgres } from '../../../../../harness/project/programs/postgres.ts';
-import { rewriteRedis } from '../../../../../harness/project/programs/redis.ts';
-import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
+import { rewriteMysql } from '../../../../harness/databases/mysql/programs.ts';
+import { rewritePostgres } from '../../../../harness/databases/postgres/programs.ts';
+import { rewriteRedis } from '../../../../harness/databases/redis/programs.ts';
+import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 /** The server is at port 1, and a second one at port 2. */
 const choosePort = (given) => (given === '2' ? 2 : 1);

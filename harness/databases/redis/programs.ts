@@ -1,5 +1,5 @@
 /** The clients of Redis and Valkey take each option as a word of its own, and only before the command. */
-import type { Call, ChoosePort } from './launch.ts';
+import type { Call, ChoosePort } from '../redirection.ts';
 
 export const REDIS_CLIENTS = ['redis-cli', 'redis-benchmark', 'valkey-cli', 'valkey-benchmark'];
 

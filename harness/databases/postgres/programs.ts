@@ -8,7 +8,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { unescape } from 'node:querystring';
 import { attempt } from '../../base/attempt.ts';
-import type { Call, ChoosePort } from './launch.ts';
+import type { Call, ChoosePort } from '../redirection.ts';
 
 /** For each program, the short options that have a value, besides -h, -p and -U. */
 export const POSTGRES_CLIENTS: Record<string, string> = {
