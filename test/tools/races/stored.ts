@@ -1,25 +1,12 @@
-/** A captured search for races: what it had learned at its end, and its experiments. capture.ts writes such files. */
-import { readFileSync, writeFileSync } from 'node:fs';
+/** Judges a captured search for races again: its experiments, by what the search had learned at its end. */
 import { mock } from 'node:test';
-import { deserialize, serialize } from 'node:v8';
-import { gunzipSync, gzipSync } from 'node:zlib';
 import { type Judgement, judge } from '../../../harness/races/judge/judge.ts';
-import type { Experiment } from '../../../harness/races/observation/observation.ts';
-import type { ProfileData } from '../../../harness/races/profile/data.ts';
 import { AppProfile } from '../../../harness/races/profile/profile.ts';
-
-export interface Capture {
-  readonly profile: ProfileData;
-  readonly experiments: readonly Experiment[];
-}
-
-export function writeCapture(file: string, capture: Capture): void {
-  writeFileSync(file, gzipSync(serialize(capture), { level: 9 }));
-}
+import { readCapture } from './capture-file.ts';
 
 /** Judges each experiment again. A number counts as a time if it lies near the present, so the clock is set back. */
 export function judgeCapture(file: string): (Judgement & { readonly requests: readonly string[] })[] {
-  const { profile: data, experiments } = deserialize(gunzipSync(readFileSync(file))) as Capture;
+  const { profile: data, experiments } = readCapture(file);
   const clock = mock.method(Date, 'now', () => data.startedMs);
   try {
     const profile = new AppProfile(data);

@@ -73,8 +73,8 @@ for (const set of ['races', 'jobs', 'recording', 'judge', 'in-tests', 'own-data'
           'right exit codes': '1',
         };
         const NODE_OPTIONS = `--import ${JSON.stringify(join(ROOT, 'test/tools/races/capture.ts'))}`;
-        const project = await check(row, { CAPTURE: 'now.v8.gz', NODE_OPTIONS });
-        const stored = join(ROOT, `test/fixtures/captured-races/judge-${row.folder}.v8.gz`);
-        assert.deepEqual(listVerdicts(join(project, 'now.v8.gz')), listVerdicts(stored));
+        const project = await check(row, { CAPTURE: 'now.jsonl', NODE_OPTIONS });
+        const stored = join(ROOT, `test/fixtures/captured-races/judge-${row.folder}.jsonl`);
+        assert.deepEqual(listVerdicts(join(project, 'now.jsonl')), listVerdicts(stored));
       });
   });

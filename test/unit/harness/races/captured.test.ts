@@ -10,7 +10,7 @@ import { judgeCapture, listVerdicts } from '../../../tools/races/stored.ts';
 const FOLDER = join(import.meta.dirname, '../../../fixtures/captured-races');
 const VERDICTS = JSON.parse(readFileSync(join(FOLDER, 'verdicts.json'), 'utf8'));
 
-const locate = (name) => join(FOLDER, `${name}.v8.gz`);
+const locate = (name) => join(FOLDER, `${name}.jsonl`);
 const listAnomalies = (name) => judgeCapture(locate(name)).flatMap(({ anomalies }) => anomalies);
 const listExcuses = (name) =>
   judgeCapture(locate(name)).flatMap(({ excuses }) =>
@@ -19,11 +19,11 @@ const listExcuses = (name) =>
 
 describe('the judge of races, on captured searches', () => {
   it('should have a verdict for each capture', () => {
-    const captures = readdirSync(FOLDER).filter((file) => file !== 'verdicts.json');
+    const captures = readdirSync(FOLDER).filter((file) => !['README.md', 'verdicts.json'].includes(file));
     assert.deepEqual(
       captures.sort(),
       Object.keys(VERDICTS)
-        .map((name) => `${name}.v8.gz`)
+        .map((name) => `${name}.jsonl`)
         .sort(),
     );
   });
