@@ -6,7 +6,7 @@
  * counts as repeated if a connection that had worked ended without an answer to it, and the same bytes then go out on
  * another one. This misses drivers that number their requests, or that have sockets in native code.
  *
- * The proxies (client-proxies.ts) learn here which sockets are in a handshake, and whether clients go round them.
+ * The proxies (clients/proxies.ts) learn here which sockets are in a handshake, and whether clients go round them.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';

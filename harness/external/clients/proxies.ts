@@ -1,7 +1,7 @@
 /**
  * The proxies between the clients of an outside system and its nodes, for the fault `clients`. One stands in front of
  * each address that a deployment gives, so they work alike for containers, processes and running clusters. This file
- * decides which requests are struck, and client-connection.ts strikes them.
+ * decides which requests are struck, and proxy-connection.ts strikes them.
  */
 import type { Socket } from 'node:net';
 import {

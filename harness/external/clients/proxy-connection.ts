@@ -1,5 +1,5 @@
 /**
- * One connection of a client through a proxy (client-proxies.ts), and the strikes at its answers.
+ * One connection of a client through a proxy (proxies.ts), and the strikes at its answers.
  *
  * The proxy knows no protocol. A *request* is what the client sends after the node has last spoken, and its *answer*
  * is what the node sends next. A strike waits for that answer, which shows that the request has arrived.

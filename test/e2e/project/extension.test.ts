@@ -40,7 +40,7 @@ export const polite: Checker = {
 const WORKLOAD = `
 import { linearizable, models } from '../../checkers/index.ts';
 import { fromFunction } from '../../harness/generator/index.ts';
-import type { Workload } from '../../harness/run/workload.ts';
+import type { Workload } from '../../harness/run/target/workload.ts';
 export const echoes: Workload = {
   name: 'echoes', summary: 'asks for echoes', operations: { echo: '{ value } gives the value' },
   generator: () => fromFunction((index) => ({ f: 'echo', value: String(index) })),
@@ -55,7 +55,7 @@ export const oneLine: Reporter = { name: 'one-line', file: 'one-line.txt', rende
 const TARGET = `
 import type { NodeProgram } from '../../harness/node/program.ts';
 import { moduleBeside } from '../../harness/base/module-url.ts';
-import { defineTarget } from '../../harness/run/define-target.ts';
+import { defineTarget } from '../../harness/run/target/define-target.ts';
 import { echoes } from '../workloads/index.ts';
 export const node: NodeProgram = {
   start({ clients }) {

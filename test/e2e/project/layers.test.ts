@@ -37,7 +37,7 @@ describe('the layers', function () {
       ['targets/batch/report/job-chart.ts', '../../../nemesis/process/kill.ts', 'target-reports-see-results'],
       ['targets/dfs/command/command.ts', '../../../harness/cli/up.ts', 'target-commands-see-common'],
       ['harness/run/run.ts', '../../checkers/standard/stats.ts', 'core-imports-no-stock'],
-      ['harness/store/load.ts', '../run/target.ts', 'folders-run-one-way'],
+      ['harness/store/load.ts', '../run/target/target.ts', 'folders-run-one-way'],
       ['harness/tasks/common/terminal.ts', '../cap/cell.ts', 'folders-run-one-way'],
       ['targets/abd-register/node.ts', '../hash-ring/views.ts', 'folders-run-one-way'],
     ];
