@@ -139,12 +139,14 @@ async function fromDockerfile(
     ...(target !== undefined && { target }),
   };
   const what = `the image of ${directory}`;
+  let obstacle = undefined as string | undefined;
   try {
     await withBuildLock(name, what, watch, () =>
       build(engine, what, context.pack(), { ...options, version: BUILDKIT }, watch).catch(
         (error: unknown) => {
-          if (!lacksBuildKit(error)) throw error;
-          watch.progress('Docker has no BuildKit; using its classic builder');
+          obstacle = findBuildKitObstacle(error);
+          if (obstacle === undefined) throw error;
+          watch.progress(`${obstacle}; using its classic builder`);
           return build(engine, what, context.pack(), options, watch);
         },
       ),
@@ -155,16 +157,22 @@ async function fromDockerfile(
     const isRefused = error instanceof EngineError && error.status !== undefined;
     if (!isRefused && !(error instanceof BuildError)) throw error;
     const reason = error instanceof BuildError ? error.message + endOf(error) : error.reason;
-    throw new UsageError(
-      `${cannot}: ${reason}\n` +
-        `If the build needs a login or a secret, run \`docker build\` and give the image's name.`,
-    );
+    const remedy =
+      obstacle === undefined
+        ? 'If the build needs a login or a secret'
+        : `${obstacle}. If the build needs BuildKit, a login or a secret`;
+    throw new UsageError(`${cannot}: ${reason}\n${remedy}, run \`docker build\` and give the image's name.`);
   }
 }
 
-/** A build with BuildKit begins by opening a session. Podman, for one, has no such request. */
-function lacksBuildKit(error: unknown): boolean {
-  return [400, 404, 501].some((status) => isRefusal(error, status));
+/** Says why BuildKit cannot be used, if that is what the error of a build means. */
+function findBuildKitObstacle(error: unknown): string | undefined {
+  // A build with BuildKit begins by opening a session. Podman, for one, has no such request.
+  if ([400, 404, 501].some((status) => isRefusal(error, status))) return 'Docker has no BuildKit';
+  // The containerd image store of older engines takes the context only from the command line's client (moby#47717).
+  if (error instanceof BuildError && error.message.includes('failed to read downloaded context'))
+    return 'With the containerd image store, this Docker is too old to let splitbrain use BuildKit';
+  return undefined;
 }
 
 async function build(

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { findEngine } from '../../../harness/platform/docker/engine.ts';
 import { runOnce } from '../../../harness/platform/docker/exec.ts';
@@ -11,6 +11,7 @@ import { imageName } from '../../../harness/platform/image/image.ts';
 import { labelsFor } from '../../../harness/platform/docker/labels.ts';
 import { ensureUserImage } from '../../../harness/external/pods/image.ts';
 import type { Image } from '../../../harness/external/system.ts';
+import { skip } from '../../support/skip.ts';
 import { requireDocker } from './engine.ts';
 import { ChangedEngine } from './other-engines.ts';
 
@@ -90,7 +91,10 @@ describe('the image of an outside system', () => {
 
   const BUILDKIT_ONLY = 'COPY --chmod=751 a /a\nRUN --mount=type=bind,target=/context ls /context > /seen\n';
 
-  it("should be built with BuildKit's features, and the Dockerfile's own list of ignored files", async () => {
+  it("should be built with BuildKit's features, and the Dockerfile's own list of ignored files", async function () {
+    const { DriverStatus, ServerVersion } = await engine.ask('describe itself', (docker) => docker.info());
+    if (String(DriverStatus).includes('io.containerd.snapshotter') && parseInt(ServerVersion, 10) < 28)
+      skip(this, 'with the containerd image store, they need Docker 28');
     write({
       Dockerfile: `FROM ${base}\n${BUILDKIT_ONLY}`,
       'Dockerfile.dockerignore': 'b\n*ignore',
@@ -105,18 +109,31 @@ describe('the image of an outside system', () => {
     assert.equal(seen, '751,0,0\nDockerfile\na\n');
   });
 
-  it('should be built by the classic builder if the engine has no BuildKit', async () => {
-    const absent = Object.assign(new Error('page not found'), { statusCode: 404 });
-    const classic = new ChangedEngine(engine.address, (docker) => ({
-      buildImage: (file: Readable, options: Docker.ImageBuildOptions) =>
-        options.version !== undefined ? Promise.reject(absent) : docker.buildImage(file, options),
-    }));
-    const watch = () => ({ progress: () => undefined, signal: new AbortController().signal });
-    write({ Dockerfile: `FROM ${base}\n${BUILDKIT_ONLY}`, a: 'plain' });
-    await assert.rejects(ensureUserImage(classic, { build }, watch()), /requires BuildKit|Unknown flag/);
-    write({ Dockerfile: `FROM ${base}\nCOPY a /a\n` });
-    assert.equal(await useUp(await ensureUserImage(classic, { build }, watch()), 'cat /a'), 'plain');
-  });
+  const CONTEXT_ERROR = { error: 'failed to read downloaded context: failed to load cache key' };
+  for (const [problem, respond, obstacle] of [
+    [
+      'has no BuildKit',
+      () => Promise.reject(Object.assign(new Error('page not found'), { statusCode: 404 })),
+      'has no BuildKit',
+    ],
+    [
+      'cannot pass the context to BuildKit',
+      async () => Readable.from([Buffer.from(`${JSON.stringify(CONTEXT_ERROR)}\n`)]),
+      'containerd image store',
+    ],
+  ] as const)
+    it(`should be built by the classic builder if the engine ${problem}`, async () => {
+      const classic = new ChangedEngine(engine.address, (docker) => ({
+        buildImage: (file: Readable, options: Docker.ImageBuildOptions) =>
+          options.version === undefined ? docker.buildImage(file, options) : respond(),
+      }));
+      const watch = () => ({ progress: () => undefined, signal: new AbortController().signal });
+      write({ Dockerfile: `FROM ${base}\n${BUILDKIT_ONLY}`, a: 'plain' });
+      const explained = new RegExp(`(?:requires BuildKit|[Uu]nknown flag).*${obstacle}.*docker build`, 's');
+      await assert.rejects(ensureUserImage(classic, { build }, watch()), explained);
+      write({ Dockerfile: `FROM ${base}\nCOPY a /a\n` });
+      assert.equal(await useUp(await ensureUserImage(classic, { build }, watch()), 'cat /a'), 'plain');
+    });
 
   it('should say why a Dockerfile cannot be built', async () => {
     await refuses({ build }, /there is no file .*Dockerfile/);
