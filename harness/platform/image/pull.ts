@@ -11,7 +11,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/toomanyrequests|rate limit/i, 'wait, or run `docker login`'],
   [/no matching manifest/i, 'pull it for another platform with `docker pull --platform`'],
   [
-    /denied|unauthorized|authentication|credentials/i,
+    /denied|forbidden|unauthorized|authentication|credentials/i,
     'correct the name, build the image, or run `docker login`',
   ],
   [/not found|manifest unknown/i, 'correct the name or the tag, or build the image'],

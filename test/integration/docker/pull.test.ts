@@ -102,7 +102,7 @@ describe('a missing image', () => {
       `${host}/shop:2`,
       /^image: cannot pull \S+shop:2: .*(unknown|not found).*; correct the name or the tag/,
     );
-    await refuses(`${host}/private`, /^image: cannot pull \S+private: .*denied.*`docker login`$/);
+    await refuses(`${host}/private`, /^image: cannot pull \S+private: .*(denied|Forbidden).*`docker login`$/);
     await refuses(`${host}/broken`, /^image: cannot pull \S+broken: .*(unknown|not found)/);
     registry.close().closeAllConnections();
     await refuses(
