@@ -1,6 +1,11 @@
 /**
- * The part of a run that goes on beside the clients of an external system: it writes the nodes' events into the
- * history, watches the invariants, and waits for background work at the end. drive.ts calls it around its phases.
+ * The part of a run that goes on beside the clients of an external system. It is the `Watcher` that drive/drive.ts
+ * calls around its phases, and it has three duties:
+ *
+ * - It writes the nodes' own events into the history, such as a job that ran, a held lock, or a crash.
+ * - It checks the invariants on the data (invariants.ts).
+ * - After the faults, it waits for the workload's *backlog*: the background work that is still to be done, such as
+ *   queued jobs. Otherwise the checkers would take a late job for a lost job.
  */
 import { attempt } from '../../base/attempt.ts';
 import type { UsageError } from '../../base/errors.ts';
@@ -33,12 +38,15 @@ import { type Target, listDataInvariants } from '../target/target.ts';
 import type { Background, Workload } from '../target/workload.ts';
 import { InvariantWatch } from './invariants.ts';
 
-const POLL_MS = 250;
+/** The time between two counts of the backlog. Each count reads the history. */
+const BACKLOG_POLL_MS = 250;
+/** The time between two checks whether finished work may still run again. */
 const REPEATS_POLL_MS = 1000;
-const PROGRESS_NS = 10_000 * NANOS_PER_MS;
-/** A job that was delivered twice runs again soon after the last one, so the wait goes on for a moment. */
+/** The time between two lines that tell the user about a long wait. */
+const PROGRESS_INTERVAL_MS = 10_000;
+/** A job that was delivered twice runs again soon after the backlog is empty, so the wait goes on for this long. */
 const AFTERMATH_MS = 500;
-/** The least time for the last check of an invariant. */
+/** The last check of an invariant may take the recovery limit, but at least this long. */
 const LAST_CHECK_MS = 10_000;
 
 type Backlog = NonNullable<Background['backlog']>;
@@ -50,14 +58,22 @@ export interface BackgroundOptions {
   readonly plan: TestPlan;
   readonly recorder: Pick<Recorder, 'operations'>;
   readonly time: Time;
+  /** Adds the event to the history, and returns its entry. */
   readonly record: (event: BackgroundEvent) => Operation;
+  /** Until when a fault may have kept this instance from its databases. Undefined if no fault has done so. */
   readonly findCutOff: (node: NodeId) => Holding['cutOff'];
   readonly stopEarly: (violation: Omit<EarlyStop, 'time'>) => void;
-  readonly mistake: (error: UsageError) => void;
+  /** Called if an invariant itself is wrong, as when its query is invalid. */
+  readonly onTargetBug: (error: UsageError) => void;
+  /** Stores facts about the run as soon as they are known, in case the test is killed. */
   readonly note?: (facts: RunFacts) => void;
+  /** Shows a line to the user. */
   readonly progress: (line: string) => void;
 }
 
+/**
+ * Whether the application has used each of its services, by role, such as `postgres`. Undefined for any other system.
+ */
 export async function findServiceUse(application: Application | undefined): Promise<ServiceUse | undefined> {
   if (application === undefined) return undefined;
   const used = await application.listUsedServices().catch((): NodeId[] => []);
@@ -91,30 +107,37 @@ export class BackgroundWork {
 
   /** Call before the clients begin. Rejects like `InvariantWatch.start`. */
   async start(): Promise<void> {
-    this.#stopListening = this.#options.system.listen?.((event) => this.#take(event));
+    this.#stopListening = this.#options.system.listen?.((event) => this.#recordEvent(event));
     for (const invariant of this.#invariants) await invariant.start();
   }
 
-  /** Waits as long as the workload's backlog shrinks. Call when all faults are healed. */
+  /**
+   * Waits until the backlog is empty or has stopped shrinking, and records the wait. Call when all faults are healed.
+   */
   async drain(signal: AbortSignal): Promise<void> {
     const { workload, recorder, time, record, progress } = this.#options;
     const { backlog } = workload.background ?? {};
     if (backlog === undefined) return;
     const history = recorder.operations;
-    // A system that has not recovered has failed already, and has had its time.
+    // If the system has not recovered, the run has failed already, and another wait would only cost time.
     if (waitsIn(history).some(({ value }) => value.stuck !== undefined)) return;
-    let [least, advancedNs, toldNs] = [Infinity, time.now(), time.now()];
+    let smallestCount = Infinity;
+    let advancedNs = time.now();
+    let reportedNs = time.now();
     for (let left = backlog.count(history); left > 0; left = backlog.count(history)) {
-      if (left < least) [least, advancedNs] = [left, time.now()];
+      if (left < smallestCount) {
+        smallestCount = left;
+        advancedNs = time.now();
+      }
       const patienceMs = backlog.patienceMs - (time.now() - advancedNs) / NANOS_PER_MS;
       if (patienceMs <= 0) break;
-      if (time.now() - toldNs >= PROGRESS_NS) {
-        toldNs = time.now();
+      if (time.now() - reportedNs >= PROGRESS_INTERVAL_MS * NANOS_PER_MS) {
+        reportedNs = time.now();
         progress(
           `waiting for background work: ${formatCount(left)} left, ${formatDuration(patienceMs)} to advance`,
         );
       }
-      await time.sleep(POLL_MS, signal);
+      await time.sleep(BACKLOG_POLL_MS, signal);
       if (signal.aborted) return;
     }
     await time.sleep(AFTERMATH_MS, signal);
@@ -124,17 +147,21 @@ export class BackgroundWork {
     record({ f: DRAINED, value: { idleMs, ...defined({ watchedMs }) } });
   }
 
-  /** Returns for how long it has waited. Undefined if the workload allows work to come again. */
+  /**
+   * Keeps the run going while finished work might still run a second time, so that the checkers would see the repeat.
+   * Returns how long it has waited, or undefined if the workload does not look for repeats.
+   */
   async #watchForRepeats(backlog: Backlog, signal: AbortSignal): Promise<number | undefined> {
     const { recorder, time, progress } = this.#options;
     if (backlog.mayRecur === undefined) return undefined;
     const begunNs = time.now();
     const elapsedMs = (): number => Math.round((time.now() - begunNs) / NANOS_PER_MS);
-    for (let toldMs = -Infinity; elapsedMs() < backlog.patienceMs && !signal.aborted;) {
+    let reportedMs = -Infinity;
+    while (elapsedMs() < backlog.patienceMs && !signal.aborted) {
       if (!backlog.mayRecur(recorder.operations)) break;
       const leftMs = backlog.patienceMs - elapsedMs();
-      if (elapsedMs() - toldMs >= PROGRESS_NS / NANOS_PER_MS) {
-        toldMs = elapsedMs();
+      if (elapsedMs() - reportedMs >= PROGRESS_INTERVAL_MS) {
+        reportedMs = elapsedMs();
         progress(`waiting ${formatDuration(leftMs)} for background work that comes again`);
       }
       await time.sleep(Math.min(REPEATS_POLL_MS, leftMs), signal);
@@ -145,7 +172,8 @@ export class BackgroundWork {
   /** Checks the invariants for the last time, and records which services an application has used. */
   async finish(signal: AbortSignal): Promise<void> {
     const { system, record } = this.#options;
-    // Workers go on while an `eventually` is awaited, and what they do then must not escape the other invariants.
+    // The `eventually` invariants go first. Workers keep running during that wait, and the other invariants must see
+    // what the workers do.
     for (const isEventual of [true, false]) {
       const due = this.#invariants.filter((invariant) => invariant.isEventual === isEventual);
       if (due.length > 0) await Promise.all(due.map((invariant) => invariant.finish(signal)));
@@ -159,13 +187,16 @@ export class BackgroundWork {
     await Promise.all(this.#invariants.map((invariant) => invariant.stop()));
   }
 
-  #take(event: BackgroundEvent): void {
+  /** Adds a node's event to the history, and stops the run if the event is a crash. */
+  #recordEvent(event: BackgroundEvent): void {
     const { record, findCutOff, workload } = this.#options;
     const { f, node, value: given } = event;
+    // Only the checker of devices needs to know about new processes.
     if (f === NEW_PROCESS && workload.background?.devices === undefined) return;
     const isHolding = f === HOLDING && node !== undefined && isJsonObject(given);
-    // Only a loss without a fault is evidence, and stored histories have no others.
-    if (isHolding && given['isLost'] === true && findCutOff(node) !== undefined) return;
+    const isLostLock = isHolding && given['isLost'] === true;
+    // A lost lock is recorded only if no fault can explain it, because only then is the loss evidence of a bug.
+    if (isLostLock && findCutOff(node) !== undefined) return;
     const value = isHolding ? { ...given, ...defined({ cutOff: findCutOff(node) }) } : given;
     // If the history cannot be written, the entry waits in memory, and the next operation ends the run.
     const entry = attempt(() => record({ ...event, value }));
@@ -175,6 +206,11 @@ export class BackgroundWork {
     if (isCrash(entry)) this.#stopAt(entry, findCrashChecker(f), `${who} ${what}`);
   }
 
+  /**
+   * Stops the run at this entry, unless the plan tolerates the failure.
+   *
+   * @param name the failure's name, by which a known failure may excuse it
+   */
   #stopAt({ index }: Operation, checker: string, why: string, name?: string): void {
     const { target, plan, stopEarly } = this.#options;
     if (stopsAtFailure(checker, target, plan, name)) stopEarly({ checker, operation: index, why });

@@ -1,9 +1,12 @@
 /**
- * Whether each instance of an application has recovered by itself. Other instances hide one whose pool or worker is
- * dead, and a kill would revive it. So the wait for recovery (phases/recovery.ts) lasts until every instance has done
- * again all that it did before, and the nemesis kills no instance that still has to show this.
+ * Tracks whether each instance of an application has recovered from the faults by itself. Healthy instances hide an
+ * instance whose connection pool or worker is dead, and a kill would revive that instance. So the wait for recovery
+ * (phases/recovery.ts) lasts until every instance has done again all that it did before, and the nemesis does not kill
+ * an instance that has yet to show this. drive/live-run.ts feeds in the history.
  *
- * One success does not show it: a pool with one live connection has some. So the rate of errors must be low again too.
+ * An *activity* is one kind of operation, such as `checkout`, or one recurring background event, such as "a job ran",
+ * on one instance. A *lag* is an activity that has not recovered. One success is not enough, because a pool with a
+ * single live connection has some successes. So the rate of errors must also be low again.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
@@ -26,154 +29,183 @@ import type { NodeId } from '../../node/program.ts';
 import type { FaultRecord } from '../../store/results.ts';
 import type { Workload } from '../target/workload.ts';
 
-/** An operation that an instance has not got for this long is not expected of it. */
+/** An instance need not recover an operation that it has not been sent for this long, plus one operation timeout. */
 const RECENT_NS = 10_000 * NANOS_PER_MS;
 
-/** The rate of errors is that of this many latest attempts. Fewer errors than `errorsMin` may be stale connections. */
-const RATE = { attempts: 30, errorsMin: 3 };
-/** An instance has shown its rate after this many attempts in a row without an error. Pools often have ten. */
-const SAMPLE = 15;
+/** The rate of errors covers this many latest attempts. Fewer errors than `errorsMin` may just be stale connections. */
+const ERROR_RATE = { attempts: 30, errorsMin: 3 };
+/** This many attempts in a row without an error show that an instance is healthy. Pools often have ten connections. */
+const CLEAN_ATTEMPTS_MIN = 15;
 
-const GIVING_WAY = { ms: 2000, trouble: { kind: 'delay', share: 0.5, delayMs: 150 } } as const;
+/** The disturbance with which `delayOtherInstances` slows down the statements of healthy instances, and its length. */
+const HANDICAP = { ms: 2000, trouble: { kind: 'delay', share: 0.5, delayMs: 150 } } as const;
 
 /** One operation or event on one instance. Times are in nanoseconds since the start of the test. */
 interface Activity {
-  /** When the latest success began. */
+  /** When the latest success began. -Infinity if there was no success. */
   servedNs: number;
   /** When the latest attempt ended. Infinity for an event, which needs no attempt. */
   triedNs: number;
-  /** The latest attempts, except those that were refused for a doubtful reason. */
+  /**
+   * The latest attempts. Refusals that are not known to be normal are left out: they are neither errors nor successes.
+   */
   readonly attempts: Attempt[];
 }
 
 interface Attempt {
   readonly invokedNs: number;
   readonly endedNs: number;
+  /** Whether the attempt has succeeded, or was refused in a normal way. Otherwise it has ended in an error. */
   readonly isServed: boolean;
   /** The activity's `servedNs` when the attempt ended. */
   readonly lastServedNs: number;
 }
 
 export class Instances {
-  readonly #nodes: Pick<Application, 'instances' | 'databases' | 'disturb'>;
+  readonly #application: Pick<Application, 'instances' | 'databases' | 'disturb'>;
+  /**
+   * The background events that each instance must show again, each with the words for its absence, such as "ran no
+   * job".
+   */
   readonly #recurring: Readonly<Record<string, string>>;
+  /** The operations that even a healthy instance may refuse. */
   readonly #mayFail: readonly string[];
   readonly #allowedErrors: AllowedErrors | undefined;
-  readonly #answers = new Answers();
+  readonly #normalRefusals = new Answers();
   readonly #recentNs: number;
+  /** When each process has invoked its latest operation. */
   readonly #invokedNs = new Map<number, number>();
+  /** The activities of each instance, by the `f` of the operation or event. */
   readonly #activities = new Map<NodeId, Map<string, Activity>>();
 
   constructor(
-    nodes: Pick<Application, 'instances' | 'databases' | 'disturb'>,
+    application: Pick<Application, 'instances' | 'databases' | 'disturb'>,
     { background, mayFail = [] }: Pick<Workload, 'background' | 'mayFail'>,
     operationTimeoutMs: number,
     allowedErrors?: AllowedErrors,
   ) {
     this.#allowedErrors = allowedErrors;
-    this.#nodes = nodes;
+    this.#application = application;
     this.#recurring = background?.recurring ?? {};
     this.#mayFail = [...MAY_FAIL, ...mayFail];
     this.#recentNs = RECENT_NS + operationTimeoutMs * NANOS_PER_MS;
   }
 
+  /** Takes each entry of the history. */
   add(entry: Operation): void {
+    if (!isClient(entry)) this.#addEvent(entry);
+    else if (entry.type === 'invoke') this.#invokedNs.set(entry.process, entry.time);
+    else this.#addCompletion(entry, this.#invokedNs.get(entry.process) ?? entry.time);
+  }
+
+  #addEvent(entry: Operation): void {
     const { f, time, node } = entry;
-    if (!isClient(entry)) {
-      this.#answers.add(entry);
-      if (node === undefined || !Object.hasOwn(this.#recurring, f)) return;
-      // The nodes of a role run the same code, so what one does is expected of all.
-      for (const peer of this.#nodes.instances.filter((other) => roleOf(other) === roleOf(node)))
-        this.#activity(peer, f).triedNs = Infinity;
-      this.#activity(node, f).servedNs = time;
-    } else if (entry.type === 'invoke') this.#invokedNs.set(entry.process, time);
-    else if (node !== undefined) {
-      const activity = this.#activity(node, f);
-      activity.triedNs = time;
-      const invokedNs = this.#invokedNs.get(entry.process) ?? time;
-      const mayFail = !isError(entry) && this.#mayFail.includes(f);
-      const isServed = entry.type === 'ok' || mayFail || this.#answers.has(entry);
-      if (isServed) activity.servedNs = Math.max(activity.servedNs, invokedNs);
-      if (isServed || !isRefusal(entry))
-        activity.attempts.push({ invokedNs, endedNs: time, isServed, lastServedNs: activity.servedNs });
-      if (activity.attempts.length > RATE.attempts) activity.attempts.shift();
-    }
+    this.#normalRefusals.add(entry);
+    if (node === undefined || !this.#isRecurring(f)) return;
+    // The instances of a role run the same code, so an event at one instance is expected of all.
+    const peers = this.#application.instances.filter((instance) => roleOf(instance) === roleOf(node));
+    for (const peer of peers) this.#getActivity(peer, f).triedNs = Infinity;
+    this.#getActivity(node, f).servedNs = time;
+  }
+
+  #addCompletion(entry: Operation, invokedNs: number): void {
+    const { f, time, node } = entry;
+    if (node === undefined) return;
+    const activity = this.#getActivity(node, f);
+    activity.triedNs = time;
+    const isAllowedFailure = !isError(entry) && this.#mayFail.includes(f);
+    const isServed = entry.type === 'ok' || isAllowedFailure || this.#normalRefusals.has(entry);
+    if (isServed) activity.servedNs = Math.max(activity.servedNs, invokedNs);
+    if (isServed || !isRefusal(entry))
+      activity.attempts.push({ invokedNs, endedNs: time, isServed, lastServedNs: activity.servedNs });
+    if (activity.attempts.length > ERROR_RATE.attempts) activity.attempts.shift();
   }
 
   /**
-   * The kind of this refusal, if it is the first that shows the kind to be an answer (history/errors.ts). The workload
-   * can also say so, with `mayFail`.
+   * Returns the kind of this refusal, if this is the first proof that the kind is a normal response, such as "sold
+   * out". A kind is normal if it occurs before any fault that could break something, or if the workload lists the
+   * operation in `mayFail`. history/errors.ts calls such a refusal an *answer*.
    */
-  findNewAnswer(completion: Ending, faults: readonly FaultRecord[]): string | undefined {
-    if (!isRefusal(completion) || this.#answers.has(completion)) return undefined;
-    const isAnswer = faults.every(isMild) || this.#mayFail.includes(completion.f);
-    return isAnswer ? refusalKind(completion) : undefined;
+  findNewNormalRefusal(completion: Ending, faults: readonly FaultRecord[]): string | undefined {
+    if (!isRefusal(completion) || this.#normalRefusals.has(completion)) return undefined;
+    const isNormalRefusal = faults.every(isMild) || this.#mayFail.includes(completion.f);
+    return isNormalRefusal ? refusalKind(completion) : undefined;
   }
 
-  /** Whether an instance that still gets operations has had too few since that time to show its rate of errors. */
+  /** Whether an instance that still gets operations has had too few since `sinceNs` to show its rate of errors. */
   needsMoreAttempts(sinceNs: number, nowNs: number, faults: readonly FaultRecord[]): boolean {
-    return [...this.#activities.values()].some((own) => {
-      const attempts = [...own.values()].flatMap((activity) => activity.attempts);
-      const errorNs = attempts.reduce(
-        (last, one) => (one.isServed ? last : Math.max(last, one.invokedNs)),
-        -1,
-      );
-      if (errorNs < 0 && faults.every(isMild)) return false;
+    return [...this.#activities.values()].some((activities) => {
+      const attempts = [...activities.values()].flatMap((activity) => activity.attempts);
+      const errors = attempts.filter(({ isServed }) => !isServed);
+      if (errors.length === 0 && faults.every(isMild)) return false;
       if (!attempts.some(({ endedNs }) => nowNs - endedNs < this.#recentNs)) return false;
-      return attempts.filter(({ invokedNs }) => invokedNs >= Math.max(sinceNs, errorNs + 1)).length < SAMPLE;
+      const lastErrorNs = Math.max(...errors.map(({ invokedNs }) => invokedNs));
+      const cleanAttempts = attempts.filter(
+        ({ invokedNs }) => invokedNs >= sinceNs && invokedNs > lastErrorNs,
+      );
+      return cleanAttempts.length < CLEAN_ATTEMPTS_MIN;
     });
   }
 
-  /** What the instances have not done since that time. */
+  /** The activities that have not succeeded since `sinceNs`, or that still have too many errors. */
   findLags(sinceNs: number, nowNs: number): Lag[] {
-    const working = new Set(
-      [...this.#activities.values()].flatMap((own) =>
-        [...own].flatMap(([f, { servedNs }]) => (servedNs >= 0 ? f : [])),
-      ),
-    );
-    return [...this.#activities].flatMap(([node, own]) =>
-      [...own].flatMap(([f, { servedNs, triedNs, attempts }]): Lag[] => {
-        if (!working.has(f) || nowNs - triedNs >= this.#recentNs) return [];
-        if (servedNs < sinceNs)
-          return [
-            {
-              node,
-              f,
-              symptom: Object.hasOwn(this.#recurring, f) ? this.#recurring[f] : `completed no ${f}`,
-            },
-          ];
+    const lags: Lag[] = [];
+    for (const [node, activities] of this.#activities) {
+      for (const [f, { servedNs, triedNs, attempts }] of activities) {
+        if (!this.#hasWorkedAnywhere(f) || nowNs - triedNs >= this.#recentNs) continue;
+        if (servedNs < sinceNs) {
+          lags.push({ node, f, symptom: this.#isRecurring(f) ? this.#recurring[f] : `completed no ${f}` });
+          continue;
+        }
         const rate = this.#findHighRate(f, attempts, sinceNs, nowNs);
-        return rate === undefined ? [] : [{ node, f, symptom: `kept failing ${f}`, rate }];
-      }),
-    );
+        if (rate !== undefined) lags.push({ node, f, symptom: `kept failing ${f}`, rate });
+      }
+    }
+    return lags;
   }
 
-  /** Errors before the first success belong to the fault, because drivers need time to reconnect. */
-  #findHighRate(f: string, all: readonly Attempt[], sinceNs: number, nowNs: number): Lag['rate'] {
-    const since = all.filter(({ invokedNs }) => invokedNs >= sinceNs);
-    const attempts = since.filter(({ lastServedNs, isServed }) => isServed || lastServedNs >= sinceNs);
+  #hasWorkedAnywhere(f: string): boolean {
+    return this.#activities.values().some((activities) => (activities.get(f)?.servedNs ?? -Infinity) >= 0);
+  }
+
+  #isRecurring(f: string): boolean {
+    return Object.hasOwn(this.#recurring, f);
+  }
+
+  /**
+   * The errors among the attempts since `sinceNs`, if there are too many. Errors before the first success do not count,
+   * because drivers need time to reconnect after a fault.
+   */
+  #findHighRate(f: string, latestAttempts: readonly Attempt[], sinceNs: number, nowNs: number): Lag['rate'] {
+    const attemptsSince = latestAttempts.filter(({ invokedNs }) => invokedNs >= sinceNs);
+    const attempts = attemptsSince.filter(
+      ({ lastServedNs, isServed }) => isServed || lastServedNs >= sinceNs,
+    );
     const errors = attempts.filter(({ isServed }) => !isServed);
-    const allowed = Math.max(USUAL_ERRORS.own, findAllowedShare(this.#allowedErrors, f) ?? 0);
-    const isHigh = errors.length >= RATE.errorsMin && errors.length > allowed * attempts.length;
+    // The target may raise the default share of errors with `allowedErrors`.
+    const allowedShare = Math.max(USUAL_ERRORS.own, findAllowedShare(this.#allowedErrors, f) ?? 0);
+    const isHigh = errors.length >= ERROR_RATE.errorsMin && errors.length > allowedShare * attempts.length;
     const isRecent = errors.some(({ endedNs }) => nowNs - endedNs < this.#recentNs);
     return isHigh && isRecent ? { errors: errors.length, attempts: attempts.length } : undefined;
   }
 
   /**
-   * Delays the other instances for a moment. Workers that poll in step let the same one win every job, and the loser
-   * would look dead. Never rejects.
+   * Delays the other instances for a moment, so that an instance whose worker seems dead can get a job. If workers poll
+   * in step, the same worker may win every job, and a healthy worker would look dead. Never rejects.
    */
-  async giveWayTo(lags: readonly Lag[], time: Time): Promise<void> {
-    const idle = lags.flatMap(({ node, f }) => (Object.hasOwn(this.#recurring, f) ? node : []));
-    const from = this.#nodes.instances.filter((node) => !idle.includes(node));
-    if (idle.length === 0 || from.length === 0) return;
-    const end = await this.#nodes.disturb({ ...GIVING_WAY.trouble, from }).catch(() => undefined);
-    await time.sleep(GIVING_WAY.ms);
-    await end?.().catch(() => undefined);
+  async delayOtherInstances(lags: readonly Lag[], time: Time): Promise<void> {
+    const idle = lags.filter(({ f }) => this.#isRecurring(f)).map(({ node }) => node);
+    const otherInstances = this.#application.instances.filter((node) => !idle.includes(node));
+    if (idle.length === 0 || otherInstances.length === 0) return;
+    const stopDisturbing = await this.#application
+      .disturb({ ...HANDICAP.trouble, from: otherInstances })
+      .catch(() => undefined);
+    await time.sleep(HANDICAP.ms);
+    await stopDisturbing?.().catch(() => undefined);
   }
 
   /**
-   * Why these nodes must not be killed now. Undefined if they may.
+   * The reason why these nodes must not be killed now. Undefined if they may be killed.
    *
    * @param restarts whether an earlier fault has ended the processes of its nodes
    */
@@ -183,46 +215,47 @@ export class Instances {
     restarts: (fault: FaultRecord) => boolean,
     nowNs: number,
   ): string | undefined {
-    const { instances } = this.#nodes;
-    const endOf = ({ start, end = start }: FaultRecord): number => end;
+    const { instances } = this.#application;
+    const getEndNs = ({ start, end = start }: FaultRecord): number => end;
     const waiting = nodes.filter((node) => {
-      const latest = this.#listFaultsOf(node, faults)
-        .toSorted((a, b) => endOf(a) - endOf(b))
-        .at(-1);
-      // A process that is newer than all other faults has nothing to recover from.
-      if (
-        !instances.includes(node) ||
-        latest === undefined ||
-        (restarts(latest) && latest.nodes.includes(node))
-      )
-        return false;
-      return this.findLags(endOf(latest), nowNs).some((lag) => lag.node === node);
+      if (!instances.includes(node)) return false;
+      const faultsByEnd = this.#listFaultsOf(node, faults).toSorted((a, b) => getEndNs(a) - getEndNs(b));
+      const latest = faultsByEnd.at(-1);
+      if (latest === undefined) return false;
+      // If the latest fault has restarted the instance, the new process has nothing to recover from.
+      if (restarts(latest) && latest.nodes.includes(node)) return false;
+      return this.findLags(getEndNs(latest), nowNs).some((lag) => lag.node === node);
     });
     return waiting.length === 0
       ? undefined
       : `${waiting.join(' ')} has not recovered yet, and a restart would hide that`;
   }
 
-  /** See `Holding.cutOff`. */
+  /**
+   * Until when a fault may have kept the instance from its databases, which would excuse a lost lock. Returns `active`
+   * while such a fault lasts, then the time of its end, and undefined if there was no such fault.
+   */
   findCutOff(node: NodeId, faults: readonly FaultRecord[]): Holding['cutOff'] {
-    const own = this.#listFaultsOf(node, faults).filter((fault) => !isMild(fault));
-    const endNs = own.reduce((latest, { end = Infinity }) => Math.max(latest, end), 0);
-    return own.length === 0 ? undefined : endNs === Infinity ? 'active' : endNs;
+    const severeFaults = this.#listFaultsOf(node, faults).filter((fault) => !isMild(fault));
+    if (severeFaults.length === 0) return undefined;
+    const endNs = severeFaults.reduce((latest, { end = Infinity }) => Math.max(latest, end), 0);
+    return endNs === Infinity ? 'active' : endNs;
   }
 
   /** The faults of this instance or of a database. */
   #listFaultsOf(node: NodeId, faults: readonly FaultRecord[]): FaultRecord[] {
     return faults.filter(({ nodes }) =>
-      nodes.some((one) => one === node || this.#nodes.databases.includes(one)),
+      nodes.some((affected) => affected === node || this.#application.databases.includes(affected)),
     );
   }
 
-  #activity(node: NodeId, f: string): Activity {
-    const own = getOrInsert(this.#activities, node, () => new Map<string, Activity>());
-    return getOrInsert(own, f, () => ({ servedNs: -Infinity, triedNs: -Infinity, attempts: [] }));
+  #getActivity(node: NodeId, f: string): Activity {
+    const activities = getOrInsert(this.#activities, node, () => new Map<string, Activity>());
+    return getOrInsert(activities, f, () => ({ servedNs: -Infinity, triedNs: -Infinity, attempts: [] }));
   }
 }
 
+/** Whether the fault only slows instances down, and so cannot break anything. */
 export function isMild({ family, kind }: FaultRecord): boolean {
   return MILD_FAULTS.includes(`${family}:${kind}`);
 }

@@ -1,7 +1,12 @@
 /**
- * Checks the invariants on an application's data: before the clients begin, again and again while they work, and when
- * all is over. The history gets one entry for each invariant, and checkers/standard/invariants.ts judges those. A check
- * is skipped only if a database is unreachable, and the last one must succeed.
+ * Checks one invariant on an application's data, such as "no stock is negative": before the clients begin, repeatedly
+ * while they work, and at the end. An `eventually` invariant only has to hold at the end. background.ts creates an
+ * `InvariantWatch` for each invariant.
+ *
+ * A *look* reads the data once (external/invariants/invariant.ts). The invariant then `held` or was `violated`, or the
+ * look has no result, because a database was `unreachable` or the data was `unclear`. Such a look is tolerated during
+ * the run, but the last check must have a result. The history gets one entry for each invariant, which
+ * checkers/standard/invariants.ts judges.
  */
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
 import { type Json, defined } from '../../base/json.ts';
@@ -19,9 +24,17 @@ import {
   type LookOptions,
 } from '../../external/invariants/invariant.ts';
 
-/** The least pause between two checks. A slow check gets a longer one, so that it takes a fifth of the time at most. */
-const PAUSE = { ms: 200, perMs: 4 };
+/**
+ * The pause between two checks is at least `minMs`. It is also at least `factor` times the duration of the last check,
+ * so that checks take at most a fifth of the time.
+ */
+const PAUSE = { minMs: 200, factor: 4 };
+/**
+ * The timeout of a look. During the run, a look can be skipped. The first and the last look cannot, so they wait
+ * longer.
+ */
 const TIMEOUT_MS = { during: 3000, atEnds: 30_000 };
+/** The history keeps this many offending rows, and this many characters of each text, to keep reports short. */
 const ROWS_MAX = 5;
 const TEXT_MAX = 200;
 
@@ -33,28 +46,44 @@ export interface InvariantOptions {
   readonly limitMs: number;
   /** Whether a violation of the initial data is the system's bug, because its start was disturbed. */
   readonly wasStartDisturbed?: boolean;
+  /** Adds the invariant's outcome to the history. Called at most once. */
   readonly record: (outcome: InvariantOutcome) => void;
+  /** Stores what a violated invariant has read, as soon as that is known. */
   readonly note?: (facts: RunFacts) => void;
-  readonly mistake: (error: UsageError) => void;
+  /** Called if the invariant itself is wrong, as when it throws. */
+  readonly onTargetBug: (error: UsageError) => void;
 }
 
 export class InvariantWatch {
+  /** Whether the invariant only has to hold at the end of the run. */
   readonly isEventual: boolean;
   readonly #name: string;
+  /** Whether the invariant is a query. Otherwise it is a function, which also gets the successful operations. */
   readonly #isQuery: boolean;
   readonly #reader: InvariantReader;
   readonly #options: InvariantOptions;
   readonly #stop = new Bell();
   #watching: Promise<void> | undefined;
+  /** A digest of the data that the first look has read. */
   #initialDigest = '';
+  /** Whether the data has ever differed from the first look. An invariant on unchanged data has tested nothing. */
   #hasChanged = false;
+  /** The number of checks in which the invariant has held. */
   #checks = 0;
+  /** The checks that had no result because a database was unreachable. */
   #skipped: SomeChecks | undefined;
+  /** The checks in which the invariant seemed violated at first, and then held. */
   #refuted: SomeChecks | undefined;
+  /** The reason why the first unclear check neither held nor proved a violation. */
   #unclear: string | undefined;
-  /** From an unreachable database until the next answer. A driver of the invariant's own reconnects later than ours. */
-  #isCutOff = false;
+  /**
+   * True from a look that found a database unreachable until the next result. Unclear looks in that time also count as
+   * skipped, because a driver that the invariant has opened itself may reconnect later than the harness's driver.
+   */
+  #wasUnreachable = false;
+  /** When the latest check began in which the invariant held. */
   #heldNs = 0;
+  /** Whether the outcome is recorded, or the invariant has turned out to be wrong. */
   #isOver = false;
 
   constructor(name: string, invariant: DataInvariant, options: InvariantOptions) {
@@ -66,15 +95,19 @@ export class InvariantWatch {
     this.#options = options;
   }
 
-  /** Rejects with a UsageError if the invariant is wrong, or does not hold on the initial data. */
+  /**
+   * Makes the first check, and starts the repeated checks. Rejects with a UsageError if the invariant is wrong or does
+   * not hold on the initial data, and with a HarnessError if a database is unreachable.
+   */
   async start(): Promise<void> {
     const look = await this.#look('first').catch((error: unknown) => {
-      throw this.#blame(error);
+      throw this.#toUsageError(error);
     });
-    if (look.outcome === 'unreachable') throw new HarnessError(this.#blame(look.why).message);
-    if ('why' in look) throw this.#blame(look.why);
-    if (look.outcome === 'violated' && !this.isEventual && this.#options.wasStartDisturbed !== true)
-      throw this.#blame(
+    if (look.outcome === 'unreachable') throw new HarnessError(this.#toUsageError(look.why).message);
+    if ('why' in look) throw this.#toUsageError(look.why);
+    const mustHoldInitially = !this.isEventual && this.#options.wasStartDisturbed !== true;
+    if (look.outcome === 'violated' && mustHoldInitially)
+      throw this.#toUsageError(
         `it is violated before any operation, by ${JSON.stringify(toRow(look.violations[0]))}`,
       );
     this.#initialDigest = look.digest;
@@ -91,53 +124,63 @@ export class InvariantWatch {
     await this.#watching;
   }
 
-  /** The last check. Call it when all faults are healed, and all work is done. */
+  /**
+   * Makes the last check, and retries it until `limitMs` if needed. Call when all faults are healed and all work is
+   * done.
+   */
   async finish(signal: AbortSignal): Promise<void> {
     const { time, limitMs } = this.#options;
     await this.#stopWatching();
-    const deadline = time.now() + limitMs * NANOS_PER_MS;
+    const deadlineNs = time.now() + limitMs * NANOS_PER_MS;
     while (!this.#isOver && !signal.aborted) {
-      const isLast = time.now() >= deadline;
-      const look = await this.#check('last', isLast || !this.isEventual);
+      const isLast = time.now() >= deadlineNs;
+      const look = await this.#check('last', { mustHold: isLast || !this.isEventual });
       if (look?.outcome === 'held') {
         const { isSilent, emptyTables } = look;
         this.#conclude({ ...(isSilent && { isSilent }), ...(emptyTables.length > 0 && { emptyTables }) });
       } else if (isLast && look !== undefined && 'why' in look) this.#conclude({ error: look.why });
-      else if (!isLast) await time.sleep(PAUSE.ms, signal);
+      else if (!isLast) await time.sleep(PAUSE.minMs, signal);
     }
   }
 
   async #watch(): Promise<void> {
     const { time } = this.#options;
-    // An `eventually` is only watched for a change of its data: a queue is empty at both ends of a run.
-    for (let tookMs = 0; !this.#isOver && !(this.isEventual && this.#hasChanged);) {
-      await time.sleep(Math.max(PAUSE.ms, PAUSE.perMs * tookMs), this.#stop);
+    // An `eventually` is watched only until its data changes. Both ends of a run may look alike, as with an empty
+    // queue.
+    const needsWatching = (): boolean => !this.isEventual || !this.#hasChanged;
+    let tookMs = 0;
+    while (!this.#isOver && needsWatching()) {
+      await time.sleep(Math.max(PAUSE.minMs, PAUSE.factor * tookMs), this.#stop);
       if (this.#stop.aborted) return;
       const begunNs = time.now();
-      const look = await this.#check('during', !this.isEventual);
+      const look = await this.#check('during', { mustHold: !this.isEventual });
       tookMs = look?.outcome === 'held' ? (time.now() - begunNs) / NANOS_PER_MS : 0;
     }
   }
 
-  /** Undefined if the invariant is wrong. Never rejects. */
-  async #check(phase: LookOptions['phase'], mustHold: boolean): Promise<Look | undefined> {
+  /**
+   * Makes one look, and counts its outcome. With `mustHold`, a violation is recorded as the invariant's outcome.
+   * Returns undefined if the invariant itself is wrong. Never rejects.
+   */
+  async #check(phase: LookOptions['phase'], { mustHold }: { mustHold: boolean }): Promise<Look | undefined> {
     const begunNs = this.#options.time.now();
     let look: Look;
     try {
       look = await this.#look(phase);
     } catch (error) {
       this.#isOver = true;
-      this.#options.mistake(this.#blame(error));
+      this.#options.onTargetBug(this.#toUsageError(error));
       return undefined;
     }
+    // Only a look without a result has a `why`.
     if ('why' in look) {
-      this.#isCutOff ||= look.outcome === 'unreachable';
-      if (this.#isCutOff && mustHold) this.#skipped = addCheck(this.#skipped, look.why);
+      this.#wasUnreachable ||= look.outcome === 'unreachable';
+      if (this.#wasUnreachable && mustHold) this.#skipped = addCheck(this.#skipped, look.why);
       else if (mustHold) this.#unclear ??= look.why;
       return look;
     }
     const { outcome, violations, digest, doubt } = look;
-    this.#isCutOff = false;
+    this.#wasUnreachable = false;
     this.#hasChanged ||= digest !== this.#initialDigest;
     if (outcome === 'held') {
       this.#checks++;
@@ -162,7 +205,8 @@ export class InvariantWatch {
     return 'why' in look ? { ...look, why: hidePasswords(look.why) } : look;
   }
 
-  #conclude(more: Partial<InvariantOutcome>): void {
+  /** Records the invariant's outcome, unless that has been done. */
+  #conclude(details: Partial<InvariantOutcome>): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#options.record({
@@ -170,22 +214,23 @@ export class InvariantWatch {
       checks: this.#checks,
       hasChanged: this.#hasChanged,
       ...defined({ skipped: this.#skipped, refuted: this.#refuted, unclear: this.#unclear }),
-      ...more,
+      ...details,
     });
   }
 
-  #blame(error: unknown): UsageError {
+  #toUsageError(error: unknown): UsageError {
     return new UsageError(`the invariant "${this.#name}": ${hidePasswords(messageOf(error))}`, {
       cause: error,
     });
   }
 }
 
+/** Counts one more check, and keeps the reason of the first. */
 function addCheck(earlier: SomeChecks | undefined, why: string): SomeChecks {
   return { count: (earlier?.count ?? 0) + 1, why: earlier?.why ?? why.slice(0, TEXT_MAX) };
 }
 
-/** A row for the report: short, and without secrets. */
+/** Prepares an offending row for the report: hides its secrets, and shortens its texts. */
 function toRow(row: Json): Json {
   const shorten = (_: string, value: unknown): unknown =>
     typeof value === 'string' ? value.slice(0, TEXT_MAX) : value;

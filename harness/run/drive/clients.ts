@@ -1,4 +1,8 @@
-/** Makes the clients of a run, and the generator of their operations. live-run.ts sets them to work. */
+/**
+ * Creates the clients of a run, and the generator of their operations. A *client* is the target's code that performs
+ * one operation at a time, and a `ClientWorker` runs one client for one thread. live-run.ts calls `createClients` once
+ * for each run, and the main phase calls `createWork`.
+ */
 import { createRandom } from '../../base/random.ts';
 import type { Time } from '../../base/time.ts';
 import { type ClientFactory, plainClient } from '../../client/client.ts';
@@ -24,32 +28,41 @@ import type { Workload } from '../target/workload.ts';
 import { followsRule } from '../../cluster/rules.ts';
 
 export interface Clients {
+  /** One worker for each thread, indexed by thread. */
   readonly workers: readonly ClientWorker[];
+  /** Reports some requests as lost, to provoke the clients' retries. Undefined unless the plan has `habits`. */
   readonly impatience: Impatience | undefined;
+  /** Checks that each result has the type that the workload declares. */
   readonly results: ResultValidator;
-  /** Present if the client has a function for each operation, as only that of an external system can. */
+  /**
+   * Records the requests and responses of each operation. Undefined unless the system is external and its client is
+   * defined as one function for each operation.
+   */
   readonly exchanges: ExchangeWatch | undefined;
 }
 
+/** The client to use. The variant's client overrides the target's, which overrides the workload's. */
 export function findClient(target: Target, workload: Workload, variant = ''): ClientFactory {
   return target.variants?.[variant]?.client ?? target.client ?? workload.client ?? plainClient;
 }
 
-/** Undefined for an application, whose functions are scenarios of any number of requests. */
-export function findClientCode({
-  target,
-  workload,
-  runtime,
-  plan,
-}: Pick<DriveRequest, 'target' | 'runtime' | 'plan'> & { readonly workload: Workload | undefined }):
-  | ClientCode
-  | undefined {
+type ClientSource = Pick<DriveRequest, 'target' | 'runtime' | 'plan'> & {
+  readonly workload: Workload | undefined;
+};
+
+/**
+ * The user's function for each operation, from which a report derives hints about bugs in the client. Undefined if the
+ * client has no such functions, and for an application, whose functions may send any number of requests.
+ */
+export function findClientCode({ target, workload, runtime, plan }: ClientSource): ClientCode | undefined {
   if (workload === undefined || findKind(target, runtime).hasClientHints !== true) return undefined;
   const client = findClient(target, workload, plan.variant);
+  // A client with `forwards` is the harness's own: it only passes each operation on to an instance.
   const functions = 'forwards' in client ? undefined : findFunctions(client);
   return functions && { functions, signatures: getSignatures(workload) ?? {} };
 }
 
+/** @param watch the test's clock, and the callbacks with which the clients report a bug in the target */
 export function createClients(
   { plan, target, workload, exchangeSink }: ProgressRequest & Pick<DriveRequest, 'exchangeSink'>,
   { routing }: Kind,
@@ -71,7 +84,8 @@ export function createClients(
     routing,
     impatience,
     crowded: habits?.crowd?.node,
-    // A workload without signatures may keep a session across keys.
+    // A client may return to its first node while no fault is active. It must not if the workload has no signatures,
+    // because such a workload may keep a session across keys.
     mayReturn: routing.returnsHome ? signatures && watch.isCalm : undefined,
     cluster: ledger.cluster,
     factory: withObservers(client, { results, exchanges }),
@@ -86,7 +100,11 @@ export function createClients(
   return { workers, impatience, results, exchanges };
 }
 
-/** The workload's operations at the plan's rate, divided by `slowdown`. */
+/**
+ * Creates the generator of the workload's operations, at the plan's rate in operations per second.
+ *
+ * @param slowdown returns the current factor for the time between two operations; 2 halves the rate
+ */
 export function createWork(
   { plan, workload, runtime }: DriveRequest,
   { variesData = false }: Kind,

@@ -1,6 +1,9 @@
 /**
- * Decides whether a violation that is found during a run ends the clients' work. No more operations begin then, and
- * those in flight still end. Only the first violation counts.
+ * Stops the clients when a violation is found while the run is still under way, because more operations would only cost
+ * time. No more operations begin then, and the operations in flight still complete. Only the first violation counts.
+ *
+ * Violations come from the checkers that follow the history, from invariants, and from crashes of nodes. live-run.ts
+ * owns the `EarlyStopper`, and its clients obey `signal`.
  */
 import { ASSERTIONS, type Broken } from '../../history/assertions.ts';
 import { EXITED, RESTARTED } from '../../history/external/background.ts';
@@ -11,23 +14,31 @@ import type { EarlyStop } from '../../store/results.ts';
 import { stopsAtFailure } from '../checks/online-checks.ts';
 import type { DriveRequest } from './request.ts';
 
-/** Each restart costs real time, so these numbers of restarts end the main phase and the whole run. */
+/**
+ * With `--keep-going`, an instance that crashes is restarted. Each restart costs real time, so the main phase ends
+ * after `mainPhase` restarts, and the whole run after `run` restarts.
+ */
 const RESTARTS_MAX = { mainPhase: 20, run: 30 };
 
 export interface EarlyStopOptions {
+  /** The time of the test's clock, in nanoseconds. */
   now(): number;
-  /** What follows a cut is not part of the run. */
+  /** Whether the run was cut short for lack of real time. A violation after the cut does not count. */
   isCut(): boolean;
+  /** Called when a crashed instance is restarted. */
   noteRestart(time: number, endsMainPhase: boolean): void;
 }
 
 export class EarlyStopper {
+  /** The violation that has stopped the clients, if any. */
   violation: EarlyStop | undefined;
   readonly #request: DriveRequest;
   readonly #options: EarlyStopOptions;
   readonly #violated = new AbortController();
+  /** The history's entries about crashes. They are collected only with `--keep-going`. */
   readonly #crashes: Operation[] = [];
   #restarts = 0;
+  /** The index of the latest entry of the history. */
   #lastIndex = 0;
 
   constructor(request: DriveRequest, options: EarlyStopOptions) {
@@ -35,6 +46,7 @@ export class EarlyStopper {
     this.#options = options;
   }
 
+  /** Aborts at the first violation. */
   get signal(): AbortSignal {
     return this.#violated.signal;
   }
@@ -46,33 +58,41 @@ export class EarlyStopper {
     this.#violated.abort();
   }
 
-  /** Follows the history. In a run that keeps going, it bounds the number of crashes. */
+  /** Takes each entry of the history. With `--keep-going`, it stops the run after too many restarts. */
   add(entry: Operation): void {
     this.#lastIndex = entry.index;
     if (this.#request.plan.keepsGoing !== true || isClient(entry)) return;
     if (isCrash(entry)) this.#crashes.push(entry);
     if (entry.f !== RESTARTED) return;
-    this.#options.noteRestart(entry.time, ++this.#restarts >= RESTARTS_MAX.mainPhase);
+    this.#restarts++;
+    this.#options.noteRestart(entry.time, this.#restarts >= RESTARTS_MAX.mainPhase);
     if (this.#restarts < RESTARTS_MAX.run) return;
-    const [{ f, index }] = this.#crashes;
+    const firstCrash = this.#crashes[0];
     const why = `instances were restarted ${this.#restarts} times after a crash`;
-    this.stop({ checker: findCrashChecker(f), operation: index, why });
+    this.stop({ checker: findCrashChecker(firstCrash.f), operation: firstCrash.index, why });
   }
 
-  /** Known only in a run that keeps going. */
+  /** Whether the node has crashed so far. Always false without `--keep-going`. */
   hasCrashed(node: NodeId): boolean {
     return this.#crashes.some((crash) => crash.node === node);
   }
 
+  /**
+   * Call when an invariant or an assertion is broken. An unconfirmed violation may be a false alarm, and stops nothing.
+   *
+   * @param operation the index of the history's entry about the violation
+   */
   onAssertionFailed({ broken, unconfirmed }: Broken, operation: number): void {
     if (unconfirmed !== true)
       this.#stopAtFailure(ASSERTIONS, operation, `the invariant "${broken}" is broken`);
   }
 
+  /** Call when a node has exited on its own. */
   onExit(node: NodeId): void {
     this.#stopAtFailure(findCrashChecker(EXITED), this.#lastIndex, `${node} has exited on its own`);
   }
 
+  /** Stops the clients unless the plan tolerates this checker's failure, as it does for a known failure. */
   #stopAtFailure(checker: string, operation: number, why: string): void {
     const { target, plan } = this.#request;
     if (stopsAtFailure(checker, target, plan)) this.stop({ checker, operation, why });

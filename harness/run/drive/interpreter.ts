@@ -2,6 +2,9 @@
  * The interpreter asks the generator for the next operation, hands it to an idle client or to the nemesis, and records
  * invocations and completions in the order in which they happen. It waits on the cluster's clock, so the same code runs
  * in real and in virtual time. The design is Jepsen's (jepsen.generator.interpreter).
+ *
+ * As in Jepsen, a *thread* performs one operation at a time, and a *process* is the thread's name in the history.
+ * `LiveRun.interpret` starts a new interpreter for each phase of a run.
  */
 import { attempt } from '../../base/attempt.ts';
 import { HarnessError } from '../../base/errors.ts';
@@ -14,8 +17,14 @@ import type { Recorder } from '../../history/recorder.ts';
 import type { Json } from '../../base/json.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 
+/** The index of an entry that is not in the history, such as an entry after the run was cut short. */
+export const UNRECORDED_INDEX = -1;
+
 export interface OperationSink {
-  /** Writes the entry and returns it with its index. An invocation is in the file on return, or after `flush`. */
+  /**
+   * Adds the entry to the history, and returns it with its index. An invocation is in the history's file when this
+   * method returns or, with `batches`, after the next `flush`.
+   */
   record(entry: Omit<Operation, 'index'>): Operation;
 }
 
@@ -26,17 +35,19 @@ export interface NemesisWorker {
 
 export interface InterpreterOptions {
   readonly generator: Generator;
-  /** The threads and their processes; they live on from one interpretation to the next. */
+  /** The threads and their processes. The same object serves all phases of a run. */
   readonly workers: Workers;
   readonly time: Time;
   readonly sink: OperationSink;
+  /** The clients, indexed by thread. */
   readonly clients: readonly ClientWorker[];
   /** Replaces the clients' own timeout. */
   readonly timeoutMs?: number | undefined;
   /**
-   * The recorder behind the sink, to work in batches: record all responses that have arrived, then all new invocations,
-   * write both at once, and send the requests. Otherwise each operation costs two writes, and a question to the
-   * generator that visits every key and finds nothing to do. Not for the simulator, whose stored runs keep their order.
+   * The recorder behind the sink. If it is given, the interpreter works in batches: it records all responses that have
+   * arrived and all new invocations, writes them at once, and then sends the requests. Without batches, each operation
+   * costs two writes and a needless call of the generator. The simulator does not use batches, because they would
+   * change the order of events in stored runs.
    */
   readonly batches?: Pick<Recorder, 'hold' | 'flush'> | undefined;
   readonly nemesis: NemesisWorker;
@@ -45,7 +56,7 @@ export interface InterpreterOptions {
    * unsubscribe.
    */
   readonly listen?: (wake: () => void) => () => void;
-  /** Ends the interpretation: no more operations begin, and those in flight still end. */
+  /** Ends the interpretation: no more operations begin, and the operations in flight still complete. */
   readonly signal: AbortSignal;
 }
 
@@ -67,7 +78,7 @@ interface FinishedOperation {
   readonly ended: Promise<void>;
 }
 
-/** Passes an outcome on, one microtask later. Stored repros depend on the order of continuations. */
+/** `.then(identity)` delays an outcome by one microtask. Stored repros depend on that order of continuations. */
 const identity = (outcome: Outcome): Outcome => outcome;
 
 /**
@@ -87,8 +98,10 @@ class Interpreter {
   readonly #inFlight = new Set<Promise<void>>();
   #generator: Generator;
   /** Caches `signal.aborted`, which is slow to read compared with a fast operation. */
-  #stopped = false;
-  #waits = 0;
+  #isStopped = false;
+  /** The number of calls of `#wait` so far. */
+  #waitCount = 0;
+  /** Rings to end the current sleep. */
   #wake = new Bell();
 
   constructor(options: InterpreterOptions) {
@@ -101,7 +114,7 @@ class Interpreter {
     const { signal } = this.#options;
     const wake = (): void => this.#wake.ring();
     const stop = (): void => {
-      this.#stopped = true;
+      this.#isStopped = true;
       wake();
     };
     if (signal.aborted) stop();
@@ -110,7 +123,7 @@ class Interpreter {
     try {
       await this.#interpret();
     } finally {
-      // After an error, entries may be held. If they cannot be written, closing the recorder reports that.
+      // After an error, a batch may be unwritten. If the write fails, closing the recorder reports the failure.
       attempt(() => this.#options.batches?.flush());
       unsubscribe?.();
       signal.removeEventListener('abort', stop);
@@ -128,6 +141,7 @@ class Interpreter {
         continue;
       }
       this.#sendUnsent();
+      // The step is an operation or a pause that lies in the future, `pending`, or undefined at the end.
       if (typeof step === 'object') {
         await this.#wait((timeOf(step) - this.#options.time.now()) / NANOS_PER_MS);
       } else if (this.#inFlight.size > 0) {
@@ -142,7 +156,7 @@ class Interpreter {
   }
 
   #nextStep(): Settled['step'] {
-    if (this.#stopped) return undefined;
+    if (this.#isStopped) return undefined;
     const { generator, step } = settle(this.#generator, this.#workers.at(this.#options.time.now()));
     this.#generator = generator;
     return step;
@@ -152,13 +166,13 @@ class Interpreter {
     return timeOf(step) <= this.#options.time.now();
   }
 
-  /** Waits until an operation ends, or for that long. */
+  /** Waits for at most `ms`. The wait ends early when an operation completes or something else rings `#wake`. */
   async #wait(ms: number): Promise<void> {
     const { time, batches } = this.#options;
     await this.#sleep(ms);
     batches?.hold();
-    if (batches !== undefined) await this.#gather();
-    else if (++this.#waits % WAITS_BETWEEN_YIELDS === 0) await time.sleep(0);
+    if (batches !== undefined) await this.#recordUntilNextTick();
+    else if (++this.#waitCount % WAITS_BETWEEN_YIELDS === 0) await time.sleep(0);
   }
 
   #sleep(ms: number): Promise<void> {
@@ -167,8 +181,8 @@ class Interpreter {
     return new Promise((resolve) => wake.addEventListener('abort', resolve));
   }
 
-  /** Records each operation as it ends, for the rest of this turn of the event loop. */
-  async #gather(): Promise<void> {
+  /** Collects a batch: records each operation as it ends, for the rest of this turn of the event loop. */
+  async #recordUntilNextTick(): Promise<void> {
     const turn = { isOver: false };
     void this.#options.time.sleep(0).then(() => {
       turn.isOver = true;
@@ -187,7 +201,7 @@ class Interpreter {
     const { index } = this.#record(operation, node === undefined ? { type } : { type, node });
     if (thread !== 'nemesis') this.#options.clients[thread].invocationIndex = index;
     this.#unsent.push(operation);
-    // The generator's next answer depends on what the nemesis has begun.
+    // The nemesis is never batched, because the generator's next step depends on what the nemesis has begun.
     if (this.#options.batches === undefined || thread === 'nemesis') this.#sendUnsent();
   }
 
@@ -218,6 +232,7 @@ class Interpreter {
       this.#inFlight.delete(ended);
       this.#workers.release(thread);
       this.#record(operation, outcome);
+      // An operation with an unknown outcome may still be running, so its thread continues as a new process.
       if (outcome.type !== 'info' || thread === 'nemesis') continue;
       const process = this.#workers.retire(thread);
       if (process !== 'nemesis') this.#options.clients[thread]?.become(process);
@@ -228,7 +243,7 @@ class Interpreter {
     const { time, sink } = this.#options;
     const { f, key, thread } = operation;
     const { type, value = operation.value, error, node } = outcome;
-    // Field by field, because spreading objects of many shapes is slow.
+    // The entry is built field by field, because spreading objects of many shapes is slow.
     const entry: Omit<Draft, 'index'> = {
       time: time.now(),
       process: this.#workers.processOf(thread),

@@ -1,11 +1,13 @@
 /**
- * Watches a running cluster for broken invariants: a failed `always` of a node, or one of the target's `invariants`
- * over the statuses of all nodes.
+ * Watches a cluster of node programs for broken invariants. These are the `always` assertions inside each node, and the
+ * target's `invariants`, which are functions of the statuses of all nodes. drive.ts starts the watch. Invariants on the
+ * data of an external system are in ../application/invariants.ts.
  *
- * The simulator shows all nodes at one moment. Real nodes answer one after another, and such a mixture of moments can
- * look wrong although the cluster never was. So a violation counts only if a second round finds no change in the fields
- * that the invariant read: all nodes then had these values between the two rounds (the double collect of Afek and
- * others, JACM 1993). Busy nodes may never stand still for that, so a last look follows when the clients have ended.
+ * The simulator shows all nodes at one moment. Real nodes respond one after another, and such a mixture of moments can
+ * look wrong although the cluster never was. So a violation counts only if a second round of requests finds no change
+ * in the fields that the invariant read: all nodes then had these values between the two rounds (the "double collect"
+ * of Afek and others, JACM 1993). Busy nodes may change too often for that, so a last check follows when the clients
+ * have ended.
  */
 import { UsageError } from '../../base/errors.ts';
 import { equal, isJsonObject, received, type Json, type JsonObject } from '../../base/json.ts';
@@ -15,160 +17,180 @@ import type { Broken } from '../../history/assertions.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Invariant, ProgramTarget } from '../target/target.ts';
 
-/** Milliseconds between two looks. A status can be costly, and a look at real nodes disturbs them. */
-const EVERY_MS = { simulated: 10, real: 250 };
-const ANSWER_MS = 500;
-/** How often the last look tries to confirm a violation. */
-const LAST_TRIES = 5;
+/** The time between two checks. A status can be costly to compute, and each request disturbs a real node. */
+const CHECK_INTERVAL_MS = { simulated: 10, real: 250 };
+/** A real node that takes longer than this to respond is left out of a check. */
+const RESPONSE_TIMEOUT_MS = 500;
+/** How often the last check tries to confirm a violation before it reports the violation as unconfirmed. */
+const LAST_CHECK_TRIES = 5;
 
-export interface InvariantWatch {
+export interface InvariantWatchOptions {
   readonly cluster: Cluster;
   readonly target: Pick<ProgramTarget, 'name' | 'invariants'>;
-  /** Called once, when the first statuses are tested. */
+  /** Called once with the names of the invariants, when the first statuses are tested. */
   readonly watched: (names: readonly string[]) => void;
-  /** Whether to keep watching the other invariants after one has broken. */
-  readonly goesOn?: boolean;
-  /** Called for the first invariant that breaks. With `goesOn`, once for each. */
+  /** Whether to keep watching the other invariants after an invariant has broken. */
+  readonly continuesAfterViolation?: boolean;
+  /** Called for the first invariant that breaks or, with `continuesAfterViolation`, for each invariant that breaks. */
   readonly broken: (value: Broken) => void;
-  /** Called instead if an invariant throws or gives no boolean. */
+  /** Called if an invariant throws, or does not return a boolean. The watch then ends. */
   readonly mistake: (error: UsageError) => void;
   readonly signal: AbortSignal;
 }
 
-/** What goes on beside the clients. drive.ts calls these functions around its phases, in this order. */
+/** Checks that run beside the clients. drive.ts calls these methods in this order. */
 export interface Watcher {
+  /** Called before the clients begin. */
   start?(): Promise<void>;
+  /** Waits for the system's background work. Called after the faults are healed, before the final operations. */
   drain?(signal: AbortSignal): Promise<void>;
+  /** Makes the last check. Called after the final operations. */
   finish?(signal: AbortSignal): Promise<void> | undefined;
+  /** Releases resources. Called in every case, also after an error. */
   stop?(): Promise<void>;
 }
 
-/** Watches until the signal aborts or an invariant breaks. `finish` takes the last look at real nodes. */
-export function watchInvariants(watch: InvariantWatch): Watcher {
-  const statuses = new StatusWatcher(watch);
-  statuses.start();
-  return { finish: () => (watch.cluster.inspect === undefined ? statuses.lookLast() : undefined) };
+/** Watches until the signal aborts or an invariant breaks. On real nodes, `finish` makes the last check. */
+export function watchInvariants(options: InvariantWatchOptions): Watcher {
+  const watcher = new StatusWatcher(options);
+  watcher.start();
+  return { finish: () => (options.cluster.inspect === undefined ? watcher.checkLastTime() : undefined) };
 }
 
 class StatusWatcher {
-  readonly #watch: InvariantWatch;
-  readonly #invariants: readonly (readonly [string, Invariant])[];
-  readonly #told = new Set<string>();
-  #hasLooked = false;
+  readonly #options: InvariantWatchOptions;
+  readonly #invariants: Readonly<Record<string, Invariant>>;
+  readonly #names: readonly string[];
+  /** The names of the invariants and assertions that have been reported as broken. */
+  readonly #reported = new Set<string>();
+  #hasSeenStatuses = false;
   #isOver: boolean;
 
-  constructor(watch: InvariantWatch) {
-    this.#watch = watch;
-    this.#invariants = Object.entries(watch.target.invariants ?? {});
+  constructor(options: InvariantWatchOptions) {
+    this.#options = options;
+    this.#invariants = options.target.invariants ?? {};
+    this.#names = Object.keys(this.#invariants);
     // A signal that has aborted already calls no listener.
-    this.#isOver = watch.signal.aborted;
-    watch.signal.addEventListener('abort', () => (this.#isOver = true), { once: true });
+    this.#isOver = options.signal.aborted;
+    options.signal.addEventListener('abort', () => (this.#isOver = true), { once: true });
   }
 
   start(): void {
-    const { cluster } = this.#watch;
+    const { cluster } = this.#options;
     if (cluster.inspect === undefined) void this.#poll();
     else {
-      const everyMs = this.#invariants.length === 0 ? undefined : EVERY_MS.simulated;
-      cluster.inspect((seen) => this.#tell(this.#brokenIn(seen)), everyMs);
+      // The simulator reports a failed `always` at once, so only the target's invariants need an interval.
+      const everyMs = this.#names.length === 0 ? undefined : CHECK_INTERVAL_MS.simulated;
+      cluster.inspect((seen) => this.#report(this.#findViolation(seen)), everyMs);
     }
   }
 
-  async lookLast(): Promise<void> {
+  async checkLastTime(): Promise<void> {
     for (let tries = 1; !this.#isOver; tries++) {
-      const doubted = await this.#look();
-      if (doubted === undefined) return;
-      if (tries >= LAST_TRIES) this.#tell({ ...doubted, unconfirmed: true });
+      const suspected = await this.#checkRealNodes();
+      if (suspected === undefined) return;
+      if (tries >= LAST_CHECK_TRIES) this.#report({ ...suspected, unconfirmed: true });
     }
   }
 
   async #poll(): Promise<void> {
-    const { cluster, signal } = this.#watch;
+    const { cluster, signal } = this.#options;
     while (!this.#isOver) {
-      await this.#look();
-      await cluster.time.sleep(EVERY_MS.real, signal);
+      await this.#checkRealNodes();
+      await cluster.time.sleep(CHECK_INTERVAL_MS.real, signal);
     }
   }
 
-  /** Looks at real nodes and tells of a violation. Returns it instead if the second round does not confirm it. */
-  async #look(): Promise<Broken | undefined> {
-    const failures = await this.#answersTo('_/assertions');
-    const statuses = this.#invariants.length === 0 ? {} : await this.#answersTo('_/status');
-    const broken = this.#brokenIn({ failures, statuses } as Inspection);
+  /** Checks real nodes once, and reports a confirmed violation. Returns a violation that it could not confirm. */
+  async #checkRealNodes(): Promise<Broken | undefined> {
+    const failures = await this.#fetchFromNodes('_/assertions');
+    const statuses = this.#names.length === 0 ? {} : await this.#fetchFromNodes('_/status');
+    const broken = this.#findViolation({ failures, statuses } as Inspection);
     if (broken?.statuses !== undefined) {
-      const again = await this.#answersTo('_/status');
-      const [[, invariant]] = this.#invariants.filter(([name]) => name === broken.broken);
-      if (!equal(readBy(invariant, broken.statuses), readBy(invariant, again))) return broken;
+      const secondStatuses = await this.#fetchFromNodes('_/status');
+      const invariant = this.#invariants[broken.broken];
+      const firstTrace = traceInvariant(invariant, broken.statuses);
+      if (!equal(firstTrace, traceInvariant(invariant, secondStatuses))) return broken;
     }
-    this.#tell(broken);
+    this.#report(broken);
     return undefined;
   }
 
-  /** The answers of the nodes that have one. */
-  async #answersTo(path: string): Promise<JsonObject> {
-    const { cluster } = this.#watch;
+  /** Requests the path from every node. Returns the responses by node, without the nodes that did not respond. */
+  async #fetchFromNodes(path: string): Promise<JsonObject> {
+    const { cluster } = this.#options;
     const ask = async (node: NodeId): Promise<[NodeId, Json][]> => {
-      const reply = await cluster.call(node, path, {}, ANSWER_MS);
+      const reply = await cluster.call(node, path, {}, RESPONSE_TIMEOUT_MS);
       return reply.kind === 'answer' && isJsonObject(reply.body) ? [[node, reply.body]] : [];
     };
-    return Object.fromEntries((await Promise.all([...cluster.nodes, ...cluster.spares].map(ask))).flat());
+    const responses = await Promise.all([...cluster.nodes, ...cluster.spares].map(ask));
+    return Object.fromEntries(responses.flat());
   }
 
-  #brokenIn({ failures, statuses }: Inspection): Broken | undefined {
+  /** Returns the first failed assertion or broken invariant that has not been reported yet. */
+  #findViolation({ failures, statuses }: Inspection): Broken | undefined {
     if (this.#isOver) return undefined;
-    // A cluster of a user's own may answer an unknown route with an empty object.
+    // A failure must have a name, because a user's own cluster may respond to an unknown path with an empty object.
     for (const node in failures)
-      if (Object.hasOwn(failures[node], 'name') && !this.#told.has(failures[node].name))
+      if (Object.hasOwn(failures[node], 'name') && !this.#reported.has(failures[node].name))
         return { broken: failures[node].name, node };
-    if (!this.#hasLooked) {
+    if (!this.#hasSeenStatuses) {
       if (Object.keys(statuses).length === 0) return undefined;
-      this.#hasLooked = true;
-      this.#watch.watched(this.#invariants.map(([name]) => name));
+      this.#hasSeenStatuses = true;
+      this.#options.watched(this.#names);
     }
-    for (const [name, invariant] of this.#invariants)
-      if (!this.#told.has(name) && !this.#holds(name, invariant, statuses))
+    for (const name of this.#names)
+      if (!this.#reported.has(name) && !this.#holds(name, this.#invariants[name], statuses))
         return { broken: name, statuses: received(statuses as Json) as JsonObject };
     return undefined;
   }
 
+  /**
+   * Evaluates one invariant. A buggy invariant ends the watch and counts as true, because the system is not to blame.
+   */
   #holds(name: string, invariant: Invariant, statuses: Inspection['statuses']): boolean {
     let why: string;
     try {
-      const answer: unknown = invariant(statuses);
-      if (typeof answer === 'boolean') return answer;
-      why = `expected the invariant to return true or false, got ${describeValue(answer)}`;
+      const result: unknown = invariant(statuses);
+      if (typeof result === 'boolean') return result;
+      why = `expected the invariant to return true or false, got ${describeValue(result)}`;
     } catch (error) {
       why = `it threw ${describeThrown(error, invariant)}; a node that is down has no status`;
     }
-    const { target, mistake } = this.#watch;
+    const { target, mistake } = this.#options;
     this.#isOver = true;
     mistake(new UsageError(`${target.name}: invariants: "${name}": ${why}`));
     return true;
   }
 
-  #tell(broken: Broken | undefined): void {
+  #report(broken: Broken | undefined): void {
     if (broken === undefined || this.#isOver) return;
-    this.#isOver = this.#watch.goesOn !== true;
-    this.#told.add(broken.broken);
-    this.#watch.broken(broken);
+    this.#isOver = this.#options.continuesAfterViolation !== true;
+    this.#reported.add(broken.broken);
+    this.#options.broken(broken);
   }
 }
 
-/** The fields of each status that the invariant reads. Other fields, such as a clock, may change at any time. */
-function readBy(invariant: Invariant, statuses: JsonObject): JsonObject {
+/**
+ * Evaluates the invariant, and returns its result together with the fields that it read from each node's status. Two
+ * rounds of statuses are compared by these fields alone, because other fields, such as a clock, may change at any time.
+ */
+function traceInvariant(invariant: Invariant, statuses: JsonObject): JsonObject {
   const read: Record<NodeId, Record<string, Json>> = {};
-  const watched = Object.entries(received(statuses) as Record<NodeId, JsonObject>).map(([node, status]) => {
-    read[node] = {};
-    const get = (_: unknown, field: string): Json | undefined => {
-      if (Object.hasOwn(status, field)) read[node][field] = status[field];
-      return status[field];
-    };
-    return [node, new Proxy(status, { get })];
-  });
+  const tracedStatuses = Object.entries(received(statuses) as Record<NodeId, JsonObject>).map(
+    ([node, status]) => {
+      read[node] = {};
+      const get = (_: unknown, field: string): Json | undefined => {
+        if (Object.hasOwn(status, field)) read[node][field] = status[field];
+        return status[field];
+      };
+      return [node, new Proxy(status, { get })];
+    },
+  );
   try {
-    return { read, holds: invariant(Object.fromEntries(watched) as Inspection['statuses']) };
+    return { read, holds: invariant(Object.fromEntries(tracedStatuses) as Inspection['statuses']) };
   } catch {
-    // The next look reports the mistake.
+    // The next check reports that the invariant throws.
     return {};
   }
 }

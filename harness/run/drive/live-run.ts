@@ -1,6 +1,10 @@
 /**
- * The parts of a run that is under way, connected to each other: the clients, the nemesis, and everything that follows
- * the history. The phases (phases.ts) work with these parts, and drive.ts puts the phases in order.
+ * The state of a run that is under way. `LiveRun` creates the clients, the nemesis, and the parts that follow the
+ * history (recovery, failovers, the audit's record), and connects them. Every new entry of the history passes through
+ * `#record`, which hands the entry to each of these parts.
+ *
+ * drive.ts creates one `LiveRun` for each run, and passes it to the phases (phases.ts). Several parts need each other,
+ * so the constructor gives them callbacks that look the other part up later.
  */
 import type { UsageError } from '../../base/errors.ts';
 import { isJsonObject, type Json } from '../../base/json.ts';
@@ -28,7 +32,7 @@ import type { DriveRequest, LiveCounts } from './request.ts';
 import { Nemesis } from '../faults/nemesis.ts';
 import { createRemovalFamily } from '../phases/removal.ts';
 import { Triggers } from '../faults/triggers.ts';
-import { type OperationSink, interpret } from './interpreter.ts';
+import { type OperationSink, UNRECORDED_INDEX, interpret } from './interpreter.ts';
 import { type Kind, findKind } from '../kind.ts';
 import { FinalPhase } from '../phases/final.ts';
 import { planProgress, type ProgressPlan } from '../phases/progress.ts';
@@ -36,51 +40,64 @@ import { Recovery } from '../phases/recovery.ts';
 import { listNodesWithoutClients } from '../target/target.ts';
 
 /** Milliseconds between two probes of a node whose state triggers a fault. A simulated probe costs no real time. */
-const POLL_MS = { real: 20, simulated: 3 };
+const TRIGGER_POLL_MS = { real: 20, simulated: 3 };
 
 export class LiveRun {
   readonly request: DriveRequest;
   readonly cluster: Cluster;
   readonly recorder: Recorder;
+  /** Adds an entry to the history, and tells the parts that follow the history. Use it instead of `recorder`. */
   readonly sink: OperationSink;
   /** The test's clock: it starts when the clients do. */
   readonly time: Time;
+  /** The wall-clock time at which `time` started, in milliseconds since the epoch. */
   readonly startedMs: number;
+  /** Tracks the cluster's current members, and the nodes and links that active faults affect. */
   readonly ledger: FaultLedger;
   readonly nemesis: Nemesis;
   readonly triggers: Triggers;
   readonly recovery: Recovery;
   readonly failovers: Failovers;
+  /** The traits of this kind of system: node program, server or application. */
   readonly kind: Kind;
   readonly isSimulated: boolean;
+  /** Tracks whether each instance has recovered. Undefined unless the system is an application. */
   readonly instances: Instances | undefined;
-  /** Undefined when the plan has no audit. */
-  readonly service: ServiceRecord | undefined;
+  /** What each node has served on each key. Undefined if the plan has no audit. */
+  readonly serviceRecord: ServiceRecord | undefined;
   /** Undefined when the plan asks for no progress phase. */
   readonly progress: ProgressPlan | undefined;
   readonly clients: Clients;
+  /** The reasons why the harness could not run the test properly, such as an interruption. */
   readonly problems: Problem[] = [];
-  readonly stopper: EarlyStopper;
-  /** Aborts when the test must end: the user interrupted it, or the runtime went away. */
+  readonly earlyStopper: EarlyStopper;
+  /** Aborts when the test must end: the user has interrupted it, the runtime has gone away, or the time is up. */
   readonly stopped: AbortSignal;
-  /** Aborts when clients must stop: also at a violation, after which all faults are healed and no operation follows. */
+  /**
+   * Aborts with `stopped`, and also at a violation. No client operation follows then, but the faults are still healed.
+   */
   readonly clientsStopped: AbortSignal;
-  /** Present once the run was cut short. What happens from then on is not part of it. */
+  /** Why and when the run was cut short (cut.ts). Undefined if it was not. The history ignores later entries. */
   cut: { readonly value: Cut; readonly time: number } | undefined;
-  /** The bug in the target that keeps it from being tested. */
+  /** A bug in the target that has aborted the run, such as an invariant that throws. drive.ts rethrows the error. */
   targetError: UsageError | undefined;
   readonly finalPhase: FinalPhase;
   /** Whether all members were running and connected when the faults were last healed. */
   isHealthy = true;
-  /** Whether the members were then the original nodes, with no change pending. */
+  /** Whether the members were the original nodes, with no change pending, when the faults were last healed. */
   hasOriginalMembers = true;
-  /** Whether the audit should take a minority away. Undefined unless the steps have shown that; chance decides then. */
+  /**
+   * Whether the audit should remove a minority of the nodes. steps/real/loop.ts sets it from the failovers that it has
+   * seen. If it is undefined, the seed decides.
+   */
   needsRemoval: boolean | undefined;
+  /** The names of the invariants on the nodes' statuses. Undefined until the invariants have been tested. */
   watchedInvariants: readonly string[] | undefined;
-  /** Makes the present interpreter ask its generator again. */
+  /** Makes the running interpreter ask its generator for an operation again. */
   wakeInterpreter = (): void => undefined;
-  readonly #workers: Workers;
+  readonly #threads: Workers;
   readonly #stop = new AbortController();
+  /** The numbers of client operations that have ended with `ok`, and with any other outcome. */
   #succeeded = 0;
   #failed = 0;
 
@@ -90,12 +107,12 @@ export class LiveRun {
     this.isSimulated = runtime.simulates === true;
     this.request = request;
     this.stopped = AbortSignal.any([request.signal, this.#stop.signal]);
-    this.stopper = new EarlyStopper(request, {
+    this.earlyStopper = new EarlyStopper(request, {
       now: () => this.time.now(),
       isCut: () => this.cut !== undefined,
       noteRestart: (time, endsMainPhase) => this.recovery.noteRestart(time, endsMainPhase),
     });
-    this.clientsStopped = AbortSignal.any([this.stopped, this.stopper.signal]);
+    this.clientsStopped = AbortSignal.any([this.stopped, this.earlyStopper.signal]);
     this.cluster = cluster;
     this.recorder = recorder;
     this.time = fromNow(cluster.time);
@@ -107,11 +124,12 @@ export class LiveRun {
     this.sink = { record: (entry) => this.#record(entry) };
     this.finalPhase = new FinalPhase(plan, request.workload, this.kind, this.isSimulated);
     this.progress = planProgress(request);
-    const isCalm = (): boolean => this.nemesis.inForce.length === 0;
+    const isFaultFree = (): boolean => this.nemesis.inForce.length === 0;
     const { mayFail = [] } = request.workload;
     const repeatable = listRepeatable(request.workload);
     const hasHadFault = (): boolean => !this.nemesis.records.every(isMild);
-    this.service = plan.audit && new ServiceRecord({ mayFail, repeatable }, { isCalm, hasHadFault });
+    this.serviceRecord =
+      plan.audit && new ServiceRecord({ mayFail, repeatable }, { isFaultFree, hasHadFault });
     const findLeader = plan.followsLeader === true ? () => this.failovers.leaders.find() : undefined;
     this.ledger = createLedger(cluster, target.membership, findLeader);
     this.failovers = new Failovers(request, {
@@ -119,18 +137,18 @@ export class LiveRun {
       ledger: this.ledger,
       time: this.time,
       workers: () => this.clients.workers,
-      isCalm,
+      isFaultFree,
       recovery: () => this.recovery,
     });
     this.nemesis = this.#createNemesis();
     this.recovery = this.#createRecovery();
-    const answerMs = plan.followsLeader === true ? plan.operationTimeoutMs : undefined;
-    const pollMs = this.isSimulated ? POLL_MS.simulated : POLL_MS.real;
-    this.triggers = new Triggers(schedule, cluster, this.time, pollMs, answerMs);
-    this.#workers = new Workers(plan.concurrency, plan.seed);
+    const roleTimeoutMs = plan.followsLeader === true ? plan.operationTimeoutMs : undefined;
+    const pollMs = this.isSimulated ? TRIGGER_POLL_MS.simulated : TRIGGER_POLL_MS.real;
+    this.triggers = new Triggers(schedule, cluster, this.time, pollMs, roleTimeoutMs);
+    this.#threads = new Workers(plan.concurrency, plan.seed);
     this.clients = createClients(request, this.kind, this.ledger, {
       time: this.time,
-      isCalm,
+      isCalm: isFaultFree,
       found: (targetError) => this.abortForTargetError(targetError),
     });
   }
@@ -147,18 +165,18 @@ export class LiveRun {
       abilities: runtime.abilities,
       lacks: () => cluster.lacks,
       probesAside: plan.probesAside,
-      // A simulated history must stay as it was released.
-      isLone: () => !this.isSimulated && this.ledger.members().length === 1,
+      // A simulated run does not skip the faults that need two nodes, because that would change stored runs.
+      isSingleNode: () => !this.isSimulated && this.ledger.members().length === 1,
       // A device serves also while it is offline, so its operations do not show whether it has recovered.
-      whyNotKill: (nodes, restarts) =>
-        request.workload.background?.devices
-          ? undefined
-          : instances?.whyNotKill(nodes, this.nemesis.records, restarts, this.time.now()),
+      whyNotKill: (nodes, restarts) => {
+        if (request.workload.background?.devices) return undefined;
+        return instances?.whyNotKill(nodes, this.nemesis.records, restarts, this.time.now());
+      },
       pace: failovers.pace,
       isLeaderless: () => !failovers.leaders.hasSeenLeader,
-      injected: failovers.onInjected.bind(failovers),
-      healing: failovers.onHealing.bind(failovers),
-      changed: (place, record) => request.note?.({ faults: { [place]: record } }),
+      onInjected: failovers.onInjected.bind(failovers),
+      onHealing: failovers.onHealing.bind(failovers),
+      onRecordChanged: (index, record) => request.note?.({ faults: { [index]: record } }),
     });
   }
 
@@ -170,14 +188,14 @@ export class LiveRun {
       mayFail: request.workload.mayFail,
       nemesis: this.nemesis,
       pace: failovers.pace,
-      // Loading code takes no virtual time, and a simulated history must stay as it was released.
+      // A simulated application has no slow start, because loading code takes no virtual time.
       startsCold: instances !== undefined && !this.isSimulated && schedule.length > 0,
       instances,
-      isOwed: this.service?.isOwed.bind(this.service),
+      isOwed: this.serviceRecord?.isOwed.bind(this.serviceRecord),
       // If a start fails, the healing phase tries again and reports it.
       startMembers: (lags) => {
         const starting = this.ledger.settleMembers(0).catch(() => undefined);
-        return starting.then(() => instances?.giveWayTo(lags, this.time));
+        return starting.then(() => instances?.delayOtherInstances(lags, this.time));
       },
       record: (wait) => this.recordMarker(RECOVERY, wait),
       report: (line) => this.announce(line, 'routine'),
@@ -185,52 +203,56 @@ export class LiveRun {
   }
 
   /** Adds an entry to the history, and tells every part that follows the history. */
-  #record(entry: Parameters<OperationSink['record']>[0]): Operation {
-    // The entry about services says that the history is an application's.
-    if (this.cut !== undefined)
-      return entry.process === 'nemesis' && entry.f === SERVICES
-        ? this.recorder.record({ ...entry, time: this.cut.time })
-        : { ...entry, index: -1 };
-    const answer = this.instances?.findNewAnswer(entry, this.nemesis.records);
-    if (answer !== undefined) this.recordMarker(ANSWER, answer, entry.time);
-    const operation = this.#countOperation(this.recorder.record(entry));
+  #record(entry: Omit<Operation, 'index'>): Operation {
+    if (this.cut !== undefined) {
+      // After a cut, only the entry about services is kept, because it marks the history as an application's.
+      const isAboutServices = entry.process === 'nemesis' && entry.f === SERVICES;
+      if (isAboutServices) return this.recorder.record({ ...entry, time: this.cut.time });
+      return { ...entry, index: UNRECORDED_INDEX };
+    }
+    // The history must mark a kind of refusal as a normal response before the first refusal of that kind.
+    const refusalKind = this.instances?.findNewNormalRefusal(entry, this.nemesis.records);
+    if (refusalKind !== undefined) this.recordMarker(ANSWER, refusalKind, entry.time);
+    const operation = this.recorder.record(entry);
+    if (isClient(operation)) this.#addClientEntry(operation);
     this.request.recorded?.();
     this.instances?.add(operation);
-    this.service?.add(operation);
+    this.serviceRecord?.add(operation);
     this.recovery.add(operation);
     this.failovers.add(operation);
     this.request.follower?.add(operation);
-    this.stopper.add(operation);
+    this.earlyStopper.add(operation);
     return operation;
   }
 
-  #countOperation(operation: Operation): Operation {
-    if (!isClient(operation)) return operation;
+  #addClientEntry(operation: Operation): void {
     this.finalPhase.add(operation);
-    if (operation.type === 'invoke') return operation;
+    if (operation.type === 'invoke') return;
     if (operation.type === 'ok') this.#succeeded++;
     else this.#failed++;
-    this.triggers.completed();
-    return operation;
+    this.triggers.countOperation();
   }
 
+  /** Records an entry that is neither a client's operation nor a fault, such as the outcome of the audit. */
   recordMarker(f: string, value: Json, time = this.time.now()): Operation {
     return this.sink.record({ process: 'nemesis', type: 'info', f, time, value });
   }
 
+  /**
+   * Performs the generator's operations until the generator ends or the clients are stopped.
+   *
+   * @param timeoutMs replaces the plan's timeout for each client operation
+   */
   async interpret(generator: Generator, timeoutMs?: number, sink = this.sink): Promise<void> {
     await interpret({
       generator,
-      workers: this.#workers,
+      workers: this.#threads,
       time: this.time,
       sink,
       clients: this.clients.workers,
       timeoutMs,
       batches: this.kind.batchesHistory && !this.isSimulated ? this.recorder : undefined,
-      nemesis: {
-        perform: (f, value) =>
-          this.nemesis.perform(f, isJsonObject(value) && typeof value['id'] === 'number' ? value['id'] : -1),
-      },
+      nemesis: { perform: (f, value) => this.nemesis.perform(f, readFaultId(value)) },
       listen: (wake) => {
         this.wakeInterpreter = wake;
         this.nemesis.listen(wake);
@@ -244,21 +266,25 @@ export class LiveRun {
 
   /** The members that clients send their requests to. */
   listClientNodes(): readonly NodeId[] {
-    const without = listNodesWithoutClients(this.request.target, this.request.plan.variant);
-    return this.cluster.system?.entries ?? this.ledger.members().filter((node) => !without.includes(node));
-  }
-
-  get stopsAtExit(): boolean {
+    const withoutClients = listNodesWithoutClients(this.request.target, this.request.plan.variant);
     return (
-      this.isSimulated && this.kind.simulator?.stopsAtExit === true && this.request.plan.failFast === true
+      this.cluster.system?.entries ?? this.ledger.members().filter((node) => !withoutClients.includes(node))
     );
   }
 
+  /** Whether the run stops as soon as a node exits on its own. That saves CPU time in simulated runs of servers. */
+  get stopsAtExit(): boolean {
+    if (!this.isSimulated || this.request.plan.failFast !== true) return false;
+    return this.kind.simulator?.stopsAtExit === true;
+  }
+
+  /** Call when a node has exited on its own. Stops the clients, unless the checkers may excuse the exit. */
   onExit(node: NodeId): void {
-    const mayBeExcused =
-      this.cluster.system?.supervised?.includes(node) === true ||
-      this.nemesis.records.some(({ nodes, errors }) => errors !== undefined && nodes.includes(node));
-    if (!mayBeExcused) this.stopper.onExit(node);
+    const restartsOnExit = this.cluster.system?.supervised?.includes(node) === true;
+    const hadFaultThatAllowsExit = this.nemesis.records.some(
+      ({ nodes, errors }) => errors !== undefined && nodes.includes(node),
+    );
+    if (!restartsOnExit && !hadFaultThatAllowsExit) this.earlyStopper.onExit(node);
   }
 
   /** Ends the test, with the clients' work and everything that watches it. */
@@ -266,6 +292,7 @@ export class LiveRun {
     this.#stop.abort();
   }
 
+  /** Ends the test because its real time is up. The history ends at this moment. */
   cutShort(value: Cut): void {
     this.cut = { value, time: this.time.now() };
     this.request.observer.phase(value.why, 'routine');
@@ -282,7 +309,7 @@ export class LiveRun {
     this.problems.push({ title, explanation });
   }
 
-  /** Prints a line while the clients go on. */
+  /** Prints a line, and then shows the clients' live counts again. */
   announce(line: string, kind?: 'routine'): void {
     this.request.observer.phase(line, kind);
     this.request.observer.live(() => this.liveCounts());
@@ -298,4 +325,9 @@ export class LiveRun {
       faults: this.nemesis.inForce,
     };
   }
+}
+
+/** The id in the value of a nemesis operation. Without an id it returns -1, for which the nemesis finds no fault. */
+function readFaultId(value: Json): number {
+  return isJsonObject(value) && typeof value['id'] === 'number' ? value['id'] : -1;
 }

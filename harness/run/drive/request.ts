@@ -1,4 +1,7 @@
-/** What drive.ts is given, what it tells while it works, and what it returns. */
+/**
+ * The input and the output of `drive` (drive.ts), which takes a running cluster through one test: the request, the
+ * observer that shows progress to the user, and the outcome. The many callers and parts of `drive` share these types.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Cluster, Runtime } from '../../cluster/cluster.ts';
 import type { ExchangeSink } from '../../external/exchanges/watch.ts';
@@ -12,44 +15,49 @@ import { findWorkload, requireTarget } from '../target/load-target.ts';
 import type { ScheduledOperation } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
 
+/** The numbers that the terminal shows while the clients work. */
 export interface LiveCounts {
   readonly elapsedMs: number;
+  /** When the clients' work is expected to end. Waits for recovery and failovers can move it past the time limit. */
   readonly limitMs: number;
-  /** Operations that ended `ok`, and those that did not. */
+  /** The number of client operations that have ended with `ok`. */
   readonly succeeded: number;
+  /** The number of client operations that have failed, or whose outcome is unknown. */
   readonly failed: number;
   /** Descriptions of the active faults. */
   readonly faults: readonly string[];
 }
 
+/** Shows the progress of a run to the user. */
 export interface RunObserver {
-  /** One line for people about the step that begins now. A routine step stays on screen only with `--verbose`. */
+  /** Shows a line about what the run does next. A `routine` line stays on screen only with `--verbose`. */
   phase(line: string, kind?: 'routine'): void;
-  /** Clients are at work from now until the next phase. */
+  /** Says that clients work from now until the next call of `phase`. The observer may poll `read` meanwhile. */
   live(read: () => LiveCounts): void;
 }
 
 export const SILENT: RunObserver = { phase: () => undefined, live: () => undefined };
 
+/** The part of a request that is known before the cluster starts. */
 export interface RunSetup extends ProgressRequest {
-  /** The fault families of the schedule. */
+  /** The fault types that the schedule uses, each with its kinds. */
   readonly nemesis: readonly NemesisPart[];
-  /** Exactly these client operations, in place of what the workload would generate. */
+  /** A fixed list of client operations, as in a repro. If undefined, the workload generates the operations. */
   readonly operations?: readonly ScheduledOperation[] | undefined;
-  /** Ends the test early; what was recorded is kept. */
+  /** Aborts when the user interrupts the test. What was recorded until then is kept. */
   readonly signal: AbortSignal;
-  /** Aborts when the run's real time is up. The run is then cut short, and checked as far as it came (cut.ts). */
+  /** Aborts when the run's real time is up. The run is then cut short, and its history so far is checked (cut.ts). */
   readonly timeUp?: AbortSignal | undefined;
-  /** Aborts when the clients' work on real nodes must end, so that the rest of the run fits a budget. */
+  /** Aborts when the main phase on real nodes must end, so that the later phases still fit a search's budget. */
   readonly workUp?: AbortSignal | undefined;
   readonly observer: RunObserver;
 }
 
 export interface DriveRequest extends RunSetup {
-  /** Whether the workload's final operations follow; they do unless this is false. */
+  /** Whether the workload's final operations and the audit run. Default: true. */
   readonly final?: boolean;
   readonly runtime: Pick<Runtime, 'abilities' | 'simulates' | 'services'>;
-  /** Sees each entry, and ends the clients' work when it finds a violation. */
+  /** Runs checkers on the growing history. The clients stop when the follower finds a violation. */
   readonly follower?: Follower | undefined;
   /** Stores what the clients of an external system send and receive. */
   readonly exchangeSink?: ExchangeSink | undefined;
@@ -68,17 +76,23 @@ export interface DriveOutcome {
   /** The names of the target's `invariants`. Present only if they were tested. */
   readonly watched?: readonly string[];
   readonly faults: readonly FaultRecord[];
+  /** Each node that was seen to lead, with the time. Undefined if no node led, or if no other node could take over. */
   readonly leaders?: RunResults['leaders'];
-  /** The same faults as a schedule that can be given to another run. */
+  /** The injected faults, with their actual times and nodes, as a schedule that can be given to another run. */
   readonly happened: readonly GivenFault[];
+  /** The reasons why the harness could not run the test properly, such as an interruption. */
   readonly problems: readonly Problem[];
+  /** Sentences for the user, such as which faults could not be injected into this system. */
   readonly notes: readonly string[];
   /** Notes that matter only if the run passes. */
   readonly passNotes?: readonly string[];
+  /** Outcomes that a client reported although its recorded requests and responses contradict them. */
   readonly misreports?: readonly Misreport[];
+  /** The faults that could not be injected into this system, each with the reason. */
   readonly lacks?: Cluster['lacks'];
+  /** The prefix of this run's keys in an external system. Empty if the keys have no prefix. */
   readonly keyPrefix: string;
-  /** Present if a violation ended it early. */
+  /** The violation that stopped the run early, if any. */
   readonly stopped?: EarlyStop;
 }
 
@@ -87,11 +101,14 @@ export function createEmptyOutcome(startedMs: number): DriveOutcome {
   return { startedMs, faults: [], happened: [], problems: [], notes: [], keyPrefix: '' };
 }
 
-/** The request as the code inside `Cluster.enter` needs it: with the run's own copy of the target. */
+/**
+ * Adapts a request for use inside `Cluster.enter`. There, the harness runs as a host of the simulator, with simulated
+ * timers and with a freshly loaded copy of the target, so that no state is left from an earlier run.
+ */
 export function moveToHost(request: DriveRequest, { target: copy }: Cluster): DriveRequest {
   if (copy !== undefined) requireTarget(copy, request.plan.target);
   const target = copy ?? request.target;
-  // Progress lines need real timers.
+  // Progress lines need real timers, so the observer is bound to the async context outside the simulator.
   const { observer } = request;
   const phase = AsyncLocalStorage.bind(observer.phase.bind(observer));
   const live = AsyncLocalStorage.bind(observer.live.bind(observer));

@@ -1,13 +1,16 @@
 /**
- * Keeps clients on both sides of a fault. Left alone, all clients gather at the leader, and are stuck there as soon as
- * it is cut off or paused. Its successor then gets no request, and the failover is not tested. So each thread has a
- * role for the time in which a fault takes nodes away:
+ * Keeps clients on both sides of a fault. Without it, all clients gather at the leader, and hang there as soon as the
+ * leader is cut off or paused. The new leader then gets no request, and the failover is not tested.
  *
- * - `leaves`: gives up its call to such a node, and works with the other nodes;
- * - `rests`: sends nothing to such a node until the others have taken over, and so can still ask it for stale data;
- * - `stays`: goes on as usual, and so gets the responses that such a node sends late.
+ * The *victims* are the nodes that a fault takes away from the rest of the cluster. Each client thread has a role that
+ * says how it treats the victims:
  *
- * Workloads give neighbouring threads the same key, so the roles alternate.
+ * - `leaves`: abandons its request to a victim, and works with the other nodes.
+ * - `rests`: sends nothing to a victim until the other nodes have taken over. It can then ask the victim for stale
+ *   data.
+ * - `stays`: goes on as usual, and so gets the responses that a victim sends late.
+ *
+ * failovers.ts and the loops in steps/ decide when these functions apply.
  */
 import { RestrictedContext } from '../../generator/context.ts';
 import type { Generator, Thread } from '../../generator/generator.ts';
@@ -15,34 +18,39 @@ import { intercept } from '../../generator/wrapper.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { ClientWorker } from '../../client/worker.ts';
 
+/**
+ * Thread `n` has the role `n % 4`. Workloads give neighbouring threads the same key, so each key gets several roles.
+ */
 const ROLES = ['leaves', 'rests', 'leaves', 'stays'] as const;
 
 function hasRole(thread: number, role: (typeof ROLES)[number]): boolean {
   return ROLES[thread % ROLES.length] === role;
 }
 
-/** Call whenever the nodes change that faults have taken away. */
+/** Makes the threads with the role `leaves` avoid the victims. Call it whenever the set of victims changes. */
 export function splitClients(workers: readonly ClientWorker[], victims: readonly NodeId[]): void {
   for (const [thread, worker] of workers.entries()) if (hasRole(thread, 'leaves')) worker.avoid(victims);
 }
 
 /**
- * Sends the threads that have left to these nodes, until the next call of `splitClients`. So a node that is behind gets
- * clients that have seen newer data, as it does behind a load balancer.
+ * Sends the threads with the role `leaves` to the destinations, until the next call of `splitClients`. So a node that
+ * is behind gets clients that have seen newer data, as it would behind a load balancer.
  */
 export function sendClientsTo(
   workers: readonly ClientWorker[],
-  targets: readonly NodeId[],
-  all: readonly NodeId[],
+  destinations: readonly NodeId[],
+  allNodes: readonly NodeId[],
 ): void {
-  splitClients(
-    workers,
-    all.filter((node) => !targets.includes(node)),
-  );
+  const avoided = allNodes.filter((node) => !destinations.includes(node));
+  splitClients(workers, avoided);
 }
 
-/** @param findVictims returns the nodes whose successor is awaited, if any */
-export function withRests(
+/**
+ * Wraps a generator so that a thread with the role `rests` gets no operation while it is connected to a victim.
+ *
+ * @param findVictims returns the victims during a wait for a failover, and otherwise undefined
+ */
+export function withRestingClients(
   work: Generator,
   workers: readonly ClientWorker[],
   findVictims: () => readonly NodeId[] | undefined,
@@ -50,9 +58,10 @@ export function withRests(
   return intercept(work, (inner, context) => {
     const victims = findVictims();
     if (victims === undefined) return inner.next(context);
-    const rests = (thread: Thread): boolean =>
+    const isResting = (thread: Thread): boolean =>
       thread !== 'nemesis' && hasRole(thread, 'rests') && victims.includes(workers[thread].node ?? '');
-    const select = (threads: readonly Thread[]): Thread[] => threads.filter((thread) => !rests(thread));
-    return inner.next(new RestrictedContext(context, select, context.threads));
+    const selectActive = (threads: readonly Thread[]): Thread[] =>
+      threads.filter((thread) => !isResting(thread));
+    return inner.next(new RestrictedContext(context, selectActive, context.threads));
   });
 }

@@ -1,30 +1,36 @@
 /**
- * Finds the leader of a system that has no `leads` function: the node that acknowledges an operation while all others
- * refuse it. No name tells which operation is a write. The outcomes show which operations only one node accepts.
+ * Infers the leader of a system that has no `leads` function, from the clients' outcomes. leader-watch.ts feeds it the
+ * history, and gets the results through callbacks.
  *
- * A system whose nodes forward requests to the leader looks like a system without a leader.
+ * The leader is the node that acknowledges an operation while all other nodes refuse it. For example, if every node
+ * serves `read`, but only n2 accepts `write`, then `write` needs a leader, and the node that accepts a `write` leads.
+ * The outcomes are counted for each *function*, which is the `f` of an operation, because its name does not tell
+ * whether it writes. A system whose nodes forward requests to the leader looks like a system without a leader.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { NodeId } from '../../node/program.ts';
 
-/** A leader may refuse too, as after a conflict, but rarely this often in a row. */
+/** A node counts as a follower after this many refusals in a row. A leader may refuse too, but rarely this often. */
 const REFUSALS_MIN = 3;
 
 interface Listener {
   readonly hasHadFault: () => boolean;
-  /** Whether no fault is in force. Under faults, any node may refuse. */
-  readonly isCalm: () => boolean;
-  readonly saw: (node: NodeId, leads: boolean) => void;
-  /** Called if the other nodes were only slow to start. */
-  readonly retract: () => void;
+  /** Whether no fault is active. During a fault, any node may refuse. */
+  readonly isFaultFree: () => boolean;
+  /** Called whenever an outcome shows that a node leads, or that it does not lead. */
+  readonly onRole: (node: NodeId, leads: boolean) => void;
+  /** Withdraws all earlier calls of `onRole`: the system has no leader, and the other nodes were only slow to start. */
+  readonly onRetract: () => void;
 }
 
 /** The outcomes of one function. */
 interface Outcomes {
+  /** The nodes at which the function has ever succeeded. */
   readonly acknowledgers: Set<NodeId>;
-  /** Since each node's latest success. */
+  /** The number of each node's refusals since that node's latest success. */
   readonly refusals: Map<NodeId, number>;
+  /** Whether only a leader accepts the function. */
   needsLeader: boolean;
 }
 
@@ -32,11 +38,12 @@ export class InferredLeader {
   readonly #nodes: readonly NodeId[];
   readonly #mayFail: readonly string[];
   readonly #listener: Listener;
+  /** The outcomes of each function, by its name. */
   readonly #outcomes = new Map<string, Outcomes>();
   #hasLeader = false;
 
   /**
-   * @param nodes those that clients talk to
+   * @param nodes the nodes that clients send requests to
    * @param mayFail the functions whose refusals say nothing about a node
    */
   constructor(nodes: readonly NodeId[], mayFail: readonly string[], listener: Listener) {
@@ -45,7 +52,7 @@ export class InferredLeader {
     this.#listener = listener;
   }
 
-  /** Whether only one node has acknowledged some function, which another has refused. More outcomes will decide. */
+  /** Whether a leader may still be inferred: some function has succeeded at only one node, and has been refused too. */
   get isUndecided(): boolean {
     return [...this.#outcomes.values()].some(
       ({ acknowledgers, refusals, needsLeader }) =>
@@ -53,6 +60,7 @@ export class InferredLeader {
     );
   }
 
+  /** Takes each entry of the history. */
   add(entry: Operation): void {
     const { type, f, node } = entry;
     if (!isClient(entry) || node === undefined || this.#mayFail.includes(f)) return;
@@ -67,22 +75,28 @@ export class InferredLeader {
 
   #addSuccess(node: NodeId, outcomes: Outcomes): void {
     const { acknowledgers, refusals } = outcomes;
-    // Once another function has shown that there is a leader, a single refusal is evidence enough for this function.
-    if (this.#hasLeader && acknowledgers.size === 1 && !acknowledgers.has(node))
-      outcomes.needsLeader ||= refusals.has(node);
+    // If the system is known to have a leader, and a function moves to a node that has refused it, that is a failover.
+    const isSecondAcknowledger = acknowledgers.size === 1 && !acknowledgers.has(node);
+    if (this.#hasLeader && isSecondAcknowledger) outcomes.needsLeader ||= refusals.has(node);
     acknowledgers.add(node);
     refusals.delete(node);
-    const others = this.#nodes.filter((other) => other !== node);
-    const isAlone =
-      others.length > 0 && others.every((other) => refusals.has(other) && this.#keepsRefusing(other));
-    if (acknowledgers.size === 1) outcomes.needsLeader ||= isAlone;
+    if (acknowledgers.size === 1) outcomes.needsLeader ||= this.#doAllOthersRefuse(node, outcomes);
     else if (outcomes.needsLeader && !this.#listener.hasHadFault()) {
-      outcomes.needsLeader = this.#hasLeader = false;
-      this.#listener.retract();
+      // A second node accepts the function although no fault has caused a failover, so the inference was wrong.
+      outcomes.needsLeader = false;
+      this.#hasLeader = false;
+      this.#listener.onRetract();
     }
     if (!outcomes.needsLeader) return;
     this.#hasLeader = true;
-    this.#listener.saw(node, true);
+    this.#listener.onRole(node, true);
+  }
+
+  #doAllOthersRefuse(acknowledger: NodeId, { refusals }: Outcomes): boolean {
+    const otherNodes = this.#nodes.filter((node) => node !== acknowledger);
+    return (
+      otherNodes.length > 0 && otherNodes.every((node) => refusals.has(node) && this.#keepsRefusing(node))
+    );
   }
 
   /** Clients soon leave a node that refuses them, so its refusals of all functions count together. */
@@ -92,9 +106,10 @@ export class InferredLeader {
   }
 
   #addRefusal(node: NodeId, { refusals, needsLeader }: Outcomes): void {
-    if (!needsLeader && !this.#listener.isCalm()) return;
+    // A refusal during a fault is no evidence that the function needs a leader.
+    if (!needsLeader && !this.#listener.isFaultFree()) return;
     const count = (refusals.get(node) ?? 0) + 1;
     refusals.set(node, count);
-    if (needsLeader && count >= REFUSALS_MIN) this.#listener.saw(node, false);
+    if (needsLeader && count >= REFUSALS_MIN) this.#listener.onRole(node, false);
   }
 }

@@ -1,6 +1,11 @@
 /**
- * Shows a failover by the keys that it interrupts. A sharded system goes on serving most keys when it loses a node, so
- * a success at another node proves nothing. Its failover is over when the keys that worked before the fault work again.
+ * Detects the failover of a system without a single leader, by the keys that a fault interrupts. A sharded system goes
+ * on serving most keys when it loses a node, so one success at another node proves nothing. Its failover is over when
+ * the keys that worked before the fault work again.
+ *
+ * pace.ts uses this file on real nodes. `RecentKeys` remembers which nodes have served which keys. At each fault, it
+ * creates a `KeyService`, which follows those keys while the fault's *victims* are stopped or cut off. A *function* is
+ * the `f` of an operation, such as `read`.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { canonical } from '../../base/json.ts';
@@ -8,22 +13,25 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { NodeId } from '../../node/program.ts';
 
-/** For each function, this many of the latest keys are remembered. Older keys are hardly asked for again. */
+/** For each function, this many of the latest keys are remembered. Workloads rarely return to older keys. */
 const RECENT_KEYS = 64;
-/** A key that is served again sooner has needed no failover. The clients also need this long to try their keys. */
+/** A key must fail for this long to show a failover. The clients also need this long to try their keys at all. */
 const INTERRUPTION_NS = 400 * NANOS_PER_MS;
-/** The clients have given up on an operation that they have not tried for this long. */
+/** A key that has not been tried for this long counts as abandoned, and a request that takes this long as hanging. */
 const IDLE_NS = 1500 * NANOS_PER_MS;
 
-/** The nodes that have served each key, by the key's canonical form. */
+/**
+ * The nodes that have served each key, by the key's canonical JSON. `undefined` is a node that the client did not name.
+ */
 type Servers = Map<string, Set<NodeId | undefined>>;
 
-/** The tries of one function on one key, from the fault to their first success. */
-interface Tries {
+/** The attempts of one function on one key, from the fault until their first success. */
+interface Attempts {
   readonly key: string;
+  /** When the first attempt began. */
   readonly firstNs: number;
-  /** The end of the latest failure. */
-  lastNs: number;
+  /** When the latest failure ended. Equal to `firstNs` if no attempt has failed. */
+  lastFailureNs: number;
   isServed: boolean;
 }
 
@@ -46,17 +54,19 @@ export class RecentKeys {
   }
 }
 
-/** The service of the recent keys during one fault. */
+/** Follows whether the recent keys are served during one fault. */
 export class KeyService {
   /** Whether a key has stopped working, and the other nodes have then served it. */
   hasFailedOver = false;
   readonly #servers: Servers;
   readonly #victims: ReadonlySet<NodeId | undefined>;
   readonly #sinceNs: number;
-  readonly #tries = new Map<string, Tries>();
+  /** The attempts at nodes other than the victims, by `toAttemptsId`. */
+  readonly #attempts = new Map<string, Attempts>();
+  /** The keys on which any function has succeeded since the fault, as canonical JSON. */
   readonly #servedKeys = new Set<string>();
   /** The invocations since the fault that have not ended, by their process. */
-  readonly #open = new Map<Operation['process'], Operation>();
+  readonly #openInvocations = new Map<Operation['process'], Operation>();
   readonly #outcomesAtVictims = new Set<Operation['type']>();
 
   constructor(servers: Servers, victims: readonly NodeId[], sinceNs: number) {
@@ -69,42 +79,44 @@ export class KeyService {
   add(entry: Operation): void {
     const { type, process, node } = entry;
     if (type === 'invoke') {
-      this.#open.set(process, entry);
+      this.#openInvocations.set(process, entry);
       return;
     }
-    const invokedNs = this.#open.get(process)?.time;
+    const invokedNs = this.#openInvocations.get(process)?.time;
     if (invokedNs === undefined) return;
-    this.#open.delete(process);
+    this.#openInvocations.delete(process);
     if (this.#victims.has(node)) this.#outcomesAtVictims.add(type);
-    else if (type === 'ok' || this.#isOwed(entry)) this.#addOutcome(entry, invokedNs);
+    else if (type === 'ok' || this.#mustSucceed(entry)) this.#addOutcome(entry, invokedNs);
   }
 
   /** Whether each recent key that the clients still ask for has been served without the victims. */
   isServed(nowNs: number): boolean {
+    if (nowNs - this.#sinceNs < INTERRUPTION_NS) return false;
+    const isSettled = ({ isServed, lastFailureNs }: Attempts): boolean =>
+      isServed || nowNs - lastFailureNs > IDLE_NS;
     const isAwaited = (invocation: Operation): boolean =>
-      this.#isOwed(invocation) && this.#tries.get(nameTries(invocation))?.isServed !== true;
-    return (
-      nowNs - this.#sinceNs >= INTERRUPTION_NS &&
-      this.#tries.values().every(({ isServed, lastNs }) => isServed || nowNs - lastNs > IDLE_NS) &&
-      !this.#open.values().some(isAwaited)
-    );
+      this.#mustSucceed(invocation) && this.#attempts.get(toAttemptsId(invocation))?.isServed !== true;
+    return this.#attempts.values().every(isSettled) && !this.#openInvocations.values().some(isAwaited);
   }
 
-  /** Whether a key has only failed since the fault. */
+  /** Whether some key has been tried since the fault, but has never succeeded. */
   get hasFailingKey(): boolean {
-    return this.#tries.values().some(({ key }) => !this.#servedKeys.has(key));
+    return this.#attempts.values().some(({ key }) => !this.#servedKeys.has(key));
   }
 
   /** Whether requests to the victims have failed or hang, and none has succeeded since the fault. */
   haveVictimsStopped(nowNs: number): boolean {
-    const wereAsked =
-      this.#outcomesAtVictims.size > 0 ||
-      this.#open.values().some(({ node, time }) => this.#victims.has(node) && nowNs - time > IDLE_NS);
+    const hangsAtVictim = ({ node, time }: Operation): boolean =>
+      this.#victims.has(node) && nowNs - time > IDLE_NS;
+    const wereAsked = this.#outcomesAtVictims.size > 0 || this.#openInvocations.values().some(hangsAtVictim);
     return wereAsked && !this.#outcomesAtVictims.has('ok');
   }
 
-  /** A node may always refuse the keys of other shards, so only its own keys and those of a victim count. */
-  #isOwed({ key = null, node }: Operation): boolean {
+  /**
+   * Whether the operation's node should serve its key. A node may always refuse the keys of other shards, so only the
+   * node's own keys and the victims' keys count.
+   */
+  #mustSucceed({ key = null, node }: Operation): boolean {
     const servers = this.#servers.get(canonical(key));
     if (servers === undefined || this.#victims.has(node)) return false;
     return node === undefined || servers.has(node) || !servers.isDisjointFrom(this.#victims);
@@ -114,20 +126,20 @@ export class KeyService {
     const { type, time } = entry;
     const key = canonical(entry.key ?? null);
     if (!this.#servers.has(key)) return;
-    const create = (): Tries => ({ key, firstNs: invokedNs, lastNs: invokedNs, isServed: false });
-    const tries = getOrInsert(this.#tries, nameTries(entry), create);
-    if (tries.isServed) return;
+    const create = (): Attempts => ({ key, firstNs: invokedNs, lastFailureNs: invokedNs, isServed: false });
+    const attempts = getOrInsert(this.#attempts, toAttemptsId(entry), create);
+    if (attempts.isServed) return;
     if (type !== 'ok') {
-      tries.lastNs = time;
+      attempts.lastFailureNs = time;
       return;
     }
-    tries.isServed = true;
+    attempts.isServed = true;
     this.#servedKeys.add(key);
     // Only the time until the last failure counts. A busy machine causes slow successes without any failover.
-    this.hasFailedOver ||= tries.lastNs - tries.firstNs >= INTERRUPTION_NS;
+    this.hasFailedOver ||= attempts.lastFailureNs - attempts.firstNs >= INTERRUPTION_NS;
   }
 }
 
-function nameTries({ f, key = null }: Operation): string {
+function toAttemptsId({ f, key = null }: Operation): string {
   return `${f} ${canonical(key)}`;
 }

@@ -1,12 +1,14 @@
 /**
- * Follows who leads during a run, so that faults can wait for a failover and a pass can say how many there were. The
- * nodes are asked if they can tell. Otherwise the clients' outcomes show the leader (inferred-leader.ts).
+ * Follows which node leads during a run, so that faults can wait for a failover (pace.ts), and a report can say how
+ * many failovers there were. drive/failovers.ts feeds it the history. If the nodes can report their roles, the watch
+ * asks them in *surveys*. Otherwise the clients' outcomes show the leader (inferred-leader.ts).
  *
- * A deposed leader may believe for a long time that it still leads. So a node counts as the new leader at the moment
- * when it begins to lead, and not whenever it says that it does.
+ * A deposed leader may believe for a long time that it still leads. So a node counts as a new leader only at the moment
+ * when it begins to lead, and not each time it says that it leads. An *epoch* is a leader's term number, or 0 if the
+ * system has no such number.
  *
- * The entries of the history prompt the questions, and no timer does. A simulated node program is read without a
- * request, so its runs are the same with and without this watch.
+ * Entries of the history prompt the surveys, and no timer does. A simulated node program is read without a request
+ * (`Cluster.peek`), so its runs are the same with and without this watch.
  */
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { FaultLedger, Leader } from '../../cluster/ledger.ts';
@@ -16,56 +18,69 @@ import type { NodeId } from '../../node/program.ts';
 import type { Leadership } from '../../store/results.ts';
 import { InferredLeader } from './inferred-leader.ts';
 
-/** The time between two questions to a node, by what a question costs. */
-const SURVEY_MS = { read: 100, asked: 250 };
-/** Once a node has said that it leads, slower nodes get this long to name a later epoch. */
-const PROMPT_MS = 500;
+/**
+ * The time between two surveys. A `peek` at a simulated node is cheap, and a `request` costs as much as an operation.
+ */
+const SURVEY_MS = { peek: 100, request: 250 };
+/** Once a node has said that it leads, slower nodes get this long to claim the leadership with a higher epoch. */
+const SLOW_RESPONSE_MS = 500;
 
 export interface LeaderWatchOptions {
   readonly ledger: Pick<FaultLedger, 'cluster' | 'healthy' | 'members'>;
   /** The test's clock. */
   readonly time: Time;
-  /** `roles`: the nodes say who leads. `outcomes`: only their responses to clients show it. */
+  /**
+   * `roles`: the nodes say who leads. `outcomes`: only their responses to clients show it. `none`: nothing is watched.
+   */
   readonly source: 'roles' | 'outcomes' | 'none';
+  /** How long a node may take to report its role. */
   readonly timeoutMs: number;
+  /** The operations, by their `f`, that even a leader may refuse, such as `cas`. */
   readonly mayFail: readonly string[];
   readonly hasHadFault: () => boolean;
-  readonly isCalm: () => boolean;
-  /** Whether only the first success after each fault prompts a question. Otherwise most requests would be questions. */
+  /** Whether no fault is active. */
+  readonly isFaultFree: () => boolean;
+  /**
+   * Whether to survey only once after each fault, at the first success that does not come from the known leader. In a
+   * simulated run with few operations, regular surveys would otherwise be most of the requests.
+   */
   readonly asksOncePerFault?: boolean;
-  /** Whether one of several leaders counts as a new leader after its restart, as it does in stored simulations. */
+  /** Whether one of several leaders counts as a new leader after its restart. Stored simulated runs depend on that. */
   readonly countsRestarts?: boolean;
 }
 
 export class LeaderWatch {
   /** The first leader, and each node that took over. */
   readonly leaderships: Leadership[] = [];
-  /** Whether several nodes have led at once before any fault, or the nodes name their shards. */
+  /** Whether the system has a leader for each shard: several nodes led before any fault, or the nodes name shards. */
   hasManyLeaders = false;
   readonly #options: LeaderWatchOptions;
-  /** The nodes that led at their latest response, in the order in which they began to. */
+  /** The nodes that led at their latest response, in the order in which they began to lead. */
   readonly #leading = new Map<NodeId, { readonly epoch: number; readonly sinceNs: number }>();
   /** The node that has most recently begun to lead each shard. */
   readonly #shardLeaders = new Map<string, NodeId>();
   /** Each node's latest response. */
   readonly #roles = new Map<NodeId, RoleProbe>();
-  readonly #asking = new Map<NodeId, Promise<void>>();
+  readonly #openRequests = new Map<NodeId, Promise<void>>();
+  /** Present if the source is `outcomes`. */
   readonly #inferred: InferredLeader | undefined;
-  readonly #surveyNs: number;
+  readonly #surveyIntervalNs: number;
   #surveyedNs = -Infinity;
   #isOver = false;
+  /** For `asksOncePerFault`: whether the nemesis has acted since the last survey. */
   #mayHaveChanged = true;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
-    const { source, ledger, mayFail, hasHadFault, isCalm } = options;
-    this.#surveyNs = (ledger.cluster.peek === undefined ? SURVEY_MS.asked : SURVEY_MS.read) * NANOS_PER_MS;
+    const { source, ledger, mayFail, hasHadFault, isFaultFree } = options;
+    this.#surveyIntervalNs =
+      (ledger.cluster.peek === undefined ? SURVEY_MS.request : SURVEY_MS.peek) * NANOS_PER_MS;
     if (source !== 'outcomes') return;
     this.#inferred = new InferredLeader(ledger.cluster.system?.entries ?? [], mayFail, {
       hasHadFault,
-      isCalm,
-      saw: (node, leads) => this.#saw(node, { leads, epoch: 0 }),
-      retract: () => {
+      isFaultFree,
+      onRole: (node, leads) => this.#addRole(node, { leads, epoch: 0 }),
+      onRetract: () => {
         this.hasManyLeaders = false;
         this.#leading.clear();
         this.leaderships.length = 0;
@@ -82,49 +97,58 @@ export class LeaderWatch {
     return !this.hasSeenLeader && this.#inferred?.isUndecided !== true;
   }
 
-  /** The nodes that lead as far as is known, and have begun to at that time or later. The latest comes first. */
+  /**
+   * The nodes that lead as far as is known, the newest leader first. With `sinceNs`, only leaders from that time on.
+   */
   listLeading(sinceNs = -Infinity): NodeId[] {
     return [...this.#leading].flatMap(([node, role]) => (role.sinceNs >= sinceNs ? node : [])).reverse();
   }
 
-  /** A node that has begun to lead since that time. Undefined while a shard of the victims has no other leader. */
+  /** A node outside `victims` that has begun to lead since that time. Undefined while a victim still leads a shard. */
   findSuccessor(victims: readonly NodeId[], sinceNs: number): NodeId | undefined {
     if (this.#shardLeaders.values().some((node) => victims.includes(node))) return undefined;
     return this.listLeading(sinceNs).find((node) => !victims.includes(node));
   }
 
+  /** Takes each entry of the history, and starts a survey if one is due. */
   add(entry: Operation): void {
     if (this.#isOver) return;
     this.#inferred?.add(entry);
-    if (this.#options.asksOncePerFault !== true) {
-      if (entry.time - this.#surveyedNs >= this.#surveyNs) this.survey();
-    } else if (entry.process === 'nemesis') this.#mayHaveChanged = true;
-    else if (this.#mayHaveChanged && entry.type === 'ok' && entry.node !== this.listLeading().at(0)) {
-      this.#mayHaveChanged = false;
-      this.survey();
-    }
+    if (this.#options.asksOncePerFault === true) this.#surveyOncePerFault(entry);
+    else if (entry.time - this.#surveyedNs >= this.#surveyIntervalNs) this.survey();
   }
 
-  /** Asks each node that has no open question, and does not wait for the responses. */
+  #surveyOncePerFault({ process, type, node }: Operation): void {
+    if (process === 'nemesis') {
+      this.#mayHaveChanged = true;
+      return;
+    }
+    if (!this.#mayHaveChanged || type !== 'ok') return;
+    if (node === this.listLeading().at(0)) return;
+    this.#mayHaveChanged = false;
+    this.survey();
+  }
+
+  /** Asks each node for its role, unless an earlier request is still open. Does not wait for the responses. */
   survey(): void {
     const { ledger, time, source } = this.#options;
     if (source !== 'roles') return;
     this.#surveyedNs = time.now();
     const { cluster } = ledger;
     if (cluster.peek !== undefined) {
-      cluster.peek((node, status) => this.#saw(node, readRole(status ?? {})));
+      cluster.peek((node, status) => this.#addRole(node, readRole(status ?? {})));
       return;
     }
-    for (const node of ledger.members().filter((member) => !this.#asking.has(member))) {
-      const asked = this.#ask(node).then(() => void this.#asking.delete(node));
-      this.#asking.set(node, asked);
+    for (const node of ledger.members().filter((member) => !this.#openRequests.has(member))) {
+      const asked = this.#ask(node).then(() => void this.#openRequests.delete(node));
+      this.#openRequests.set(node, asked);
     }
   }
 
-  /** The leader among the nodes that no fault has stopped: that of the highest epoch, or else the latest. */
+  /** Finds the leader among the nodes that no fault has stopped. The highest epoch wins, and then the newest leader. */
   async find(): Promise<Leader | undefined> {
     const healthy = this.#options.ledger.healthy();
-    // A system without `leads` notes that it was asked in vain.
+    // If no leader was inferred, the nodes are asked anyway, so that the cluster notes that `leads` is missing.
     const isInferred = this.#inferred !== undefined && this.hasSeenLeader;
     const candidates = isInferred ? healthy : await this.#askForLeaders(healthy);
     return [...this.#leading]
@@ -134,61 +158,72 @@ export class LeaderWatch {
       .at(0);
   }
 
-  /** Resolves when no question is open. */
+  /** Ends the watch. Resolves when no request is open. */
   async stop(): Promise<void> {
     this.#isOver = true;
-    await Promise.all(this.#asking.values());
+    await Promise.all(this.#openRequests.values());
   }
 
-  /** A node that never responds must not delay a fault for the whole timeout. */
+  /**
+   * Returns the nodes that say that they lead. It waits only briefly once it has a leader, because a node that never
+   * responds would otherwise delay a fault for the whole timeout.
+   */
   async #askForLeaders(nodes: readonly NodeId[]): Promise<NodeId[]> {
     const leaders: NodeId[] = [];
-    const first = Promise.withResolvers<undefined>();
-    const answered = new Bell();
-    const answers = nodes.map(async (node) => {
+    const firstLeader = Promise.withResolvers<undefined>();
+    const allResponded = new Bell();
+    const responses = nodes.map(async (node) => {
       if (!(await this.#ask(node))) return;
       leaders.push(node);
-      first.resolve(undefined);
+      firstLeader.resolve(undefined);
     });
-    await Promise.race([Promise.all(answers).then(() => answered.ring()), first.promise]);
-    await this.#options.time.sleep(PROMPT_MS, answered);
+    await Promise.race([Promise.all(responses).then(() => allResponded.ring()), firstLeader.promise]);
+    await this.#options.time.sleep(SLOW_RESPONSE_MS, allResponded);
     return leaders;
   }
 
-  /** Returns whether the node says that it leads. Never rejects. */
+  /** Asks one node for its role, and records the role. Returns whether the node says that it leads. Never rejects. */
   async #ask(node: NodeId): Promise<boolean> {
     const { ledger, timeoutMs } = this.#options;
     const isHealthy = ledger.healthy().includes(node);
     const role = isHealthy ? await probeRole(ledger.cluster, node, timeoutMs) : undefined;
-    if (role !== undefined) this.#saw(node, role);
-    else if (this.#leading.has(node) && (await ledger.cluster.state(node).catch(() => undefined)) === 'down')
-      this.#leading.delete(node);
+    if (role !== undefined) this.#addRole(node, role);
+    else if (this.#leading.has(node)) {
+      // A leader that does not respond may only be paused or cut off. A leader that is down leads no longer.
+      const state = await ledger.cluster.state(node).catch(() => undefined);
+      if (state === 'down') this.#leading.delete(node);
+    }
     return role?.leads === true;
   }
 
-  #saw(node: NodeId, role: RoleProbe): void {
+  /** Takes a node's latest role, and records a change of leadership if the role shows one. */
+  #addRole(node: NodeId, role: RoleProbe): void {
+    const { time, hasHadFault, countsRestarts } = this.#options;
     const { leads, epoch, shards } = role;
     const previous = this.#roles.get(node);
     this.#roles.set(node, role);
     if (leads && shards !== undefined) {
-      this.#sawShards(node, shards, previous?.shards ?? []);
+      this.#addShards(node, shards, previous?.shards ?? []);
       return;
     }
     if (leads && this.#leading.get(node)?.epoch === epoch) return;
-    const hasLed = this.#leading.delete(node);
+    const wasLeading = this.#leading.delete(node);
     if (!leads) return;
-    const time = this.#options.time.now();
-    // A system with several groups elects a leader for each group, and may elect the same node again.
-    const isFurtherGroup = this.#leading.size > 0 && (hasLed || !this.#options.hasHadFault());
-    this.hasManyLeaders ||= this.#leading.size > 0 && !this.#options.hasHadFault();
-    const isBack = this.hasManyLeaders && previous?.leads === true && this.#options.countsRestarts !== true;
-    this.#leading.set(node, { epoch, sinceNs: isBack ? 0 : time });
-    if (!isFurtherGroup && !isBack && this.leaderships.at(-1)?.node !== node)
-      this.leaderships.push({ node, time });
+    const nowNs = time.now();
+    const hasOtherLeaders = this.#leading.size > 0;
+    // A system with several groups elects a leader for each group, and may elect the same node again. Neither is a
+    // takeover.
+    const leadsAnotherGroup = hasOtherLeaders && (wasLeading || !hasHadFault());
+    this.hasManyLeaders ||= hasOtherLeaders && !hasHadFault();
+    // One of several leaders that also led at its previous response, as before a restart, has taken nothing over.
+    const hasResumed = this.hasManyLeaders && previous?.leads === true && countsRestarts !== true;
+    this.#leading.set(node, { epoch, sinceNs: hasResumed ? 0 : nowNs });
+    if (leadsAnotherGroup || hasResumed) return;
+    if (this.leaderships.at(-1)?.node !== node) this.leaderships.push({ node, time: nowNs });
   }
 
-  /** A deposed leader may go on naming a shard, so a shard moves only to a node that did not name it before. */
-  #sawShards(node: NodeId, shards: readonly string[], previous: readonly string[]): void {
+  /** A deposed leader may go on claiming a shard, so a shard moves only to a node that did not claim it before. */
+  #addShards(node: NodeId, shards: readonly string[], previous: readonly string[]): void {
     const time = this.#options.time.now();
     const gained = [...new Set(shards).difference(new Set(previous))];
     const hasTakenOver = gained.some((shard) => (this.#shardLeaders.get(shard) ?? node) !== node);
@@ -196,6 +231,7 @@ export class LeaderWatch {
     this.hasManyLeaders = true;
     if (hasTakenOver || !this.hasSeenLeader) this.leaderships.push({ node, time });
     if (hasTakenOver) this.#leading.delete(node);
+    // A node that has taken nothing over counts as a leader since time 0, so that it is not taken for a successor.
     if (!this.#leading.has(node)) this.#leading.set(node, { epoch: 0, sinceNs: hasTakenOver ? time : 0 });
   }
 }

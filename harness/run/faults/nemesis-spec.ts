@@ -1,7 +1,11 @@
 /**
- * Parses `--nemesis`: families of faults separated by commas, each with the kinds to draw from, as in
- * `partition,kill:majority,packets:loss@leader+corrupt`. A family that does not exist, that the runtime does not
- * support or that the target does not allow is refused before anything starts.
+ * Parses and validates `--nemesis`, for the planner (harness/plan). The option lists fault types, called *families*,
+ * each with the *kinds* to pick from. For example, `partition,kill:majority,packets:loss@leader+corrupt` means any
+ * partition, kills of a majority, packet loss at the leader, and corrupt packets.
+ *
+ * Each kind needs certain *abilities* of the runtime, such as cutting links. A family that does not exist, that the
+ * runtime does not support, or that the target does not allow is refused with a UsageError before anything starts. The
+ * parameter `where` of the functions is the start of that error's message, such as `--nemesis kill`.
  */
 import type { Ability } from '../../cluster/abilities.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -17,7 +21,7 @@ import type { NodeId } from '../../node/program.ts';
 import { listMaintenance, listSettings } from '../../external/operator.ts';
 import type { Target } from '../target/target.ts';
 
-/** A family of faults and the kinds to draw from. A kind may name the nodes to strike: `loss@leader`. */
+/** A family of faults, and the kinds to pick from. A kind may name the nodes to hit, as in `loss@leader`. */
 export interface NemesisPart {
   readonly family: FaultFamily;
   readonly kinds: readonly string[];
@@ -30,11 +34,13 @@ export interface FaultEnvironment {
   readonly nodes: readonly NodeId[];
   /** If absent, the target's restrictions on faults are not checked. */
   readonly target?: Pick<Target, 'name' | 'membership' | 'system'>;
-  /** False if no node can say that it leads. A search sets it, because each of its runs has only one kind. */
+  /**
+   * False if no node can say that it leads. A search sets it, so that no run is spent on a kind that would be skipped.
+   */
   readonly hasLeader?: boolean;
 }
 
-/** The family of that name. Throws a UsageError that lists the names. */
+/** Finds the family with this name. If there is none, throws a UsageError that lists the known names. */
 export function findFamily(
   where: string,
   name: string,
@@ -48,7 +54,7 @@ export function findFamily(
   );
 }
 
-/** Throws a UsageError when the family has no such kind, or cannot aim it so. */
+/** Throws a UsageError if the family does not have the kind in `text`, or cannot aim at the nodes after its `@`. */
 export function requireKind(
   where: string,
   family: FaultFamily,
@@ -62,7 +68,7 @@ export function requireKind(
         ? `${family.name} has no kind "${kind}"`
         : family.explicit.problem(kind, nodes);
     const hint = didYouMean(kind, Object.keys(family.kinds));
-    if (problem !== undefined) throw new UsageError(`${where}: ${problem}${hint}; ${kindsWords(family)}`);
+    if (problem !== undefined) throw new UsageError(`${where}: ${problem}${hint}; ${describeKinds(family)}`);
   }
   if (aim === undefined) return;
   if (family.aimed === undefined)
@@ -72,11 +78,11 @@ export function requireKind(
     throw new UsageError(`${where}: ${problem}; "@" must be followed by one of ${family.aimed.form}`);
 }
 
-function kindsWords({ kinds, explicit, aimed }: FaultFamily): string {
-  const form = explicit === undefined ? '' : `, or explicitly ${explicit.form}`;
-  const at =
+function describeKinds({ kinds, explicit, aimed }: FaultFamily): string {
+  const explicitHint = explicit === undefined ? '' : `, or explicitly ${explicit.form}`;
+  const aimHint =
     aimed === undefined ? '' : `; add @ to choose the nodes, as in ${Object.keys(kinds)[0] ?? 'x'}@leader`;
-  return `kinds are ${Object.keys(kinds).join(', ')}${form}${at}`;
+  return `kinds are ${Object.keys(kinds).join(', ')}${explicitHint}${aimHint}`;
 }
 
 /** The families of which the runtime supports at least one kind and that the target allows. */
@@ -88,12 +94,15 @@ export function ableFamilies(
   return families.filter(
     (family) =>
       supportedKinds(family, abilities).length > 0 &&
-      (target === undefined || obstacleOf(family, target) === undefined),
+      (target === undefined || findTargetObstacle(family, target) === undefined),
   );
 }
 
-/** Why this family cannot be used with the target on any runtime, as the words that follow the target's name. */
-function obstacleOf(
+/**
+ * Why the target cannot get faults of this family on any runtime, as words that follow the target's name. Undefined if
+ * nothing prevents them.
+ */
+function findTargetObstacle(
   { asks, kinds }: FaultFamily,
   { membership, system }: Pick<Target, 'membership' | 'system'>,
   kind?: string,
@@ -107,7 +116,8 @@ function obstacleOf(
   if (asks === 'maintenance') {
     const actions = listMaintenance(system);
     if (actions.length === 0) return 'has no maintenance actions (`maintenance` in its system)';
-    if (kind !== undefined && !Object.hasOwn(kinds, kind) && !actions.includes(kind))
+    const isUnknownAction = kind !== undefined && !Object.hasOwn(kinds, kind) && !actions.includes(kind);
+    if (isUnknownAction)
       return `has no maintenance action "${kind}"${didYouMean(kind, actions)}; it has ${actions.join(', ')}`;
   }
   if (asks === 'calls' && system.kind !== 'maelstrom')
@@ -115,31 +125,35 @@ function obstacleOf(
   return undefined;
 }
 
-/**
- * Throws a UsageError, with the alternatives, when the runtime does not support this kind or the target does not allow
- * it.
- */
+/** Throws a UsageError that lists the alternatives if the runtime or the target does not support this kind. */
 export function requireAble(
   where: string,
   family: FaultFamily,
   kind: string,
   { runtime, families, target }: FaultEnvironment,
 ): void {
-  const obstacle = target && obstacleOf(family, target, splitKind(kind).kind);
+  const obstacle = target && findTargetObstacle(family, target, splitKind(kind).kind);
   if (obstacle !== undefined) throw new UsageError(`${where}: ${target?.name ?? ''} ${obstacle}`);
-  const lacking = requiredAbilities(family, kind).filter((ability) => !runtime.abilities.has(ability));
-  if (lacking.length === 0) return;
-  const can = supportedKinds(family, runtime.abilities).map((able) => `${family.name}:${able}`);
-  const hints = new Set(lacking.flatMap((ability) => runtime.lacks?.[ability] ?? []));
+  const missingAbilities = requiredAbilities(family, kind).filter(
+    (ability) => !runtime.abilities.has(ability),
+  );
+  if (missingAbilities.length === 0) return;
+  const otherKinds = supportedKinds(family, runtime.abilities).map(
+    (supported) => `${family.name}:${supported}`,
+  );
+  const otherFamilies = ableFamilies(families, runtime, target)
+    .map(({ name }) => name)
+    .filter((name) => name !== family.name);
+  const alternatives = [...otherKinds, ...otherFamilies].join(', ') || 'no fault at all';
+  const hints = new Set(missingAbilities.flatMap((ability) => runtime.lacks?.[ability] ?? []));
   const place = target === undefined ? 'here' : `to ${target.name}`;
-  const others = ableFamilies(families, runtime, target).map((other) => other.name);
   throw new UsageError(
     `${where}: the ${runtime.name} runtime cannot inject this fault ${place} (it lacks: ` +
-      `${[lacking.join(', '), ...hints].join('; ')}); it supports ` +
-      ([...can, ...others.filter((other) => other !== family.name)].join(', ') || 'no fault at all'),
+      `${[missingAbilities.join(', '), ...hints].join('; ')}); it supports ${alternatives}`,
   );
 }
 
+/** The names of the families in a `--nemesis` text, without validation: `kill:one,pause` gives `kill` and `pause`. */
 export function familiesIn(text: string): string[] {
   if (text === 'none' || text === '') return [];
   return text.split(',').map((part) => part.split(':', 1)[0] ?? '');
@@ -153,37 +167,43 @@ export function parseNemesis(text: string, environment: FaultEnvironment): Nemes
   if (text === 'none') return [];
   if (text.trim() === '')
     throw new UsageError('--nemesis: expected fault types, such as partition,kill, or none');
-  const parts = text.split(',').map((words) => partOf(words, environment));
+  const parts = text.split(',').map((partText) => parsePart(partText, environment));
   const names = parts.map((part) => part.family.name);
-  const twice = names.find((name, index) => names.indexOf(name) !== index);
-  if (twice !== undefined) {
-    throw new UsageError(`--nemesis: ${twice} is listed twice; join its kinds with "+", as in ${twice}:a+b`);
+  const duplicate = names.find((name, index) => names.indexOf(name) !== index);
+  if (duplicate !== undefined) {
+    throw new UsageError(
+      `--nemesis: ${duplicate} is listed twice; join its kinds with "+", as in ${duplicate}:a+b`,
+    );
   }
   return parts;
 }
 
-/** The nemesis would skip these faults if no node says that it leads, and their time would be lost. */
+/** Matches each `family:kind` that is aimed at the leader, such as `kill:leader` and all kinds of `hunt`. */
+const AIMS_AT_LEADER = /^hunt:|leader|past-lease|split-vote/;
+
+/** Whether the nemesis skips this kind if no node says that it leads. */
 export function needsLeader({ name }: FaultFamily, kind: string): boolean {
-  return /^hunt:|leader|past-lease|split-vote/.test(`${name}:${kind}`);
+  return AIMS_AT_LEADER.test(`${name}:${kind}`);
 }
 
-/** Parses one family. If no kinds are named, takes all that the system can have, and requires at least one. */
-function partOf(words: string, environment: FaultEnvironment): NemesisPart {
-  const [name, text] = words.split(':', 2) as [string, string?];
+/** Parses one family with its kinds, such as `kill:one+all`. A family without kinds gets all kinds that can apply. */
+function parsePart(partText: string, environment: FaultEnvironment): NemesisPart {
+  const [name, kindsText] = partText.split(':', 2) as [string, string?];
   const family = findFamily('--nemesis', name, environment);
-  if (text === undefined) {
+  if (kindsText === undefined) {
     const kinds = supportedKinds(family, environment.runtime.abilities);
+    // If no kind is supported, the family's first kind gives the error message.
     requireAble(`--nemesis ${name}`, family, kinds.at(0) ?? Object.keys(family.kinds)[0], environment);
     const { nodes, runtime, hasLeader = true } = environment;
-    // In the simulator, a seed keeps the faults that it has always had.
+    // The simulator keeps even useless kinds, because dropping them would change the faults of every seed.
     if (runtime.simulates === true) return { family, kinds };
     const useful = kinds
       .filter((kind) => nodes.length > 1 || !needsPeers(family, kind))
       .filter((kind) => hasLeader || !needsLeader(family, kind));
-    // If none is left, the nemesis skips each fault and says why.
+    // If no kind is useful, all kinds stay, so that the nemesis skips each fault and says why.
     return { family, kinds: useful.length > 0 ? useful : kinds };
   }
-  const kinds = text.split('+');
+  const kinds = kindsText.split('+');
   for (const kind of kinds) {
     requireKind(`--nemesis ${name}:${kind}`, family, kind, environment);
     requireAble(`--nemesis ${name}:${kind}`, family, kind, environment);
@@ -191,6 +211,7 @@ function partOf(words: string, environment: FaultEnvironment): NemesisPart {
   return { family, kinds };
 }
 
+/** The abilities that the runtime must prepare for these faults, including the optional abilities. */
 export function collectAbilities(parts: readonly NemesisPart[]): Set<Ability> {
   const needed = parts.flatMap(({ family, kinds }) =>
     kinds.flatMap((kind) => requiredAbilities(family, kind)),
@@ -198,6 +219,7 @@ export function collectAbilities(parts: readonly NemesisPart[]): Set<Ability> {
   return new Set([...needed, ...parts.flatMap(({ family }) => family.uses ?? [])]);
 }
 
+/** The number of spare nodes that these faults need, for example to add members. */
 export function sparesWanted(parts: readonly NemesisPart[]): number {
   return Math.max(0, ...parts.map(({ family }) => family.spares ?? 0));
 }

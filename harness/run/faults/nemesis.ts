@@ -1,10 +1,14 @@
 /**
- * The nemesis: injects and heals the faults of the schedule, and keeps a record of each. A fault counts only once a
- * probe from the nodes' side has seen that it holds, and is over only once a probe has seen its end. A fault without
- * such a confirmation makes the verdict `unknown`. A fault that other faults hide, because no node is left that
- * could see it, is *masked* and counts for nothing. If the cluster has a `record`, some probes only read that.
+ * The nemesis injects and heals the faults of the schedule, and keeps a record of each fault. The interpreter calls
+ * `perform` for each `start-<family>` and `stop-<family>` that is due. A *family* is a fault type, such as `partition`.
+ * The family's own code (in the folder nemesis/) picks the nodes and does the damage.
  *
- * The nemesis injects and heals one fault at a time. With `probesAside`, it goes on while a probe confirms a fault.
+ * A fault counts only once a *probe* from the nodes' side has confirmed its effect, and is over only once a probe has
+ * seen its end. A fault without that confirmation makes the verdict `unknown`. A fault that no node could notice, such
+ * as a cut between two dead nodes, is *masked*, and counts neither way. An *armed* fault, such as a crash point, takes
+ * effect at a time that the nodes choose, so it is confirmed only before it is healed.
+ *
+ * The nemesis injects or heals one fault at a time. With `probesAside`, it goes on while a probe confirms a fault.
  */
 import assert from 'node:assert/strict';
 import { defined, type Json } from '../../base/json.ts';
@@ -32,7 +36,8 @@ import type { Pace, PlannedWait } from './pace.ts';
 import type { GivenFault, ScheduledFault } from './schedule.ts';
 import { describeTrigger } from './triggers.ts';
 
-const FATAL = listAbilities('fatal');
+/** The abilities of a runtime that end a node's process. A fault that needs any of them kills its nodes. */
+const FATAL_ABILITIES = listAbilities('fatal');
 
 /** The outcome of a nemesis operation, as the history records it. */
 export interface NemesisOutcome {
@@ -56,11 +61,21 @@ type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field
 interface ActiveFault {
   readonly fault: Fault;
   readonly record: MutableRecord;
-  /** Present if the fault is confirmed while the nemesis goes on. Never rejects. */
-  probed?: Promise<void>;
+  /**
+   * Resolves when the background probe has ended, and never rejects. Absent if the nemesis has waited for the probe.
+   */
+  backgroundProbe?: Promise<void>;
   isProbing?: boolean;
-  /** Its end has come, and it waits until no other fault is active. */
+  /** Whether the fault's end has come, but its healing must wait until no other fault is active (`Fault.needsCalm`). */
   isOverdue?: boolean;
+}
+
+/** What may have disturbed the probe of a fault. */
+interface Interference {
+  /** How often faults had taken a node down or brought it back before this fault began (`FaultLedger.upheavals`). */
+  readonly upheavalsBefore: number;
+  /** Whether the nemesis has injected or healed other faults during the probe. */
+  readonly hadOtherOperations: boolean;
 }
 
 export interface NemesisOptions {
@@ -69,43 +84,52 @@ export interface NemesisOptions {
   readonly ledger: FaultLedger;
   /** The test's clock. */
   readonly time: Time;
-  /** What the runtime can do, and how. */
+  /** The faults that the runtime can inject, and whether it emulates them. */
   readonly abilities: Abilities;
-  /** What the cluster has found that it cannot do. Such faults are skipped. */
+  /** Returns the abilities that the cluster has turned out to lack. Faults that need them are skipped. */
   readonly lacks?: () => Cluster['lacks'];
   /** Whether the nemesis goes on with other families while a probe confirms a fault; default: it waits. */
   readonly probesAside?: boolean | undefined;
-  /** Whether to skip the faults that need a second node. */
-  readonly isLone?: () => boolean;
-  /** Returns why these nodes must not be killed now. `restarts` tells whether an earlier fault killed its nodes. */
+  /** Whether the cluster has only one node. Faults that need a second node are then skipped. */
+  readonly isSingleNode?: () => boolean;
+  /**
+   * Returns a reason to skip a fault that would kill these nodes, or undefined if they may be killed. `restarts` tells
+   * whether an earlier fault has killed its nodes.
+   */
   readonly whyNotKill?: (
     nodes: readonly string[],
     restarts: (fault: FaultRecord) => boolean,
   ) => string | undefined;
   readonly pace?: Pick<Pace, 'whySkip' | 'toLatestNs'>;
-  /** Whether no node has been seen to lead. A fault of the leader then takes its stand-in. */
+  /** Whether no node has been seen to lead. A fault of the leader then hits the node that its `standIn` names. */
   readonly isLeaderless?: () => boolean;
-  /** Called when a fault has taken effect. `report` adds the outcome of a wait to its record. */
-  readonly injected?: (fault: PlannedFault, record: FaultRecord, report: (hold: Hold) => void) => void;
+  /**
+   * Called when a fault has taken effect. If the fault is held until a failover, `report` adds the outcome to its
+   * record.
+   */
+  readonly onInjected?: (fault: PlannedFault, record: FaultRecord, report: (hold: Hold) => void) => void;
   /** Called when the healing of a fault begins. */
-  readonly healing?: (record: FaultRecord) => void;
+  readonly onHealing?: (record: FaultRecord) => void;
   /** Called when a record is new or has changed, with its index in `records`. */
-  readonly changed?: (index: number, record: FaultRecord) => void;
+  readonly onRecordChanged?: (index: number, record: FaultRecord) => void;
 }
 
 export class Nemesis {
   readonly #families: ReadonlyMap<string, KnownFamily>;
   readonly #schedule: Map<number, PlannedFault>;
   readonly #options: NemesisOptions;
+  /** The faults that have begun and are not healed yet, by their id. */
   readonly #active = new Map<number, ActiveFault>();
   readonly #records: MutableRecord[] = [];
-  /** The plan of each record, with the nodes that the fault really affected. */
+  /** The plan of each record, at the same index, with the nodes that the fault really affected. */
   readonly #plans: FaultPlan[] = [];
   readonly #failures: string[] = [];
   #probing: readonly string[] = [];
   #wake: (() => void) | undefined;
-  /** Counts each beginning and each end of an operation. */
-  #steps = 0;
+  /**
+   * Grows by 1 when a call of `perform` begins, and again when it ends. It shows whether other faults have interfered.
+   */
+  #activityCount = 0;
 
   constructor(options: NemesisOptions) {
     this.#families = new Map(options.families.map((family) => [family.name, { needs: [], ...family }]));
@@ -118,7 +142,7 @@ export class Nemesis {
     return this.#records;
   }
 
-  /** The same faults as a schedule, with the nodes that they affected and the times at which they happened. */
+  /** The injected faults as a schedule, with the nodes that they affected and the times at which they happened. */
   get happened(): readonly GivenFault[] {
     return this.#records.flatMap(({ start, end }, index) => {
       const plan = this.#plans.at(index);
@@ -134,7 +158,7 @@ export class Nemesis {
     return this.#failures;
   }
 
-  /** Descriptions of the active faults. */
+  /** The description of each active fault. The list is empty if no fault is active. */
   get inForce(): string[] {
     return [...this.#active.values()].map(({ fault }) => fault.description);
   }
@@ -159,43 +183,57 @@ export class Nemesis {
   }
 
   /** The operations that heal the active faults, the newest first. */
-  get healing(): { readonly f: string; readonly id: number }[] {
+  get healingOperations(): { readonly f: string; readonly id: number }[] {
     return [...this.#active].map(([id, { record }]) => ({ f: `stop-${record.family}`, id })).reverse();
   }
 
-  /** Adds a fault that no schedule could foresee, or replaces the plan of a scheduled fault. Returns its id. */
+  /**
+   * Adds a fault that the schedule does not have, or replaces the plan of the fault with `scheduledId`. Returns the
+   * fault's id, for `perform`.
+   */
   add(plan: FaultPlan, scheduledId?: number, wait?: PlannedWait): number {
-    const id = scheduledId ?? 1 + this.#schedule.keys().reduce((most, other) => Math.max(most, other), -1);
+    const id = scheduledId ?? this.#findUnusedId();
     this.#schedule.set(id, { id, plan, ...wait });
     return id;
   }
 
+  #findUnusedId(): number {
+    const highestId = this.#schedule.keys().reduce((highest, id) => Math.max(highest, id), -1);
+    return highestId + 1;
+  }
+
   /** Performs `start-…` or `stop-…` of the scheduled fault with this id. Never rejects. */
   async perform(f: string, id: number): Promise<NemesisOutcome> {
-    const probed = this.#active.get(id)?.probed;
-    if (probed !== undefined) await probed;
-    this.#steps++;
-    const before = [...this.#active.values()];
-    this.#recordLostBytes(before);
+    const backgroundProbe = this.#active.get(id)?.backgroundProbe;
+    if (backgroundProbe !== undefined) await backgroundProbe;
+    this.#activityCount++;
+    const activeBefore = [...this.#active.values()];
+    this.#recordLostBytes(activeBefore);
     try {
       if (f.startsWith('start-')) return await this.#start(id);
       const outcome = await this.#stop(id);
-      for (const [other, { isOverdue }] of this.#active) if (isOverdue === true) await this.#stop(other);
+      for (const [otherId, { isOverdue }] of this.#active) if (isOverdue === true) await this.#stop(otherId);
       return outcome;
     } catch (error) {
       this.#failures.push(`${f} failed: ${messageOf(error)}`);
       return { value: null, error: messageOf(error) };
     } finally {
-      this.#steps++;
-      this.#recordLostBytes([...before, ...this.#active.values()]);
+      this.#activityCount++;
+      this.#recordLostBytes([...activeBefore, ...this.#active.values()]);
     }
   }
 
-  /** Some faults kill in the background, so each loss goes to the latest of these faults that can kill its node. */
+  /**
+   * Adds the unsynced bytes that nodes have lost to the record of the responsible fault. Some faults kill in the
+   * background, so a loss goes to the latest fault that can kill its node, or else to the node's latest fault.
+   */
   #recordLostBytes(faults: readonly ActiveFault[]): void {
     for (const lost of this.#options.ledger.cluster.takeLostBytes?.() ?? []) {
-      const own = faults.filter(({ fault, record }) => [...fault.nodes, ...record.nodes].includes(lost.node));
-      const { record } = own.findLast((one) => this.#restarts(one.record)) ?? own.at(-1) ?? {};
+      const recordsOfNode = faults
+        .filter(({ fault, record }) => [...fault.nodes, ...record.nodes].includes(lost.node))
+        .map(({ record }) => record);
+      const record =
+        recordsOfNode.findLast((candidate) => this.#killsNodes(candidate)) ?? recordsOfNode.at(-1);
       if (record === undefined) continue;
       record.lostBytes = [...(record.lostBytes ?? []), lost];
       this.#notifyChanged(record);
@@ -212,49 +250,45 @@ export class Nemesis {
     }
   }
 
-  /** Call at the end. Masks the faults that began before the cluster found that they do not reach the system. */
+  /** Call at the end of the run. Masks the faults that need an ability which the cluster later turned out to lack. */
   maskLacking(): void {
     for (const record of this.#records) {
-      const evidence = findLack(
-        this.#families.get(record.family) ?? { needs: [] },
-        record.kind,
-        this.#options.lacks?.(),
-      );
+      const family = this.#families.get(record.family) ?? { needs: [] };
+      const evidence = findLack(family, record.kind, this.#options.lacks?.());
       if (evidence === undefined) continue;
       Object.assign(record, { confirmed: false, masked: true, evidence });
       this.#notifyChanged(record);
     }
   }
 
+  /** Aims the fault at the cluster, injects it, and confirms it. Skips the fault if it cannot apply now. */
   async #start(id: number): Promise<NemesisOutcome> {
-    const scheduled = this.#takeStandIn(this.#schedule.get(id));
+    const scheduled = this.#applyStandIn(this.#schedule.get(id));
     const family = this.#families.get(scheduled?.plan.family ?? '');
     if (scheduled === undefined || family === undefined) return skip(`no fault ${id} in the schedule`);
     const { ledger, time, probesAside, pace } = this.#options;
-    if (this.#options.isLone?.() === true && needsPeers(family, scheduled.plan.kind))
-      return skip('this fault needs at least two nodes');
-    const lack = findLack(family, scheduled.plan.kind, this.#options.lacks?.());
-    const reason = lack ?? pace?.whySkip(scheduled);
+    const reason = this.#whySkip(scheduled, family);
     if (reason !== undefined) return skip(reason);
     const fault = await family.aim(scheduled.plan, ledger);
     if (typeof fault === 'string') return skip(fault);
-    const objection = this.#restarts(scheduled.plan)
-      ? this.#options.whyNotKill?.(fault.nodes, (earlier) => this.#restarts(earlier))
+    const objection = this.#killsNodes(scheduled.plan)
+      ? this.#options.whyNotKill?.(fault.nodes, (earlier) => this.#killsNodes(earlier))
       : undefined;
     if (objection !== undefined) return skip(objection);
     const record = this.#createRecord(scheduled, family, fault);
-    // Recorded before it is injected: a fault that fails half-way is partly active, and must be healed.
+    // The fault is recorded before its injection, because a failed injection may be partly active and must be healed.
     const active: ActiveFault = { fault, record };
     this.#active.set(id, active);
     this.#records.push(record);
     this.#plans.push(fault.named ?? scheduled.plan);
     this.#notifyChanged(record);
-    const upheavals = ledger.upheavals();
+    const upheavalsBefore = ledger.upheavals();
+    // The injection may report the moment from which the fault has its effect. The default is the injection's end.
     let heldFrom: number | undefined;
     await fault.inject(() => (heldFrom = time.now()));
     heldFrom ??= time.now();
     if (heldFrom > record.start) record.heldFrom = heldFrom;
-    this.#options.injected?.(scheduled, record, (hold) => {
+    this.#options.onInjected?.(scheduled, record, (hold) => {
       record.hold = hold;
       this.#notifyChanged(record);
     });
@@ -268,14 +302,22 @@ export class Nemesis {
     const endNs = trigger === undefined ? end * NANOS_PER_MS : record.start + (end - start) * NANOS_PER_MS;
     const probe = confirmWithRetry(fault, () => time.now() < (pace?.toLatestNs(endNs) ?? endNs));
     if (probesAside === true && family.name !== PROGRESS) {
-      active.probed = this.#confirmInBackground(active, probe, upheavals);
+      active.backgroundProbe = this.#confirmInBackground(active, probe, upheavalsBefore);
       return { value: `${fault.description} (injected)` };
     }
-    this.#recordProbe(active, await probe, upheavals, false);
+    this.#recordProbe(active, await probe, { upheavalsBefore, hadOtherOperations: false });
     return { value: `${fault.description} (${describeConfirmation(record)})` };
   }
 
-  #takeStandIn(scheduled: PlannedFault | undefined): PlannedFault | undefined {
+  #whySkip(scheduled: PlannedFault, family: KnownFamily): string | undefined {
+    const { isSingleNode, lacks, pace } = this.#options;
+    const { kind } = scheduled.plan;
+    if (isSingleNode?.() === true && needsPeers(family, kind)) return 'this fault needs at least two nodes';
+    return findLack(family, kind, lacks?.()) ?? pace?.whySkip(scheduled);
+  }
+
+  /** If a fault of the leader has no leader to hit, returns a plan for the node that its `standIn` names. */
+  #applyStandIn(scheduled: PlannedFault | undefined): PlannedFault | undefined {
     if (scheduled?.standIn === undefined || scheduled.plan.kind !== 'leader') return scheduled;
     if (this.#options.isLeaderless?.() !== true) return scheduled;
     const members = this.#options.ledger.members();
@@ -284,57 +326,59 @@ export class Nemesis {
     return { ...scheduled, plan: plan ?? scheduled.plan };
   }
 
-  #restarts({ family, kind }: Pick<FaultPlan, 'family' | 'kind'>): boolean {
+  #killsNodes({ family, kind }: Pick<FaultPlan, 'family' | 'kind'>): boolean {
     const needed = requiredAbilities(this.#families.get(family) ?? { needs: [] }, kind);
-    return needed.some((ability) => FATAL.includes(ability));
+    return needed.some((ability) => FATAL_ABILITIES.includes(ability));
   }
 
   async #confirmInBackground(
     active: ActiveFault,
     probe: Promise<Confirmation>,
-    upheavals: number,
+    upheavalsBefore: number,
   ): Promise<void> {
     const { family } = active.record;
-    // The end of this fault's own start is one more step.
-    const steps = this.#steps + 1;
+    // The call of `perform` that has started this fault is still to end, which adds 1.
+    const expectedCount = this.#activityCount + 1;
     this.#probing = [...this.#probing, family];
     active.isProbing = true;
     try {
-      const seen = await probe;
-      this.#recordProbe(active, seen, upheavals, this.#steps > steps);
+      const result = await probe;
+      this.#recordProbe(active, result, {
+        upheavalsBefore,
+        hadOtherOperations: this.#activityCount > expectedCount,
+      });
     } catch (error) {
       this.#failures.push(`start-${family} failed: ${messageOf(error)}`);
     }
     active.isProbing = false;
-    this.#probing = this.#probing.filter((other) => other !== family);
+    this.#probing = this.#probing.filter((name) => name !== family);
     this.#wake?.();
   }
 
   /**
-   * Records what the first probes saw. If other faults have disturbed them, a miss proves nothing.
-   *
-   * @param upheavals the ledger's count before the fault began
-   * @param wasOvertaken whether the nemesis has injected or healed other faults meanwhile
+   * Records the result of a fault's first probe. If other faults have disturbed it, a failed probe only masks the
+   * fault.
    */
   #recordProbe(
     { fault, record }: ActiveFault,
-    seen: Confirmation,
-    upheavals: number,
-    wasOvertaken: boolean,
+    result: Confirmation,
+    { upheavalsBefore, hadOtherOperations }: Interference,
   ): void {
-    // Some faults crash nodes in the background. A fault that stops nodes itself cannot blame them.
-    const hadOtherCrashes = fault.effect?.stops !== true && this.#options.ledger.upheavals() > upheavals;
-    const isInconclusive = (hadOtherCrashes || wasOvertaken) && !seen.confirmed && seen.masked !== true;
-    const what = hadOtherCrashes ? 'crashed nodes' : 'began or ended';
+    // Some faults crash nodes in the background. If this fault stops nodes itself, the crashes may be its own.
+    const hadOtherCrashes =
+      fault.effect?.stops !== true && this.#options.ledger.upheavals() > upheavalsBefore;
+    const hasProbeFailed = !result.confirmed && result.masked !== true;
+    const isInconclusive = hasProbeFailed && (hadOtherCrashes || hadOtherOperations);
+    const interference = hadOtherCrashes ? 'crashed nodes' : 'began or ended';
     const { confirmed, masked, evidence } = isInconclusive
-      ? { ...seen, masked: true, evidence: `${seen.evidence}, while another fault ${what}` }
-      : seen;
+      ? { ...result, masked: true, evidence: `${result.evidence}, while another fault ${interference}` }
+      : result;
     Object.assign(record, { confirmed, evidence }, masked === true && { masked });
     this.#notifyChanged(record);
   }
 
   #notifyChanged(record: MutableRecord): void {
-    this.#options.changed?.(this.#records.lastIndexOf(record), record);
+    this.#options.onRecordChanged?.(this.#records.lastIndexOf(record), record);
   }
 
   #createRecord({ plan, trigger }: PlannedFault, family: KnownFamily, fault: Fault): MutableRecord {
@@ -361,6 +405,7 @@ export class Nemesis {
     };
   }
 
+  /** Heals the fault, and confirms its end. If the fault is still unconfirmed, it first gets a last probe. */
   async #stop(id: number): Promise<NemesisOutcome> {
     const active = this.#active.get(id);
     if (active === undefined) return { value: 'nothing to heal' };
@@ -369,17 +414,18 @@ export class Nemesis {
     const wasArmed = active.fault.conclude !== undefined;
     if (!active.record.confirmed) await (wasArmed ? conclude(active) : this.#probeBeforeHealing(active));
     const heldUntil = this.#options.time.now();
-    this.#options.healing?.(active.record);
+    this.#options.onHealing?.(active.record);
     const { confirmed, evidence } = await healWithRetry(active.fault);
     const end = this.#options.time.now();
     Object.assign(active.record, { end, healed: confirmed, healEvidence: evidence });
     if (heldUntil < end) active.record.heldUntil = heldUntil;
     this.#active.delete(id);
     this.#notifyChanged(active.record);
-    const before = wasArmed || active.probed !== undefined ? `; before that, ${active.record.evidence}` : '';
-    return {
-      value: `healed: ${active.fault.description} (${describeConfirmation({ confirmed, evidence })}${before})`,
-    };
+    // If the entry that started the fault could not show its confirmation, this entry does.
+    const wasConfirmedLater = wasArmed || active.backgroundProbe !== undefined;
+    const earlierEvidence = wasConfirmedLater ? `; before that, ${active.record.evidence}` : '';
+    const confirmation = describeConfirmation({ confirmed, evidence });
+    return { value: `healed: ${active.fault.description} (${confirmation}${earlierEvidence})` };
   }
 
   /** Probes once more before healing: some faults take time to show, and an unresponsive node may respond now. */
@@ -410,22 +456,22 @@ async function conclude({ fault, record }: ActiveFault): Promise<void> {
 
 /** Heals the fault, and tries once more if that fails or no probe saw its end: a fault must never outlive its test. */
 export async function healWithRetry(fault: Fault): Promise<Confirmation> {
-  let first: string;
+  let firstEvidence: string;
   try {
     const healed = await fault.heal();
     if (healed.confirmed || healed.masked === true) return healed;
-    first = healed.evidence;
+    firstEvidence = healed.evidence;
   } catch (error) {
-    first = messageOf(error);
+    firstEvidence = messageOf(error);
   }
   const second = await fault.heal();
-  return { ...second, evidence: `${second.evidence}, at the second try, after: ${first}` };
+  return { ...second, evidence: `${second.evidence}, at the second try, after: ${firstEvidence}` };
 }
 
 /** Probes whether the fault holds. Tries a second time if the fault still lasts: a busy machine may miss a probe. */
-export async function confirmWithRetry(fault: Fault, lasts: () => boolean): Promise<Confirmation> {
+export async function confirmWithRetry(fault: Fault, isStillActive: () => boolean): Promise<Confirmation> {
   const first = await fault.confirm();
-  if (first.confirmed || first.masked === true || !lasts()) return first;
+  if (first.confirmed || first.masked === true || !isStillActive()) return first;
   const second = await fault.confirm();
   return { ...second, evidence: `${second.evidence}, at the second look, after: ${first.evidence}` };
 }
@@ -433,5 +479,7 @@ export async function confirmWithRetry(fault: Fault, lasts: () => boolean): Prom
 const skip = (reason: string): NemesisOutcome => ({ value: SKIPPED + reason });
 const toMs = (ns: number): number => Math.round(ns / NANOS_PER_MS);
 
-const describeConfirmation = ({ confirmed, masked, evidence }: Confirmation): string =>
-  `${confirmed ? 'confirmed' : masked === true ? 'masked' : 'NOT confirmed'}: ${evidence}`;
+function describeConfirmation({ confirmed, masked, evidence }: Confirmation): string {
+  if (confirmed) return `confirmed: ${evidence}`;
+  return `${masked === true ? 'masked' : 'NOT confirmed'}: ${evidence}`;
+}

@@ -1,6 +1,9 @@
 /**
- * Files of faults, which `--schedule` reads. Everything in them is checked here, and an error names the field. Each run
- * writes such a file of the faults that really happened in it.
+ * Reads and writes schedule files. Such a file is a JSON list of faults with their times, which `--schedule` injects in
+ * place of random faults. Each run also writes one, faults.json, with the faults that really happened in it.
+ *
+ * Users edit these files by hand, so everything is validated here, before a cluster starts, and each error names the
+ * file and the field. A fault's *family* is its type, such as `kill`, and its *kind* is a variant, such as `leader`.
  */
 import { z } from 'zod';
 import type { FaultFamily } from '../../cluster/fault.ts';
@@ -22,24 +25,24 @@ import { untilEventShape } from './pace.ts';
 import { findDefaults, mergeParameters, type GivenFault } from './schedule.ts';
 import { triggerShape } from './triggers.ts';
 
-const ms = z
-  .union(
-    [z.number().min(0), z.string().transform((text) => parseDuration(text) ?? NaN)],
-    'expected milliseconds, or a duration such as "1.5s"',
-  )
-  .refine((value) => !Number.isNaN(value), 'expected milliseconds, or a duration such as "1.5s"');
+const DURATION_ERROR = 'expected milliseconds, or a duration such as "1.5s"';
 
-const fault = z
+/** Accepts a number of milliseconds or a text such as "1.5s", and gives milliseconds. */
+const durationShape = z
+  .union([z.number().min(0), z.string().transform((text) => parseDuration(text) ?? NaN)], DURATION_ERROR)
+  .refine((value) => !Number.isNaN(value), DURATION_ERROR);
+
+const faultShape = z
   .strictObject({
     family: z.string(),
     kind: z.string(),
     aim: z.string().exactOptional(),
     parameters: z.json().exactOptional(),
-    start: ms.exactOptional(),
+    start: durationShape.exactOptional(),
     trigger: triggerShape.exactOptional(),
     until: untilEventShape.exactOptional(),
-    end: ms.exactOptional(),
-    lastsMs: ms.exactOptional(),
+    end: durationShape.exactOptional(),
+    lastsMs: durationShape.exactOptional(),
   } satisfies FieldShapes<GivenFault>)
   .refine(({ start, trigger }) => start !== undefined || trigger !== undefined, {
     error: 'a fault needs either a start time (start) or a condition to wait for (trigger)',
@@ -65,8 +68,8 @@ const fault = z
     error: 'must be later than start',
   });
 
-const shape = z.array(
-  fault,
+const scheduleShape = z.array(
+  faultShape,
   'expected a list of faults: [{ "family": "kill", "kind": "leader", "start": 1000, "end": 3000 }]',
 );
 
@@ -74,28 +77,34 @@ export interface ScheduleEnvironment extends FaultEnvironment {
   readonly timeLimitMs: number;
 }
 
-/** The faults in this file. Throws a UsageError that names the file, the field and what was expected. */
+/** Reads the faults in this file. Throws a UsageError that names the file, the field and what was expected. */
 export function readSchedule(file: string, environment: ScheduleEnvironment): GivenFault[] {
-  const result = shape.safeParse(readJson(file, `--schedule: ${file}`));
+  const result = scheduleShape.safeParse(readJson(file, `--schedule: ${file}`));
   if (!result.success) {
     const [issue] = result.error.issues;
-    throw new UsageError(`--schedule: ${file}: ${fieldOf(issue.path)}${issue.message}`);
+    throw new UsageError(`--schedule: ${file}: ${formatFieldPrefix(issue.path)}${issue.message}`);
   }
   const faults = result.data;
   for (const [index, given] of faults.entries())
-    requireFault(`--schedule: ${file}: [${index}]`, given, environment);
+    validateFault(`--schedule: ${file}: [${index}]`, given, environment);
   return faults;
 }
 
-function fieldOf(path: readonly PropertyKey[]): string {
+/** Turns the path of an invalid field into the start of a message, as in `[2].trigger.nth: `. */
+function formatFieldPrefix(path: readonly PropertyKey[]): string {
   if (path.length === 0) return '';
   const [index, ...within] = path.map(String);
   return `${[`[${index}]`, ...within].join('.')}: `;
 }
 
-function requireFault(where: string, given: GivenFault, environment: ScheduleEnvironment): void {
+/**
+ * Checks what the shape cannot: that the fault exists, and suits this runtime, cluster and time limit.
+ *
+ * @param where the start of an error's message, which names the file and the fault
+ */
+function validateFault(where: string, given: GivenFault, environment: ScheduleEnvironment): void {
   const family = findFamily(`${where}.family`, given.family, environment);
-  requireKind(`${where}.kind`, family, textOf(given), environment);
+  requireKind(`${where}.kind`, family, formatKind(given), environment);
   requireAble(where, family, given.kind, environment);
   if ((given.start ?? 0) >= environment.timeLimitMs)
     throw new UsageError(
@@ -108,13 +117,17 @@ function requireFault(where: string, given: GivenFault, environment: ScheduleEnv
         `${where}.trigger.node: expected "leader" or one of ${environment.nodes.join(', ')}, got "${node}"`,
       );
   }
-  requireParameters(`${where}.parameters`, given, family, environment.nodes);
+  validateParameters(`${where}.parameters`, given, family, environment.nodes);
 }
 
-const textOf = ({ kind, aim }: GivenFault): string => (aim === undefined ? kind : `${kind}@${aim}`);
+/** The kind as `--nemesis` spells it, such as `loss@leader`. */
+const formatKind = ({ kind, aim }: GivenFault): string => (aim === undefined ? kind : `${kind}@${aim}`);
 
-/** Requires that the parameters have the same form as drawn ones. Families have no other schema for them. */
-function requireParameters(
+/**
+ * Families have no schema for their parameters. So this function generates an example fault, and requires that each
+ * given parameter exists in the example with the same JSON type.
+ */
+function validateParameters(
   where: string,
   { parameters, kind, aim }: GivenFault,
   family: FaultFamily,
@@ -122,36 +135,42 @@ function requireParameters(
 ): void {
   if (parameters === undefined) return;
   const plan = family.plan(kind, nodes, createRandom('form'), aim);
-  const drawn = findDefaults(family, plan.parameters, parameters);
-  const form = `example parameters for this fault type: ${JSON.stringify(plan.parameters)}`;
-  if (kindOf(parameters) !== kindOf(drawn))
-    throw new UsageError(`${where}: expected ${kindOf(drawn)}, got ${kindOf(parameters)}; ${form}`);
+  const defaults = findDefaults(family, plan.parameters, parameters);
+  const example = `example parameters for this fault type: ${JSON.stringify(plan.parameters)}`;
+  if (describeJsonType(parameters) !== describeJsonType(defaults))
+    throw new UsageError(
+      `${where}: expected ${describeJsonType(defaults)}, got ${describeJsonType(parameters)}; ${example}`,
+    );
   for (const [name, value] of isJsonObject(parameters) ? Object.entries(parameters) : []) {
-    const usual = (drawn as Partial<JsonObject>)[name];
-    if (usual === undefined) throw new UsageError(`${where}.${name}: there is no such parameter; ${form}`);
-    if (kindOf(value) !== kindOf(usual))
-      throw new UsageError(`${where}.${name}: expected ${kindOf(usual)}, got ${kindOf(value)}; ${form}`);
+    const defaultValue = (defaults as Partial<JsonObject>)[name];
+    if (defaultValue === undefined)
+      throw new UsageError(`${where}.${name}: there is no such parameter; ${example}`);
+    if (describeJsonType(value) !== describeJsonType(defaultValue))
+      throw new UsageError(
+        `${where}.${name}: expected ${describeJsonType(defaultValue)}, got ${describeJsonType(value)}; ${example}`,
+      );
   }
-  const problem = family.parametersProblem?.(kind, mergeParameters(drawn, parameters));
-  if (problem !== undefined) throw new UsageError(`${where}${problem}; ${form}`);
+  const problem = family.parametersProblem?.(kind, mergeParameters(defaults, parameters));
+  if (problem !== undefined) throw new UsageError(`${where}${problem}; ${example}`);
 }
 
-function kindOf(value: Json): string {
+function describeJsonType(value: Json): string {
   if (value === null) return 'null';
-  return Array.isArray(value) ? 'a list' : typeof value === 'object' ? 'an object' : `a ${typeof value}`;
+  if (Array.isArray(value)) return 'a list';
+  return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }
 
 /** The families of these faults, each with the kinds that occur. */
 export function partsOf(faults: readonly GivenFault[], families: readonly FaultFamily[]): NemesisPart[] {
   return families.flatMap((family) => {
-    const kinds = faults.filter((given) => given.family === family.name).map(textOf);
+    const kinds = faults.filter((given) => given.family === family.name).map(formatKind);
     return kinds.length === 0 ? [] : [{ family, kinds: [...new Set(kinds)] }];
   });
 }
 
 /** The text of a schedule file, one fault per line. */
 export function formatSchedule(faults: readonly GivenFault[]): string {
-  return faults.length === 0
-    ? '[]\n'
-    : `[\n${faults.map((given) => `  ${JSON.stringify(given)}`).join(',\n')}\n]\n`;
+  if (faults.length === 0) return '[]\n';
+  const lines = faults.map((given) => `  ${JSON.stringify(given)}`);
+  return `[\n${lines.join(',\n')}\n]\n`;
 }

@@ -1,16 +1,16 @@
 /**
- * The fault schedule of an application. If all families overlapped, as they do for a cluster of equal nodes, kills
- * would keep replacing the drivers, and a database would rarely be up and reachable at once. So a run takes turns:
+ * Generates the fault schedule of an application, in place of `generateSchedule` (schedule.ts). If all fault types
+ * overlapped, as they do for a cluster of equal nodes, kills would keep replacing the database drivers under test, and
+ * a database would rarely be up and reachable at once. So a run has *rounds* of about 30 s, and each round has up to
+ * three *stretches*, each with its own class of faults:
  *
- * 1. only connections suffer: statements are delayed or cut, and steps wait;
- * 2. nodes suffer, one fault at a time;
- * 3. after a calm, a long fault such as an outage of a database has the time to itself.
+ * 1. Faults of connections: statements are delayed or cut, and instances are held in their calls of `step()`.
+ * 2. Faults of nodes, such as kills, one at a time.
+ * 3. After a quiet time, one long fault, such as an outage of a database.
  *
- * Connections come first, because slow restarts would eat into their time. The wait for recovery follows the last
- * stretch, so no kill can come between an outage and its consequences.
- *
- * Devices get the second stretch first. A restart may excuse the loss of earlier edits, and would reconnect a device
- * that has given up.
+ * Connections come first, because slow restarts would use up their time. The wait for recovery follows the last
+ * stretch, so no kill can hide the consequences of an outage. All times are in milliseconds since the start of the
+ * test.
  */
 import type { Random } from '../../base/random.ts';
 import { requiredAbilities, splitKind } from '../../cluster/fault.ts';
@@ -23,26 +23,35 @@ import {
   createDealer,
 } from './schedule.ts';
 
-/** The longest time in which all stretches come once. */
+/** The intended length of a round. The time limit is divided into equal rounds of about this length. */
 const ROUND_MS = 30_000;
-/** The same for devices, which are offline for minutes. It is their default time limit. */
+/** The length of a round for devices, which are offline for minutes. It is also their default time limit. */
 export const DEVICE_ROUND_MS = 160_000;
-/** In a shorter round, a device is offline for at most this share of it. */
+/** A device is offline for at most this share of a round, so that a short round has time for other faults. */
 const OFFLINE_SHARE = 0.8;
-/** A long fault is left out of a round that has less than this beside it. */
-const BESIDE_MS_MIN = 5000;
+/** The time that a long fault must leave for the rest of its round. A round that is too short gets no long fault. */
+const REST_OF_ROUND_MS_MIN = 5000;
 /** The time before a long fault in which instances restart and workers catch up, so that it meets a system at rest. */
-const CALM_MS = 2500;
-/** The start of a run, in which pools connect and instances show what they do. It is at most a fifth of the stretch. */
-const WARM_UP_MS = 1000;
-/** Faults of connections take no time to inject. They come this many times in an interval, and fill most of it. */
-const CONNECTION_FAULT = { pace: 2, share: 0.85 };
-/** The length of a fault of nodes, and the pause before it, as shares of the interval. */
-const NODE_FAULT = { length: [0.1, 0.7], gap: [0.15, 0.4] } as const;
+const QUIET_MS = 2500;
+/** A run begins without faults, so that pools can connect: for `ms`, but at most for the first stretch by `divisor`. */
+const WARM_UP = { ms: 1000, divisor: 5 };
+/** Faults of connections take no time to inject, so `perInterval` of them fit. Each fills `share` of its time slot. */
+const CONNECTION_FAULT = { perInterval: 2, share: 0.85 };
+/** The length of a fault of nodes, and the pause before it, as shares of the interval between faults. */
+const NODE_FAULT = { length: { min: 0.1, max: 0.7 }, gap: { min: 0.15, max: 0.4 } };
 
-type Timed = Omit<ScheduledFault, 'id'>;
+/** A scheduled fault that has no id yet. */
+type TimedFault = Omit<ScheduledFault, 'id'>;
+/** One kind of fault, with the part of `--nemesis` that names it. Kinds are dealt from a shuffled deck. */
 type Card = readonly [part: NemesisPart, kind: string];
-type Planner = () => Pick<Timed, 'plan'> & { lastsMs: NemesisPart['family']['lastsMs'] };
+/** Plans the next fault of a deck. `lastsMs` is the range of its length, if it is a long fault. */
+type Planner = () => Pick<TimedFault, 'plan'> & { lastsMs: NemesisPart['family']['lastsMs'] };
+type FaultClass = 'long' | 'ofNodes' | 'ofConnections';
+
+interface Span {
+  readonly from: number;
+  readonly to: number;
+}
 
 export function generateStretches(
   parts: readonly NemesisPart[],
@@ -53,41 +62,55 @@ export function generateStretches(
   assertFaultCountWithinLimit(parts, times);
   const { limitMs, intervalMs } = times;
   const { long = [], ofNodes = [], ofConnections = [] } = groupCards(parts);
-  const planLong = createPlanner(long, nodes, random.fork('long'));
-  const planOfNodes = createPlanner(ofNodes, nodes, random.fork('nodes'));
-  const families = [...Map.groupBy(ofConnections, ([{ family }]) => family.name)].map(([name, own]) => ({
-    kinds: own.length,
-    next: createPlanner(own, nodes, random.fork(name)),
+  const planLongFault = createPlanner(long, nodes, random.fork('long'));
+  const planNodeFault = createPlanner(ofNodes, nodes, random.fork('nodes'));
+  // The families of connection faults overlap, so each has its own deck.
+  const cardsByFamily = Map.groupBy(ofConnections, ([{ family }]) => family.name);
+  const connectionFamilies = [...cardsByFamily].map(([name, cards]) => ({
+    kindCount: cards.length,
+    planFault: createPlanner(cards, nodes, random.fork(name)),
   }));
-  const faults: Timed[] = [];
+  const findConnectionsEnd = ({ from, to }: Span): number => {
+    if (ofNodes.length === 0) return to;
+    return ofConnections.length === 0 ? from : Math.round((from + to) / 2);
+  };
+
+  const faults: TimedFault[] = [];
   const rounds = Math.max(1, Math.round(limitMs / ROUND_MS));
   for (let round = 0; round < rounds; round++) {
-    const own = random.fork(round);
-    const [from, to] = [round, round + 1].map((border) => Math.round((border * limitMs) / rounds));
-    const last = long.length === 0 ? undefined : placeLast(planLong, from, to, own);
-    const until = last === undefined ? to : last.start - CALM_MS;
-    const middle =
-      ofNodes.length === 0 ? until : ofConnections.length === 0 ? from : Math.round((from + until) / 2);
-    const warm = round === 0 ? Math.min(WARM_UP_MS, middle / 5) : from;
-    // A fault of commits can outlast its slot, and the next faults would be healed at once. In the last round they get
-    // their time all the same. In an earlier one, that would make every later round lag.
-    const lateness = round === rounds - 1 && { keepsLength: true };
-    for (const { kinds, next } of families) {
-      const count = Math.max(kinds, Math.round(((middle - warm) * CONNECTION_FAULT.pace) / intervalMs));
-      faults.push(...spreadEvenly(next, count, warm, middle).map((fault) => ({ ...fault, ...lateness })));
+    const roundRandom = random.fork(round);
+    const from = Math.round((round * limitMs) / rounds);
+    const to = Math.round(((round + 1) * limitMs) / rounds);
+    const longFault =
+      long.length === 0 ? undefined : placeLongFault(planLongFault, { from, to }, roundRandom);
+    const nodesEnd = longFault === undefined ? to : longFault.start - QUIET_MS;
+    const connectionsEnd = findConnectionsEnd({ from, to: nodesEnd });
+    const connectionsStart = round === 0 ? Math.min(WARM_UP.ms, connectionsEnd / WARM_UP.divisor) : from;
+    // A fault of commits can outlast its slot, and the next faults would then be healed at once. In the last round they
+    // keep their length instead. In an earlier round, that would delay all later rounds.
+    const lengthOption = round === rounds - 1 && { keepsLength: true };
+    const slots = Math.round(
+      ((connectionsEnd - connectionsStart) * CONNECTION_FAULT.perInterval) / intervalMs,
+    );
+    for (const { kindCount, planFault } of connectionFamilies) {
+      const spread = spreadEvenly(planFault, Math.max(kindCount, slots), {
+        from: connectionsStart,
+        to: connectionsEnd,
+      });
+      faults.push(...spread.map((fault) => ({ ...fault, ...lengthOption })));
     }
-    const draw = ([low, high]: readonly [number, number]): number =>
-      Math.ceil(own.between(low, high) * intervalMs);
-    for (let start = middle + draw(NODE_FAULT.gap); start < until; start += draw(NODE_FAULT.gap)) {
-      const end = Math.min(until, start + draw(NODE_FAULT.length));
-      faults.push({ start, end, plan: planOfNodes().plan });
-      start = end;
-    }
-    if (last !== undefined) faults.push(last);
+    faults.push(
+      ...placeNodeFaults(planNodeFault, { from: connectionsEnd, to: nodesEnd }, intervalMs, roundRandom),
+    );
+    if (longFault !== undefined) faults.push(longFault);
   }
   return faults.sort((a, b) => a.start - b.start).map((fault, id) => ({ id, ...fault }));
 }
 
+/**
+ * The schedule for an application whose instances are devices, such as phones that sync. Here the faults of nodes come
+ * first: a later restart could excuse the loss of earlier edits, and would reconnect a device that has given up.
+ */
 export function generateDeviceStretches(
   parts: readonly NemesisPart[],
   nodes: readonly NodeId[],
@@ -96,64 +119,85 @@ export function generateDeviceStretches(
 ): ScheduledFault[] {
   assertFaultCountWithinLimit(parts, times);
   const { long = [], ofNodes = [], ofConnections = [] } = groupCards(parts);
-  const planLong = createPlanner(long, nodes, random.fork('long'));
+  const planLongFault = createPlanner(long, nodes, random.fork('long'));
   const stretches = [ofNodes, ofConnections].filter(({ length }) => length > 0);
   const rounds = Math.max(1, Math.floor(times.limitMs / DEVICE_ROUND_MS));
   const roundMs = Math.floor(times.limitMs / rounds);
-  const faults: Timed[] = [];
+  const faults: TimedFault[] = [];
   for (let from = 0; from < rounds * roundMs; from += roundMs) {
-    const own = random.fork(from);
-    const last = long.length === 0 ? undefined : planLong();
-    const [least, most] = last?.lastsMs ?? [0, 0];
-    const shortMs = roundMs - Math.round(Math.min(own.between(least, most), OFFLINE_SHARE * roundMs));
-    for (const [place, cards] of stretches.entries()) {
-      const limitMs = Math.floor(shortMs / stretches.length);
-      const shift = from + place * limitMs;
-      const singles = cards.map(([{ family }, kind]) => ({ family, kinds: [kind] }));
-      // No fault keeps its length, because a late one would reach into the next stretch.
-      for (const { start, end, plan } of generateStretches(singles, nodes, own.fork(place), {
-        ...times,
-        limitMs,
-      }))
-        faults.push({ start: start + shift, end: end + shift, plan });
+    const roundRandom = random.fork(from);
+    const longFault = long.length === 0 ? undefined : planLongFault();
+    const [minMs, maxMs] = longFault?.lastsMs ?? [0, 0];
+    const offlineMs = Math.round(Math.min(roundRandom.between(minMs, maxMs), OFFLINE_SHARE * roundMs));
+    const onlineMs = roundMs - offlineMs;
+    for (const [index, cards] of stretches.entries()) {
+      const limitMs = Math.floor(onlineMs / stretches.length);
+      const offsetMs = from + index * limitMs;
+      const stretchParts = cards.map(([{ family }, kind]) => ({ family, kinds: [kind] }));
+      const stretch = generateStretches(stretchParts, nodes, roundRandom.fork(index), { ...times, limitMs });
+      // `keepsLength` is dropped, because a late fault would reach into the next stretch.
+      for (const { start, end, plan } of stretch)
+        faults.push({ start: start + offsetMs, end: end + offsetMs, plan });
     }
-    if (last !== undefined) faults.push({ start: from + shortMs, end: from + roundMs, plan: last.plan });
+    if (longFault !== undefined)
+      faults.push({ start: from + onlineMs, end: from + roundMs, plan: longFault.plan });
   }
   return faults.map((fault, id) => ({ ...fault, id }));
 }
 
-function groupCards(
-  parts: readonly NemesisPart[],
-): Partial<Record<ReturnType<typeof classifyFault>, Card[]>> {
+function groupCards(parts: readonly NemesisPart[]): Partial<Record<FaultClass, Card[]>> {
   const cards = parts.flatMap((part) => part.kinds.map((kind): Card => [part, kind]));
   return Object.groupBy(cards, classifyFault);
 }
 
-export function findLongestFaultMs(faults: readonly Timed[]): number {
-  return faults.reduce((most, { start, end }) => Math.max(most, end - start), 0);
+export function findLongestFaultMs(faults: readonly TimedFault[]): number {
+  return faults.reduce((longest, { start, end }) => Math.max(longest, end - start), 0);
 }
 
-export function classifyFault([{ family }, kind]: Card): 'long' | 'ofNodes' | 'ofConnections' {
+/** The stretch to which a kind of fault belongs. */
+export function classifyFault([{ family }, kind]: Card): FaultClass {
   if (family.lastsMs !== undefined) return 'long';
   const needs = requiredAbilities(family, kind);
-  const isOfConnections = needs.length > 0 && needs.every((one) => one === 'statements' || one === 'steps');
+  const isOfConnections =
+    needs.length > 0 && needs.every((ability) => ability === 'statements' || ability === 'steps');
   return isOfConnections ? 'ofConnections' : 'ofNodes';
 }
 
-/** A long fault that ends with the round. Undefined if the round is too short for it. */
-function placeLast(next: Planner, from: number, to: number, random: Random): Timed | undefined {
-  const { plan, lastsMs: [least, most] = [0, 0] } = next();
-  const room = to - from - BESIDE_MS_MIN;
-  if (room < least) return undefined;
-  return { start: to - Math.round(random.between(least, Math.min(most, room))), end: to, plan };
+/** Plans a long fault that ends with the round. Undefined if the round is too short for the fault. */
+function placeLongFault(planFault: Planner, { from, to }: Span, random: Random): TimedFault | undefined {
+  const { plan, lastsMs } = planFault();
+  const [minMs, maxMs] = lastsMs ?? [0, 0];
+  const availableMs = to - from - REST_OF_ROUND_MS_MIN;
+  if (availableMs < minMs) return undefined;
+  return { start: to - Math.round(random.between(minMs, Math.min(maxMs, availableMs))), end: to, plan };
 }
 
-function spreadEvenly(next: Planner, count: number, from: number, to: number): Timed[] {
-  const at = (slots: number): number => Math.round(from + (slots * (to - from)) / count);
+/** Fills the span with one fault after another, with random lengths and pauses. */
+function placeNodeFaults(
+  planFault: Planner,
+  { from, to }: Span,
+  intervalMs: number,
+  random: Random,
+): TimedFault[] {
+  const pickMs = ({ min, max }: typeof NODE_FAULT.gap): number =>
+    Math.ceil(random.between(min, max) * intervalMs);
+  const faults: TimedFault[] = [];
+  let start = from + pickMs(NODE_FAULT.gap);
+  while (start < to) {
+    const end = Math.min(to, start + pickMs(NODE_FAULT.length));
+    faults.push({ start, end, plan: planFault().plan });
+    start = end + pickMs(NODE_FAULT.gap);
+  }
+  return faults;
+}
+
+/** Divides the span into `count` equal slots, and puts a fault at the end of each slot. */
+function spreadEvenly(planFault: Planner, count: number, { from, to }: Span): TimedFault[] {
+  const timeAfter = (slots: number): number => Math.round(from + (slots * (to - from)) / count);
   return Array.from({ length: count }, (_, slot) => ({
-    start: at(slot + 1 - CONNECTION_FAULT.share),
-    end: at(slot + 1),
-    plan: next().plan,
+    start: timeAfter(slot + 1 - CONNECTION_FAULT.share),
+    end: timeAfter(slot + 1),
+    plan: planFault().plan,
   }));
 }
 

@@ -1,10 +1,11 @@
 /**
- * Triggers: events that start a fault in place of a time. A number of client operations has ended, a new leader was
- * elected, or a node's program passed a fail point.
+ * *Triggers* are events that start a fault in place of a time: a number of client operations has ended, the leader has
+ * changed, or a node program has passed a named *fail point* in its code. Users write them in schedule files.
+ * `Triggers` watches for these events during a run, and tells the schedule's generator when each fault is due.
  *
- * The harness probes the nodes for these events, from when the first such fault may begin until the last has begun; a
- * run without such faults sends no probes. An event is noticed up to one probe interval late. The family `crash-point`
- * kills a node exactly at a point.
+ * The harness polls the nodes only from when the first such fault may begin until the last has begun, so a run without
+ * triggers sends no requests. An event is noticed up to one poll late. To kill a node exactly at a point, use the fault
+ * type `crash-point` instead.
  */
 import { z } from 'zod';
 import type { Cluster } from '../../cluster/cluster.ts';
@@ -12,20 +13,20 @@ import { probePoints, probeRole, type RoleProbe } from '../../cluster/probe.ts';
 import type { NodeId } from '../../node/program.ts';
 import { NANOS_PER_MS, type Interruption, type Time } from '../../base/time.ts';
 
-const count = z.int().min(1);
+const countShape = z.int().min(1);
 
 export const triggerShape = z.union(
   [
-    z.strictObject({ operations: count, afterMs: z.number().min(0).optional() }),
+    z.strictObject({ operations: countShape, afterMs: z.number().min(0).optional() }),
     z.strictObject({
       state: z.enum(['new-leader', 'no-leader']),
-      nth: count.optional(),
+      nth: countShape.optional(),
       afterMs: z.number().min(0).optional(),
     }),
     z.strictObject({
       point: z.string().min(1),
       node: z.string().optional(),
-      nth: count.optional(),
+      nth: countShape.optional(),
       afterMs: z.number().min(0).optional(),
     }),
   ],
@@ -42,57 +43,71 @@ export type Trigger = z.infer<typeof triggerShape>;
 type StateTrigger = Extract<Trigger, { readonly state: unknown }>;
 type PointTrigger = Extract<Trigger, { readonly point: unknown }>;
 
-/** A node that takes longer than this to answer, in real or virtual time, does not count as leader. */
-const ANSWER_MS = 150;
+/** The default timeout of a poll, in real or virtual time. A node that responds later does not count as the leader. */
+const POLL_TIMEOUT_MS = 150;
 
 /** A fault that may wait for a trigger. */
-export interface Waiting {
+export interface TriggeredFault {
   readonly id: number;
   /** When the fault starts to wait, in milliseconds since the start of the test. */
   readonly start: number;
   readonly trigger?: Trigger;
 }
 
+/** Describes a trigger for reports, as in "after 100 operations" or "50 ms after time 2 of a new leader". */
 export function describeTrigger(trigger: Trigger): string {
   const { afterMs = 0 } = trigger;
-  const late = afterMs === 0 ? '' : `${afterMs} ms after `;
-  if ('operations' in trigger) return `${late === '' ? 'after ' : late}${trigger.operations} operations`;
+  const delay = afterMs === 0 ? '' : `${afterMs} ms after `;
+  if ('operations' in trigger) return `${delay === '' ? 'after ' : delay}${trigger.operations} operations`;
   const { nth = 1 } = trigger;
-  const which = nth === 1 ? '' : `time ${nth} of `;
+  const occurrence = nth === 1 ? '' : `time ${nth} of `;
   if ('point' in trigger) {
     const where = trigger.node === undefined ? '' : ` at ${trigger.node}`;
-    return `${late === '' ? 'at ' : late}${which}the point ${trigger.point}${where}`;
+    return `${delay === '' ? 'at ' : delay}${occurrence}the point ${trigger.point}${where}`;
   }
   const what = trigger.state === 'new-leader' ? 'a new leader' : 'nobody leading';
-  return `${late === '' ? 'at ' : late}${which}${what}`;
+  return `${delay === '' ? 'at ' : delay}${occurrence}${what}`;
 }
 
 export class Triggers {
   readonly #cluster: Cluster;
   readonly #time: Time;
   readonly #pollMs: number;
-  readonly #roleMs: number;
-  readonly #waiting: readonly Watch[];
-  readonly #due = new Map<number, number>();
+  readonly #roleTimeoutMs: number;
+  /** The progress of each fault that has a trigger. */
+  readonly #progress: readonly TriggerProgress[];
+  /** When each fault is due on the test's clock, by the fault's id. A fault is absent until its event has happened. */
+  readonly #dueNs = new Map<number, number>();
   readonly #listeners = new Set<() => void>();
-  readonly #leaders: Leaders;
-  #completed = 0;
+  readonly #leaders: LeaderTracker;
+  #completedOperations = 0;
 
-  /** Probes the nodes every `pollMs`. `time` is the test's clock. A node gets `roleMs` to say whether it leads. */
-  constructor(faults: readonly Waiting[], cluster: Cluster, time: Time, pollMs: number, roleMs = ANSWER_MS) {
+  /**
+   * @param time the test's clock
+   * @param pollMs the pause between two polls of a node
+   * @param roleTimeoutMs how long a node may take to say whether it leads
+   */
+  constructor(
+    faults: readonly TriggeredFault[],
+    cluster: Cluster,
+    time: Time,
+    pollMs: number,
+    roleTimeoutMs = POLL_TIMEOUT_MS,
+  ) {
     this.#cluster = cluster;
     this.#time = time;
     this.#pollMs = pollMs;
-    this.#roleMs = roleMs;
-    this.#waiting = faults.flatMap(({ id, start, trigger }) =>
-      trigger === undefined ? [] : [{ id, since: start * NANOS_PER_MS, trigger, seen: 0, open: false }],
-    );
-    this.#leaders = new Leaders([...cluster.nodes, ...cluster.spares]);
+    this.#roleTimeoutMs = roleTimeoutMs;
+    this.#progress = faults.flatMap(({ id, start, trigger }) => {
+      if (trigger === undefined) return [];
+      return [{ id, sinceNs: start * NANOS_PER_MS, trigger, occurrences: 0, hasBegun: false }];
+    });
+    this.#leaders = new LeaderTracker([...cluster.nodes, ...cluster.spares]);
   }
 
   /** When the fault is due, in nanoseconds since the start of the test; undefined until its event has happened. */
   due(id: number): number | undefined {
-    return this.#due.get(id);
+    return this.#dueNs.get(id);
   }
 
   /** Calls `wake` whenever a fault becomes due; returns a function to unsubscribe. */
@@ -101,89 +116,96 @@ export class Triggers {
     return () => this.#listeners.delete(wake);
   }
 
-  /** A client operation has ended, with any outcome. */
-  completed(): void {
-    this.#completed++;
-    for (const watch of this.#left())
-      if ('operations' in watch.trigger && this.#completed >= watch.trigger.operations) this.#fire(watch);
+  /** Call when a client operation has ended, with any outcome. */
+  countOperation(): void {
+    this.#completedOperations++;
+    for (const progress of this.#listPending())
+      if ('operations' in progress.trigger && this.#completedOperations >= progress.trigger.operations)
+        this.#fire(progress);
   }
 
-  /** Probes the nodes until every fault is due or the test is over. Resolves when no probe is under way. */
-  async watch(over: Interruption): Promise<void> {
-    const looked = this.#waiting.filter(({ trigger }) => !('operations' in trigger));
-    if (looked.length === 0) return;
-    const firstMs = Math.min(...looked.map(({ since }) => since - this.#time.now())) / NANOS_PER_MS;
-    if (firstMs > 0) await this.#time.sleep(firstMs, over);
+  /** Polls the nodes until every fault is due or `ended` aborts. Resolves when no poll is under way. */
+  async watch(ended: Interruption): Promise<void> {
+    const polled = this.#progress.filter(({ trigger }) => !('operations' in trigger));
+    if (polled.length === 0) return;
+    const firstMs = Math.min(...polled.map(({ sinceNs }) => sinceNs - this.#time.now())) / NANOS_PER_MS;
+    if (firstMs > 0) await this.#time.sleep(firstMs, ended);
     const nodes = [...this.#cluster.nodes, ...this.#cluster.spares];
-    await Promise.all(nodes.map((node) => this.#watchNode(node, looked, over)));
+    await Promise.all(nodes.map((node) => this.#watchNode(node, polled, ended)));
   }
 
-  async #watchNode(node: NodeId, looked: readonly Watch[], over: Interruption): Promise<void> {
-    const points = new Points();
-    const left = (): Watch[] => looked.filter(({ id }) => !this.#due.has(id));
-    const roleMatters = ({ trigger }: Watch): boolean =>
+  async #watchNode(node: NodeId, polled: readonly TriggerProgress[], ended: Interruption): Promise<void> {
+    const points = new PointCounter();
+    const listPending = (): TriggerProgress[] => polled.filter(({ id }) => !this.#dueNs.has(id));
+    const needsRole = ({ trigger }: TriggerProgress): boolean =>
       'state' in trigger || ('point' in trigger && trigger.node === 'leader');
-    while (!over.aborted && left().length > 0) {
-      if (left().some(roleMatters)) this.#sawRole(node, await probeRole(this.#cluster, node, this.#roleMs));
-      if (left().some(({ trigger }) => 'point' in trigger))
-        this.#sawPoints(node, points.passed(await probePoints(this.#cluster, node, ANSWER_MS)));
-      await this.#time.sleep(this.#pollMs, over);
+    while (!ended.aborted && listPending().length > 0) {
+      if (listPending().some(needsRole))
+        this.#addRole(node, await probeRole(this.#cluster, node, this.#roleTimeoutMs));
+      if (listPending().some(({ trigger }) => 'point' in trigger))
+        this.#addPoints(node, points.countNewPasses(await probePoints(this.#cluster, node, POLL_TIMEOUT_MS)));
+      await this.#time.sleep(this.#pollMs, ended);
     }
   }
 
-  #sawRole(node: NodeId, role: RoleProbe | undefined): void {
-    const events = this.#leaders.saw(node, role);
-    for (const watch of this.#left()) {
-      const { trigger } = watch;
-      if (!('state' in trigger) || watch.since > this.#time.now()) continue;
+  #addRole(node: NodeId, role: RoleProbe | undefined): void {
+    const events = this.#leaders.addRole(node, role);
+    for (const progress of this.#listPending()) {
+      const { trigger } = progress;
+      if (!('state' in trigger) || progress.sinceNs > this.#time.now()) continue;
       // `no-leader` also fires if it already holds when the wait begins. `new-leader` needs a change.
-      const standing = !watch.open && trigger.state === 'no-leader' && this.#leaders.nobodyLeads;
-      watch.open = true;
-      if (standing || events.includes(trigger.state)) this.#count(watch, trigger, 1);
+      const holdsAlready = !progress.hasBegun && trigger.state === 'no-leader' && this.#leaders.nobodyLeads;
+      progress.hasBegun = true;
+      if (holdsAlready || events.includes(trigger.state)) this.#count(progress, trigger, 1);
     }
   }
 
-  #sawPoints(node: NodeId, passed: ReadonlyMap<string, number>): void {
-    for (const watch of this.#left()) {
-      const { trigger } = watch;
-      if (!('point' in trigger) || watch.since > this.#time.now()) continue;
+  #addPoints(node: NodeId, passed: ReadonlyMap<string, number>): void {
+    for (const progress of this.#listPending()) {
+      const { trigger } = progress;
+      if (!('point' in trigger) || progress.sinceNs > this.#time.now()) continue;
       const wanted = trigger.node === 'leader' ? this.#leaders.leader : trigger.node;
       if (trigger.node === undefined || wanted === node)
-        this.#count(watch, trigger, passed.get(trigger.point) ?? 0);
+        this.#count(progress, trigger, passed.get(trigger.point) ?? 0);
     }
   }
 
-  #count(watch: Watch, { nth = 1 }: StateTrigger | PointTrigger, times: number): void {
-    watch.seen += times;
-    if (watch.seen >= nth) this.#fire(watch);
+  #count(progress: TriggerProgress, { nth = 1 }: StateTrigger | PointTrigger, times: number): void {
+    progress.occurrences += times;
+    if (progress.occurrences >= nth) this.#fire(progress);
   }
 
-  #left(): Watch[] {
-    return this.#waiting.filter(({ id }) => !this.#due.has(id));
+  #listPending(): TriggerProgress[] {
+    return this.#progress.filter(({ id }) => !this.#dueNs.has(id));
   }
 
-  #fire({ id, since, trigger: { afterMs = 0 } }: Watch): void {
-    this.#due.set(id, Math.max(since, this.#time.now() + afterMs * NANOS_PER_MS));
+  #fire({ id, sinceNs, trigger: { afterMs = 0 } }: TriggerProgress): void {
+    this.#dueNs.set(id, Math.max(sinceNs, this.#time.now() + afterMs * NANOS_PER_MS));
     for (const wake of this.#listeners) wake();
   }
 }
 
-interface Watch {
+/** The progress of one fault's trigger. */
+interface TriggerProgress {
+  /** The fault's id. */
   readonly id: number;
-  /** Nanoseconds since the start of the test. */
-  readonly since: number;
+  /** When the fault starts to wait, in nanoseconds since the start of the test. Earlier events do not count. */
+  readonly sinceNs: number;
   readonly trigger: Trigger;
-  seen: number;
-  /** Whether the wait has begun. */
-  open: boolean;
+  /** How often the event has happened so far. */
+  occurrences: number;
+  /** Whether a node's role has been polled since `sinceNs`. */
+  hasBegun: boolean;
 }
 
-/** The current leader, from what each node says about itself. */
-class Leaders {
+/** Tracks the current leader from what each node says about itself. */
+class LeaderTracker {
+  /** The nodes that have not been polled yet. Until all have been polled, any of them may lead. */
   readonly #unasked: Set<NodeId>;
   readonly #leading = new Set<NodeId>();
-  /** The last new leader, and its epoch. */
+  /** The node that has most recently become the leader. */
   leader: NodeId | undefined;
+  /** The term number of that leader. */
   #epoch = -1;
   nobodyLeads = false;
 
@@ -191,9 +213,13 @@ class Leaders {
     this.#unasked = new Set(nodes);
   }
 
-  /** The events that a node's answer reveals. A node that already leads at its first answer is not a new leader. */
-  saw(node: NodeId, role: RoleProbe | undefined): StateTrigger['state'][] {
-    const first = this.#unasked.delete(node);
+  /**
+   * Returns the events that a poll reveals. A node that already leads at its first poll is not a new leader.
+   *
+   * @param role undefined if the node has not responded
+   */
+  addRole(node: NodeId, role: RoleProbe | undefined): StateTrigger['state'][] {
+    const isFirstPoll = this.#unasked.delete(node);
     if (role?.leads !== true) this.#leading.delete(node);
     else this.#leading.add(node);
     const isNew = role?.leads === true && this.#supersedes(node, role.epoch);
@@ -201,13 +227,13 @@ class Leaders {
       this.leader = node;
       this.#epoch = role.epoch;
     }
-    const nobody = this.#unasked.size === 0 && this.#leading.size === 0;
-    const becameNobody = nobody && !this.nobodyLeads;
-    this.nobodyLeads = nobody;
-    return [
-      ...(isNew && !first ? ['new-leader' as const] : []),
-      ...(becameNobody ? ['no-leader' as const] : []),
-    ];
+    const isLeaderless = this.#unasked.size === 0 && this.#leading.size === 0;
+    const becameLeaderless = isLeaderless && !this.nobodyLeads;
+    this.nobodyLeads = isLeaderless;
+    const events: StateTrigger['state'][] = [];
+    if (isNew && !isFirstPoll) events.push('new-leader');
+    if (becameLeaderless) events.push('no-leader');
+    return events;
   }
 
   /** For systems without epochs, another node with the same epoch counts as a new leader. */
@@ -216,12 +242,15 @@ class Leaders {
   }
 }
 
-/** How often one node has passed its fail points, over all its incarnations. */
-class Points {
+/** Counts how often one node passes its fail points, across its restarts. */
+class PointCounter {
+  /** The node's counts at the previous poll, by the name of the point. */
   #last: Readonly<Record<string, number>> | undefined;
 
-  /** How often each point was passed since the previous probe. A count that fell means that the node restarted. */
-  passed(counts: Readonly<Record<string, number>> | undefined): ReadonlyMap<string, number> {
+  /**
+   * How often each point was passed since the previous poll. A count that has fallen means that the node has restarted.
+   */
+  countNewPasses(counts: Readonly<Record<string, number>> | undefined): ReadonlyMap<string, number> {
     if (counts === undefined) return new Map();
     const before = this.#last;
     this.#last = counts;

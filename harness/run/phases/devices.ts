@@ -1,7 +1,10 @@
 /**
- * The end of a run whose instances are devices. A device may take minutes to reconnect, and most take a second. So the
- * run reads them all until nothing is missing. It then goes on for a while, because a device that reconnects late may
- * send an edit again. Only the last read of each device is final.
+ * The final reads of an application whose instances are *devices*, such as phones that sync their data. drive/phases.ts
+ * calls `readDevices` after all faults are healed.
+ *
+ * Most devices reconnect within a second, but some take minutes. So the run reads all devices again and again until the
+ * workload says that they have *settled*: no device lacks an edit. It then waits some more, because a device that
+ * reconnects late may send an edit a second time. Only the last read of each device is marked as final.
  */
 import { NANOS_PER_MS, type Time, formatDuration } from '../../base/time.ts';
 import { type Generator, delay, onThreads, op, repeat, untilOk } from '../../generator/index.ts';
@@ -9,54 +12,73 @@ import type { Recorder } from '../../history/recorder.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Devices } from '../target/workload.ts';
 
-/** Idle time is nearly free in the simulator, so it outlasts the 90 s after which MQTT gives up a connection. */
+/**
+ * The default wait for late edits. Idle time is nearly free in the simulator, so the wait there outlasts the 90 s after
+ * which MQTT gives up a connection.
+ */
 const WATCH_MS = { simulated: 100_000, real: 30_000 };
-/** Each read holds a whole state, so the pauses between them double. */
-const PAUSE_MS = { first: 250, most: 20_000 };
+/** The pause between two rounds of reads. It doubles, because each read adds a device's whole state to the history. */
+const PAUSE_MS = { first: 250, max: 20_000 };
+/** A read is tried up to this many times, with this gap, until it succeeds. */
 const RETRY = { times: 3, gapMs: 1000 };
 
 interface DeviceRun {
+  /** The names of the devices. */
   readonly nodes: readonly NodeId[];
   readonly recorder: Pick<Recorder, 'operations'>;
   readonly time: Time;
   readonly isSimulated: boolean;
+  /**
+   * Whether to skip the repeated reads, and wait for the whole `settleMs` instead. Shrinking sets it to get fewer
+   * reads.
+   */
   readonly pollsOnce?: boolean | undefined;
   readonly signal: AbortSignal;
+  /** Performs these operations at the given device. */
   readonly readAt: (node: NodeId, reads: Generator) => Promise<void>;
+  /** Shows a line to the user. */
   readonly progress: (line: string) => void;
 }
 
 export async function readDevices(devices: Devices, run: DeviceRun): Promise<void> {
-  const { nodes, recorder, time, signal, progress } = run;
-  const { read, settleMs, watchMs = WATCH_MS[run.isSimulated ? 'simulated' : 'real'] } = devices;
-  const readEach = async (isFinal: boolean): Promise<void> => {
-    for (const node of nodes) {
-      const tries = untilOk(delay(RETRY.gapMs, repeat(op(read, isFinal ? node : null), RETRY.times)));
-      if (!signal.aborted)
-        await run.readAt(
-          node,
-          onThreads((thread) => thread === 0, tries),
-        );
-    }
-  };
-  const settle = async (): Promise<boolean> => {
-    const endNs = time.now() + settleMs * NANOS_PER_MS;
-    for (let pauseMs = PAUSE_MS.first; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.most)) {
-      await readEach(false);
-      if (devices.isSettled(recorder.operations)) return true;
-      const leftMs = Math.ceil((endNs - time.now()) / NANOS_PER_MS);
-      if (leftMs <= 0) break;
-      await time.sleep(run.pollsOnce ? leftMs : Math.min(pauseMs, leftMs), signal);
-      if (run.pollsOnce) break;
-    }
-    return false;
-  };
+  const { time, signal, progress } = run;
+  const { settleMs, watchMs = WATCH_MS[run.isSimulated ? 'simulated' : 'real'] } = devices;
   progress(`waiting up to ${formatDuration(settleMs)} for the devices to catch up`);
-  if (await settle()) {
+  if (await awaitSettled(devices, run)) {
     progress(`waiting ${formatDuration(watchMs)} for what arrives late`);
     await time.sleep(watchMs, signal);
-    // What has arrived late at one device may still be on its way to another.
-    await settle();
+    // An edit that has arrived late at one device may still be on its way to another device.
+    await awaitSettled(devices, run);
   }
-  await readEach(true);
+  await readEachDevice(devices, run, { isFinal: true });
+}
+
+/** Reads the devices until they have settled, for at most `settleMs`. Returns whether they have settled. */
+async function awaitSettled(devices: Devices, run: DeviceRun): Promise<boolean> {
+  const { recorder, time, signal } = run;
+  const endNs = time.now() + devices.settleMs * NANOS_PER_MS;
+  for (let pauseMs = PAUSE_MS.first; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)) {
+    await readEachDevice(devices, run, { isFinal: false });
+    if (devices.isSettled(recorder.operations)) return true;
+    const leftMs = Math.ceil((endNs - time.now()) / NANOS_PER_MS);
+    if (leftMs <= 0) break;
+    await time.sleep(run.pollsOnce ? leftMs : Math.min(pauseMs, leftMs), signal);
+    if (run.pollsOnce) break;
+  }
+  return false;
+}
+
+/** Reads one device after another, on the first client thread. */
+async function readEachDevice(
+  devices: Devices,
+  run: DeviceRun,
+  { isFinal }: { isFinal: boolean },
+): Promise<void> {
+  for (const node of run.nodes) {
+    // The checker recognises a final read by the device's name in its invocation.
+    const read = op(devices.read, isFinal ? node : null);
+    const tries = untilOk(delay(RETRY.gapMs, repeat(read, RETRY.times)));
+    const reads = onThreads((thread) => thread === 0, tries);
+    if (!run.signal.aborted) await run.readAt(node, reads);
+  }
 }

@@ -1,4 +1,11 @@
-/** The last phase of a run: the workload's final operations read every key that was used. This file times them. */
+/**
+ * The *final operations* of a run come from the workload's `finalGenerator`. After all faults are healed, they read
+ * every key that was used, so that the checkers can see lost writes.
+ *
+ * `FinalPhase` collects the used keys from the history, gives the final operations a time limit, and tracks which keys
+ * they have not read. drive/phases.ts performs the operations, and the audit (drive/audit/audit.ts) retries the unread
+ * keys.
+ */
 import { type Json, canonical } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { plural } from '../../base/words.ts';
@@ -15,37 +22,40 @@ import { createGenerator } from '../operations.ts';
 import type { Workload } from '../target/workload.ts';
 import { ReplicaReads } from './replica-reads.ts';
 
-/** Default time limit for all final operations together. */
+/** The default time limit for all final operations together. */
 const LIMIT_MS = 15_000;
-/** The phase has time for this many timeouts, so that a read that has timed out is tried again. */
+/** The time limit allows for this many timeouts, so that a read that has timed out can be tried again. */
 const TRIES = 3;
 
 /**
- * Final generators retry without a pause, so a system that refuses at once would get millions of operations. After so
- * many failures in a row, each further failure stops all threads for a moment.
+ * Final generators retry without a pause, so a system that refuses at once would get millions of operations. After this
+ * many failures in a row, each further failure pauses all threads for `pauseNs`.
  */
 const BACK_OFF = { failures: 100, pauseNs: 50 * NANOS_PER_MS };
 
 export interface UnreadKey {
-  /** Undefined stands for all operations without a key. */
+  /** The key. Undefined stands for all operations without a key. */
   readonly key: Json | undefined;
+  /** The latest failure of a final operation on the key. Undefined if no final operation has reached the key. */
   readonly failure: Operation | undefined;
 }
 
 export class FinalPhase {
-  /** The timeout of one final operation. Undefined if it is that of all other operations. */
+  /** The timeout of one final operation. Undefined if the plan's usual timeout applies. */
   readonly timeoutMs: number | undefined;
   readonly #plan: TestPlan;
   readonly #workload: Workload;
-  /** The keys that were used, by their canonical form. In the phase, those that it has not read yet. */
+  /** The used keys on which no final operation has succeeded yet, by their canonical JSON. */
   readonly #unread = new Map<string, Json | undefined>();
-  /** The latest failure in the phase, for each of those keys that has had one. */
+  /** The latest failure of a final operation on each key, by the key's canonical JSON. */
   readonly #failures = new Map<string, Operation>();
+  /** Undefined unless the nodes are replicas, each of which should serve the final reads. */
   readonly #replicas: ReplicaReads | undefined;
   #hasBegun = false;
+  /** When a final operation last succeeded on a key that was unread. */
   #lastReadNs = -Infinity;
   #wasOutOfTime = false;
-  /** Whether the final operations have keys. Otherwise one of them may read all keys. */
+  /** Whether any final operation has had a key. If not, a single operation may have read all keys. */
   #hasKeys = false;
   #failuresInARow = 0;
   #pausedUntilNs = 0;
@@ -53,30 +63,35 @@ export class FinalPhase {
   constructor(
     plan: TestPlan,
     workload: Workload,
-    { hasReplicas, finalTimeoutMs: leastMs }: Kind,
+    { hasReplicas, finalTimeoutMs: minTimeoutMs }: Kind,
     isSimulated: boolean,
   ) {
     this.#plan = plan;
     this.#workload = workload;
     this.#replicas = hasReplicas ? new ReplicaReads(isSimulated) : undefined;
-    this.timeoutMs = plan.finalTimeoutMs ?? (leastMs && Math.max(leastMs, plan.operationTimeoutMs));
+    this.timeoutMs = plan.finalTimeoutMs ?? (minTimeoutMs && Math.max(minTimeoutMs, plan.operationTimeoutMs));
   }
 
   /** Takes each entry of a client, from the start of the run. */
   add(entry: Operation): void {
     const { type, key, time } = entry;
-    if (this.#hasBegun) {
-      this.#replicas?.add(entry);
-      this.#countFailure(entry);
-      this.#hasKeys ||= key !== undefined;
-      const name = canonical(key ?? null);
-      if (type === 'ok' && this.#unread.delete(name) && key !== undefined) this.#lastReadNs = time;
-      if (type !== 'invoke' && this.#unread.has(name)) this.#failures.set(name, entry);
-    } else if (type === 'invoke') this.#unread.set(canonical(key ?? null), key);
+    if (!this.#hasBegun) {
+      if (type === 'invoke') this.#unread.set(canonical(key ?? null), key);
+      return;
+    }
+    this.#replicas?.add(entry);
+    this.#countFailure(entry);
+    this.#hasKeys ||= key !== undefined;
+    const keyId = canonical(key ?? null);
+    if (type === 'invoke' || !this.#unread.has(keyId)) return;
+    if (type === 'ok') {
+      this.#unread.delete(keyId);
+      if (key !== undefined) this.#lastReadNs = time;
+    } else this.#failures.set(keyId, entry);
   }
 
   #countFailure(entry: Operation): void {
-    // A run without an audit is older, and must repeat as it was recorded.
+    // Stored runs whose plan has no audit were made without the back-off, and must replay unchanged.
     if (entry.type === 'invoke' || this.#plan.audit === undefined) return;
     const isResponse = entry.type === 'ok' || (isRefused(entry) && MAY_FAIL.includes(entry.f));
     this.#failuresInARow = isResponse ? 0 : this.#failuresInARow + 1;
@@ -88,8 +103,8 @@ export class FinalPhase {
    * only if the phase ran out of time, because a workload may skip keys.
    */
   listUnread(): UnreadKey[] {
-    return [...this.#unread].flatMap(([name, key]) => {
-      const failure = this.#failures.get(name);
+    return [...this.#unread].flatMap(([keyId, key]) => {
+      const failure = this.#failures.get(keyId);
       const isMissed = this.#wasOutOfTime && this.#hasKeys && key !== undefined;
       return failure !== undefined || isMissed ? { key, failure } : [];
     });
@@ -98,16 +113,18 @@ export class FinalPhase {
   /**
    * Returns the final operations with their time limit, or undefined if the workload has none.
    *
-   * @param again the keys and the time of a further try
+   * @param nodes the cluster's current members
+   * @param withoutClients the members that take no requests from clients
+   * @param retry the keys and the time limit, if this call repeats the final operations on some keys
    */
   begin(
     nodes: readonly string[],
     nowNs: number,
     withoutClients: readonly string[] = [],
-    again?: { readonly keys: readonly (Json | undefined)[]; readonly limitMs: number },
+    retry?: { readonly keys: readonly (Json | undefined)[]; readonly limitMs: number },
   ): Generator | undefined {
     const { concurrency, finalTimeoutMs = 0, operationTimeoutMs } = this.#plan;
-    const keys = (again?.keys ?? [...this.#unread.values()]).filter((key) => key !== undefined);
+    const keys = (retry?.keys ?? [...this.#unread.values()]).filter((key) => key !== undefined);
     const clientNodes = nodes.filter((node) => !withoutClients.includes(node));
     const final = createGenerator(this.#workload, 'finalGenerator', {
       concurrency,
@@ -117,10 +134,10 @@ export class FinalPhase {
     });
     if (final === undefined) return undefined;
     this.#hasBegun = true;
-    const usualLimitMs = this.#workload.finalLimitMs ?? Math.max(LIMIT_MS, TRIES * (this.timeoutMs ?? 0));
-    const endNs =
-      nowNs + Math.round((again?.limitMs ?? Math.max(usualLimitMs, TRIES * finalTimeoutMs)) * NANOS_PER_MS);
-    // A long run has more keys than any fixed time allows for, so the reads go on while they reach further keys.
+    const defaultLimitMs = this.#workload.finalLimitMs ?? Math.max(LIMIT_MS, TRIES * (this.timeoutMs ?? 0));
+    const limitMs = retry?.limitMs ?? Math.max(defaultLimitMs, TRIES * finalTimeoutMs);
+    const endNs = nowNs + Math.round(limitMs * NANOS_PER_MS);
+    // A long run has more keys than any fixed time allows for, so each newly read key extends the deadline.
     const graceNs = Math.round((this.timeoutMs ?? operationTimeoutMs) * NANOS_PER_MS);
     const paced = intercept(clients(final), (inner, context) =>
       context.time < this.#pausedUntilNs ? { until: this.#pausedUntilNs } : inner.next(context),
@@ -133,22 +150,24 @@ export class FinalPhase {
   }
 
   /**
-   * Follows the final operations with their reads at every other node. Returns a sentence for each node that has not
-   * served them all.
+   * Repeats the successful final reads at each node that has not served them. Returns a sentence for each node that
+   * still has not served them all.
+   *
+   * @param readAt performs the reads at the given node
    */
   async readEveryReplica(
-    entries: readonly string[],
+    clientNodes: readonly string[],
     readAt: (node: string, reads: Generator) => Promise<void>,
   ): Promise<string[]> {
     const replicas = this.#replicas;
-    if (replicas === undefined || entries.length < 2) return [];
+    if (replicas === undefined || clientNodes.length < 2) return [];
     const gaps: string[] = [];
-    for (const node of entries) {
+    for (const node of clientNodes) {
       if (replicas.listMissing(node).length === 0) continue;
       await readAt(node, replicas.begin(node));
-      const { length } = replicas.listMissing(node);
-      if (length > 0)
-        gaps.push(`${node} did not serve ${plural(length, 'final read')} that other nodes served`);
+      const missing = replicas.listMissing(node).length;
+      if (missing > 0)
+        gaps.push(`${node} did not serve ${plural(missing, 'final read')} that other nodes served`);
     }
     return gaps;
   }

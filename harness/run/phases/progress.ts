@@ -1,13 +1,14 @@
 /**
- * The progress phase, which tests liveness after safety. Once all faults are healed, the largest minority is taken away
- * for good. The majority that is left, whole and connected, must complete operations within a time limit.
+ * Plans the *progress phase*, which tests liveness. Once all faults are healed, the largest minority that the system
+ * can lose is taken away for the whole phase (removal.ts). The remaining majority is healthy and connected, and must
+ * complete operations within a time limit.
  *
  * The workload says which operations prove progress (`Workload.progressGenerator`). A read that any node may serve
- * proves nothing, and some operations, such as a compare-and-set, may rightly fail for ever. The clients' usual
- * operations pause during the phase, since a failure that takes hundreds of operations to show is hard to read.
+ * proves nothing, and some operations, such as a compare-and-set, may rightly fail forever. The clients' usual
+ * operations pause during the phase, because a failure among hundreds of operations is hard to read.
  *
- * This file picks the phase from the seed. drive/phases.ts performs it, and history/progress.ts defines how it is
- * recorded.
+ * This file picks the minority and the fault from the seed. drive/phases.ts performs the phase, and history/progress.ts
+ * defines how it is recorded.
  */
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { FaultFamily, FaultPlan } from '../../cluster/fault.ts';
@@ -16,13 +17,20 @@ import { PROGRESS, type ProgressStart } from '../../history/progress.ts';
 import { isJsonObject, type Json } from '../../base/json.ts';
 import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
-import { countMinority, drawTaker, keepsToLast, listTakers, planRemoval } from './removal.ts';
+import {
+  countMinority,
+  pickRemovalFamily,
+  sparesSameNodes,
+  listRemovalFamilies,
+  planRemoval,
+} from './removal.ts';
 import type { TestPlan } from '../../store/results.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 import { createGenerator } from '../operations.ts';
 
+/** How long a node may take to report its status. A removed node may never respond, so the wait is short. */
 const STATUS_TIMEOUT_MS = 500;
 
 export interface ProgressRequest {
@@ -35,9 +43,11 @@ export interface ProgressRequest {
 }
 
 export interface ProgressPlan {
+  /** The value of the history's entry that begins the phase: which nodes are removed, and how. */
   readonly start: ProgressStart;
   /** The fault that removes the minority. */
   readonly fault: FaultPlan;
+  /** Yields the operations that must succeed. */
   readonly generator: Generator;
 }
 
@@ -47,7 +57,7 @@ export function canProveProgress(target: Target, workload: Workload): boolean {
   return claimed && workload.progressGenerator !== undefined;
 }
 
-/** The phase that the plan asks for; undefined when it asks for none, or the target does not claim progress. */
+/** Plans the phase. Undefined if the plan has no time for it, or if the target or the workload cannot show progress. */
 export function planProgress(request: ProgressRequest): ProgressPlan | undefined {
   const { plan, target, workload, schedule, families = [] } = request;
   const { nodes, concurrency, progressLimitMs: limitMs = 0 } = plan;
@@ -55,21 +65,24 @@ export function planProgress(request: ProgressRequest): ProgressPlan | undefined
   const generator = createGenerator(workload, 'progressGenerator', { concurrency });
   if (generator === undefined) return undefined;
   const random = createRandom(plan.seed).fork('progress');
-  const taker = drawTaker(listTakers(families, target), random);
-  const minority = taker === undefined ? 0 : countMinority(target, nodes.length);
-  const taken = new Set(
-    (schedule.some(keepsToLast) ? nodes.toReversed() : random.shuffle(nodes)).slice(0, minority),
-  );
+  const family = pickRemovalFamily(listRemovalFamilies(families, target), random);
+  const minoritySize = family === undefined ? 0 : countMinority(target, nodes.length);
+  // If the schedule's faults always hit the last nodes, the removal hits those nodes too.
+  const candidates = schedule.some(sparesSameNodes) ? nodes.toReversed() : random.shuffle(nodes);
+  const taken = new Set(candidates.slice(0, minoritySize));
   const away = nodes.filter((node) => taken.has(node));
   const alone = nodes.filter((node) => !taken.has(node));
   return {
-    start: { alone, away, kind: away.length === 0 ? null : (taker?.name ?? null), limitMs },
-    fault: planRemoval(taker?.name ?? 'none', away, alone),
+    start: { alone, away, kind: away.length === 0 ? null : (family?.name ?? null), limitMs },
+    fault: planRemoval(family?.name ?? 'none', away, alone),
     generator,
   };
 }
 
-/** Each node's status as the history records it; null for a node that does not answer. */
+/**
+ * Fetches each node's status for the entry that ends the phase, without the fields that the target marks as
+ * `unrecorded`. The status of a node that does not respond is null.
+ */
 export async function fetchStatuses(
   cluster: Cluster,
   { unrecorded = [] }: Target,
@@ -80,15 +93,15 @@ export async function fetchStatuses(
   return Object.fromEntries(
     cluster.nodes.map((node, index) => {
       const reply = replies[index];
-      return [node, reply.kind === 'answer' ? without(unrecorded, reply.body) : null];
+      return [node, reply.kind === 'answer' ? omitFields(unrecorded, reply.body) : null];
     }),
   );
 }
 
-/** Leaves these fields out at any depth, because a status can contain those of several replicas. */
-function without(fields: readonly string[], value: Json): Json {
-  if (Array.isArray(value)) return value.map((item: Json) => without(fields, item));
+/** Omits these fields at any depth, because one status can contain the statuses of several replicas. */
+function omitFields(fields: readonly string[], value: Json): Json {
+  if (Array.isArray(value)) return value.map((item: Json) => omitFields(fields, item));
   if (!isJsonObject(value)) return value;
   const kept = Object.entries(value).filter(([field]) => !fields.includes(field));
-  return Object.fromEntries(kept.map(([field, inner]) => [field, without(fields, inner)]));
+  return Object.fromEntries(kept.map(([field, inner]) => [field, omitFields(fields, inner)]));
 }

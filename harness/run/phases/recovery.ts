@@ -1,17 +1,17 @@
 /**
- * Keeps the system working under faults. Faults overlap, so a system that needs some seconds to recover may
- * never serve again, and further faults test nothing. So when the clients stall (history/stalls.ts), the nemesis heals
- * everything and waits until they are served again. The rest of the schedule and the time limit then move by the time
- * that was lost. Faults injected during the stall are not repeated, so the system gets that time without faults.
+ * Decides when the main phase of a run pauses its faults, and when it ends. Faults overlap, so a system that needs some
+ * seconds to recover might never serve again, and further faults would test nothing.
  *
- * A real application may take seconds for its first requests, while it compiles code or fills its pools. Faults would
- * meet no traffic then, so its schedule waits for its first response.
+ * A *stall* is a long time in which clients try and nothing succeeds, for one *function* (the `f` of an operation, such
+ * as `read`) or for all (history/stalls.ts). At a stall, a *wait* begins: the nemesis heals everything, and the clients
+ * go on until they are served again. The rest of the schedule and the time limit then move by the time that was lost. A
+ * system that does not recover within the plan's *recovery limit* fails the run.
  *
  * The same wait follows the time limit, so that every run shows whether the system recovers from its last faults. If
- * too little has succeeded by then for a verdict, the run goes on with the rest of its schedule (`TestPlan.overtimes`).
+ * too little has succeeded for a verdict by then, the run gets an *overtime* with the rest of its schedule.
  *
- * Clients go on with their workload all the time. No timer is involved: every decision follows from the history, so a
- * simulated run repeats. A "function" here is the `f` of an operation, such as `read`.
+ * drive/live-run.ts feeds in the history, and the main phase calls `updateDeadline` before each operation. There is no
+ * timer, so a simulated run repeats exactly. All times are in nanoseconds on the test's clock.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { Thread } from '../../generator/generator.ts';
@@ -27,15 +27,20 @@ import type { Pace } from '../faults/pace.ts';
 import type { TestPlan } from '../../store/results.ts';
 
 /** Stalls prolong a run by at most this multiple of its time limit, or by the recovery limit if that is more. */
-const PROLONGED_MAX = 2;
-/** The length of an overtime, as a share of the time limit. It exceeds the share that a verdict needs. */
-const OVERTIME = 0.5;
-/** The share of the recovery limit to wait for a function that has never succeeded, or mostly ends in errors. */
-const SHORT_SHARE = 0.25;
-/** A function with mostly errors is healthy again after this many successes, if they are at least twice its errors. */
+const EXTENSION_FACTOR_MAX = 2;
+/**
+ * The length of an overtime, as a share of the time limit. It exceeds the share without stalls that a verdict needs.
+ */
+const OVERTIME_SHARE = 0.5;
+/**
+ * A function that has never succeeded, or mostly ends in errors, is awaited only for this share of the recovery limit.
+ */
+const SHORT_WAIT_SHARE = 0.25;
+/** A function with mostly errors is healthy again after this many successes, and this many successes for each error. */
 const SUCCESSES_MIN = 20;
-/** A first response within this time moves nothing. */
-const PROMPT_NS = 500 * NANOS_PER_MS;
+const SUCCESSES_PER_ERROR_MIN = 2;
+/** A first response within this time does not delay the schedule of a cold application. */
+const COLD_START_GRACE_NS = 500 * NANOS_PER_MS;
 /** A wait is checked after every event, and at least this often. */
 const POLL_NS = 1000 * NANOS_PER_MS;
 
@@ -46,59 +51,78 @@ export function defaultRecoveryMs(operationTimeoutMs: number): number {
 
 export interface RecoveryOptions {
   readonly plan: TestPlan;
+  /** The workload's functions that even a healthy system may refuse. */
   readonly mayFail: readonly string[] | undefined;
   readonly nemesis: Pick<Nemesis, 'records' | 'inForce' | 'failures'>;
   readonly pace?: Pick<Pace, 'victims' | 'toLatestNs'>;
-  /** Whether the schedule waits for the first response, for at most as long as a stall. */
+  /**
+   * Whether the schedule waits for the first response, for at most the length of a stall. A real application may need
+   * seconds to compile code or fill its pools, and faults would meet no traffic in that time.
+   */
   readonly startsCold?: boolean;
-  /** Present for an application: each of its instances must recover. */
+  /**
+   * Present for an application, of which each instance must recover. A `Lag` is what an instance has not done again.
+   */
   readonly instances?: Pick<Instances, 'findLags' | 'needsMoreAttempts'> | undefined;
-  /** Whether a function must succeed again although the system only refuses it. Absent in runs without an audit. */
+  /** Whether a function worked before the faults, so that refusing it is a failure. Absent in runs without an audit. */
   readonly isOwed?: ((f: string, node?: string) => boolean) | undefined;
   /** Starts the members that healed faults have left down, and lets instances that lag get work. Never rejects. */
   readonly startMembers: (lags: readonly Lag[]) => Promise<unknown>;
+  /** Adds the outcome of a wait to the history. */
   readonly record: (wait: Wait) => void;
+  /** Shows a line to the user. */
   readonly report: (line: string) => void;
 }
 
-type Tallies = Map<string, { ok: number; errors: number }>;
+/** The numbers of successes and errors, by function. */
+type OutcomeCounts = Map<string, { ok: number; errors: number }>;
 
-interface Waiting {
-  /** The beginning of the stall. Undefined for the wait after the time limit. */
-  readonly stalled: number | undefined;
-  /** Undefined while a fault is active. */
-  healed?: number;
+interface CurrentWait {
+  /** When the stall began. Undefined for the wait after the time limit. */
+  readonly stalledNs: number | undefined;
+  /** When the last fault was healed. Undefined while a fault is active. */
+  healedNs?: number;
   /** When members were last started in this wait. */
-  started?: number;
+  membersStartedNs?: number;
   /** Outcomes of the operations that began after the healing. */
-  readonly tallies: Tallies;
+  readonly counts: OutcomeCounts;
 }
 
 export class Recovery {
-  /** Time by which the waits so far have moved the schedule. */
+  /** The time by which the waits so far have moved the schedule. */
   delayNs = 0;
-  /** No fault begins before this time, not even one that is overdue. */
+  /** No fault begins before this time, even if it is overdue, so that the system can work after a wait. */
   quietUntilNs = 0;
   /** Whether a wait has ended although the system had not recovered. */
   hasGivenUp = false;
   /** Present while members are being started. No wait ends meanwhile. */
-  starting: Promise<unknown> | undefined;
+  startingMembers: Promise<unknown> | undefined;
   readonly #options: RecoveryOptions;
   readonly #stalls: Stalls;
+  /** How long failures must last to be a stall. */
   readonly #stallNs: number;
+  /** The recovery limit. 0 turns all waits off. */
   readonly #limitNs: number;
-  readonly #tallies: Tallies = new Map();
+  /** The outcomes of the whole run. */
+  readonly #counts: OutcomeCounts = new Map();
   /** When each function was last invoked. The key `undefined` has the last invocation of any function. */
   readonly #lastInvokedNs = new Map<string | undefined, number>();
-  /** Functions that have never succeeded, not even in a wait. The run cannot pass, but may still fail. */
+  /**
+   * The functions that have never succeeded, not even in a wait. Later waits ignore them. With such a function, the run
+   * cannot pass, but it goes on because it may still find a violation.
+   */
   readonly #neverSucceeded = new Set<string | undefined>();
-  #waiting: Waiting | undefined;
+  #currentWait: CurrentWait | undefined;
+  /** Whether the schedule still waits for the first response; see `startsCold`. */
   #isCold: boolean;
+  /** The schedule has been moved for all time lost before this time, so a stall counts only from here. */
   #resumedNs = 0;
   #overtimes = 0;
   #overtimeEndNs = 0;
+  /** Whether the main phase must end. */
   #isOver = false;
   #workEndNs: number | undefined;
+  /** When a crashed instance was last restarted. */
   #restartedNs = -Infinity;
 
   constructor(options: RecoveryOptions) {
@@ -113,183 +137,228 @@ export class Recovery {
 
   /** Whether the nemesis must heal its faults and begin no others. */
   get isWaiting(): boolean {
-    return this.#waiting !== undefined;
+    return this.#currentWait !== undefined;
   }
 
-  /** Replaces the time limit. A run in steps lasts as long as its steps take. */
+  /** Replaces the time limit, as for a run in steps, which lasts as long as its steps take. */
   setWorkEnd(endNs: number): void {
     this.#workEndNs = endNs;
   }
 
-  /** The time limit with its prolongation. */
+  /** When the time for faults ends: the time limit, extended for stalls, held faults and overtimes. */
   get endNs(): number {
     if (this.#workEndNs !== undefined) return this.#workEndNs;
     const { timeLimitMs, toleratedMs = 0 } = this.#options.plan;
     const plannedNs = Math.round(timeLimitMs * NANOS_PER_MS);
-    const owedNs = Math.max(0, this.delayNs - Math.round(toleratedMs * NANOS_PER_MS));
-    const prolongedNs = Math.min(owedNs, Math.max(PROLONGED_MAX * plannedNs, this.#limitNs));
+    const lostNs = Math.max(0, this.delayNs - Math.round(toleratedMs * NANOS_PER_MS));
+    const prolongedNs = Math.min(lostNs, Math.max(EXTENSION_FACTOR_MAX * plannedNs, this.#limitNs));
     const pacedNs = this.#options.pace?.toLatestNs(plannedNs) ?? plannedNs;
     return Math.max(pacedNs + prolongedNs, this.#overtimeEndNs);
   }
 
+  /** Takes each entry of the history. */
   add(entry: Operation): void {
     if (this.#limitNs === 0) return;
-    const invoked = this.#stalls.add(entry);
+    const invokedNs = this.#stalls.add(entry);
     if (!isClient(entry)) return;
-    if (invoked === undefined) {
+    // `Stalls.add` returns a time only for a completion, so this entry is an invocation.
+    if (invokedNs === undefined) {
       this.#lastInvokedNs.set(entry.f, entry.time).set(undefined, entry.time);
       return;
     }
     if (entry.type === 'ok' || isRefusal(entry)) this.#isCold = false;
+    // A refusal that the application also gives without faults, such as "sold out", counts as a success.
     const outcome: Operation = this.#stalls.answers.has(entry) ? { ...entry, type: 'ok' } : entry;
-    countOutcome(this.#tallies, outcome);
-    if (this.#waiting?.healed !== undefined && invoked >= this.#waiting.healed)
-      countOutcome(this.#waiting.tallies, outcome);
+    countOutcome(this.#counts, outcome);
+    if (this.#currentWait?.healedNs !== undefined && invokedNs >= this.#currentWait.healedNs)
+      countOutcome(this.#currentWait.counts, outcome);
   }
 
   /**
-   * Notes that an instance has crashed and is restarted. A wait that this spoils gives no finding of its own.
+   * Call when a crashed instance is restarted. If a wait then fails, the crash is the finding, and not the wait.
    *
-   * @param endsWork whether the clients have caused enough crashes
+   * @param endsWork whether there have been so many crashes that the main phase should end
    */
-  noteRestart(now: number, endsWork: boolean): void {
-    this.#restartedNs = now;
+  noteRestart(nowNs: number, endsWork: boolean): void {
+    this.#restartedNs = nowNs;
     if (endsWork) this.#giveUp();
   }
 
   #giveUp(): void {
-    this.#waiting = undefined;
-    this.#isOver = this.hasGivenUp = true;
-  }
-
-  /** The time until which clients work, as far as it is known now. */
-  until(now: number, idle: readonly Thread[]): number {
-    if (this.#isCold && this.#lastInvokedNs.size > 0) this.#warmUp(now);
-    // A fault that could not be healed may be the reason why nothing succeeds.
-    if (this.#limitNs === 0 || this.#options.nemesis.failures.length > 0) this.#waiting = undefined;
-    else {
-      if (this.#waiting === undefined && !this.#isOver) this.#beginWaitIfDue(now);
-      if (this.#waiting !== undefined) this.#checkWait(this.#waiting, now, idle.includes('nemesis'));
-    }
-    return this.#isOver ? now : this.isWaiting ? now + POLL_NS : this.endNs;
-  }
-
-  #warmUp(now: number): void {
-    // A stall that follows counts from here, because the time so far has already moved the schedule.
-    this.delayNs = this.#resumedNs = Math.max(0, Math.min(now, this.#stallNs) - PROMPT_NS);
-    this.#isCold = now < this.#stallNs;
-  }
-
-  #beginWaitIfDue(now: number): void {
-    const { plan, nemesis, report, pace } = this.#options;
-    // A fault that waits for a failover expects a stall, and its wait moves the schedule already.
-    if (pace?.victims !== undefined) {
-      this.#resumedNs = now;
-      return;
-    }
-    const isLast = now >= this.endNs;
-    if (!isLast && plan.stallMs === undefined) return;
-    const stall = this.#currentStalls(now).at(0);
-    if (stall === undefined && !(isLast && (nemesis.records.length > 0 || this.#needsOvertime()))) return;
-    const stalled = isLast || stall === undefined ? undefined : Math.max(stall.since, this.#resumedNs);
-    this.#waiting = { stalled, tallies: new Map() };
-    report(
-      `${stall === undefined ? 'time is up' : describeStall(stall)}: healing, and waiting for the system to recover`,
-    );
-  }
-
-  #checkWait(waiting: Waiting, now: number, isNemesisIdle: boolean): void {
-    const { nemesis, instances } = this.#options;
-    if (isNemesisIdle && nemesis.inForce.length === 0) waiting.healed ??= now;
-    const { healed } = waiting;
-    if (healed === undefined || this.starting !== undefined) return;
-    const isShortOver = now - healed >= SHORT_SHARE * this.#limitNs;
-    if (isShortOver)
-      for (const { f } of this.#currentStalls(now))
-        if (f !== undefined && this.#tallies.get(f)?.ok === 0) this.#neverSucceeded.add(f);
-    const lags = instances?.findLags(healed, now) ?? [];
-    const stuck = this.#findStuckFunctions(waiting, now, healed) ?? (lags.length > 0 ? [] : undefined);
-    if (stuck === undefined) {
-      const isInDoubt = (): boolean =>
-        this.#hasSuspect(waiting, now) || instances?.needsMoreAttempts(healed, now, nemesis.records) === true;
-      if (waiting.stalled !== undefined || isShortOver || !isInDoubt())
-        this.#endWait(waiting, now, { healed });
-    } else if (now - healed >= this.#limitNs || (isShortOver && !this.#stalls.hasSucceeded)) {
-      const isOwed = this.#isOwed(stuck, lags);
-      const findings = { stuck, ...(lags.length > 0 && { lags }), ...(isOwed && { isOwed }) };
-      if (this.#restartedNs >= healed) this.#giveUp();
-      else this.#endWait(waiting, now, { healed, ...findings });
-    } else if (now - (waiting.started ?? healed) >= this.#stallNs) this.#startMembers(waiting, now, lags);
-  }
-
-  #isOwed(stuck: readonly string[], lags: readonly Lag[]): boolean {
-    const { isOwed = () => false } = this.#options;
-    if (lags.length > 0) return lags.some(({ f, node }) => isOwed(f, node));
-    return (stuck.length > 0 ? stuck : [...this.#tallies.keys()]).some((f) => isOwed(f));
+    this.#currentWait = undefined;
+    this.#isOver = true;
+    this.hasGivenUp = true;
   }
 
   /**
-   * A change of members can take effect after its fault has ended, and so make a member of a node that faults have left
-   * down. The system is not to blame if it needs that node.
+   * Begins or ends a wait if that is due. Returns the time until which the clients work, as far as it is known now.
+   *
+   * @param idleThreads the threads without an open operation
    */
-  #startMembers(waiting: Waiting, now: number, lags: readonly Lag[]): void {
-    waiting.started = now;
-    this.starting = this.#options.startMembers(lags).then(() => (this.starting = undefined));
+  updateDeadline(nowNs: number, idleThreads: readonly Thread[]): number {
+    if (this.#isCold && this.#lastInvokedNs.size > 0) this.#warmUp(nowNs);
+    // If a fault could not be healed, that fault may be why nothing succeeds, so a wait would prove nothing.
+    const canWait = this.#limitNs !== 0 && this.#options.nemesis.failures.length === 0;
+    if (canWait) {
+      if (this.#currentWait === undefined && !this.#isOver) this.#beginWaitIfDue(nowNs);
+      if (this.#currentWait !== undefined)
+        this.#checkWait(this.#currentWait, nowNs, idleThreads.includes('nemesis'));
+    } else this.#currentWait = undefined;
+    if (this.#isOver) return nowNs;
+    return this.isWaiting ? nowNs + POLL_NS : this.endNs;
   }
 
-  /** The current stalls of functions that clients still invoke and that are not in `#neverSucceeded`. */
-  #currentStalls(now: number): Streak[] {
-    return this.#stalls.present.filter(
-      ({ f }) => this.#wasInvokedRecently(f, now) && !this.#neverSucceeded.has(f),
+  /** Moves the schedule by the time for which a cold application has not responded. */
+  #warmUp(nowNs: number): void {
+    this.delayNs = Math.max(0, Math.min(nowNs, this.#stallNs) - COLD_START_GRACE_NS);
+    this.#resumedNs = this.delayNs;
+    this.#isCold = nowNs < this.#stallNs;
+  }
+
+  #beginWaitIfDue(nowNs: number): void {
+    const { plan, nemesis, report, pace } = this.#options;
+    // A fault that waits for a failover expects a stall, and its wait moves the schedule already.
+    if (pace?.victims !== undefined) {
+      this.#resumedNs = nowNs;
+      return;
+    }
+    const isTimeUp = nowNs >= this.endNs;
+    // A plan without `stallMs` keeps the times of its faults, and waits only at the end.
+    if (!isTimeUp && plan.stallMs === undefined) return;
+    const stall = this.#listStalls(nowNs).at(0);
+    const needsFinalWait = (): boolean => nemesis.records.length > 0 || this.#needsOvertime();
+    const isDue = stall !== undefined || (isTimeUp && needsFinalWait());
+    if (!isDue) return;
+    const stalledNs = isTimeUp || stall === undefined ? undefined : Math.max(stall.since, this.#resumedNs);
+    this.#currentWait = { stalledNs, counts: new Map() };
+    const reason = stall === undefined ? 'time is up' : describeStall(stall);
+    report(`${reason}: healing, and waiting for the system to recover`);
+  }
+
+  /** Ends the wait if the system has recovered, or if its time is up. */
+  #checkWait(currentWait: CurrentWait, nowNs: number, isNemesisIdle: boolean): void {
+    const { nemesis, instances } = this.#options;
+    if (isNemesisIdle && nemesis.inForce.length === 0) currentWait.healedNs ??= nowNs;
+    const { healedNs } = currentWait;
+    if (healedNs === undefined || this.startingMembers !== undefined) return;
+    const isShortWaitOver = nowNs - healedNs >= SHORT_WAIT_SHARE * this.#limitNs;
+    if (isShortWaitOver) this.#markNeverSucceeded(nowNs);
+    const lags = instances?.findLags(healedNs, nowNs) ?? [];
+    const stuck = this.#findStuckFunctions(currentWait, nowNs, healedNs);
+
+    const hasRecovered = stuck === undefined && lags.length === 0;
+    if (hasRecovered) {
+      // The last wait of a run goes on for a while if more operations could still show damage.
+      const mayGoOn = currentWait.stalledNs === undefined && !isShortWaitOver;
+      if (!mayGoOn || !this.#needsMoreEvidence(currentWait, nowNs, healedNs))
+        this.#endWait(currentWait, nowNs, { healed: healedNs });
+      return;
+    }
+    const hasTimedOut = nowNs - healedNs >= this.#limitNs || (isShortWaitOver && !this.#stalls.hasSucceeded);
+    if (hasTimedOut) {
+      if (this.#restartedNs >= healedNs) this.#giveUp();
+      else
+        this.#endWait(currentWait, nowNs, { healed: healedNs, ...this.#describeTimeout(stuck ?? [], lags) });
+    } else if (nowNs - (currentWait.membersStartedNs ?? healedNs) >= this.#stallNs)
+      this.#startMembers(currentWait, nowNs, lags);
+  }
+
+  #markNeverSucceeded(nowNs: number): void {
+    for (const { f } of this.#listStalls(nowNs))
+      if (f !== undefined && this.#counts.get(f)?.ok === 0) this.#neverSucceeded.add(f);
+  }
+
+  #needsMoreEvidence(currentWait: CurrentWait, nowNs: number, healedNs: number): boolean {
+    const { nemesis, instances } = this.#options;
+    return (
+      this.#hasSuspectFunction(currentWait, nowNs) ||
+      instances?.needsMoreAttempts(healedNs, nowNs, nemesis.records) === true
     );
   }
 
-  /** The functions that are still stalled; empty if nothing succeeds. Undefined if recovered, or if clients idle. */
-  #findStuckFunctions({ tallies }: Waiting, now: number, healed: number): string[] | undefined {
-    const hasServed = [...tallies.values()].some(({ ok }) => ok > 0);
+  #describeTimeout(stuck: readonly string[], lags: readonly Lag[]): Pick<Wait, 'stuck' | 'lags' | 'isOwed'> {
+    const isOwed = this.#hasWorkedBefore(stuck, lags);
+    return { stuck, ...(lags.length > 0 && { lags }), ...(isOwed && { isOwed }) };
+  }
+
+  /** Whether anything that has not recovered worked before the faults. An empty `stuck` stands for all functions. */
+  #hasWorkedBefore(stuck: readonly string[], lags: readonly Lag[]): boolean {
+    const { isOwed = () => false } = this.#options;
+    if (lags.length > 0) return lags.some(({ f, node }) => isOwed(f, node));
+    const functions = stuck.length > 0 ? stuck : [...this.#counts.keys()];
+    return functions.some((f) => isOwed(f));
+  }
+
+  /**
+   * Starts the members that are down. A change of members can take effect after its fault has ended, and so add a node
+   * that faults have left down. The system is not to blame if it needs that node.
+   */
+  #startMembers(currentWait: CurrentWait, nowNs: number, lags: readonly Lag[]): void {
+    currentWait.membersStartedNs = nowNs;
+    this.startingMembers = this.#options.startMembers(lags).then(() => (this.startingMembers = undefined));
+  }
+
+  /** The current stalls of functions that clients still invoke, except the functions in `#neverSucceeded`. */
+  #listStalls(nowNs: number): Streak[] {
+    return this.#stalls.present.filter(
+      ({ f }) => this.#wasInvokedRecently(f, nowNs) && !this.#neverSucceeded.has(f),
+    );
+  }
+
+  /**
+   * The functions that are still stalled. The list is empty if nothing at all has succeeded since the healing.
+   * Undefined if the system has recovered, or if the clients have stopped trying.
+   */
+  #findStuckFunctions({ counts }: CurrentWait, nowNs: number, healedNs: number): string[] | undefined {
+    const hasServed = [...counts.values()].some(({ ok }) => ok > 0);
     if (!hasServed) {
-      if (now - healed < this.#stallNs) return [];
-      return this.#wasInvokedRecently(undefined, now) && this.#stalls.open.length > 0 ? [] : undefined;
+      if (nowNs - healedNs < this.#stallNs) return [];
+      return this.#wasInvokedRecently(undefined, nowNs) && this.#stalls.open.length > 0 ? [] : undefined;
     }
-    const stuck = this.#currentStalls(now).flatMap(({ f }) => f ?? []);
+    const stuck = this.#listStalls(nowNs).flatMap(({ f }) => f ?? []);
     return stuck.length > 0 ? stuck : undefined;
   }
 
   /** Whether a function keeps failing or mostly ends in errors. Only waiting shows whether the faults caused that. */
-  #hasSuspect({ tallies }: Waiting, now: number): boolean {
-    return [...this.#tallies].some(([f, whole]) => {
-      if (!this.#wasInvokedRecently(f, now) || this.#neverSucceeded.has(f)) return false;
-      const { ok = 0, errors = 0 } = tallies.get(f) ?? {};
-      if (whole.ok === 0 || (ok === 0 && this.#stalls.isFailing(f))) return true;
-      return whole.errors >= Math.max(SUCCESSES_MIN, whole.ok) && ok < Math.max(SUCCESSES_MIN, 2 * errors);
+  #hasSuspectFunction({ counts }: CurrentWait, nowNs: number): boolean {
+    return [...this.#counts].some(([f, total]) => {
+      if (!this.#wasInvokedRecently(f, nowNs) || this.#neverSucceeded.has(f)) return false;
+      const sinceHealing = counts.get(f) ?? { ok: 0, errors: 0 };
+      const keepsFailing = sinceHealing.ok === 0 && this.#stalls.isFailing(f);
+      if (total.ok === 0 || keepsFailing) return true;
+      const hasMostlyErrors = total.errors >= Math.max(SUCCESSES_MIN, total.ok);
+      const successesNeeded = Math.max(SUCCESSES_MIN, SUCCESSES_PER_ERROR_MIN * sinceHealing.errors);
+      return hasMostlyErrors && sinceHealing.ok < successesNeeded;
     });
   }
 
-  #wasInvokedRecently(f: string | undefined, now: number): boolean {
-    return now - (this.#lastInvokedNs.get(f) ?? -Infinity) < this.#stallNs;
+  #wasInvokedRecently(f: string | undefined, nowNs: number): boolean {
+    return nowNs - (this.#lastInvokedNs.get(f) ?? -Infinity) < this.#stallNs;
   }
 
   /** Whether the run would get no verdict if it ended now, and more time may change that. */
   #needsOvertime(): boolean {
     const { plan } = this.#options;
     if (this.#overtimes >= (plan.overtimes ?? 0) || this.#neverSucceeded.size > 0) return false;
-    const isUntested = [...this.#tallies.values()].some(({ ok }) => ok === 0);
+    const isUntested = [...this.#counts.values()].some(({ ok }) => ok === 0);
     return isUntested || findExcessiveStall(this.#stalls, plan, this.endNs) !== undefined;
   }
 
-  #endWait({ stalled }: Waiting, now: number, wait: Omit<Wait, 'limit'>): void {
+  /** Records the wait's outcome, and decides whether the main phase goes on. */
+  #endWait({ stalledNs }: CurrentWait, nowNs: number, wait: Omit<Wait, 'limit'>): void {
     const { plan, record, report } = this.#options;
-    const continues = stalled !== undefined && wait.stuck === undefined;
+    const continues = stalledNs !== undefined && wait.stuck === undefined;
     this.hasGivenUp = wait.stuck !== undefined;
-    if (continues) this.delayNs += now - stalled;
-    this.#waiting = undefined;
-    this.#resumedNs = now;
-    this.quietUntilNs = now + this.#stallNs;
-    this.#isOver = !continues || now >= this.endNs;
-    if (this.#isOver && wait.stuck === undefined && this.#needsOvertime()) {
+    if (continues) this.delayNs += nowNs - stalledNs;
+    this.#currentWait = undefined;
+    this.#resumedNs = nowNs;
+    this.quietUntilNs = nowNs + this.#stallNs;
+    this.#isOver = !continues || nowNs >= this.endNs;
+    const wouldEndNormally = this.#isOver && !this.hasGivenUp;
+    if (wouldEndNormally && this.#needsOvertime()) {
       this.#isOver = false;
       this.#overtimes++;
-      this.#overtimeEndNs = now + Math.round(OVERTIME * plan.timeLimitMs * NANOS_PER_MS);
+      this.#overtimeEndNs = nowNs + Math.round(OVERTIME_SHARE * plan.timeLimitMs * NANOS_PER_MS);
     }
     record({ ...wait, limit: this.endNs });
     if (!this.#isOver)
@@ -299,10 +368,10 @@ export class Recovery {
   }
 }
 
-function countOutcome(tallies: Tallies, entry: Operation): void {
-  const tally = getOrInsert(tallies, entry.f, () => ({ ok: 0, errors: 0 }));
-  if (entry.type === 'ok') tally.ok++;
-  else if (isError(entry)) tally.errors++;
+function countOutcome(counts: OutcomeCounts, entry: Operation): void {
+  const count = getOrInsert(counts, entry.f, () => ({ ok: 0, errors: 0 }));
+  if (entry.type === 'ok') count.ok++;
+  else if (isError(entry)) count.errors++;
 }
 
 function describeStall({ f = 'operation', since, until }: Streak): string {

@@ -1,6 +1,9 @@
 /**
- * Takes a minority of a healthy cluster away, so that the other nodes must do without it. The progress phase and the
- * audit do that after the schedule. Their faults have a family of their own, which sets their records apart.
+ * A *removal* takes a minority of a healthy cluster away, to test that the other nodes work without it. The progress
+ * phase (progress.ts) and the audit (drive/audit/necessity.ts) do that after the schedule's faults are healed.
+ *
+ * An ordinary fault type, or *family*, such as `partition` or `pause`, does the work. But the removal is wrapped in a
+ * family of its own, `progress`, so that its record can be told from the faults of the schedule.
  */
 import type { Fault, FaultFamily, FaultPlan } from '../../cluster/fault.ts';
 import { isJsonObject } from '../../base/json.ts';
@@ -12,25 +15,31 @@ import type { Target } from '../target/target.ts';
 import type { NemesisFamily } from '../faults/nemesis.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 
+/** The parameters of a removal: the nodes that are taken `away`, and the nodes that are left `alone` to serve. */
 type Removal = { readonly away: readonly NodeId[]; readonly alone: readonly NodeId[] };
 
-/** @param taker the name of the family that takes the nodes away */
-export function planRemoval(taker: string, away: readonly NodeId[], alone: readonly NodeId[]): FaultPlan {
-  return { family: PROGRESS, kind: taker, parameters: { away, alone } satisfies Removal };
+/** @param familyName the ordinary family that takes the nodes away; it becomes the kind of the plan */
+export function planRemoval(
+  familyName: string,
+  away: readonly NodeId[],
+  alone: readonly NodeId[],
+): FaultPlan {
+  return { family: PROGRESS, kind: familyName, parameters: { away, alone } satisfies Removal };
 }
 
-export function createRemovalFamily(takers: readonly FaultFamily[]): NemesisFamily {
+/** Creates the family that the nemesis uses for plans from `planRemoval`. It delegates to one of these families. */
+export function createRemovalFamily(families: readonly FaultFamily[]): NemesisFamily {
   return {
     name: PROGRESS,
     async aim({ kind, parameters }, ledger): Promise<Fault | string> {
       const { away, alone } = parameters as Removal;
-      const taker = takers.find(({ name }) => name === kind);
-      const plan = taker?.takeAway?.(away, alone);
-      if (taker === undefined || plan === undefined || away.length === 0)
-        return 'there is no minority to take away';
-      const fault = await taker.aim(plan, ledger);
+      const family = families.find(({ name }) => name === kind);
+      const plan = family?.takeAway?.(away, alone);
+      const canRemove = family !== undefined && plan !== undefined && away.length > 0;
+      if (!canRemove) return 'there is no minority to take away';
+      const fault = await family.aim(plan, ledger);
       if (typeof fault === 'string') return fault;
-      // Drop the minority's `state`. A report would show it instead of which nodes were left alone.
+      // Without `state`, such as "killed", a report shows the description, which names the remaining nodes.
       const { state: _state, ...effect } = fault.effect ?? {};
       return {
         description: `${alone.join(' ')} left alone, ${fault.description}`,
@@ -44,12 +53,18 @@ export function createRemovalFamily(takers: readonly FaultFamily[]): NemesisFami
   };
 }
 
-/** The families that can take nodes away. All claims must hold under them, so that a removal excuses nothing. */
-export function listTakers(families: readonly FaultFamily[], { claims, system }: Target): FaultFamily[] {
+/**
+ * The families that can take nodes away. All of the target's claims must cover them, so that a removal excuses no
+ * violation.
+ */
+export function listRemovalFamilies(
+  families: readonly FaultFamily[],
+  { claims, system }: Target,
+): FaultFamily[] {
   return families.filter((family) => {
-    // Kubernetes replaces a deleted pod at once, so a kill would not leave the majority alone.
-    if (family.takeAway === undefined || (family.name === 'kill' && system?.kind === 'kubernetes'))
-      return false;
+    if (family.takeAway === undefined) return false;
+    // Kubernetes replaces a deleted pod at once, so a kill would not keep the node away.
+    if (family.name === 'kill' && system?.kind === 'kubernetes') return false;
     return claims.every((claim) => isClaimed(claim, [family.name]));
   });
 }
@@ -58,18 +73,21 @@ export function listTakers(families: readonly FaultFamily[], { claims, system }:
  * Picks the family that removes the minority, by rendezvous hashing: each family gets its own random number, and the
  * highest wins. So adding a family changes only the runs in which it wins.
  */
-export function drawTaker(takers: readonly FaultFamily[], random: Random): FaultFamily | undefined {
-  const drawn = takers.map((family) => ({ family, draw: random.fork(family.name).next() }));
-  return drawn.sort((a, b) => b.draw - a.draw)[0]?.family;
+export function pickRemovalFamily(families: readonly FaultFamily[], random: Random): FaultFamily | undefined {
+  const scored = families.map((family) => ({ family, score: random.fork(family.name).next() }));
+  return scored.sort((a, b) => b.score - a.score)[0]?.family;
 }
 
-/** The number of nodes that the target can lose from a cluster of this size. */
-export function countMinority({ mayMiss }: Target, nodes: number): number {
-  return mayMiss?.(nodes) ?? Math.ceil(nodes / 2) - 1;
+/** The number of nodes that the target can lose from a cluster of this size. By default, a majority must remain. */
+export function countMinority({ mayMiss }: Target, nodeCount: number): number {
+  return mayMiss?.(nodeCount) ?? Math.ceil(nodeCount / 2) - 1;
 }
 
-/** Whether the fault has the node spec `same-one` or `same-minority`. A removal must then spare the other nodes too. */
-export function keepsToLast({ plan: { kind, parameters } }: ScheduledFault): boolean {
+/**
+ * Whether the fault is aimed at `same-one` or `same-minority`. Such faults always hit the last nodes of the cluster,
+ * and must spare the other nodes. A removal must then spare those nodes too.
+ */
+export function sparesSameNodes({ plan: { kind, parameters } }: ScheduledFault): boolean {
   const aim = (isJsonObject(parameters) ? parameters['aim'] : undefined) ?? kind;
   return aim === 'same-one' || aim === 'same-minority';
 }

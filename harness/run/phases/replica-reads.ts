@@ -1,6 +1,7 @@
 /**
- * Repeats the final reads of an external system at each node that has not served them. A workload reads a key at
- * whichever node its client happens to use, but a loss may show on only one replica. Checkers see ordinary reads.
+ * Repeats the final reads of an external system at each node that has not served them. The *final reads* end a run by
+ * reading every key (final.ts, which owns this class). A workload reads a key at whichever node its client happens to
+ * use, but a lost write may show on only one replica. To the checkers, the repeats are ordinary reads.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical, defined } from '../../base/json.ts';
@@ -10,12 +11,12 @@ import { type Generator, fromFunction, onThreads } from '../../generator/index.t
 import type { Operation, ProcessId } from '../../history/operation.ts';
 import type { NodeId } from '../../node/program.ts';
 
-/** Other final operations, such as `dequeue`, change what they read. */
-const READS = ['read', 'get', 'scan', 'contains'];
-/** Each reader opens a connection to each node. */
+/** The operations that are safe to repeat. Other final operations, such as `dequeue`, change what they read. */
+const READ_FUNCTIONS = ['read', 'get', 'scan', 'contains'];
+/** Only this many client threads read, because each of them opens a connection to each node. */
 const READERS_MAX = 8;
-/** A real node's turn ends after this many failures that took this long. Further keys would cost minutes. */
-const SLOW_FAILURES = { most: 4, leastNs: NANOS_PER_SECOND };
+/** The reads at a real node end after `max` failures that each took at least `minNs`. More keys could cost minutes. */
+const SLOW_FAILURES = { max: 4, minNs: NANOS_PER_SECOND };
 
 interface Read {
   readonly invocation: Invocation;
@@ -23,30 +24,34 @@ interface Read {
 }
 
 export class ReplicaReads {
-  /** The reads that some node has served, by their canonical form. */
+  /** The reads that some node has served, by the canonical JSON of their invocation. */
   readonly #reads = new Map<string, Read>();
-  readonly #open = new Map<ProcessId, Operation>();
-  /** Successes less failures, at the node whose turn it is. */
-  #balance = 0;
+  /** The latest invocation of each process. */
+  readonly #invocations = new Map<ProcessId, Operation>();
+  /** This count and the next cover the time since `begin`, and so a single node. */
+  #successesMinusFailures = 0;
   #slowFailures = 0;
   readonly #slowFailuresMax: number;
 
-  /** Simulated time is free, so a simulated node gets all its reads. */
+  /** Waiting costs nothing in the simulator, so slow failures do not end the reads there. */
   constructor(isSimulated: boolean) {
-    this.#slowFailuresMax = isSimulated ? Infinity : SLOW_FAILURES.most;
+    this.#slowFailuresMax = isSimulated ? Infinity : SLOW_FAILURES.max;
   }
 
   /** Takes each entry of a client in the final phase. */
   add(entry: Operation): void {
     if (entry.type === 'invoke') {
-      this.#open.set(entry.process, entry);
+      this.#invocations.set(entry.process, entry);
       return;
     }
-    this.#balance += entry.type === 'ok' ? 1 : -1;
-    const invoke = this.#open.get(entry.process);
+    this.#successesMinusFailures += entry.type === 'ok' ? 1 : -1;
+    const invoke = this.#invocations.get(entry.process);
     if (invoke === undefined) return;
-    if (entry.type !== 'ok' && entry.time - invoke.time >= SLOW_FAILURES.leastNs) this.#slowFailures++;
-    if (entry.type !== 'ok' || entry.node === undefined || !isRead(invoke)) return;
+    if (entry.type !== 'ok') {
+      if (entry.time - invoke.time >= SLOW_FAILURES.minNs) this.#slowFailures++;
+      return;
+    }
+    if (entry.node === undefined || !isRead(invoke)) return;
     const invocation = { f: invoke.f, value: invoke.value, ...defined({ key: invoke.key }) };
     const read = getOrInsert(this.#reads, canonical(invocation), (): Read => ({
       invocation,
@@ -55,18 +60,23 @@ export class ReplicaReads {
     read.servedBy.add(entry.node);
   }
 
+  /** The reads that other nodes have served, and this node has not. */
   listMissing(node: NodeId): Invocation[] {
     return [...this.#reads.values()].flatMap(({ invocation, servedBy }) =>
       servedBy.has(node) ? [] : invocation,
     );
   }
 
-  /** Tries each missing read once. Gives up when most fail, as they do at a standby that serves no reads. */
+  /**
+   * Returns a generator that tries each missing read once. The caller must send its operations to the node. It gives up
+   * as soon as failures outnumber successes, as they do at a standby that serves no reads.
+   */
   begin(node: NodeId): Generator {
     const missing = this.listMissing(node);
-    this.#balance = 0;
+    this.#successesMinusFailures = 0;
     this.#slowFailures = 0;
-    const hasGivenUp = (): boolean => this.#balance < 0 || this.#slowFailures >= this.#slowFailuresMax;
+    const hasGivenUp = (): boolean =>
+      this.#successesMinusFailures < 0 || this.#slowFailures >= this.#slowFailuresMax;
     return onThreads(
       (thread) => thread !== 'nemesis' && thread < READERS_MAX,
       fromFunction((index) => (hasGivenUp() ? undefined : missing.at(index))),
@@ -74,7 +84,8 @@ export class ReplicaReads {
   }
 }
 
+/** Whether the operation only reads: by its name, or as a transaction with only reads, such as `[['r', 1, null]]`. */
 export function isRead({ f, value }: Operation): boolean {
-  const isReadStep = (step: Json): boolean => Array.isArray(step) && step[0] === 'r';
-  return READS.includes(f) || (f === 'txn' && Array.isArray(value) && value.every(isReadStep));
+  const isReadMicroOp = (microOp: Json): boolean => Array.isArray(microOp) && microOp[0] === 'r';
+  return READ_FUNCTIONS.includes(f) || (f === 'txn' && Array.isArray(value) && value.every(isReadMicroOp));
 }

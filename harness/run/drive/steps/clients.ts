@@ -1,4 +1,8 @@
-/** Performs one read or update of a key at a chosen node, on a client that is idle. */
+/**
+ * Performs one read or update of a key at a chosen node, on any client that is idle. In a run in steps (loop.ts), the
+ * loads in chosen-load.ts and real/bursts.ts choose each operation's key and node, instead of the workload's main
+ * generator. This class finds a client thread, takes the operation from the key's generators, and sends it.
+ */
 import { type Random, createRandom } from '../../../base/random.ts';
 import type { Invocation } from '../../../client/client.ts';
 import { isOperation, settle } from '../../../generator/step.ts';
@@ -8,12 +12,15 @@ import type { LiveRun } from '../live-run.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { Draw, Key } from './keys.ts';
 
+/** Takes the next read or the next update from a key. Returns undefined if the key has no such operation left. */
+export type TakeOperation = (draw: Draw) => Invocation | undefined;
+
 export class StepClients {
   readonly #run: LiveRun;
   readonly #dispatcher: Dispatcher;
   readonly #random: Random;
-  readonly #busy = new Set<number>();
-  #draws = 0;
+  readonly #busyThreads = new Set<number>();
+  #drawCount = 0;
 
   constructor(run: LiveRun, dispatcher: Dispatcher) {
     this.#run = run;
@@ -21,29 +28,28 @@ export class StepClients {
     this.#random = createRandom(run.request.plan.seed).fork('step-operations');
   }
 
-  /** Undefined if no client is idle, or if the key has no such operation. */
-  async perform(
-    node: NodeId,
-    key: Key,
-    take: (draw: Draw) => Invocation | undefined,
-  ): Promise<Operation | undefined> {
+  /** Returns the operation's completion. Undefined if no client is idle, or if the key has no such operation left. */
+  async perform(node: NodeId, key: Key, take: TakeOperation): Promise<Operation | undefined> {
     const thread = this.#findIdleThread(node);
     if (thread === undefined) return undefined;
     const invocation = take(this.#createDraw(thread));
     if (invocation === undefined) return undefined;
-    this.#busy.add(thread);
+    this.#busyThreads.add(thread);
     const completion = await this.#send(invocation, key, thread, node);
     this.#dispatcher.spawn(this.#followUp(completion, key, thread, node));
     return completion;
   }
 
-  /** The step does not wait for these operations, so a lock is still held when the next fault hits. */
-  async #followUp(first: Operation, key: Key, thread: number, node: NodeId): Promise<void> {
+  /**
+   * Performs what the workload wants the same client to do after a success, such as releasing a lock, and then frees
+   * the thread. The step does not wait for these operations, so a lock may still be held when the next fault hits.
+   */
+  async #followUp(completion: Operation, key: Key, thread: number, node: NodeId): Promise<void> {
     const draw = this.#createDraw(thread);
-    const generator = first.type === 'ok' ? key.operations.after?.(first) : undefined;
+    const generator = completion.type === 'ok' ? key.operations.after?.(completion) : undefined;
     for (let step = generator && draw(generator); step !== undefined; step = draw(step.next))
       await this.#send(step.operation, key, thread, node);
-    this.#busy.delete(thread);
+    this.#busyThreads.delete(thread);
   }
 
   #send(
@@ -58,12 +64,13 @@ export class StepClients {
   /** Prefers a client that is connected to the node, and then a client without a connection. */
   #findIdleThread(node: NodeId): number | undefined {
     const { workers } = this.#run.clients;
-    const idle = [...workers.keys()].filter((thread) => !this.#busy.has(thread));
+    const idle = [...workers.keys()].filter((thread) => !this.#busyThreads.has(thread));
     const findAt = (wanted: NodeId | undefined): number | undefined =>
       idle.find((thread) => workers[thread].node === wanted);
     return findAt(node) ?? findAt(undefined) ?? idle.at(-1);
   }
 
+  /** Each draw gets a context with only this thread, and with a fresh random stream. */
   #createDraw(thread: number): Draw {
     const { time, clients, request } = this.#run;
     return (generator) => {
@@ -72,8 +79,8 @@ export class StepClients {
         threads: [thread],
         free: [thread],
         processOf: () => clients.workers[thread].process,
-        random: this.#random.fork(++this.#draws),
-        seed: `${request.plan.seed}/${this.#draws}`,
+        random: this.#random.fork(++this.#drawCount),
+        seed: `${request.plan.seed}/${this.#drawCount}`,
       });
       return isOperation(step) ? step : undefined;
     };

@@ -1,8 +1,10 @@
 /**
- * Hands the loop's operations and faults to the interpreter, and returns their outcomes as promises. So the loop reads
- * from top to bottom, and its history is that of any other run.
+ * Lets the loops of a run in steps (loop.ts, real/loop.ts) perform operations with `await`. The interpreter only pulls
+ * operations from a generator. So the `Dispatcher` is a generator that hands out whatever a loop has passed to
+ * `perform`, and resolves a promise with each outcome. The loop then reads from top to bottom, and its history looks
+ * like that of any other run.
  *
- * Each operation begins at a time of its own, a moment after the event that caused it. A list of the recorded times
+ * Each operation begins at a unique time, a moment after the event that caused it. A list of the recorded times
  * therefore repeats the run, whatever order the simulator gives to simultaneous events.
  */
 import type { Time } from '../../../base/time.ts';
@@ -15,22 +17,28 @@ import type {
 } from '../../../generator/generator.ts';
 import type { Operation } from '../../../history/operation.ts';
 
-/** The gaps vary, or two operations that wait for equal timers would meet in the same nanosecond again. */
-const GAP_NS = { least: 1000, variants: 997 };
+/**
+ * Each operation begins `min` nanoseconds after the previous operation or the current time, plus a counter modulo
+ * `variants`. With equal gaps, two operations that wait for equal timers could meet in the same nanosecond again.
+ */
+const GAP_NS = { min: 1000, variants: 997 };
 
 interface Request {
   readonly operation: PlannedOperation;
   readonly resolve: (completion: Operation) => void;
 }
 
-/** Unlike other generators, it changes in place. */
+/** Other generators are immutable, and return a successor. This generator changes in place. */
 export class Dispatcher implements Generator {
   readonly #time: Time;
+  /** The requests that the interpreter has not invoked yet, in order. */
   readonly #waiting: Request[] = [];
   readonly #running = new Map<Thread, Request>();
+  /** The planned time of the latest request. */
   #lastNs = 0;
-  #count = 0;
+  #requestCount = 0;
   readonly #wake: () => void;
+  /** The first error of any background work. */
   #failure: { readonly error: unknown } | undefined;
 
   /** @param wake makes the interpreter ask for the next operation */
@@ -39,7 +47,9 @@ export class Dispatcher implements Generator {
     this.#wake = wake;
   }
 
-  /** Lets work go on in the background. If it rejects, as for a bug in the workload, the interpreter gets its error. */
+  /**
+   * Runs work in the background. If the work rejects, as for a bug in the workload, the interpreter throws the error.
+   */
   spawn(work: Promise<unknown>): void {
     work.catch((error: unknown) => {
       this.#failure ??= { error };
@@ -47,12 +57,17 @@ export class Dispatcher implements Generator {
     });
   }
 
-  /** The thread must be idle. The promise stays pending if the main phase ends before the operation begins. */
+  /**
+   * Performs the operation on its thread, which must be idle, and resolves with the completion. The promise stays
+   * pending if the main phase ends before the operation begins.
+   */
   perform(operation: Omit<PlannedOperation, 'time'>): Promise<Operation> {
-    const gapNs = GAP_NS.least + (this.#count++ % GAP_NS.variants);
+    const gapNs = GAP_NS.min + (this.#requestCount++ % GAP_NS.variants);
     const time = (this.#lastNs = Math.max(this.#lastNs, this.#time.now()) + gapNs);
     return new Promise((resolve) => {
-      if (this.#waiting.push({ operation: { time, ...operation }, resolve }) === 1) this.#wake();
+      this.#waiting.push({ operation: { time, ...operation }, resolve });
+      // With earlier requests in the queue, the interpreter is going to ask again anyway.
+      if (this.#waiting.length === 1) this.#wake();
     });
   }
 
@@ -62,6 +77,7 @@ export class Dispatcher implements Generator {
     return first === undefined ? 'pending' : { operation: first.operation, next: this };
   }
 
+  /** The interpreter calls this twice for each operation: with the invocation, and then with the completion. */
   update(_context: GeneratorContext, event: Operation, thread: Thread): Generator {
     const running = this.#running.get(thread);
     if (running !== undefined) {

@@ -1,11 +1,15 @@
 /**
- * The faults of a run in steps. They are in the schedule like any other faults, so claims, triage and shrinking know
- * them before the run. But the loop reads the schedule in its own way:
+ * Injects and heals the faults of a run in steps, for loop.ts and real/loop.ts. A *step* attacks one node with one or
+ * more faults, and the loop decides during the run when the step begins and which node that is.
  *
- * - The faults with the same `start` are one step. The planned times only give the order.
- * - A fault is healed by the first step that starts at its `end` or later. With `keepsLength`, it lasts `end - start`.
- * - In a fault's parameters, the cluster's first node stands for the node that the step attacks, unless the fault
- *   has `keepsNodes`.
+ * The faults are in the schedule as in any other run, so that claims, triage and shrinking know them in
+ * advance. But the schedule is read differently:
+ *
+ * - The faults with the same `start` form one step. The planned times only give the order of the steps.
+ * - A fault is healed by the first step whose `start` is at or after the fault's `end`. A fault with `keepsLength`
+ *   instead lasts `end - start` milliseconds.
+ * - In a fault's parameters, the cluster's first node stands for the attacked node, unless the fault has `keepsNodes`.
+ *   For example, "cut n1 off" becomes "cut n3 off" if the step attacks n3.
  */
 import { type Json, isJsonObject } from '../../../base/json.ts';
 import { oneAtATime } from '../../../base/settle.ts';
@@ -17,20 +21,25 @@ import { findVictims } from '../failovers.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Dispatcher } from './dispatcher.ts';
 
-/** What the loop on real nodes adds to each fault. */
+/** Callbacks for the loop on real nodes. The *victims* of a fault are the nodes that it stops or cuts off. */
 interface FaultHooks {
-  /** The wait of the pace that begins with the first fault of a step, unless that fault has a length. */
+  /** Plans the wait for a failover that begins with a step's main fault, the first fault without `keepsLength`. */
   readonly planWait: () => PlannedWait;
-  readonly injected: (victims: readonly NodeId[]) => void;
-  readonly healing: (victims: readonly NodeId[]) => Promise<void>;
+  readonly onInjected: (victims: readonly NodeId[]) => void;
+  /** The healing waits for the returned promise. */
+  readonly beforeHealing: (victims: readonly NodeId[]) => Promise<void>;
 }
 
 export class StepFaults {
   readonly #run: LiveRun;
   readonly #dispatcher: Dispatcher;
   readonly #hooks: FaultHooks | undefined;
-  readonly #inTurn = oneAtATime();
-  /** A skipped fault has no record. It gets its `stop` all the same, as it does in a replay. */
+  /** Runs one injection or healing at a time, because the nemesis has a single thread. */
+  readonly #enqueue = oneAtATime();
+  /**
+   * The faults that have begun, each with its record. A skipped fault has no record, but still gets its `stop-…` entry,
+   * so that the history matches a replay of the same faults.
+   */
   readonly #active = new Map<ScheduledFault, FaultRecord | undefined>();
 
   constructor(run: LiveRun, dispatcher: Dispatcher, hooks?: FaultHooks) {
@@ -45,33 +54,36 @@ export class StepFaults {
    *
    * @param overlapMs how much longer the earlier faults last
    */
-  async replace(step: readonly ScheduledFault[], attacked: NodeId, overlapMs: number): Promise<NodeId[]> {
+  async replace(step: readonly ScheduledFault[], attacked: NodeId, overlapMs = 0): Promise<NodeId[]> {
     const outdated = [...this.#active.keys()].filter(
       ({ keepsLength, end }) => !keepsLength && end <= step[0].start,
     );
     const main = step.find(({ keepsLength }) => keepsLength !== true);
     for (const fault of step)
       await this.inject(fault, attacked, fault === main ? this.#hooks?.planWait() : undefined);
-    // A restart takes time, so it comes last.
-    const restarts = (fault: ScheduledFault): number =>
-      Number(this.#active.get(fault)?.effect?.stops === true);
-    for (const fault of outdated.sort((a, b) => restarts(a) - restarts(b)))
-      await this.#healAfter(overlapMs, fault);
+    // Restarting a node takes time, so the faults that stop nodes are healed last.
+    const healingRank = (fault: ScheduledFault): number =>
+      this.#active.get(fault)?.effect?.stops === true ? 1 : 0;
+    outdated.sort((a, b) => healingRank(a) - healingRank(b));
+    for (const fault of outdated) await this.#healAfter(overlapMs, fault);
     for (const fault of step)
       if (fault.keepsLength === true) await this.#healAfter(fault.end - fault.start, fault);
     const victims = [...this.#active].flatMap(([fault, record]) => {
-      if (record === undefined || fault.keepsLength === true || outdated.includes(fault)) return [];
+      const endsByItself = fault.keepsLength === true || outdated.includes(fault);
+      if (record === undefined || endsByItself) return [];
       const takesAway = record.sides !== undefined || record.effect?.by !== undefined;
       return takesAway ? findVictims(record, [attacked]) : [];
     });
-    return this.#isMuted(attacked) ? [...victims, attacked] : victims;
+    return this.#cannotSend(attacked) ? [...victims, attacked] : victims;
   }
 
   /** Heals the faults that stop nodes or cut links. */
   async restoreNodes(): Promise<void> {
     for (const [fault, record] of [...this.#active]) {
       const { sides, links, by } = record?.effect ?? {};
-      if ((sides ?? links ?? by) !== undefined) await this.#heal(fault);
+      const cutsLinks = sides !== undefined || links !== undefined;
+      const stopsNodes = by !== undefined;
+      if (cutsLinks || stopsNodes) await this.#heal(fault);
     }
   }
 
@@ -79,39 +91,41 @@ export class StepFaults {
     for (const fault of [...this.#active.keys()].reverse()) await this.#heal(fault);
   }
 
-  #isMuted(node: NodeId): boolean {
+  /** Whether the node's links to all other nodes are cut, at least in the outgoing direction. */
+  #cannotSend(node: NodeId): boolean {
     const { ledger, cluster } = this.#run;
     return ledger.cutLinks().filter(({ from }) => from === node).length >= cluster.nodes.length - 1;
   }
 
+  /** Injects one fault, aimed at the attacked node. */
   inject(fault: ScheduledFault, attacked: NodeId, wait?: PlannedWait): Promise<void> {
     const { nemesis, cluster } = this.#run;
     const { id, plan } = fault;
     const parameters =
       fault.keepsNodes === true ? plan.parameters : swapNodes(plan.parameters, cluster.nodes[0], attacked);
     nemesis.add({ ...plan, parameters }, id, wait);
-    return this.#inTurn(async () => {
-      const { length } = nemesis.records;
+    return this.#enqueue(async () => {
+      const recordIndex = nemesis.records.length;
       const value = { id, kind: plan.kind, parameters };
       await this.#dispatcher.perform({ thread: 'nemesis', f: `start-${plan.family}`, value });
-      const record = nemesis.records.at(length);
+      const record = nemesis.records.at(recordIndex);
       this.#active.set(fault, record);
-      if (record !== undefined) this.#hooks?.injected(findVictims(record, [attacked]));
+      if (record !== undefined) this.#hooks?.onInjected(findVictims(record, [attacked]));
     });
   }
 
-  /** Waits for the healing only if it is due at once. */
+  /** Heals the fault after this delay. Unless the delay is 0, it returns at once, and heals in the background. */
   async #healAfter(ms: number, fault: ScheduledFault): Promise<void> {
     if (ms <= 0) await this.#heal(fault);
     else this.#dispatcher.spawn(this.#run.cluster.time.doze(ms).then(() => this.#heal(fault)));
   }
 
   #heal(fault: ScheduledFault): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       const record = this.#active.get(fault);
       if (!this.#active.delete(fault)) return;
       if (record !== undefined && this.#hooks !== undefined)
-        await this.#hooks.healing(record.hold?.victims ?? findVictims(record, []));
+        await this.#hooks.beforeHealing(record.hold?.victims ?? findVictims(record, []));
       await this.#dispatcher.perform({
         thread: 'nemesis',
         f: `stop-${fault.plan.family}`,
@@ -121,6 +135,7 @@ export class StepFaults {
   }
 }
 
+/** Exchanges the names of two nodes everywhere in a JSON value. */
 function swapNodes(value: Json, a: NodeId, b: NodeId): Json {
   if (Array.isArray(value)) return value.map((item: Json) => swapNodes(item, a, b));
   if (isJsonObject(value))

@@ -1,7 +1,9 @@
 /**
- * The keys of a run in steps: which key the next operation takes, and which operation that is. A later write hides the
- * loss of an earlier write, and therefore the loop often writes a key only once. At each node, the loop reads the keys
- * that this node has not returned since their last update.
+ * The keys of a run in steps, in which a loop chooses each operation (loop.ts). A `Key` takes the next read or update
+ * from the workload's generators for that key. `Keys` chooses the key of each operation for chosen-load.ts.
+ *
+ * Two rules make lost data visible. A later write would hide the loss of an earlier write, so many keys are written
+ * only once. And each node is asked for the keys that it has not returned since their last update.
  */
 import { getOrInsert } from '../../../base/collections.ts';
 import { equal } from '../../../base/json.ts';
@@ -12,32 +14,36 @@ import type { KeyOperations } from '../../../generator/steppable.ts';
 import type { Operation } from '../../../history/operation.ts';
 import type { NodeId } from '../../../node/program.ts';
 
-/** A key with more updates, or more unknown outcomes, would be slow to check. */
+/** A key is used up after this many updates, or this many unknown outcomes. More would be slow to check. */
 const KEY_LIFE = { updates: 30, unknown: 4 };
-/** A generator of updates may mix in reads, so it is asked this often for an operation that is not a read. */
+/** A generator of updates may also yield reads or unwanted operations, so it is asked up to this many times. */
 const DRAWS_MAX = 4;
-/** Keys skip up to this many updates, so that their first values differ, and a value of another key shows. */
+/** Key number `n` skips its first `n % 4` updates. So keys start with different values, and a mix-up of keys shows. */
 const SKIP_PERIOD = 4;
-/** A new server is asked for this many of the latest keys that it has not shown. */
+/** A node that begins to serve gets reads of this many of the latest keys that it has not returned yet. */
 const LATEST_READS = 3;
-/** After a restart, a node is asked again for this many of the latest keys. */
+/** A "recent" key is one of this many keys that were updated last. */
+const RECENT_KEYS = 2;
+/** After a fault has hit a node, the node must return this many of the latest keys again. */
 const REREAD_KEYS = 4;
 
-/** Returns a generator's next operation, with new random values at each call. */
+/** Returns a generator's next operation, with new random values at each call. Undefined if the generator has none. */
 export type Draw = (generator: Generator) => OperationStep | undefined;
 
 export class Key {
-  /** The updates that were not refused, including those in flight. */
+  /** The number of updates that were not refused. `Keys` includes the updates in flight. */
   updates = 0;
+  /** The number of updates whose outcome is unknown. */
   unknown = 0;
+  /** The workload's generators for this key, in their current state. */
   operations: KeyOperations;
-  /** Whether one of its generators has no more operations. */
+  /** Whether the generator of reads or of updates has run out of operations. */
   hasEnded = false;
 
-  #toSkip: number;
+  #updatesToSkip: number;
 
   constructor(operations: KeyOperations, index: number) {
-    this.#toSkip = index % SKIP_PERIOD;
+    this.#updatesToSkip = index % SKIP_PERIOD;
     this.operations = operations;
   }
 
@@ -49,18 +55,27 @@ export class Key {
     return this.#take('reads', draw(this.operations.reads));
   }
 
-  /** @param avoided further functions to avoid, such as those that a serving node may refuse */
+  /**
+   * Takes the next update. It tries to avoid reads and the `avoided` operations, but returns one if it finds no other.
+   *
+   * @param avoided operations by their `f`, such as the operations that even a healthy node may refuse
+   */
   takeUpdate(draw: Draw, avoided: readonly string[]): Invocation | undefined {
-    for (; this.#toSkip > 0; this.#toSkip--) this.#take('updates', draw(this.operations.updates));
+    for (; this.#updatesToSkip > 0; this.#updatesToSkip--)
+      this.#take('updates', draw(this.operations.updates));
     const { reads, updates } = this.operations;
     const read = draw(reads)?.operation;
     const isAvoided = ({ f, value }: Invocation): boolean =>
       avoided.includes(f) || (f === read?.f && equal(value, read.value));
     let step = draw(updates);
-    for (let draws = 1; draws < DRAWS_MAX && step && isAvoided(step.operation); draws++) step = draw(updates);
+    for (let draws = 1; draws < DRAWS_MAX; draws++) {
+      if (step === undefined || !isAvoided(step.operation)) break;
+      step = draw(updates);
+    }
     return this.#take('updates', step);
   }
 
+  /** Advances one of the two generators past this step, and returns the step's operation. */
   #take(part: 'reads' | 'updates', step: OperationStep | undefined): Invocation | undefined {
     if (step === undefined) this.hasEnded = true;
     else this.operations = { ...this.operations, [part]: step.next };
@@ -70,49 +85,54 @@ export class Key {
 
 export class Keys {
   readonly #operationsOnKey: (index: number) => KeyOperations;
-  readonly #all: Key[] = [];
-  /** The keys that may hold data, the latest update last. */
+  readonly #keys: Key[] = [];
+  /** The keys that may hold data, in the order of their latest update. */
   readonly #updated = new Set<Key>();
-  readonly #unsettled = new Map<NodeId, Key>();
-  readonly #shown = new Map<NodeId, Set<Key>>();
+  /** For each node, the key of its latest update, while that update is in flight or has an unknown outcome. */
+  readonly #uncertain = new Map<NodeId, Key>();
+  /** For each node, the keys that it has returned since their latest update. */
+  readonly #readAt = new Map<NodeId, Set<Key>>();
 
   constructor(operationsOnKey: (index: number) => KeyOperations) {
     this.#operationsOnKey = operationsOnKey;
   }
 
-  /** A key whose updates were all refused is still new. */
+  /** A key without data. A key whose updates were all refused still counts as new. */
   pickNew(): Key {
-    const unused = this.#all.find(({ updates, hasEnded }) => updates === 0 && !hasEnded);
+    const unused = this.#keys.find(({ updates, hasEnded }) => updates === 0 && !hasEnded);
     if (unused !== undefined) return unused;
-    const key = new Key(this.#operationsOnKey(this.#all.length), this.#all.length);
-    this.#all.push(key);
+    const key = new Key(this.#operationsOnKey(this.#keys.length), this.#keys.length);
+    this.#keys.push(key);
     return key;
   }
 
+  /** The key that was updated last, or a new key if that key is used up. */
   pickLatest(): Key {
     const latest = [...this.#updated].at(-1);
     return latest?.isUsedUp === false ? latest : this.pickNew();
   }
 
   pickRecent(random: Random): Key {
-    const recent = [...this.#updated].slice(-2).filter(({ hasEnded }) => !hasEnded);
+    const recent = [...this.#updated].slice(-RECENT_KEYS).filter(({ hasEnded }) => !hasEnded);
     return recent.length === 0 ? this.pickNew() : random.pick(recent);
   }
 
-  /** The latest keys that the node has not shown, and a random older key. */
-  pickUnshown(node: NodeId, random: Random): Key[] {
-    const unshown = [...this.#updated].filter((key) => this.#shown.get(node)?.has(key) !== true);
-    return [...unshown.splice(-LATEST_READS), ...(unshown.length === 0 ? [] : [random.pick(unshown)])];
+  /** The latest keys that the node has not returned since their update, and one older such key at random. */
+  pickUnreadAt(node: NodeId, random: Random): Key[] {
+    const unread = [...this.#updated].filter((key) => this.#readAt.get(node)?.has(key) !== true);
+    const latest = unread.slice(-LATEST_READS);
+    const older = unread.slice(0, -LATEST_READS);
+    return older.length === 0 ? latest : [...latest, random.pick(older)];
   }
 
-  /** The key of the node's latest update, if that has no known outcome. */
-  findUnsettled(node: NodeId): Key | undefined {
-    const key = this.#unsettled.get(node);
+  /** The key of the node's latest update, if that update has no known outcome and the key is not used up. */
+  findUncertain(node: NodeId): Key | undefined {
+    const key = this.#uncertain.get(node);
     return key?.isUsedUp === false ? key : undefined;
   }
 
   beginUpdate(node: NodeId, key: Key): void {
-    this.#unsettled.set(node, key);
+    this.#uncertain.set(node, key);
     key.updates++;
     this.#updated.delete(key);
     this.#updated.add(key);
@@ -120,17 +140,22 @@ export class Keys {
 
   endUpdate(node: NodeId, key: Key, outcome: Operation['type']): void {
     if (outcome === 'info') key.unknown++;
-    else if (this.#unsettled.get(node) === key) this.#unsettled.delete(node);
-    if (outcome !== 'fail') for (const shown of this.#shown.values()) shown.delete(key);
-    else if (--key.updates === 0) this.#updated.delete(key);
+    else if (this.#uncertain.get(node) === key) this.#uncertain.delete(node);
+    if (outcome === 'fail') {
+      key.updates--;
+      if (key.updates === 0) this.#updated.delete(key);
+    } else {
+      // The key may have a new value, which no node has returned yet.
+      for (const readKeys of this.#readAt.values()) readKeys.delete(key);
+    }
   }
 
-  noteShown(node: NodeId, key: Key): void {
-    getOrInsert(this.#shown, node, () => new Set()).add(key);
+  noteRead(node: NodeId, key: Key): void {
+    getOrInsert(this.#readAt, node, () => new Set()).add(key);
   }
 
-  /** Call when a fault hits the node, which may then forget what it has shown. */
-  distrust(node: NodeId): void {
-    for (const key of [...this.#updated].slice(-REREAD_KEYS)) this.#shown.get(node)?.delete(key);
+  /** Call when a fault hits the node. The node may lose its latest data, so those keys must be read there again. */
+  forgetReads(node: NodeId): void {
+    for (const key of [...this.#updated].slice(-REREAD_KEYS)) this.#readAt.get(node)?.delete(key);
   }
 }

@@ -1,10 +1,12 @@
 /**
- * The main phase of a run in steps. A *step* is a fault, a wait until some node serves, and a few operations that would
- * show damage. The next step's fault replaces the previous fault, and mostly hits the node that has just served. So a
- * run has dozens of failovers, and spends hardly any operation on a cluster in which nothing happens.
+ * The main phase of a simulated run *in steps* (docs/guides/steps.md). A *step* is a fault, a wait until some node
+ * serves, and a few operations that would show damage. A node *serves* when it acknowledges an update. The next step's
+ * fault replaces the previous fault, and mostly hits the node that has just served. So a run has dozens of failovers,
+ * and spends hardly any operation on a cluster in which nothing happens.
  *
- * The loop knows no protocol and needs no `leads`. It uses only the nemesis, the clients and the cluster's clock. If
- * the cluster has a record, the loop also sees when a node changes a file.
+ * ../phases.ts starts the loop. The loop decides when faults begin and which node they attack. faults.ts injects them,
+ * and a `Load` sends the operations. The loop knows no protocol, and needs no `leads` function. If the simulator keeps
+ * a record of the nodes' activity (`Cluster.record`), the loop also sees when a node changes a file.
  */
 import { type Random, createRandom } from '../../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
@@ -21,14 +23,22 @@ import { StepFaults } from './faults.ts';
 import type { Load, ServiceWait } from './load.ts';
 import { SteadyLoad } from './steady-load.ts';
 import { drawTiming } from './timing.ts';
-import { LONG_WAIT_MS, Tempo } from './tempo.ts';
+import { DEFAULT_WAIT_MS, FailoverStats } from './tempo.ts';
 
-/** The loop heals all faults if no node has served for `steps` steps, or for `failovers` times the failover time. */
+/**
+ * The system has stalled if no node has served in `steps` steps in a row, or for `failovers` times the usual time of a
+ * failover. The loop then heals all faults, because more faults would test nothing.
+ */
 const UNSERVED_MAX = { steps: 8, failovers: 6 };
-/** No step begins later than this after the plan's time limit. */
-const PROLONGED_MS_MAX = 90_000;
-/** The first writes of a bulk show what the nodes usually do. */
-const BULK_WRITES = { usual: 5, most: 300 };
+/** Slow failovers prolong a run, but no step begins more than this long after the plan's time limit. */
+const EXTRA_TIME_MS_MAX = 90_000;
+/**
+ * Some steps add *bulk writes*, to provoke rare work such as a compaction. The first `baseline` writes show what the
+ * nodes normally do to their files. The loop gives up after `max` writes.
+ */
+const BULK_WRITES = { baseline: 5, max: 300 };
+/** After the last step, the clients try their operations this many times in the time of one failover. */
+const FINAL_EXERCISES_PER_FAILOVER = 4;
 
 export class StepLoop {
   readonly load: Load;
@@ -37,16 +47,18 @@ export class StepLoop {
   readonly #settings: StepSettings;
   readonly #faults: StepFaults;
   readonly #random: Random;
-  readonly #tempo = new Tempo();
+  readonly #failoverStats = new FailoverStats();
   /** The node that the next step attacks. */
-  #focus: NodeId;
+  #nodeToAttack: NodeId;
   /** The node that the next wait asks first. */
   #firstAsked: NodeId | undefined;
+  /** The number of waits in a row in which no node has served. */
   #unservedSteps = 0;
+  /** When a node last served. */
   #servedNs = 0;
-  /** Whether a whole bulk has changed nothing in what the nodes do. */
+  /** Whether a full series of bulk writes has provoked no new activity. Later steps then skip their bulk writes. */
   #isBulkUseless = false;
-  /** Ends the loop's present wait. */
+  /** Rings to end the loop's current sleep. */
   #interrupt = new Bell();
   #isStopped = false;
 
@@ -55,7 +67,7 @@ export class StepLoop {
     this.#run = run;
     this.#settings = settings;
     this.#random = createRandom(settings.seed);
-    this.#focus = run.cluster.nodes[0];
+    this.#nodeToAttack = run.cluster.nodes[0];
     this.dispatcher = new Dispatcher(run.time, () => run.wakeInterpreter());
     this.#faults = new StepFaults(run, this.dispatcher);
     const { concurrency, timeLimitMs } = plan;
@@ -69,21 +81,22 @@ export class StepLoop {
   /** Takes the steps, and then keeps the clients at work until the run has seen whether the system recovers. */
   async run(): Promise<void> {
     const { request, recovery, time } = this.#run;
-    const lastNs = (request.plan.timeLimitMs + PROLONGED_MS_MAX) * NANOS_PER_MS;
-    // The steps end long before this time, unless the system is stuck.
-    recovery.setWorkEnd(2 * lastNs);
-    let serves = await this.#exercise();
+    const deadlineNs = (request.plan.timeLimitMs + EXTRA_TIME_MS_MAX) * NANOS_PER_MS;
+    // The steps replace the time limit. This bound matters only if the loop is stuck.
+    recovery.setWorkEnd(2 * deadlineNs);
+    let isServing = await this.#exercise();
     for (const step of groupSteps(request.schedule)) {
-      if (!serves || this.#isStopped || time.now() > lastNs) break;
-      await this.#take(step, this.#random.fork(step[0].start));
-      if (this.#hasStalled) serves = await this.#awaitCalmService();
+      if (!isServing || this.#isStopped || time.now() > deadlineNs) break;
+      // Each step has its own random stream, so that it keeps its timing when shrinking removes other steps.
+      await this.#takeStep(step, this.#random.fork(step[0].start));
+      if (this.#hasStalled) isServing = await this.#healAndAwaitService();
     }
-    if (serves) await this.#exercise();
+    if (isServing) await this.#exercise();
     recovery.setWorkEnd(time.now());
     this.#run.wakeInterpreter();
     while (!this.#isStopped) {
       await this.#exercise();
-      await this.#sleep(this.#tempo.failoverMs / 4);
+      await this.#sleep(this.#failoverStats.failoverMs / FINAL_EXERCISES_PER_FAILOVER);
     }
   }
 
@@ -95,66 +108,89 @@ export class StepLoop {
 
   get #hasStalled(): boolean {
     const unservedMs = (this.#run.time.now() - this.#servedNs) / NANOS_PER_MS;
-    const isLong = this.#unservedSteps > 0 && unservedMs >= UNSERVED_MAX.failovers * this.#tempo.failoverMs;
+    const isLong =
+      this.#unservedSteps > 0 && unservedMs >= UNSERVED_MAX.failovers * this.#failoverStats.failoverMs;
     return isLong || this.#unservedSteps >= UNSERVED_MAX.steps;
   }
 
-  async #take(step: readonly ScheduledFault[], random: Random): Promise<void> {
+  /** Injects the step's faults, waits for a node that serves, and chooses the node for the next step to attack. */
+  async #takeStep(step: readonly ScheduledFault[], random: Random): Promise<void> {
     const { time, nemesis, failovers } = this.#run;
     const timing = drawTiming(this.#settings, random);
-    const attacked = this.#focus;
+    const attacked = this.#nodeToAttack;
     const wasServing = this.#unservedSteps === 0;
-    // A node that has not served yet is in the middle of its work, so it always gets an update, and the fault at once.
-    if (timing.provokes || !wasServing) this.load.provoke?.(attacked, random.fork('provoke'));
-    if (timing.leadMs > 0 && wasServing) await this.#sleep(timing.leadMs);
+    // If no node has served, the attacked node is in the middle of a failover. It then always gets an update, and the
+    // fault follows at once.
+    if (timing.updatesFirst || !wasServing) this.load.sendUpdates?.(attacked, random.fork('provoke'));
+    if (timing.updateToFaultMs > 0 && wasServing) await this.#sleep(timing.updateToFaultMs);
+
     const begunNs = time.now();
-    const victims = await this.#faults.replace(step, attacked, timing.overlap * this.#tempo.failoverMs);
+    const victims = await this.#faults.replace(
+      step,
+      attacked,
+      timing.overlapFailovers * this.#failoverStats.failoverMs,
+    );
     const hitsLeader = victims.includes(attacked) && failovers.leaders.listLeading().includes(attacked);
-    const limitMs = this.#tempo.chooseLimitMs(timing.patience, hitsLeader && nemesis.inForce.length === 1);
+    const isOnlyFault = nemesis.inForce.length === 1;
+    const limitMs = this.#failoverStats.chooseLimitMs(timing.waitFailovers, hitsLeader && isOnlyFault);
     const survivor = await this.#awaitService(victims, limitMs, random, timing.syncsMax);
+
     const waitedMs = (time.now() - begunNs) / NANOS_PER_MS;
-    const serves = survivor !== undefined;
-    const hasRunOut = !serves && waitedMs >= limitMs;
-    const hasFailedOver = wasServing && serves && survivor !== attacked;
-    this.#tempo.add({ waitedMs, hasRunOut, hasFailedOver, hasSurvived: serves && victims.length > 0 });
-    const server =
-      hasRunOut && this.#tempo.needsAllNodes ? await this.#restoreNodes(limitMs, random) : survivor;
-    if (server === undefined) return;
-    const hasNews = timing.addsBulk && (await this.#writeUntilNews(server));
-    await this.#sleep(hasNews ? timing.afterNewsMs : timing.dwell * this.#tempo.failoverMs);
-    if (!hasNews) this.#focus = this.#findLeader(server, victims);
+    const isServing = survivor !== undefined;
+    const hasTimedOut = !isServing && waitedMs >= limitMs;
+    const hasFailedOver = wasServing && isServing && survivor !== attacked;
+    this.#failoverStats.add({
+      waitedMs,
+      hasTimedOut,
+      hasFailedOver,
+      hasSurvived: isServing && victims.length > 0,
+    });
+    const mustRestoreNodes = hasTimedOut && this.#failoverStats.needsAllNodes;
+    const servingNode = mustRestoreNodes ? await this.#restoreNodes(limitMs, random) : survivor;
+    if (servingNode === undefined) return;
+
+    const sawNewActivity = timing.addsBulkWrites && (await this.#writeUntilNewActivity(servingNode));
+    await this.#sleep(
+      sawNewActivity ? timing.afterNewActivityMs : timing.dwellFailovers * this.#failoverStats.failoverMs,
+    );
+    if (!sawNewActivity) this.#nodeToAttack = this.#findLeader(servingNode, victims);
   }
 
-  /** The server may only have forwarded the request. That shows if the nodes say who leads. */
-  #findLeader(server: NodeId, victims: readonly NodeId[]): NodeId {
+  /** The serving node may only have forwarded the request to the leader. So a known leader takes precedence. */
+  #findLeader(servingNode: NodeId, victims: readonly NodeId[]): NodeId {
     const leaders = this.#run.failovers.leaders.listLeading().filter((node) => !victims.includes(node));
-    return leaders.includes(server) ? server : (leaders.at(0) ?? server);
+    return leaders.includes(servingNode) ? servingNode : (leaders.at(0) ?? servingNode);
   }
 
-  /** Lets the step's extras and the next step meet a cluster that works. Returns the node that serves. */
+  /** Brings all nodes back, so that the next step meets a cluster that works. Returns the node that serves, if any. */
   async #restoreNodes(limitMs: number, random: Random): Promise<NodeId | undefined> {
     await this.#faults.restoreNodes();
-    const server = await this.#awaitService([], limitMs, random);
-    if (server !== undefined) this.load.provoke?.(server, random);
-    return server;
+    const servingNode = await this.#awaitService([], limitMs, random);
+    if (servingNode !== undefined) this.load.sendUpdates?.(servingNode, random);
+    return servingNode;
   }
 
-  /** Returns whether a node serves once all faults are healed. */
+  /**
+   * Heals all faults, waits for a node that serves, and tries each kind of operation. Returns whether a node serves.
+   */
   async #exercise(): Promise<boolean> {
-    const serves = await this.#awaitCalmService();
-    if (serves) await this.load.exercise(this.#focus);
-    return serves;
+    const isServing = await this.#healAndAwaitService();
+    if (isServing) await this.load.exercise(this.#nodeToAttack);
+    return isServing;
   }
 
-  async #awaitCalmService(): Promise<boolean> {
+  /** Returns whether a node serves within the recovery limit. */
+  async #healAndAwaitService(): Promise<boolean> {
     await this.#faults.healAll();
-    const limitMs = this.#run.request.plan.recoveryLimitMs ?? LONG_WAIT_MS;
+    const limitMs = this.#run.request.plan.recoveryLimitMs ?? DEFAULT_WAIT_MS;
     return (await this.#awaitService([], limitMs, this.#random)) !== undefined;
   }
 
   /**
-   * Returns the node that serves, and chooses the focus of the next step. The wait ends without a server at its limit,
-   * when a node dies at a crash point, or when the nodes have synced `syncsMax` times.
+   * Waits for a node that serves, and returns it. Also chooses the node for the next step to attack. Returns undefined
+   * if the wait ends first: at its limit, when a node dies at a crash point, or after `syncsMax` syncs to disk.
+   *
+   * @param victims the nodes that faults have stopped or cut off
    */
   async #awaitService(
     victims: readonly NodeId[],
@@ -166,61 +202,63 @@ export class StepLoop {
     const wait: ServiceWait = {
       victims,
       firstAsked: this.#firstAsked,
-      failoverMs: this.#tempo.failoverMs,
+      failoverMs: this.#failoverStats.failoverMs,
       random: random.fork(random.next()),
       ended: new Bell(),
     };
-    let focus = random.pick(ledger.members());
-    const syncers: NodeId[] = [];
+    let nodeToAttack = random.pick(ledger.members());
+    const syncedNodes: NodeId[] = [];
     cluster.record?.watch(({ node, what }) => {
       if (what === 'synced' && !victims.includes(node)) {
-        this.load.noteActive?.(node);
-        if (syncers.at(-1) === node || syncers.push(node) < syncsMax) return;
-        focus = node;
+        this.load.noteSync?.(node);
+        // Several syncs in a row at one node count once.
+        if (syncedNodes.at(-1) === node) return;
+        syncedNodes.push(node);
+        if (syncedNodes.length < syncsMax) return;
+        nodeToAttack = node;
         wait.ended.ring();
       } else if (what === 'died') {
         this.#firstAsked = node;
-        // Only the nodes that got its last message know what it has forgotten.
-        const witnesses = ledger.members().filter((other) => other !== node && !victims.includes(other));
-        if (witnesses.length > 0) focus = random.pick(witnesses);
+        // Only the nodes that got the dead node's last message know what it has forgotten, so attack such a node.
+        const witnesses = ledger.members().filter((member) => member !== node && !victims.includes(member));
+        if (witnesses.length > 0) nodeToAttack = random.pick(witnesses);
         wait.ended.ring();
       }
     });
-    this.load.seekServer(wait);
+    this.load.seekServingNode(wait);
     await this.#sleep(limitMs, wait.ended);
     wait.ended.ring();
     cluster.record?.watch(undefined);
-    this.#unservedSteps = wait.server === undefined ? this.#unservedSteps + 1 : 0;
-    this.#focus = wait.server ?? focus;
-    this.#firstAsked = wait.server ?? this.#firstAsked;
-    if (wait.server !== undefined) this.#servedNs = this.#run.time.now();
-    return wait.server;
+    this.#unservedSteps = wait.servingNode === undefined ? this.#unservedSteps + 1 : 0;
+    this.#nodeToAttack = wait.servingNode ?? nodeToAttack;
+    this.#firstAsked = wait.servingNode ?? this.#firstAsked;
+    if (wait.servingNode !== undefined) this.#servedNs = this.#run.time.now();
+    return wait.servingNode;
   }
 
-  /** Adds data until a node does something to its files that the first writes did not cause. Returns whether it did. */
-  async #writeUntilNews(server: NodeId): Promise<boolean> {
+  /**
+   * Writes until a node does something to its files that the first writes did not cause, such as creating a snapshot.
+   * Returns whether that happened. If so, the next step attacks that node.
+   */
+  async #writeUntilNewActivity(servingNode: NodeId): Promise<boolean> {
     const { record, time } = this.#run.cluster;
     if (this.#isBulkUseless || this.load.addData === undefined) return false;
-    const lastNs = time.now() + LONG_WAIT_MS * NANOS_PER_MS;
-    const usual = new Set<string>();
-    const news: Activity[] = [];
+    const deadlineNs = time.now() + DEFAULT_WAIT_MS * NANOS_PER_MS;
+    const baseline = new Set<string>();
+    const newActivities: Activity[] = [];
     let writes = 0;
     record?.watch((activity) => {
       const name = `${activity.what} ${activity.file}`;
-      if (writes < BULK_WRITES.usual) usual.add(name);
-      else if (!usual.has(name)) news.push(activity);
+      if (writes < BULK_WRITES.baseline) baseline.add(name);
+      else if (!baseline.has(name)) newActivities.push(activity);
     });
-    while (
-      news.length === 0 &&
-      time.now() < lastNs &&
-      writes < BULK_WRITES.most &&
-      (await this.load.addData(server))
-    )
-      writes++;
+    const needsMoreWrites = (): boolean =>
+      newActivities.length === 0 && time.now() < deadlineNs && writes < BULK_WRITES.max;
+    while (needsMoreWrites() && (await this.load.addData(servingNode))) writes++;
     record?.watch(undefined);
-    this.#isBulkUseless = writes === BULK_WRITES.most;
-    this.#focus = news.at(0)?.node ?? server;
-    return news.length > 0;
+    this.#isBulkUseless = writes === BULK_WRITES.max;
+    this.#nodeToAttack = newActivities.at(0)?.node ?? servingNode;
+    return newActivities.length > 0;
   }
 
   async #sleep(ms: number, interrupt = new Bell()): Promise<void> {

@@ -1,38 +1,55 @@
-/** How much the audit of a run does. A simulated search has many cheap runs, so each of them audits only a sample. */
+/**
+ * Decides how much the recovery audit of a run does. The *audit* (drive/audit/audit.ts) ends a run by repeating
+ * operations that worked before the faults. In some runs, it also makes a *removal*: it takes a minority of the nodes
+ * away, to test the other nodes.
+ *
+ * Both cost time. A search has many runs, so each run does only a part. The planner (plan/plan.ts) stores the decision
+ * in the run's plan, and shrinking tries the run without its removal.
+ */
 import { createRandom } from '../../../base/random.ts';
 import type { AuditPlan, RunFields } from '../../../store/results.ts';
 
-/** A simulated operation of the audit costs as much CPU time as one of the workload. A real one costs next to none. */
+/**
+ * How many operations the audit repeats on keys that show no sign of damage. In a simulated search, these operations
+ * would take CPU time from other runs. On a real cluster, they cost almost nothing.
+ */
 const SAMPLE = { simulatedSearch: 8, otherwise: 200 };
 /**
- * A removal takes one or two failovers. Eight runs, or four runs of a round, have at least one removal in 96% of all
- * cases or more.
+ * The share of the runs with a removal, which takes one or two failovers. With a third, eight runs include a removal in
+ * 96% of all cases. A real search has fewer runs, so its share is higher: four runs reach 98%.
  */
-const REMOVAL_SHARE = { round: 2 / 3, otherwise: 1 / 3 };
+const REMOVAL_SHARE = { realSearch: 2 / 3, otherwise: 1 / 3 };
 
-export function planAudit(run: {
+interface AuditContext {
+  /** The recovery limit: how long the audit retries an operation that fails. With 0, nothing is retried. */
   readonly limitMs: number;
   readonly isSimulatedSearch: boolean;
-  /** Whether the user has listed the faults one by one. */
+  /** Whether the user has listed the faults one by one. The audit then adds no fault of its own. */
   readonly hasFixedFaults: boolean;
-  /** Whether the run belongs to a search on real clusters that picks its own faults. */
+  /** Whether the run belongs to a search on real clusters that picks its own fault types. */
   readonly isOpenRound: boolean;
-}): AuditPlan {
+}
+
+export function planAudit(run: AuditContext): AuditPlan {
+  const allowsRemoval = !run.hasFixedFaults && run.limitMs !== 0;
+  const share = run.isOpenRound ? REMOVAL_SHARE.realSearch : REMOVAL_SHARE.otherwise;
   return {
     limitMs: run.limitMs,
     sample: run.isSimulatedSearch ? SAMPLE.simulatedSearch : SAMPLE.otherwise,
-    removalShare:
-      run.hasFixedFaults || run.limitMs === 0 ? 0 : REMOVAL_SHARE[run.isOpenRound ? 'round' : 'otherwise'],
-    // A round has few runs, and most of them have no fault that could take nodes away.
+    removalShare: allowsRemoval ? share : 0,
+    // Most runs of a real search have no fault type that could take nodes away, so their audit may use a pause.
     ...(run.isOpenRound && { mayPause: true }),
   };
 }
 
-/** Whether the audit of this run takes a minority away, if the system allows that. */
+/**
+ * Whether this run's seed picks it for a removal. The audit may still skip a removal that the system does not allow.
+ */
 export function plansRemoval({ audit, seed }: Pick<RunFields, 'audit' | 'seed'>): boolean {
   return audit !== undefined && createRandom(seed).fork('audit-removal').next() < audit.removalShare;
 }
 
+/** The same run, with an audit that makes no removal. */
 export function withoutRemoval<Run extends Pick<RunFields, 'audit'>>(run: Run): Run {
   return run.audit === undefined ? run : { ...run, audit: { ...run.audit, removalShare: 0 } };
 }

@@ -1,7 +1,10 @@
 /**
- * The keys of a run in steps on real nodes. Several dozen keys are open at once, so that each shard has some, and many
- * keys get updates on both sides of a fault. A key is read before its first update in each step, because that update
- * could hide a loss. Each node later reads the closed keys back, and reads them all again after a fault has hit it.
+ * Chooses the key of each operation for bursts.ts, which is the load of a run in steps on real nodes. A key is *open*
+ * while it gets updates. When it is used up and has been read once more, it is *closed*, and a new key takes its place.
+ *
+ * Several dozen keys are open at once, so that each shard has some, and many keys get updates on both sides of a fault.
+ * After each fault, a key is read before it is updated again, because the update could hide a loss. Each node later
+ * reads the closed keys back, and reads them all again after a fault has hit the node.
  */
 import { getOrInsert } from '../../../../base/collections.ts';
 import type { Random } from '../../../../base/random.ts';
@@ -10,16 +13,18 @@ import type { Operation } from '../../../../history/operation.ts';
 import type { NodeId } from '../../../../node/program.ts';
 import { Key } from '../keys.ts';
 
-/** A share of the updates goes to the first few open keys, so that clients contend. */
-const OPEN_KEYS = { all: 40, hot: 4, hotShare: 0.25 };
-/** A failover is most likely to lose the keys of this many latest acknowledgements. */
+/** The number of open keys. The first `hot` keys get an extra `hotShare` of the updates, so that clients contend. */
+const OPEN_KEYS = { count: 40, hot: 4, hotShare: 0.25 };
+/** A failover is most likely to lose the latest acknowledged updates. The pool remembers the keys of this many. */
 const LATEST_KEYS = 4;
+/** The lists from which a read takes its key, picked at random. A repeated entry is picked twice as often. */
+const READ_SOURCES = ['latest', 'unread', 'unread', 'missed', 'missed'] as const;
 
-/** What a node still has to show. */
+/** The keys that are worth reading at one node. */
 interface Backlog {
-  /** The closed keys that it has not read, the latest last. */
+  /** The closed keys that have not been read at the node, in the order in which they were closed. */
   unread: Key[];
-  /** The keys that were open when a fault last hit it. It has had to merge its old state of them with newer updates. */
+  /** The keys that were open when a fault last hit the node. The node had to catch up on their later updates. */
   missed: readonly Key[];
 }
 
@@ -29,13 +34,18 @@ export class KeyPool {
   readonly #open: Key[];
   readonly #closed: Key[] = [];
   readonly #backlogs = new Map<NodeId, Backlog>();
+  /** The keys that had updates before the latest fault, and have not been read since. */
   #unverified = new Set<Key>();
+  /** The keys of the latest acknowledged updates, the newest first. */
   #latest: readonly Key[] = [];
 
   constructor(operationsOnKey: (index: number) => KeyOperations, random: Random) {
     this.#operationsOnKey = operationsOnKey;
     this.#random = random;
-    this.#open = Array.from({ length: OPEN_KEYS.all }, (_, index) => new Key(operationsOnKey(index), index));
+    this.#open = Array.from(
+      { length: OPEN_KEYS.count },
+      (_, index) => new Key(operationsOnKey(index), index),
+    );
   }
 
   pickOpen(): Key {
@@ -50,22 +60,24 @@ export class KeyPool {
     return this.#latest.length === 0 ? this.pickHot() : this.#random.pick(this.#latest);
   }
 
-  /** A key that would show what the node has lost, or has kept for too long. */
+  /** Picks a key that would show whether the node has lost data, or returns stale data. */
   pickToRead(node: NodeId): Key {
     const { unread, missed } = this.#getBacklog(node);
-    const source = this.#random.pick(['latest', 'unread', 'unread', 'missed', 'missed']);
+    const source = this.#random.pick(READ_SOURCES);
     if (source === 'latest') return this.pickLatest();
-    return (source === 'unread' ? unread.pop() : undefined) ?? this.#random.pick(missed);
+    const closedKey = source === 'unread' ? unread.pop() : undefined;
+    return closedKey ?? this.#random.pick(missed);
   }
 
   /**
-   * Whether the key must be read before anything else. A key that is used up stays open until then. Otherwise the
-   * clients would leave a shard that is down, and would not see its failover.
+   * Whether the key must be read instead of updated. A used-up key stays open until it has been read. Otherwise the
+   * clients would abandon the keys of a shard that is down, and would not see its failover.
    */
   needsRead(key: Key): boolean {
     return key.isUsedUp || this.#unverified.has(key);
   }
 
+  /** Call when a read of the key has got a response. Closes the key if it is used up. */
   noteRead(key: Key): void {
     this.#unverified.delete(key);
     const slot = key.isUsedUp ? this.#open.indexOf(key) : -1;
@@ -82,6 +94,7 @@ export class KeyPool {
     if (outcome === 'ok') this.#latest = [key, ...this.#latest.slice(0, LATEST_KEYS - 1)];
   }
 
+  /** Call when a fault has stopped or cut off these nodes. */
   noteFault(victims: readonly NodeId[]): void {
     this.#unverified = new Set(this.#open.filter(({ updates }) => updates > 0));
     for (const node of victims) this.#backlogs.set(node, this.#createBacklog());

@@ -1,5 +1,8 @@
 /**
- * Chooses the victim of each attack on real nodes, and how long the attack waits, from the outcomes of earlier attacks.
+ * Plans the attacks of a run in steps on real nodes (loop.ts). An *attack* takes one node, the *victim*, away, and
+ * waits for a failover. From the outcomes of earlier attacks, this class chooses the next victim, how long the attack
+ * waits, and whether the previous victim must rejoin first. A wait without a failover costs real time, so the choices
+ * aim at attacks that the system can survive.
  */
 import type { Random } from '../../../../base/random.ts';
 import type { NodeId } from '../../../../node/program.ts';
@@ -8,26 +11,32 @@ import { hasTestedFailover } from '../../../checks/requirements.ts';
 import { FAILOVER_LIMIT_MS, type PlannedWait } from '../../../faults/pace.ts';
 import type { LiveRun } from '../../live-run.ts';
 
-/** How long a victim that goes on serving stays cut off, unless failovers have shown longer timeouts. */
+/** The least time for which an attack goes on if a failover may be under way unseen (`PlannedWait.patienceMs`). */
 const PATIENCE_MS_MIN = 10_000;
-/** Later waits are a multiple of the slowest failover, because an election may need several tries. */
-const LEARNED = { factor: 2, leastMs: 4000 };
-/** The nodes get time to rejoin before each attack, if more than this share of the attacks have had no failover. */
+/** Later attacks wait `factor` times the slowest failover, because an election may need several tries. */
+const LEARNED_LIMIT = { factor: 2, minMs: 4000 };
+/** If more than this share of the attacks have had no failover, all nodes must rejoin before each attack. */
 const MISSED_SHARE_MAX = 0.25;
-/** They also get that time after slower failovers than this, because a wait in vain would cost more. */
+/**
+ * All nodes must also rejoin if failovers take longer than this, because an attack without a failover costs more then.
+ */
 const SLOW_FAILOVER_MS = 5000;
 
-export class Rotation {
+export class AttackPlanner {
   readonly #run: LiveRun;
-  /** The node that has been spared longest comes first. */
+  /** All nodes, in the order in which they should be attacked: the node that has been spared longest comes first. */
   #order: readonly NodeId[];
-  /** The victims that the previous attack still holds. */
+  /** The victims of the previous attack, while they are still away. */
   #away: readonly NodeId[] = [];
+  /** The duration of each failover so far. */
   readonly #failoversMs: number[] = [];
   #attacks = 0;
-  #missed = 0;
-  /** Whether even a whole cluster has had no failover. Further waits of a minute would be in vain too. */
-  #hasMissedWhenWhole = false;
+  /** The number of attacks that have had no failover. */
+  #missedFailovers = 0;
+  /**
+   * Whether an attack on a complete cluster has had no failover. Further waits of the full limit would be wasted too.
+   */
+  #hasMissedWithAllNodes = false;
 
   constructor(run: LiveRun, random: Random) {
     this.#run = run;
@@ -38,25 +47,28 @@ export class Rotation {
     return this.#away;
   }
 
-  /** 0 before the first failover. */
+  /** The duration of the fastest failover. 0 before the first failover. */
   get fastestMs(): number {
     return this.#failoversMs.length === 0 ? 0 : Math.min(...this.#failoversMs);
   }
 
-  /** A primary's standby can take over only when it has caught up, while a Raft follower can vote at once. */
-  get needsWholeCluster(): boolean {
+  /**
+   * Whether the previous victim must rejoin before the next attack. That depends on the system: a Raft follower can
+   * vote as soon as it is back, but a primary's standby can take over only when it has caught up.
+   */
+  get needsAllNodes(): boolean {
     const { hasSeenLeader, hasManyLeaders } = this.#run.failovers.leaders;
-    // The previous victim may be the only replica of the next victim.
+    // Without a leader, the previous victim may be the only other replica of the next victim's data.
     if (!hasSeenLeader) return true;
     const isSlow = this.fastestMs > SLOW_FAILOVER_MS && !hasManyLeaders;
-    return isSlow || this.#missed > MISSED_SHARE_MAX * this.#attacks;
+    return isSlow || this.#missedFailovers > MISSED_SHARE_MAX * this.#attacks;
   }
 
   get hasMissedFailover(): boolean {
-    return this.#missed > 0;
+    return this.#missedFailovers > 0;
   }
 
-  /** Whether there have been as many failovers as nodes, so that each node is likely to have been necessary. */
+  /** Whether there have been as many failovers as nodes, so that the cluster has probably depended on each node. */
   get hasManyFailovers(): boolean {
     return this.#failoversMs.length >= this.#order.length;
   }
@@ -65,7 +77,7 @@ export class Rotation {
     return hasTestedFailover(this.#run.nemesis.records, this.#run.cluster.nodes);
   }
 
-  /** The leader. With several leaders or no known leader, the candidates take turns. */
+  /** Picks the leader. With several leaders, or with no known leader, picks the candidate that was spared longest. */
   pickVictim(): NodeId {
     const { leaders } = this.#run.failovers;
     const leading = leaders.listLeading().filter((node) => !this.#away.includes(node));
@@ -74,32 +86,36 @@ export class Rotation {
   }
 
   /**
-   * An attack on a whole cluster waits as long as the first attack of a test: a cut may take longer than a kill did.
+   * Plans the next attack's wait. An attack on a complete cluster gets the full limit, because the failover after a
+   * partition may take much longer than the failover after a kill. An attack that begins while the previous victim is
+   * away may have no failover at all, so its limit follows from the failovers so far.
    */
   planWait(): PlannedWait {
     const until = { event: 'failover' } as const;
-    const learnedMs = Math.max(LEARNED.leastMs, LEARNED.factor * Math.max(...this.#failoversMs));
+    const learnedMs = Math.max(LEARNED_LIMIT.minMs, LEARNED_LIMIT.factor * Math.max(...this.#failoversMs));
     const patienceMs = Math.max(PATIENCE_MS_MIN, learnedMs);
     if (this.#away.length > 0 && this.#failoversMs.length > 0)
       return { until, patienceMs, limitMs: learnedMs };
-    return { until, patienceMs, limitMs: this.#hasMissedWhenWhole ? patienceMs : FAILOVER_LIMIT_MS };
+    return { until, patienceMs, limitMs: this.#hasMissedWithAllNodes ? patienceMs : FAILOVER_LIMIT_MS };
   }
 
+  /** Takes the record of each attack, after its wait has ended. */
   add({ hold, family }: FaultRecord): void {
     if (hold === undefined) return;
     const { victims = [], isReached, isObserved, waitedMs, successor } = hold;
-    this.#hasMissedWhenWhole ||= !isReached && this.#away.length === 0;
+    this.#hasMissedWithAllNodes ||= !isReached && this.#away.length === 0;
     this.#away = victims;
-    // The successor's only replica may be the victim, which has to catch up first.
-    const spared = [...victims, ...(successor === undefined ? [] : [successor])];
-    this.#order = [...this.#order.filter((node) => !spared.includes(node)), ...spared];
+    // The successor also goes to the end of the order, because its only replica may be the victim, which is behind.
+    const attackedLast = [...victims, ...(successor === undefined ? [] : [successor])];
+    this.#order = [...this.#order.filter((node) => !attackedLast.includes(node)), ...attackedLast];
     this.#attacks++;
-    if (!isReached) this.#missed++;
-    // Without a known leader, a cut may have been held for longer than its failover took.
-    else if (isObserved === true && (hold.leader !== undefined || family !== 'partition'))
-      this.#failoversMs.push(waitedMs);
+    // Without a known leader, a partition may have been held for longer than its failover took.
+    const isDurationExact = hold.leader !== undefined || family !== 'partition';
+    if (!isReached) this.#missedFailovers++;
+    else if (isObserved === true && isDurationExact) this.#failoversMs.push(waitedMs);
   }
 
+  /** Call when all nodes are back. */
   noteRestored(): void {
     this.#away = [];
   }

@@ -19,7 +19,7 @@ function createInstances(disturb) {
     ran,
     call,
     giveWay: () =>
-      instances.giveWayTo(instances.findLags(OUTAGE.end, 5 * SECOND), { sleep: () => undefined }),
+      instances.delayOtherInstances(instances.findLags(OUTAGE.end, 5 * SECOND), { sleep: () => undefined }),
     findCutOff: (...faults) => instances.findCutOff('app-1', faults),
     lags: () => instances.findLags(OUTAGE.end, 5 * SECOND).map(({ node, symptom }) => `${node} ${symptom}`),
     whyNotKill: (node, faults = [OUTAGE]) =>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { splitClients, withRests } from '../../../../../harness/run/drive/sides.ts';
+import { splitClients, withRestingClients } from '../../../../../harness/run/drive/sides.ts';
 import { ClientWorker } from '../../../../../harness/client/worker.ts';
 import { Workers } from '../../../../../harness/generator/context.ts';
 import { fromSteps } from '../../../../../harness/generator/wrapper.ts';
@@ -55,7 +55,7 @@ describe('the sides of clients', () => {
     const listFree = (victims) => {
       let seen;
       const work = fromSteps(({ free }) => void (seen = free));
-      withRests(work, workers, () => victims).next(new Workers(4, 'seed').at(0));
+      withRestingClients(work, workers, () => victims).next(new Workers(4, 'seed').at(0));
       return seen;
     };
     assert.deepEqual(listFree(['n1']), [0, 2, 3, 'nemesis']);

@@ -24,10 +24,10 @@ describe('the keys of a run in steps', () => {
   it('should be read once at each node, and again after a fault of that node', () => {
     const keys = createKeys();
     const key = updateNew(keys, 'ok');
-    const countUnshown = (node) => keys.pickUnshown(node, createRandom(1)).length;
-    keys.noteShown('n1', key);
+    const countUnshown = (node) => keys.pickUnreadAt(node, createRandom(1)).length;
+    keys.noteRead('n1', key);
     assert.deepEqual(['n1', 'n2'].map(countUnshown), [0, 1]);
-    keys.distrust('n1');
+    keys.forgetReads('n1');
     assert.equal(countUnshown('n1'), 1);
   });
 

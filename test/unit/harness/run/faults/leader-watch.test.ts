@@ -8,9 +8,9 @@ const NODES = ['n1', 'n2', 'n3'];
 function createWatch(source) {
   const cluster = Object.assign(new FakeCluster(NODES), { system: { entries: NODES } });
   const ledger = createLedger(cluster);
-  const run = { hasHadFault: false, isCalm: true };
+  const run = { hasHadFault: false, isFaultFree: true };
   const { time } = cluster;
-  const faults = { hasHadFault: () => run.hasHadFault, isCalm: () => run.isCalm };
+  const faults = { hasHadFault: () => run.hasHadFault, isFaultFree: () => run.isFaultFree };
   const watch = new LeaderWatch({ ledger, time, source, timeoutMs: 3000, mayFail: ['cas'], ...faults });
   return { cluster, ledger, run, watch, listLeaders: () => watch.leaderships.map(({ node }) => node) };
 }
@@ -112,7 +112,7 @@ describe('LeaderWatch', () => {
 
     it('should learn nothing from refusals under a fault', () => {
       const { run, watch, listLeaders } = createWatch('outcomes');
-      run.isCalm = false;
+      run.isFaultFree = false;
       play(watch, 'write', 'n1--- n3--- n2+');
       assert.deepEqual(listLeaders(), []);
     });

@@ -46,22 +46,22 @@ describe('nemesis', () => {
       time: cluster.time,
       abilities: FAKE_ABILITIES,
       probesAside,
-      isLone: () => cluster.nodes.length === 1,
+      isSingleNode: () => cluster.nodes.length === 1,
     });
   }
 
   const healAll = async (): Promise<void> => {
-    for (const { f, id } of nemesis.healing) await nemesis.perform(f, id);
+    for (const { f, id } of nemesis.healingOperations) await nemesis.perform(f, id);
   };
 
   it('should record a fault from its injection to its end', async () => {
     const started = await nemesis.perform('start-kill', 0);
     assert.deepEqual(started, { value: 'n1 n2 killed (confirmed: 2 of 2 nodes down)' });
     assert.deepEqual(nemesis.inForce, ['n1 n2 killed']);
-    assert.deepEqual(nemesis.healing, [{ f: 'stop-kill', id: 0 }]);
+    assert.deepEqual(nemesis.healingOperations, [{ f: 'stop-kill', id: 0 }]);
     const ended = await nemesis.perform('stop-kill', 0);
     assert.deepEqual(ended, { value: 'healed: n1 n2 killed (confirmed: 2 of 2 nodes answering again)' });
-    assert.deepEqual([nemesis.inForce, nemesis.healing, nemesis.failures], [[], [], []]);
+    assert.deepEqual([nemesis.inForce, nemesis.healingOperations, nemesis.failures], [[], [], []]);
     const [record] = nemesis.records;
     assert.ok(record !== undefined && record.end !== undefined && record.end > record.start);
     assert.deepEqual([record.confirmed, record.healed], [true, true]);

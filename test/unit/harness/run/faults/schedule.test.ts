@@ -3,11 +3,8 @@ import fc from 'fast-check';
 import { quickOutcomes, simulate } from '../../../../../harness/generator/index.ts';
 import { canonical } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import {
-  type ScheduledFault,
-  generateSchedule,
-  scheduleGenerator,
-} from '../../../../../harness/run/faults/schedule.ts';
+import { type ScheduledFault, generateSchedule } from '../../../../../harness/run/faults/schedule.ts';
+import { scheduleGenerator } from '../../../../../harness/run/faults/schedule-generator.ts';
 import { NANOS_PER_MS } from '../../../../../harness/base/time.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 
@@ -26,7 +23,7 @@ describe('scheduleGenerator', () => {
       const plan = { family: 'kill', kind: 'one', parameters: ['n1'] };
       const schedule = [100, 500].map((start, id) => ({ id, start, end: start + 200, keepsLength, plan }));
       const recovery = { isWaiting: false, delayNs: 0, quietUntilNs: 1000 * NANOS_PER_MS };
-      return simulate(scheduleGenerator(schedule, undefined, recovery), quickOutcomes)
+      return simulate(scheduleGenerator(schedule, { recovery }), quickOutcomes)
         .filter((_, index) => index % 2 === 0)
         .map(({ time }) => Math.round(time / NANOS_PER_MS));
     };
@@ -50,7 +47,7 @@ describe('scheduleGenerator', () => {
     }));
     const orderAfter = (peaceMs: number): unknown[] => {
       const recovery = { isWaiting: false, delayNs: 0, quietUntilNs: peaceMs * NANOS_PER_MS };
-      return simulate(scheduleGenerator(schedule, undefined, recovery), quickOutcomes)
+      return simulate(scheduleGenerator(schedule, { recovery }), quickOutcomes)
         .filter(({ f }, index) => index % 2 === 0 && f.startsWith('start-'))
         .map(({ value }) => (value as { id: number }).id);
     };

@@ -6,7 +6,8 @@ import { judge, simulate, type SimulatedRun } from '../../../../../harness/explo
 import { timedOf } from '../../../../../harness/explore/evaluate/recorded.ts';
 import { formatLine } from '../../../../../harness/history/formats/jsonl.ts';
 import type { JsonObject } from '../../../../../harness/base/json.ts';
-import { scheduleGenerator, type ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
+import { scheduleGenerator } from '../../../../../harness/run/faults/schedule-generator.ts';
+import type { ScheduledFault } from '../../../../../harness/run/faults/schedule.ts';
 import { Triggers, describeTrigger, type Trigger } from '../../../../../harness/run/faults/triggers.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../../../../harness/base/time.ts';
 import { quickOutcomes, simulate as generate } from '../../../../../harness/generator/index.ts';
@@ -111,9 +112,9 @@ describe('triggers', () => {
     ];
     const triggers = new Triggers(faults, cluster, time, 1);
     await triggers.watch(new Bell());
-    triggers.completed();
+    triggers.countOperation();
     assert.equal(triggers.due(1), undefined);
-    triggers.completed();
+    triggers.countOperation();
     assert.deepEqual([triggers.due(1), triggers.due(2)], [15 * NANOS_PER_MS, 100 * NANOS_PER_MS]);
     assert.equal(cluster.looks, 0);
   });
@@ -143,7 +144,7 @@ describe('triggers', () => {
       { id: 2, start: 0, end: 5, trigger: { operations: 99 }, plan },
     ];
     const due = (id: number): number | undefined => (id === 1 ? 12 * NANOS_PER_MS : undefined);
-    const asked = generate(scheduleGenerator(schedule.slice(0, 2), { due }), quickOutcomes);
+    const asked = generate(scheduleGenerator(schedule.slice(0, 2), { triggers: { due } }), quickOutcomes);
     assert.deepEqual(
       asked.filter((_, index) => index % 2 === 0).map(({ f, time }) => [f, time / NANOS_PER_MS]),
       [

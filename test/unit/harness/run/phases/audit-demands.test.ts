@@ -13,7 +13,10 @@ const TIMED_OUT = { type: 'info', error: 'timed out after 1000 ms' };
 /** A run in which one operation follows another. */
 function startRun(workload = { repeatable: ['write'] }) {
   const state = { time: 0, hasHadFault: false, healedNs: 0 };
-  const record = new ServiceRecord(workload, { isCalm: () => true, hasHadFault: () => state.hasHadFault });
+  const record = new ServiceRecord(workload, {
+    isFaultFree: () => true,
+    hasHadFault: () => state.hasHadFault,
+  });
   const add = (entry) => record.add({ value: null, ...entry, time: ++state.time, index: state.time });
   return {
     record,

@@ -34,9 +34,9 @@ async function waitFor(isServed: (second: number, starts: readonly number[]) => 
       recovery.add({ ...entry, type } as Operation);
     if (starts.includes(second - 3)) {
       start.resolve(undefined);
-      await recovery.starting;
+      await recovery.startingMembers;
     }
-    recovery.until(entry.time, ['nemesis']);
+    recovery.updateDeadline(entry.time, ['nemesis']);
   }
   return { starts, endedAt: second - 1, isStuck: waits[0].stuck !== undefined };
 }
@@ -52,7 +52,7 @@ function countWaits(restartSecond: number) {
     record: (wait) => waits.push(wait),
     report: () => undefined,
   });
-  for (let time = 0; recovery.until(time, ['nemesis']) > time; time += SECOND) {
+  for (let time = 0; recovery.updateDeadline(time, ['nemesis']) > time; time += SECOND) {
     for (const type of ['invoke', time === 0 ? 'ok' : 'fail'])
       recovery.add({ process: 0, f: 'read', value: null, time, type } as Operation);
     if (time === restartSecond * SECOND) recovery.noteRestart(time, false);
@@ -94,7 +94,7 @@ function warmUp(respondsAtMs: number, { response = { type: 'ok' }, plan = {}, st
   for (let ms = 0; ms <= respondsAtMs + 1000; ms += 100) {
     const entry = { process: 0, f: 'read', value: null, time: ms * 1e6 };
     recovery.add({ ...entry, type: 'invoke' });
-    recovery.until(entry.time, ['nemesis']);
+    recovery.updateDeadline(entry.time, ['nemesis']);
     recovery.add({ ...entry, ...(ms < respondsAtMs ? { type: 'info' } : response) } as Operation);
   }
   return [recovery.delayNs / 1e6, recovery.endNs / 1e6];
