@@ -62,24 +62,31 @@ export function findClientCode({ target, workload, runtime, plan }: ClientSource
   return functions && { functions, signatures: getSignatures(workload) ?? {} };
 }
 
-/** @param watch the test's clock, and the callbacks with which the clients report a bug in the target */
+/**
+ * Creates one worker for each of the plan's threads.
+ *
+ * @param watch the test's clock, and the callbacks with which the clients report a bug in the target
+ */
 export function createClients(
   { plan, target, workload, exchangeSink }: ProgressRequest & Pick<DriveRequest, 'exchangeSink'>,
   { routing }: Kind,
   ledger: FaultLedger,
   watch: TargetBugWatch & { readonly time: Time },
 ): Clients {
+  // Habits are unusual behaviours of the clients, such as crowding at one node, which a search picks at random.
   const { habits, seed } = plan;
   const impatience = habits && new Impatience(habits, watch.time, createRandom(seed).fork('impatience'));
+  // A signature declares the types of an operation's argument and result.
   const signatures = getSignatures(workload);
   const results = new ResultValidator(signatures ?? {}, watch);
   const client = findClient(target, workload, plan.variant);
   const { system } = ledger.cluster;
+  // The detector finds outcomes that a client reports although its responses contradict them.
   const detector = new MisreportDetector(signatures ?? {}, plan.concurrency);
-  const exchanges =
-    system &&
-    findFunctions(client) &&
-    new ExchangeWatch(system, () => watch.time.now(), detector, exchangeSink);
+  const recordsExchanges = system !== undefined && findFunctions(client) !== undefined;
+  const exchanges = recordsExchanges
+    ? new ExchangeWatch(system, () => watch.time.now(), detector, exchangeSink)
+    : undefined;
   const options = {
     routing,
     impatience,
@@ -111,9 +118,11 @@ export function createWork(
   slowdown: () => number,
 ): Generator {
   const { concurrency, timeLimitMs, habits, rate } = plan;
-  const options = { concurrency, timeLimitMs, contention: habits?.contention, keyLife: habits?.keyLife };
   const work = createGenerator(workload, 'generator', {
-    ...options,
+    concurrency,
+    timeLimitMs,
+    contention: habits?.contention,
+    keyLife: habits?.keyLife,
     varies: variesData,
     sparesKeys: followsRule(plan, 'freeRefusals'),
     isReal: runtime.simulates !== true,

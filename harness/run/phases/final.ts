@@ -54,10 +54,12 @@ export class FinalPhase {
   #hasBegun = false;
   /** When a final operation last succeeded on a key that was unread. */
   #lastReadNs = -Infinity;
+  /** Whether the final operations have reached their time limit. */
   #wasOutOfTime = false;
   /** Whether any final operation has had a key. If not, a single operation may have read all keys. */
   #hasKeys = false;
   #failuresInARow = 0;
+  /** No final operation begins before this time; see `BACK_OFF`. */
   #pausedUntilNs = 0;
 
   constructor(
@@ -93,6 +95,7 @@ export class FinalPhase {
   #countFailure(entry: Operation): void {
     // Stored runs whose plan has no audit were made without the back-off, and must replay unchanged.
     if (entry.type === 'invoke' || this.#plan.audit === undefined) return;
+    // A refused `cas` or `dequeue` is a normal response.
     const isResponse = entry.type === 'ok' || (isRefused(entry) && MAY_FAIL.includes(entry.f));
     this.#failuresInARow = isResponse ? 0 : this.#failuresInARow + 1;
     if (this.#failuresInARow > BACK_OFF.failures) this.#pausedUntilNs = entry.time + BACK_OFF.pauseNs;

@@ -84,8 +84,8 @@ export function countMinority({ mayMiss }: Target, nodeCount: number): number {
 }
 
 /**
- * Whether the fault is aimed at `same-one` or `same-minority`. Such faults always hit the last nodes of the cluster,
- * and must spare the other nodes. A removal must then spare those nodes too.
+ * Whether the fault is aimed at `same-one` or `same-minority`. Such faults always hit the last nodes of the cluster, so
+ * that lasting damage never adds up to a majority. A removal must then spare the other nodes too.
  */
 export function sparesSameNodes({ plan: { kind, parameters } }: ScheduledFault): boolean {
   const aim = (isJsonObject(parameters) ? parameters['aim'] : undefined) ?? kind;

@@ -19,6 +19,7 @@ const MEDIAN = 0.5;
 const TIMEOUTS_PER_SURVIVAL_MAX = 2;
 
 interface StepOutcome {
+  /** The time from the step's fault until the end of its wait. */
   readonly waitedMs: number;
   /** Whether the wait has reached its limit before any node served. */
   readonly hasTimedOut: boolean;
@@ -35,7 +36,7 @@ export class FailoverStats {
   #timedOutSteps = 0;
   #longestWaitMs = 0;
 
-  /** The usual time of a failover. */
+  /** The usual time of a failover: the median so far, but at least `FAILOVER_MS_MIN`. */
   get failoverMs(): number {
     return Math.max(FAILOVER_MS_MIN, this.#findQuantile(MEDIAN));
   }
@@ -67,7 +68,7 @@ export class FailoverStats {
     if (hasFailedOver) this.#failoversMs = [...this.#failoversMs, waitedMs].sort((a, b) => a - b);
   }
 
-  /** Returns 0 before the first failover. */
+  /** A quantile of the durations of the failovers so far. 0 before the first failover. */
   #findQuantile(share: number): number {
     return this.#failoversMs.at(Math.floor(share * (this.#failoversMs.length - 1))) ?? 0;
   }
