@@ -60,8 +60,8 @@ export interface WorkerOptions {
   readonly nodes?: () => readonly NodeId[];
   /** The node that most threads prefer first. */
   readonly crowded?: NodeId | undefined;
-  /** Whether a thread that errors have driven away may go back to its own node now. Default: never. */
-  readonly mayReturn?: (() => boolean) | undefined;
+  /** Whether a thread that errors have driven away this long ago may go back to its own node now. Default: never. */
+  readonly mayReturn?: ((awayMs: number) => boolean) | undefined;
   readonly impatience?: Impatience | undefined;
   /** Receives every outcome, to find bugs in the target. */
   readonly mistakes?: Pick<TargetBugDetector, 'clear' | 'suspect'>;
@@ -224,8 +224,10 @@ export class ClientWorker {
     const lastKey = this.#key;
     this.#key = key;
     const isAway = this.#closedCount > this.#closedCountAtHome;
-    if (!isAway || cluster.time.now() - this.#reopenedNs < AWAY_MS_MIN * NANOS_PER_MS) return;
-    if (isDeepStrictEqual(key, lastKey) || !mayReturn()) return;
+    if (!isAway) return;
+    const awayNs = cluster.time.now() - this.#reopenedNs;
+    if (awayNs < AWAY_MS_MIN * NANOS_PER_MS) return;
+    if (isDeepStrictEqual(key, lastKey) || !mayReturn(awayNs / NANOS_PER_MS)) return;
     this.#reopen();
     this.#closedCountAtHome = this.#closedCount;
   }

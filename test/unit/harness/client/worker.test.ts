@@ -92,7 +92,7 @@ describe('client worker', () => {
       timeoutMs: 1000,
       random: createRandom(1),
       factory: ({ node }) => ({ invoke: () => Promise.resolve({ type: 'ok', value: node }) }),
-      mayReturn: () => isCalm,
+      mayReturn: (awayMs) => isCalm || awayMs >= 5000,
     });
     const nodeFor = async (key) => (await worker.perform({ ...READ, key: [key] })).value;
     assert.equal(await nodeFor(1), 'n2');
@@ -106,6 +106,11 @@ describe('client worker', () => {
     assert.equal(await nodeFor(4), 'n2');
     worker.become(7);
     assert.equal(await nodeFor(4), 'n3');
+    isCalm = false;
+    nowMs = 5999;
+    assert.equal(await nodeFor(5), 'n3', 'not yet away for long');
+    nowMs = 6000;
+    assert.equal(await nodeFor(6), 'n2', 'away for long during a fault');
   });
 
   it('should give up on a client that takes too long, as indeterminate', async () => {
