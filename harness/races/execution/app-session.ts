@@ -1,6 +1,13 @@
 /**
- * One start of the application, on which trials run. A trial sends one or two requests by a plan, reads what they have
- * changed, and takes that back. The instances and their pools keep running, so a trial takes milliseconds.
+ * Runs trials on one started application. This is the entry point of the folder: search/ opens a session on a cluster,
+ * enters a starting state, and calls `run` for each trial.
+ *
+ * A *starting state* is a state of the application's data, with the requests that can be sent from there. A *trial*
+ * sends one or two of those requests (trial-runner.ts), reads from the databases' change log what they have written,
+ * checks the target's invariants, and then *undoes* the changes. The instances and their connection pools keep running,
+ * so a trial takes milliseconds. They are restarted only if a trial has damaged them, or to empty their caches.
+ *
+ * A *job* is work that a worker or a timer does for a request. The `profile` holds what is known about such work.
  */
 import assert from 'node:assert/strict';
 import { HarnessError, UsageError } from '../../base/errors.ts';
@@ -9,9 +16,9 @@ import { settleAll } from '../../base/settle.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
+import type { Change } from '../../databases/change.ts';
 import { ChangeLog } from '../../databases/change-log.ts';
 import type { DataInvariant } from '../../external/invariants/invariant.ts';
-import type { RequestOutcome } from '../../history/external/races.ts';
 import { type ObservedTrial, type Violation, isOk } from '../observation/observation.ts';
 import type { StartingState } from '../planning/starting-state.ts';
 import { type AppProfile, PATIENT_MS } from '../profile/profile.ts';
@@ -19,25 +26,30 @@ import { Background, GAP_MS } from './background.ts';
 import { Invariants } from './invariants.ts';
 import type { WatchOptions } from './job-watch.ts';
 import { LeakWatch } from './leak-watch.ts';
+import type { UnfinishedJob } from './redelivery.ts';
+import { type Redirect, type Response, type Success, checkRedirect } from './response.ts';
 import type { RunningApp } from './running-app.ts';
-import type { Redirect, Response, Success } from './send.ts';
 import { Traffic } from './traffic.ts';
 import { type TrialPlan, type TrialRecord, TrialRunner } from './trial-runner.ts';
 
-const EXIT_MS = 100;
-const LEAK_TRIES = 3;
-/** A key of the starting state may expire during a longer pause, and only an undo brings it back. */
-const PAUSE_MAX_MS = 250;
+/** The sockets of a process close a moment before its exit is noticed. This is how long a trial waits for that. */
+const EXIT_NOTICE_MS = 100;
+/** How often a trial is run before its background work counts as never ending. Each try waits longer for that work. */
+const LATE_WORK_TRIES_MAX = 3;
+/** After a longer pause since the last undo, the undo is repeated, because it restores expired Redis keys. */
+const UNDO_AGE_MAX_MS = 250;
 
+/** The advice for a request that gives different results in equal trials. */
 export const USUAL_CAUSES =
   'The usual causes are background work, and files or other stores that splitbrain cannot take back';
 const CAUSES_IN_TESTS = 'The usual causes are a cache, a rate limit, and a mock that responds only once';
 
-/** No further trial can run in the session, but what the search has found still holds. */
+/** The application did not start again. The session can run no further trial, but earlier findings remain valid. */
 export class FailedRestart extends HarnessError {}
 
-/** A request has left a transaction open. Each further trial like it would take another connection from a pool. */
+/** A request has left a transaction open. Each further trial of that request would use up another pooled connection. */
 export class LeakedTransaction extends Error {
+  /** The trial that has leaked, and how it was run. */
   readonly run: { readonly schedule: TrialPlan; readonly precautions: Precautions; readonly trial: Trial };
 
   constructor(run: LeakedTransaction['run']) {
@@ -47,27 +59,37 @@ export class LeakedTransaction extends Error {
 }
 
 export interface SessionOptions extends Pick<RunningApp, 'profile' | 'signal' | 'timeoutMs'> {
-  readonly invariants: readonly (readonly [string, DataInvariant])[];
+  readonly invariants: readonly (readonly [name: string, invariant: DataInvariant])[];
   /** Whether the application runs inside the user's tests. It then has one process, which cannot be restarted. */
   readonly isInTests: boolean;
-  /** Called before each trial. Throws to end the search. */
+  /** Called before each trial. It throws to end the search. */
   readonly checkTime: () => void;
   readonly showProgress: (line: string) => void;
 }
 
-/** Beyond those that the profile asks for. */
+/** Measures that make a trial slower but more reliable. The search adds them when a quick trial looks suspicious. */
 export interface Precautions {
-  /** Whether to wait for jobs that are still unknown. */
+  /** Whether to wait after each response for jobs that are not known yet. */
   readonly isPatient?: boolean;
-  /** Patient only with requests that are known to go on after their responses. A busy machine delays that work. */
+  /** Whether to wait longer for jobs that are known already, because a busy machine may delay them. */
   readonly isCareful?: boolean;
+  /** Whether to restart the instances before the trial, which empties their caches. */
   readonly restarts?: boolean;
 }
 
+/** The result of a trial. */
 export interface Trial extends ObservedTrial, Omit<TrialRecord, 'responses'> {
-  /** One for each request. */
+  /** Where each of `requests` was redirected to, if it was redirected and has succeeded. */
   readonly redirects: readonly (Redirect | undefined)[];
   readonly source: StartingState['source'];
+}
+
+interface EnteredState {
+  readonly state: StartingState;
+  /** The operations that have built the state. Invariants get them together with those of a trial. */
+  readonly successes: readonly Success[];
+  /** The invariants that are violated before any trial. No trial is blamed for them. */
+  readonly violations: Violation[];
 }
 
 export class AppSession implements RunningApp {
@@ -82,21 +104,22 @@ export class AppSession implements RunningApp {
   readonly timeoutMs: number;
   readonly isInTests: boolean;
   readonly background: Background;
-  /** Whether a leak has taken a connection of the tests' process. Only another run of the tests brings that back. */
+  /** Whether a leaked transaction has used up a connection of the tests' process. The tests must then run again. */
   isSpoilt = false;
   readonly #checkTime: () => void;
   readonly #invariants: Invariants;
-  #entered: { state: StartingState; successes: readonly Success[]; violations: Violation[] } | undefined;
+  #entered: EnteredState | undefined;
   /** Whether no request has run since the instances were restarted. */
-  #isFresh = false;
-  #undoneMs = 0;
+  #isFreshlyRestarted = false;
+  /** When the last undo ended, by `performance.now()`. */
+  #lastUndoMs = 0;
 
   private constructor(cluster: Cluster, log: ChangeLog, openedMs: number, options: SessionOptions) {
     const { system } = cluster;
     assert(system?.application !== undefined, 'the cluster is that of an application');
     const databases = system.databases?.() ?? [];
-    const wires = system.application.services.map(
-      (id) => databases.find(({ address }) => address === cluster.endpoint(id))?.wire ?? 'bytes',
+    const protocolNames = system.application.services.map(
+      (service) => databases.find(({ address }) => address === cluster.endpoint(service))?.wire ?? 'bytes',
     );
     this.cluster = cluster;
     this.system = system;
@@ -106,14 +129,14 @@ export class AppSession implements RunningApp {
     this.signal = options.signal;
     this.timeoutMs = options.timeoutMs;
     this.isInTests = options.isInTests;
-    this.traffic = new Traffic(system.application, wires, log, this.profile);
+    this.traffic = new Traffic(system.application, protocolNames, log, this.profile);
     this.leakWatch = new LeakWatch(this.traffic, system.tracer, this.isInTests);
     this.background = new Background(this, openedMs, options.showProgress);
     this.#checkTime = options.checkTime;
     this.#invariants = new Invariants(options.invariants, databases);
   }
 
-  /** From now on, changes are logged. */
+  /** Begins to trace the application's statements, and to log the changes to its data. */
   static async open(cluster: Cluster, options: SessionOptions): Promise<AppSession> {
     await cluster.system?.application?.steer();
     const openedMs = performance.now();
@@ -123,12 +146,16 @@ export class AppSession implements RunningApp {
     return new AppSession(cluster, log, openedMs, options);
   }
 
-  /** Says that something does not repeat, with the usual causes. */
-  explainUnrepeated(lead: string, difference?: string): string {
-    const how = difference === undefined ? '' : `: ${difference}`;
+  /**
+   * Builds the message for requests that give different results in equal trials, including the usual causes.
+   *
+   * @param subject the message's first words, such as "pay does not repeat"
+   */
+  explainUnrepeated(subject: string, difference?: string): string {
+    const detail = difference === undefined ? '' : `: ${difference}`;
     return this.isInTests
-      ? `${lead}${how}. ${CAUSES_IN_TESTS}`
-      : `${lead}, even after a restart${how}. ${USUAL_CAUSES}`;
+      ? `${subject}${detail}. ${CAUSES_IN_TESTS}`
+      : `${subject}, even after a restart${detail}. ${USUAL_CAUSES}`;
   }
 
   async close(): Promise<void> {
@@ -136,21 +163,27 @@ export class AppSession implements RunningApp {
     await this.log.close();
   }
 
-  /** Takes the data to the starting state. Returns the invariants that are violated there. */
+  /**
+   * Restores the data of a starting state, from which all further trials begin. Returns the invariants that are
+   * already violated there.
+   *
+   * @param successes the operations that have built the state
+   */
   async enter(state: StartingState, successes: readonly Success[] = []): Promise<Violation[]> {
     await this.log.undo(state.start);
     this.#entered = { state, successes, violations: await this.#invariants.check(successes) };
     return this.#entered.violations;
   }
 
+  /** Restores the data of the current starting state. */
   async undo(): Promise<void> {
     await this.log.undo(this.#state.start);
-    this.#undoneMs = performance.now();
+    this.#lastUndoMs = performance.now();
   }
 
-  /** Empties the memory of the instances. Inside tests, it can only end their transactions. */
+  /** Restarts all instances, to empty their memory. Inside the user's tests, this can only end open transactions. */
   async restart(): Promise<void> {
-    if (this.#isFresh) return;
+    if (this.#isFreshlyRestarted) return;
     const { instances } = this.application;
     await settleAll(instances.map((instance) => this.cluster.kill(instance)));
     if (this.isInTests && this.traffic.hasUncommitted)
@@ -158,8 +191,9 @@ export class AppSession implements RunningApp {
     await this.undo();
     await this.#start(instances);
     await this.background.awaitCalm();
+    // The start itself may have written data.
     await this.undo();
-    this.#isFresh = true;
+    this.#isFreshlyRestarted = true;
   }
 
   async reboot(instance: string, onDown: () => Promise<void>): Promise<void> {
@@ -173,10 +207,13 @@ export class AppSession implements RunningApp {
   async listDown(): Promise<string[]> {
     const { instances } = this.application;
     const states = await Promise.all(instances.map((instance) => this.cluster.state(instance)));
-    return instances.filter((_, at) => states[at] === 'down');
+    return instances.filter((_, index) => states[index] === 'down');
   }
 
-  /** Runs a trial, and repeats it if some of its work came only after its data was read. Throws LeakedTransaction. */
+  /**
+   * Runs a trial of the named requests. If statements still arrive after the trial's data was read, that data was
+   * incomplete, so the trial is repeated with a longer wait. Throws LeakedTransaction or FailedRestart.
+   */
   async run(requests: readonly string[], plan: TrialPlan, precautions: Precautions = {}): Promise<Trial> {
     const { profile, traffic } = this;
     for (let tries = 1; ; tries++) {
@@ -184,95 +221,102 @@ export class AppSession implements RunningApp {
       if (trial.leaks?.length) throw new LeakedTransaction({ schedule: plan, precautions, trial });
       if (plan.breakpoint === undefined) profile.learnSerialRun(trial);
       await traffic.poll();
-      const isCleanup = traffic.statements.every((late) => late.role === 'work' && profile.queues.owns(late));
-      if (isCleanup) return trial;
+      // A job queue's cleanup of its internal data does not count, because that data is not compared.
+      const hasLateWork = traffic.statements.some(
+        (late) => late.role !== 'work' || !profile.queues.owns(late),
+      );
+      if (!hasLateWork) return trial;
       profile.lengthenLags(requests);
       await this.background.settle(profile.findLag(requests));
       await this.undo();
-      if (tries === LEAK_TRIES) return { ...trial, isSettled: false };
+      if (tries === LATE_WORK_TRIES_MAX) return { ...trial, isSettled: false };
     }
   }
 
   async #start(instances: readonly string[]): Promise<void> {
     await settleAll(instances.map((instance) => this.cluster.restart(instance)));
-    const trouble = await this.cluster.awaitReady?.(this.signal);
+    const failure = await this.cluster.awaitReady?.(this.signal);
     this.signal.throwIfAborted();
-    if (trouble !== undefined) throw new FailedRestart(trouble);
+    if (failure !== undefined) throw new FailedRestart(failure);
   }
 
   async #runOnce(requests: readonly string[], plan: TrialPlan, precautions: Precautions): Promise<Trial> {
-    const { data, queues } = this.profile;
+    const { data } = this.profile;
     const { start, source } = this.#state;
     this.#checkTime();
     if (precautions.restarts || requests.some((name) => data.needsRestart.has(name))) await this.restart();
-    if (performance.now() - this.#undoneMs > PAUSE_MAX_MS) await this.undo();
-    this.#isFresh = false;
-    const senders = requests.map((name) => this.#state.requests[name]);
-    const watch = this.#planWatch(requests, plan, precautions);
-    const send = (): Promise<TrialRecord> => new TrialRunner(this, plan, senders, watch).run();
+    if (performance.now() - this.#lastUndoMs > UNDO_AGE_MAX_MS) await this.undo();
+    this.#isFreshlyRestarted = false;
+
+    const requestFunctions = requests.map((name) => this.#state.requests[name]);
+    const watchOptions = this.#createWatchOptions(requests, plan, precautions);
+    const sendRequests = (): Promise<TrialRecord> =>
+      new TrialRunner(this, plan, requestFunctions, watchOptions).run();
     await this.log.skipIds(plan.skips ?? []);
     const begunMs = Date.now();
-    const { responses, ...record } = await send();
-    const span = [begunMs, Date.now()] as const;
-    if (requests.length === 1) this.#inspectSingle(requests[0], plan, responses[0], record);
+    const { responses, ...record } = await sendRequests();
+    const endedMs = Date.now();
+    if (requests.length === 1) this.#inspectSingleRequest(requests[0], plan, responses[0], record);
 
-    const isLost = responses.some((response) => response.isLost);
-    const hasExited = (isLost || plan.fault !== undefined) && (await this.#hasExited(isLost));
+    const hasExited = await this.#hasInstanceExited(plan, responses);
     const changes = await this.log.read(start);
     const ids = this.log.listIds(start);
-    const job = record.unfinishedJob;
-    // The statements of a start look like the report of a failure.
-    const afterMs = job?.state === 'failed' && plan.fault !== 'kill' ? span[1] - GAP_MS : 0;
-    const awaitsRedelivery = job !== undefined && (job.isSwept || queues.hasDeadline(changes, afterMs));
+    const awaitsRedelivery = this.#mayBeRedelivered(record.unfinishedJob, plan, changes, endedMs);
     const violations = await this.#findViolations(plan, responses, awaitsRedelivery);
-    // A request that is still at work would spoil the next trial, and its locks would block the undo.
+
+    // A request that is still working would disturb the next trial, and its locks would block the undo.
     const mayStillWork = record.isStuck || record.hasTimedOut;
-    const isBroken = mayStillWork || hasExited || record.hasLostWorker;
-    const repeat = (): Promise<TrialRecord> => this.undo().then(send);
-    const leaks = await this.leakWatch.findLeaks({ ...record, responses }, isBroken ? undefined : repeat);
+    const needsRestart = mayStillWork || hasExited || record.hasLostWorker;
+    const repeatTrial = needsRestart ? undefined : (): Promise<TrialRecord> => this.undo().then(sendRequests);
+    const leaks = await this.leakWatch.findLeaks({ ...record, responses }, repeatTrial);
     if (leaks.length > 0) this.isSpoilt = this.isInTests;
-    await (isBroken || leaks.length > 0 ? this.restart() : this.undo());
+    await (needsRestart || leaks.length > 0 ? this.restart() : this.undo());
     return {
       ...record,
       leaks,
       requests,
       source,
-      outcomes: responses.map((response, at) => findOutcome(response, data.redirects.get(requests[at]))),
+      outcomes: responses.map((response, index) =>
+        checkRedirect(response, data.redirects.get(requests[index])),
+      ),
       results: responses.map(({ result = '' }) => result),
       redirects: responses.map(({ redirect }) => redirect),
       changes,
       ids,
-      span,
+      span: [begunMs, endedMs],
       violations,
       awaitsRedelivery,
-      hasClaimedJob: job?.state === 'claimed',
+      hasClaimedJob: record.unfinishedJob?.state === 'claimed',
       hasCrashed: hasExited || record.hasRebooted,
     };
   }
 
-  #planWatch(
+  #createWatchOptions(
     requests: readonly string[],
     { fault, breakpoint }: TrialPlan,
-    precautions: Precautions,
+    { isPatient = false, isCareful = false }: Precautions,
   ): WatchOptions {
     const { profile } = this;
-    const { isPatient = false, isCareful = false } = precautions;
-    // Where a worker takes the job, its polls tell more than silence does.
-    const hasTimer = (name: string): boolean => profile.data.lags.has(name) && !profile.jobs.hasWorker(name);
-    const mayWorkSilently = fault === 'kill' || requests.some(hasTimer);
-    const quietMs = isPatient || (isCareful && mayWorkSilently) ? PATIENT_MS : 0;
+    // A worker's polls show when its jobs are over. For the work of a timer, only a long silence shows that.
+    const hasTimerJob = (name: string): boolean =>
+      profile.data.lags.has(name) && !profile.jobs.hasWorker(name);
+    const mayWorkAfterSilence = fault === 'kill' || requests.some(hasTimerJob);
+    const needsLongSilence = isPatient || (isCareful && mayWorkAfterSilence);
     return {
       requests,
       isPatient,
       isCareful,
-      quietMs,
+      quietMs: needsLongSilence ? PATIENT_MS : 0,
       lagMs: profile.findLag(requests),
       isDisturbed: breakpoint !== undefined,
     };
   }
 
-  /** Only a request by itself shows that the target's code for it is wrong, or that it goes to another instance. */
-  #inspectSingle(
+  /**
+   * Checks two things that are certain only if a request has run by itself: whether the target's function for the
+   * request has a bug, and whether the request went to another instance than it was given.
+   */
+  #inspectSingleRequest(
     name: string,
     plan: TrialPlan,
     { bug }: Response,
@@ -280,45 +324,58 @@ export class AppSession implements RunningApp {
   ): void {
     if (bug !== undefined && plan.breakpoint === undefined)
       throw new UsageError(`the request "${name}": ${describeThrown(bug)}`);
-    const senders = sent.flatMap(({ isJob, from }) => (isJob ? [] : from));
+    const senders = sent.filter(({ isJob }) => !isJob).map(({ from }) => from);
     if (senders.length > 0 && !senders.includes(instances[0])) this.profile.data.ignoresInstance = true;
   }
 
-  /** After a lost reply or a kill, a request that has failed may still have done its work. */
+  /** Looks for an exit only if there is a reason to suspect one: a missing response, or a fault. */
+  async #hasInstanceExited({ fault }: TrialPlan, responses: readonly Response[]): Promise<boolean> {
+    const lacksResponse = responses.some(({ isLost }) => isLost);
+    if (!lacksResponse && fault === undefined) return false;
+    const isAnyDown = async (): Promise<boolean> => (await this.listDown()).length > 0;
+    return this.traffic.until(isAnyDown, lacksResponse ? EXIT_NOTICE_MS : 0);
+  }
+
+  /** Whether a job that the trial has left unfinished may still be delivered again, after the trial has ended. */
+  #mayBeRedelivered(
+    job: UnfinishedJob | undefined,
+    { fault }: TrialPlan,
+    changes: readonly Change[],
+    trialEndedMs: number,
+  ): boolean {
+    if (job === undefined) return false;
+    if (job.isSwept) return true;
+    // A job that has reported its failure is retried only if it has a time that still lies ahead. After a kill, the
+    // statements of the restarting worker look like such a report, so there any time counts.
+    const hasReportedFailure = job.state === 'failed' && fault !== 'kill';
+    return this.profile.queues.hasDeadline(changes, hasReportedFailure ? trialEndedMs - GAP_MS : 0);
+  }
+
+  /** Returns the invariants that hold in the starting state, but not after the trial. */
   async #findViolations(
     { fault, serialRuns = [] }: TrialPlan,
     responses: readonly Response[],
     awaitsRedelivery: boolean,
   ): Promise<Violation[]> {
-    const { successes = [], violations: atStart = [] } = this.#entered ?? {};
+    const { successes = [], violations: violationsAtStart = [] } = this.#entered ?? {};
     const check = (runs: readonly Pick<Response, 'successes'>[]): Promise<Violation[]> =>
-      this.#invariants.check([...successes, ...runs.flatMap((run) => run.successes)], !awaitsRedelivery);
+      this.#invariants.check([...successes, ...runs.flatMap((run) => run.successes)], {
+        isFinal: !awaitsRedelivery,
+      });
     const isAmong = (violations: readonly Violation[], { invariant }: Violation): boolean =>
       violations.some((violation) => violation.invariant === invariant);
-    const violations = (await check(responses)).filter((violation) => !isAmong(atStart, violation));
-    const isIndefinite = (fault === 'lose' || fault === 'kill') && !isOk(responses[0].outcome);
-    if (violations.length === 0 || !isIndefinite) return violations;
-    const ifSucceeded = await check(serialRuns);
-    return violations.filter((violation) => isAmong(ifSucceeded, violation));
-  }
+    const violations = (await check(responses)).filter((violation) => !isAmong(violationsAtStart, violation));
 
-  /** @param isLikely whether to wait a moment, because the sockets of a process close before its exit is noticed */
-  #hasExited(isLikely: boolean): Promise<boolean> {
-    return this.traffic.until(async () => (await this.listDown()).length > 0, isLikely ? EXIT_MS : 0);
+    // After a lost reply or a kill, a request that has failed may still have done its work. So a violation counts only
+    // if it remains when the invariant is told of the successes of the undisturbed request.
+    const mayHaveSucceeded = (fault === 'lose' || fault === 'kill') && !isOk(responses[0].outcome);
+    if (violations.length === 0 || !mayHaveSucceeded) return violations;
+    const violationsIfSucceeded = await check(serialRuns);
+    return violations.filter((violation) => isAmong(violationsIfSucceeded, violation));
   }
 
   get #state(): StartingState {
     assert(this.#entered !== undefined, 'a starting state has been entered');
     return this.#entered.state;
   }
-}
-
-/** A form tells of an error by the page that it leads to, or by showing itself again. */
-function findOutcome({ outcome, redirect }: Response, successRoute: string | undefined): RequestOutcome {
-  const route = redirect?.route ?? '';
-  if (!isOk(outcome) || route === (successRoute ?? route)) return outcome;
-  return {
-    type: 'refused',
-    message: redirect === undefined ? `it did not redirect to ${successRoute}` : `it redirected to ${route}`,
-  };
 }

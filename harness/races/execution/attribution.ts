@@ -1,80 +1,150 @@
 /**
- * Gives each statement of a trial to its request, or to a job of that request. While only one of them can run, its turn
- * tells. Otherwise a transaction keeps its owner, a request has its instance, and a worker has the job that it has
- * claimed last. Queues hand out jobs in the order in which they got them.
+ * Works out which request each database statement of a trial belongs to, and whether the request itself or one of its
+ * background jobs has sent it. A *trial* runs one or two requests, and a request's *position* is its index there. The
+ * statements carry no mark of their request, so trial-runner.ts calls this to infer the owners from these clues:
+ *
+ * - The statement's *turn*: for most of a trial only one request runs, and the statement records which.
+ * - All statements of a transaction have the same owner.
+ * - If the two requests went to different instances, the sending instance shows the request.
+ * - A worker works for the request whose job it has last taken. The statement that takes a job is a *claim*. Queues are
+ *   assumed to hand out jobs in the order in which the requests began.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import { type ClassifiedStatement, type ObservedStatement, isClaim } from '../observation/statement.ts';
+import {
+  type ClassifiedStatement,
+  type ObservedStatement,
+  type Poll,
+  isClaim,
+  toConnectionKey,
+} from '../observation/statement.ts';
 
-export interface SentRequests {
-  /** By position. `typical` is what the request sends alone, with its jobs. */
-  readonly requests: readonly {
-    readonly instance: string;
-    readonly endedMs?: number | undefined;
-    readonly typical: readonly ObservedStatement[];
-  }[];
+interface SentRequest {
+  readonly instance: string;
+  /** When the response came. Undefined if the request is still running. */
+  readonly endedMs?: number | undefined;
+  /** What the request and its jobs send when the request runs by itself. */
+  readonly typicalStatements: readonly ObservedStatement[];
+}
+
+interface SentRequests {
+  /** The requests of the trial, by position. */
+  readonly requests: readonly SentRequest[];
+  /** The positions in the order in which the requests began. */
   readonly order: readonly number[];
-  /** The nodes that serve requests. */
+  /** The instances that serve requests. All other instances are workers. */
   readonly entries: readonly string[];
-  /** Whether each request has run, with all its jobs, before the next. */
+  /** Whether each request and all its jobs finished before the next request began. */
   readonly isSerial: boolean;
 }
 
 type Owner = Pick<ObservedStatement, 'by' | 'isJob'>;
+type Statements = readonly ClassifiedStatement[];
 
-/** @param statements in the order in which they have arrived; they are extended in place, because copies are slow */
-export function attribute(
-  statements: readonly ClassifiedStatement[],
-  { requests, order, entries, isSerial }: SentRequests,
-): ObservedStatement[] {
-  const instances = requests.map(({ instance }) => instance);
-  const senders = new Set(statements.map(({ from }) => from));
-  const goesByInstance = !isSerial && senders.intersection(new Set(instances)).size === 2;
-  const typical = isSerial ? [] : requests.flatMap((request) => request.typical);
-  const ofRequests = new Set(typical.flatMap(({ isJob, name }) => (isJob ? [] : name)));
-  const onlyOfJobs = new Set(typical.map(({ name }) => name)).difference(ofRequests);
-  const isOfJob = (statement: ClassifiedStatement): boolean =>
-    isClaim(statement) || onlyOfJobs.has(statement.name);
-  const claimsLeft = requests.map((request) => request.typical.filter(isClaim).map(({ poll }) => poll));
-  const transactions = Map.groupBy(statements, ({ transaction }) => transaction);
-  const claiming = new Set(statements.filter(isClaim).map(({ transaction }) => transaction));
-  const owners = new Map<string, Owner>();
-  const connections = new Map<string, number>();
-  const workers = new Map<string, number>();
-
-  function takeClaim({ poll }: ClassifiedStatement): number | undefined {
-    const by = order.find((position) => claimsLeft[position].includes(poll));
-    if (by !== undefined) claimsLeft[by].splice(claimsLeft[by].indexOf(poll), 1);
-    return by;
-  }
-
-  function findOwner(statement: ClassifiedStatement, transaction: readonly ClassifiedStatement[]): Owner {
-    const { from, service, connection, atMs } = statement;
-    const claim = transaction.find(isClaim);
-    const turn = requests.length === 1 ? 0 : (claim ?? statement).turn;
-    const guess = turn ?? connections.get(`${service} ${connection}`) ?? order[0];
-    const sender = goesByInstance && instances.includes(from) ? instances.indexOf(from) : guess;
-    const isAfterResponse = atMs > (requests[sender].endedMs ?? Infinity);
-    const isJob = !entries.includes(from) || isAfterResponse || transaction.some(isOfJob);
-    if (!isJob || isSerial) return { by: sender, isJob };
-    const claimer = claim === undefined ? undefined : takeClaim(claim);
-    const isDisturbed = transaction.some(({ isAtBreakpoint }) => isAtBreakpoint);
-    return { by: isDisturbed ? order[0] : (claimer ?? workers.get(from) ?? sender), isJob };
-  }
-
-  return statements.map((statement, at) => {
-    const { from, service, connection, transaction, role, isAtBreakpoint } = statement;
-    // Some ORMs never end a transaction that reads, so it may serve several requests in turn.
-    const mayBeLeftOpen = isSerial && !claiming.has(transaction);
-    const owner = mayBeLeftOpen
-      ? findOwner(statement, [statement])
-      : getOrInsert(owners, transaction, () => findOwner(statement, transactions.get(transaction) ?? []));
-    connections.set(`${service} ${connection}`, owner.by);
-    const isDisturbedJob = isAtBreakpoint && owner.isJob && workers.has(from);
-    if (role === 'claim' || isDisturbedJob) workers.set(from, owner.by);
-    const { endedMs = Infinity } = requests[owner.by];
-    const isPoll = role !== 'work' && claiming.has(transaction);
-    const pauseMs = isPoll ? 0 : statement.atMs - Math.max(at === 0 ? 0 : statements[at - 1].atMs, endedMs);
-    return Object.assign(statement, owner, { pauseMs: Math.max(0, pauseMs) });
+/**
+ * Adds `by`, `isJob` and `pauseMs` to each statement. The statements are changed in place, because copying is slow.
+ *
+ * @param statements the trial's statements, in the order of their arrival
+ */
+export function attributeStatements(statements: Statements, trial: SentRequests): ObservedStatement[] {
+  const owners = new OwnerTracker(statements, trial);
+  return statements.map((statement, index) => {
+    const owner = owners.assign(statement);
+    const previousMs = index === 0 ? 0 : statements[index - 1].atMs;
+    const respondedMs = trial.requests[owner.by].endedMs ?? Infinity;
+    // The time until a worker's next poll is not a pause within the job.
+    const isPartOfPoll = statement.role !== 'work' && owners.hasClaim(statement.transaction);
+    const pauseMs = isPartOfPoll ? 0 : Math.max(0, statement.atMs - Math.max(previousMs, respondedMs));
+    return Object.assign(statement, owner, { pauseMs });
   });
+}
+
+class OwnerTracker {
+  readonly #trial: SentRequests;
+  /** The instance of each request, by position. Empty unless two different such instances have sent statements. */
+  readonly #distinctInstances: readonly string[];
+  /** The names of the statements that only jobs send. */
+  readonly #jobOnlyNames: ReadonlySet<string>;
+  readonly #statementsByTransaction: ReadonlyMap<string, Statements>;
+  readonly #transactionsWithClaim: ReadonlySet<string>;
+  /** By position: the polls with which the request's jobs have yet to be taken, with one entry for each job. */
+  readonly #expectedClaims: (Poll | undefined)[][];
+  readonly #ownersByTransaction = new Map<string, Owner>();
+  /** By `toConnectionKey`: the position of the request that has last used the connection. */
+  readonly #positionsByConnection = new Map<string, number>();
+  /** By instance: the position of the request whose job that instance has last taken. */
+  readonly #positionsByWorker = new Map<string, number>();
+
+  constructor(statements: Statements, trial: SentRequests) {
+    const { requests, isSerial } = trial;
+    const instances = requests.map(({ instance }) => instance);
+    const activeInstances = new Set(instances).intersection(new Set(statements.map(({ from }) => from)));
+    const typical = isSerial ? [] : requests.flatMap(({ typicalStatements }) => typicalStatements);
+    const requestNames = new Set(typical.filter(({ isJob }) => !isJob).map(({ name }) => name));
+    this.#trial = trial;
+    this.#distinctInstances = !isSerial && activeInstances.size === 2 ? instances : [];
+    this.#jobOnlyNames = new Set(typical.map(({ name }) => name)).difference(requestNames);
+    this.#statementsByTransaction = Map.groupBy(statements, ({ transaction }) => transaction);
+    this.#transactionsWithClaim = new Set(statements.filter(isClaim).map(({ transaction }) => transaction));
+    this.#expectedClaims = requests.map(({ typicalStatements }) =>
+      typicalStatements.filter(isClaim).map(({ poll }) => poll),
+    );
+  }
+
+  hasClaim(transaction: string): boolean {
+    return this.#transactionsWithClaim.has(transaction);
+  }
+
+  /** Returns the statement's owner. Call this once for each statement, in the order of arrival. */
+  assign(statement: ClassifiedStatement): Owner {
+    const { from, transaction, isAtBreakpoint } = statement;
+    // Some ORMs never end a transaction that only reads, so in a serial run one transaction may serve both requests.
+    const maySpanRequests = this.#trial.isSerial && !this.hasClaim(transaction);
+    const owner = maySpanRequests
+      ? this.#inferOwner(statement, [statement])
+      : getOrInsert(this.#ownersByTransaction, transaction, () =>
+          this.#inferOwner(statement, this.#statementsByTransaction.get(transaction) ?? []),
+        );
+    this.#positionsByConnection.set(toConnectionKey(statement), owner.by);
+    // The owner of a job at the breakpoint is certain, so it overrides what was inferred from the worker's claim.
+    const correctsWorker = isAtBreakpoint && owner.isJob && this.#positionsByWorker.has(from);
+    if (isClaim(statement) || correctsWorker) this.#positionsByWorker.set(from, owner.by);
+    return owner;
+  }
+
+  /** @param group the statements that must share this owner, of which `first` is the earliest */
+  #inferOwner(first: ClassifiedStatement, group: Statements): Owner {
+    const { requests, order, entries, isSerial } = this.#trial;
+    const claim = group.find(isClaim);
+    const position = this.#inferPosition(first, claim);
+    const isFromWorker = !entries.includes(first.from);
+    const isAfterResponse = first.atMs > (requests[position].endedMs ?? Infinity);
+    const looksLikeJob = claim !== undefined || group.some(({ name }) => this.#jobOnlyNames.has(name));
+    const isJob = isFromWorker || isAfterResponse || looksLikeJob;
+    if (!isJob || isSerial) return { by: position, isJob };
+
+    const claimedPosition = claim === undefined ? undefined : this.#takeExpectedClaim(claim);
+    // The breakpoint, at which the trial pauses a job or injects a fault, is set for the first request.
+    if (group.some(({ isAtBreakpoint }) => isAtBreakpoint)) return { by: order[0], isJob };
+    return { by: claimedPosition ?? this.#positionsByWorker.get(first.from) ?? position, isJob };
+  }
+
+  /** Infers the request from the instance, the turn or the connection, whichever is the first to tell. */
+  #inferPosition(statement: ClassifiedStatement, claim: ClassifiedStatement | undefined): number {
+    const { requests, order } = this.#trial;
+    if (requests.length === 1) return 0;
+    if (this.#distinctInstances.includes(statement.from))
+      return this.#distinctInstances.indexOf(statement.from);
+    // A worker's transaction may begin in an earlier turn than the turn in which it finds its job.
+    const { turn } = claim ?? statement;
+    return turn ?? this.#positionsByConnection.get(toConnectionKey(statement)) ?? order[0];
+  }
+
+  /** Returns the position of the earliest request that still expects this claim, and crosses the claim off there. */
+  #takeExpectedClaim({ poll }: ClassifiedStatement): number | undefined {
+    const position = this.#trial.order.find((candidate) => this.#expectedClaims[candidate].includes(poll));
+    if (position === undefined) return undefined;
+    const expected = this.#expectedClaims[position];
+    expected.splice(expected.indexOf(poll), 1);
+    return position;
+  }
 }

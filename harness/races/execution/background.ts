@@ -1,4 +1,11 @@
-/** Waits for what one start of an application does outside trials, so that none of it falls into a trial. */
+/**
+ * Waits for the work that an application does by itself: after its start, on timers, or for requests that were sent to
+ * set up data. A search for races compares the data of short *trials*, each a run of one or two requests, so none of
+ * that work may fall into a trial. search/ and sources/ call this between trials, through `AppSession.background`.
+ *
+ * Some traffic never stops, such as the *polls* with which workers look for jobs. `watchIdle` learns this *idle
+ * traffic*, and from then on the application counts as silent if it sends nothing else.
+ */
 import type { Reading } from '../../history/external/statement.ts';
 import { now } from '../observation/statement.ts';
 import { PATIENT_MS } from '../profile/profile.ts';
@@ -6,113 +13,148 @@ import { POLL_INTERVAL_MAX_MS, learnIdleTraffic, listSleepers, wakesSoon } from 
 import { JobWatch, SETTLE_LIMIT_MS } from './job-watch.ts';
 import type { RunningApp } from './running-app.ts';
 
-/** Longer than a second, so that times in whole seconds differ. */
+/** A little over a second. Two moments this far apart have different timestamps, even in whole seconds. */
 export const GAP_MS = 1100;
-/** A scheduler may run each of its jobs once, at a random time soon after its start. */
-const SCHEDULER = { quietMs: 7000, limitMs: 30_000 };
-const START_QUIET_MS = 100;
-const UNDISTURBED = { requests: [], isPatient: false, isCareful: false, isDisturbed: false, lagMs: 0 };
+/** A scheduler may run each of its tasks once at a random time soon after its start, so it needs a long silence. */
+const SCHEDULER_START = { quietMs: 7000, limitMs: 30_000 };
+/** The silence that ends the start of an application without any sign of background work. Each restart costs this. */
+const PLAIN_START_QUIET_MS = 100;
+/** How long to wait for a poll if the only sign of a worker is a stray query. Such a weak sign gets a shorter wait. */
+const UNLIKELY_POLL_WAIT_MS = POLL_INTERVAL_MAX_MS / 3;
+/** A restarted worker gets time for its start and for one polling interval. */
+const FIRST_POLL_LIMIT_MS = 2 * POLL_INTERVAL_MAX_MS;
+/** Timers are watched for longer in an application with a scheduler, to see more of its tasks. */
+const SCHEDULER_TIMER_WATCH_MS = 2 * PATIENT_MS;
 
 export class Background {
   readonly #app: RunningApp;
   readonly #openedMs: number;
   readonly #showProgress: (line: string) => void;
 
-  /** @param openedMs when the tracing of statements began */
+  /** @param openedMs when the session began to trace statements, by `performance.now()` */
   constructor(app: RunningApp, openedMs: number, showProgress: (line: string) => void) {
     this.#app = app;
     this.#openedMs = openedMs;
     this.#showProgress = showProgress;
   }
 
-  /** Waits until no time in the data that is there now can be taken for the present. */
-  async letStateAge(): Promise<void> {
-    await this.#watchFor(this.#openedMs + GAP_MS - performance.now());
+  /** The instances that only run jobs, and serve no requests. */
+  get workers(): string[] {
+    const { application, system } = this.#app;
+    return application.instances.filter((instance) => !system.entries.includes(instance));
   }
 
-  /** The nodes that only run jobs. */
-  get workers(): string[] {
-    return this.#app.application.instances.filter((node) => !this.#app.system.entries.includes(node));
+  /** Waits until the timestamps from before this session can no longer be mistaken for the time of a trial. */
+  async letStateAge(): Promise<void> {
+    await this.#collectTrafficFor(this.#openedMs + GAP_MS - performance.now());
   }
 
   /**
-   * Watches the application while no request runs, to tell its idle traffic from the work of requests.
+   * Learns the idle traffic, and the data that timers write. No request may run meanwhile. This returns after about a
+   * second if there is no sign of background work.
    *
-   * @param suspects nodes that may poll, although nothing has shown it yet
+   * @param suspectedWorkers instances that the caller suspects of polling
    */
-  async watchIdle(suspects: readonly string[] = []): Promise<void> {
-    const { profile, signal, traffic, application, log } = this.#app;
+  async watchIdle(suspectedWorkers: readonly string[] = []): Promise<void> {
+    const { profile, signal, traffic, application } = this.#app;
     const begunMs = now();
     await this.letStateAge();
-    const callers = await application.listCallers();
-    const isFirst = profile.idle.polls.every(({ isBlocking }) => isBlocking);
-    const declared = [...(isFirst ? this.workers.filter((node) => callers.includes(node)) : []), ...suspects];
-    const pollNames = isFirst ? await application.listEarlyPolls() : [];
-    const isExpected = declared.length + pollNames.length > 0 || traffic.withIdle.some(wakesSoon);
-    if (isExpected || traffic.statements.length + profile.idle.polls.length > 0)
-      profile.data.hasBackground = true;
-    if (!isExpected) {
-      if (traffic.statements.length === 0) return;
-      const isSilent = await traffic.settle(PATIENT_MS, PATIENT_MS);
-      if (isSilent && listSleepers(traffic.statements).length === 0) return;
+    const connectedInstances = await application.listCallers();
+    // Blocking polls such as BRPOP are recognised on sight. Any other known poll comes from an earlier watch.
+    const isFirstWatch = profile.idle.polls.every(({ isBlocking }) => isBlocking);
+    const declaredWorkers = isFirstWatch
+      ? this.workers.filter((worker) => connectedInstances.includes(worker))
+      : [];
+    const expectedWorkers = [...declaredWorkers, ...suspectedWorkers];
+    const expectedPollNames = isFirstWatch ? await application.listEarlyPolls() : [];
+    const expectsPolls =
+      expectedWorkers.length > 0 || expectedPollNames.length > 0 || traffic.withIdle.some(wakesSoon);
+    const hasTraffic = traffic.statements.length > 0;
+    if (expectsPolls || hasTraffic || profile.idle.polls.length > 0) profile.data.hasBackground = true;
+    if (!expectsPolls) {
+      if (!hasTraffic) return;
+      // The traffic may be only the end of the start. It then stops, and no instance looks like a sleeping worker.
+      const hasStopped = await traffic.settle(PATIENT_MS, PATIENT_MS);
+      if (hasStopped && listSleepers(traffic.statements).length === 0) return;
     }
     this.#showProgress('watching how often the workers poll');
-    const senders = [...declared, ...listSleepers(traffic.statements)];
-    // A single query is a weak sign of a worker.
-    const withinMs = isExpected ? POLL_INTERVAL_MAX_MS : POLL_INTERVAL_MAX_MS / 3;
-    await learnIdleTraffic(traffic, profile.idle, { senders, pollNames, withinMs, begunMs, signal });
-    let since = await log.mark();
-    if (!(await this.staysSilent(PATIENT_MS))) {
-      profile.data.hasScheduler = true;
-      await this.awaitCalm();
-      since = await log.mark();
-      await this.staysSilent(2 * PATIENT_MS);
-    }
-    profile.noise.learnTimers(await log.read(since));
+    await learnIdleTraffic(traffic, profile.idle, {
+      expectedSenders: [...expectedWorkers, ...listSleepers(traffic.statements)],
+      expectedPollNames,
+      withinMs: expectsPolls ? POLL_INTERVAL_MAX_MS : UNLIKELY_POLL_WAIT_MS,
+      begunMs,
+      signal,
+    });
+    await this.#learnTimers();
   }
 
   /** Waits for the work that follows a start of the application. */
   async awaitCalm(): Promise<void> {
     const { hasBackground, hasScheduler } = this.#app.profile.data;
     await this.awaitPolls(this.#app.application.instances);
-    if (hasScheduler) await this.settle(SCHEDULER.quietMs, SCHEDULER.limitMs);
-    else await this.settle(hasBackground ? PATIENT_MS : START_QUIET_MS);
+    if (hasScheduler) await this.settle(SCHEDULER_START.quietMs, SCHEDULER_START.limitMs);
+    else await this.settle(hasBackground ? PATIENT_MS : PLAIN_START_QUIET_MS);
   }
 
-  /** A worker has no port that would show when it is ready. */
-  async awaitPolls(nodes: readonly string[]): Promise<void> {
+  /** Waits until each worker among the instances has polled. A worker has no port that shows when it is ready. */
+  async awaitPolls(instances: readonly string[]): Promise<void> {
     const { traffic, profile, signal } = this.#app;
     const sinceMs = now();
-    const isReady = (node: string): boolean => {
-      const polls = profile.jobs.polls.filter(({ senders }) => senders.has(node));
-      if (polls.length === 0) return true;
-      const recent = traffic.withIdle.filter(({ isOpen, atMs }) => isOpen || atMs > sinceMs);
-      return recent.some(({ from, poll }) => from === node && polls.some((expected) => expected === poll));
+    const isReady = (instance: string): boolean => {
+      const expectedPolls = profile.jobs.polls.filter(({ senders }) => senders.has(instance));
+      if (expectedPolls.length === 0) return true;
+      return traffic.withIdle
+        .filter(({ from, isOpen, atMs }) => from === instance && (isOpen || atMs > sinceMs))
+        .some(({ poll }) => poll !== undefined && expectedPolls.includes(poll));
     };
-    await traffic.until(() => nodes.every(isReady), 2 * POLL_INTERVAL_MAX_MS, signal);
+    await traffic.until(() => instances.every(isReady), FIRST_POLL_LIMIT_MS, signal);
   }
 
-  /** Waits, and returns whether nothing but idle traffic has come meanwhile. */
-  async staysSilent(ms: number): Promise<boolean> {
+  /** Waits for this long, and returns whether nothing but idle traffic has come meanwhile. */
+  async staysSilent(durationMs: number): Promise<boolean> {
     const { traffic } = this.#app;
     await traffic.poll();
     traffic.clear();
-    await this.#watchFor(ms);
+    await this.#collectTrafficFor(durationMs);
     return traffic.statements.length === 0;
   }
 
-  /** Waits for the work of requests that were sent outside a trial, and returns what their statements say. */
+  /**
+   * Waits for the jobs of requests that were sent outside a trial, and for a silence of `quietMs`. Gives up after about
+   * `limitMs` of work. Returns the parsed form of the statements that have come, and clears the traffic.
+   */
   async settle(quietMs: number, limitMs = SETTLE_LIMIT_MS): Promise<Reading[]> {
     const { traffic, signal } = this.#app;
-    const watch = new JobWatch(this.#app, { ...UNDISTURBED, quietMs });
+    const watch = new JobWatch(this.#app, {
+      requests: [],
+      quietMs,
+      lagMs: 0,
+      isPatient: false,
+      isCareful: false,
+      isDisturbed: false,
+    });
     const phase = { requests: [], sinceMs: now() };
-    await traffic.until(() => watch.isOver(phase), quietMs + limitMs + watch.allowanceMs, signal);
+    await traffic.until(() => watch.isOver(phase), quietMs + limitMs + watch.pollAllowanceMs, signal);
     const { statements } = traffic;
     traffic.clear();
     return statements.map(({ reading }) => reading);
   }
 
-  #watchFor(ms: number): Promise<unknown> {
-    return this.#app.traffic.until(() => false, ms, this.#app.signal);
+  /** Tells the profile which data changes while no request runs, so that trials do not compare that data. */
+  async #learnTimers(): Promise<void> {
+    const { profile, log } = this.#app;
+    let logPosition = await log.mark();
+    if (!(await this.staysSilent(PATIENT_MS))) {
+      // Work beyond the idle traffic suggests a scheduler. Its one-time tasks must end before its timers are watched.
+      profile.data.hasScheduler = true;
+      await this.awaitCalm();
+      logPosition = await log.mark();
+      await this.staysSilent(SCHEDULER_TIMER_WATCH_MS);
+    }
+    profile.noise.learnTimers(await log.read(logPosition));
+  }
+
+  #collectTrafficFor(durationMs: number): Promise<unknown> {
+    return this.#app.traffic.until(() => false, durationMs, this.#app.signal);
   }
 }

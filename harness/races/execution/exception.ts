@@ -1,7 +1,10 @@
 /**
- * Finds the exception behind a response such as "500 Internal Server Error" in the output of the instances. Frameworks
- * keep it from the client, and log it between lines that also speak of errors. So a line with the name of a class is
- * preferred, and of a chain the last: Python ends with the exception that escaped, and Java with the root cause.
+ * Finds the exception behind a response such as "500 Internal Server Error" in the output of the application's
+ * instances. search/confirm.ts adds it to the finding about a request that has failed in a race.
+ *
+ * Frameworks hide the exception from the client, and log it among other lines that also mention errors. So a line with
+ * the name of an exception class is preferred. Of several such lines the last counts, because Python ends a chain with
+ * the exception that escaped, and Java ends it with the root cause.
  */
 import { stripVTControlCharacters } from 'node:util';
 import { hidePasswords } from '../../base/passwords.ts';
@@ -11,66 +14,79 @@ import { OutsideCluster } from '../../external/cluster/cluster.ts';
 import { CrashReader } from '../../external/crash.ts';
 import type { NodeId } from '../../node/program.ts';
 
-/** A server may respond first and log afterwards. One that logs nothing costs all of this time. */
-const LATE_LINES = { withinMs: 500, everyMs: 25 };
-const LENGTH_MAX = 200;
-/** From the name of the class to the end of its message. A log in JSON has the stack after an escaped line break. */
-const EXCEPTION = new RegExp(
-  String.raw`(?:${[
-    String.raw`(?<![\w.$])[\w.$]*(?:Error|Exception)(?: \[\w+\])?(?:: | \()`,
-    // Ruby, and then Python and Java, whose classes have any name
-    String.raw`\b(?:[A-Z]\w*::)+[A-Z]\w*(?:: | \()`,
-    String.raw`^(?:\w+\.)+[A-Z]\w*(?:: |$)`,
-    // Go
-    String.raw`\bpanic(?: serving \S+)?: `,
-  ].join('|')}).*?(?=\\n|$)`,
-);
-/** Lines that only repeat the status. */
+/** A server may respond first and log afterwards. The wait is short, because a server that logs nothing uses it all. */
+const LOG_WAIT = { withinMs: 500, everyMs: 25 };
+/** A longer exception is cut, because the report shows it in one line. */
+const EXCEPTION_LENGTH_MAX = 200;
+
+const EXCEPTION_STARTS = [
+  // `TypeError: `, `java.sql.SQLException: `, `Error [ERR_X]: `
+  String.raw`(?<![\w.$])[\w.$]*(?:Error|Exception)(?: \[\w+\])?(?:: | \()`,
+  // Ruby: `ActiveRecord::RecordNotUnique (`
+  String.raw`\b(?:[A-Z]\w*::)+[A-Z]\w*(?:: | \()`,
+  // Python and Java, with any class name at the start of a line: `psycopg2.errors.UniqueViolation: `
+  String.raw`^(?:\w+\.)+[A-Z]\w*(?:: |$)`,
+  // Go: `panic: `, `panic serving 127.0.0.1:5000: `
+  String.raw`\bpanic(?: serving \S+)?: `,
+];
+/** Matches from the class name to the end of the message. In a JSON log, the message ends at an escaped line break. */
+const EXCEPTION = new RegExp(String.raw`(?:${EXCEPTION_STARTS.join('|')}).*?(?=\\n|$)`);
+/** Marks a line that only repeats the HTTP status, such as `"POST /tags HTTP/1.1" 500 Internal Server Error`. */
 const ACCESS_LOG = /Internal Server Error|HTTP\/[\d.]+"/i;
 
 /**
- * Returns the work's result and, by instance, the exception that it has logged during the work, in one line.
+ * Runs `work`. Returns its result, and the exception that each failed instance has logged meanwhile, if any.
  *
- * @param listFailed the instances whose exceptions are wanted, and worth a short wait
+ * @param listFailedInstances picks, from the result, the instances whose output is searched
  */
 export async function withExceptions<T>(
   cluster: Cluster,
   work: () => Promise<T>,
-  listFailed: (result: T) => readonly NodeId[],
-): Promise<[T, ReadonlyMap<NodeId, string>]> {
+  listFailedInstances: (result: T) => readonly NodeId[],
+): Promise<[result: T, exceptionsByInstance: ReadonlyMap<NodeId, string>]> {
   if (!(cluster instanceof OutsideCluster)) return [await work(), new Map()];
-  const earlier = new Map(cluster.nodes.map((node) => [node, cluster.entries(node).at(-1)]));
+  const lastOldEntries = new Map(cluster.nodes.map((node) => [node, cluster.entries(node).at(-1)]));
   const result = await work();
-  const readOutput = (node: NodeId): string[] => {
+  const readNewLines = (node: NodeId): string[] => {
     const entries = cluster.entries(node);
-    const since = entries.slice(entries.findLastIndex((entry) => entry === earlier.get(node)) + 1);
-    return since.flatMap(({ text }) => (typeof text === 'string' ? stripVTControlCharacters(text) : []));
+    const lastOldIndex = entries.findLastIndex((entry) => entry === lastOldEntries.get(node));
+    return entries
+      .slice(lastOldIndex + 1)
+      .flatMap(({ text }) => (typeof text === 'string' ? stripVTControlCharacters(text) : []));
   };
-  const failed = listFailed(result);
+
+  const failedInstances = listFailedInstances(result);
   await poll(
-    () => failed.map((node) => findNamedException(readOutput(node))),
-    (named) => !named.includes(undefined),
-    LATE_LINES,
+    () => failedInstances.map((instance) => findNamedException(readNewLines(instance))),
+    (exceptions) => !exceptions.includes(undefined),
+    LOG_WAIT,
   );
-  const found = failed.flatMap((node) => {
-    const exception = findException(readOutput(node));
-    return exception === undefined ? [] : [[node, exception] as const];
-  });
-  return [result, new Map(found)];
+  const exceptionsByInstance = new Map<NodeId, string>();
+  for (const instance of failedInstances) {
+    const exception = findException(readNewLines(instance));
+    if (exception !== undefined) exceptionsByInstance.set(instance, exception);
+  }
+  return [result, exceptionsByInstance];
 }
 
+/** Returns the exception in these lines of output, shortened and without passwords, or undefined if there is none. */
 export function findException(lines: readonly string[]): string | undefined {
-  const reader = new CrashReader();
-  for (const line of lines) if (!ACCESS_LOG.test(line)) reader.read(line);
-  const found = findNamedException(lines) ?? reader.error;
-  if (found === undefined) return undefined;
-  const shown = hidePasswords(found.trim());
-  return shown.length > LENGTH_MAX ? `${shown.slice(0, LENGTH_MAX - 1).toWellFormed()}…` : shown;
+  // If no line names an exception class, the reader of crash logs picks the line that looks most like an error.
+  const crashReader = new CrashReader();
+  for (const line of lines) if (!ACCESS_LOG.test(line)) crashReader.read(line);
+  const exception = findNamedException(lines) ?? crashReader.error;
+  if (exception === undefined) return undefined;
+  const text = hidePasswords(exception.trim());
+  if (text.length <= EXCEPTION_LENGTH_MAX) return text;
+  return `${text.slice(0, EXCEPTION_LENGTH_MAX - 1).toWellFormed()}…`;
 }
 
 function findNamedException(lines: readonly string[]): string | undefined {
-  const named = lines.filter((line) => EXCEPTION.test(line.replace(ACCESS_LOG, '')));
-  // Indented lines are mostly the fields and the source lines of an exception.
-  const line = named.findLast((text) => /^\S/.test(text)) ?? named.at(0);
-  return line && EXCEPTION.exec(line.replace(ACCESS_LOG, ''))?.[0];
+  // Without the removal, `Internal Server Error: /tags` would look like an exception of the class `Error`.
+  const matchException = (line: string): string | undefined =>
+    EXCEPTION.exec(line.replace(ACCESS_LOG, ''))?.[0];
+  const candidates = lines.filter((line) => matchException(line) !== undefined);
+  // An indented line is usually a field or a source line of an exception, so it counts only if there is no other line.
+  const bestLine = candidates.findLast((line) => /^\S/.test(line)) ?? candidates.at(0);
+  return bestLine === undefined ? undefined : matchException(bestLine);
 }

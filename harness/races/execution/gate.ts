@@ -1,39 +1,46 @@
 /**
- * Left alone, a job may overtake the rest of its request, and two jobs may overlap, so no run would be serial. So the
- * polls of a trial wait at a gate in the proxy (databases/statements/steering.ts), and pass it one at a time.
+ * Makes the background jobs of one trial begin one at a time, and only after their request has responded. A *trial* is
+ * one run of one or two requests, and trial-runner.ts creates a gate for each.
+ *
+ * Without the gate, a job could overtake the rest of its request, or overlap with another job. There would then be no
+ * run without overlap to compare a race with. A worker looks for jobs with a statement called a *poll*. While the gate
+ * is closed, the database proxy holds the polls back (databases/statements/steering.ts), and `admitNext` lets them
+ * through one by one.
  */
-import type { ClassifiedStatement } from '../observation/statement.ts';
+import type { ClassifiedStatement, Poll } from '../observation/statement.ts';
 import type { JobWatch } from './job-watch.ts';
 import type { RunningApp } from './running-app.ts';
 
-/** After this long without a new kind of statement, a request or job may be waiting for a poll at the gate. */
+/**
+ * After this long without progress, a request or job is assumed to wait for a poll at the gate. A smaller value would
+ * take slow requests for stalled ones.
+ */
 const STALL_MS = 2000;
 
 export class Gate {
   isClosed = false;
   readonly #app: RunningApp;
   readonly #watch: JobWatch;
-  #progressMs = performance.now();
+  /** When a request last began, or a poll was last admitted, by `performance.now()`. */
+  #lastProgressMs = performance.now();
 
   constructor(app: RunningApp, watch: JobWatch) {
     this.#app = app;
     this.#watch = watch;
   }
 
+  /** Call before the first request. The gate stays open if there are no polls, or if it keeps stalling a request. */
   async close(): Promise<void> {
     const { application, traffic, profile } = this.#app;
-    const { requests, isPatient } = this.#watch.options;
-    const isNew = isPatient || requests.some((request) => profile.jobs.listTypical(request).length === 0);
-    const mayHaveAnyJob = isNew && this.#watch.jobs.length === 0;
-    const polls = mayHaveAnyJob ? profile.idle.polls.filter(({ isEmpty }) => isEmpty) : this.#watch.polls;
-    this.isClosed = polls.length > 0 && profile.jobs.mayGate(requests);
+    const polls = this.#listPollsToGate();
+    this.isClosed = polls.length > 0 && profile.jobs.mayGate(this.#watch.options.requests);
     if (!this.isClosed) return;
+    // A signal only wakes its worker, and takes no job, so it may pass.
     await application.gate(polls.filter(({ isSignal }) => !isSignal).map(({ pollName }) => pollName));
-    // A poll that has just passed could still find the request's job.
-    await traffic.until(
-      () => !this.#listRunningPolls().some(({ poll }) => polls.some((gated) => gated === poll)),
-      STALL_MS,
-    );
+    // A poll that has passed just before the gate closed could still find the request's job, so it must end first.
+    const isGatedKind = ({ poll }: ClassifiedStatement): boolean =>
+      poll !== undefined && polls.includes(poll);
+    await traffic.until(() => !this.#listRunningPolls().some(isGatedKind), STALL_MS);
   }
 
   async open(): Promise<void> {
@@ -41,48 +48,71 @@ export class Gate {
     this.isClosed = false;
   }
 
-  /** Call when a request begins. */
+  /** Restarts the countdown to a stall. Call when a request begins. */
   noteProgress(): void {
-    this.#progressMs = performance.now();
+    this.#lastProgressMs = performance.now();
   }
 
   /**
-   * Lets the next poll pass, if its time has come.
+   * Lets the oldest waiting poll through if no request or job is running. Call this repeatedly during the trial. If the
+   * running request has stalled, it may be waiting for its own job, so the gate opens for the rest of the trial.
    *
-   * @param running the request that has no response yet
+   * @param runningRequest the name of the request that is running, if any
    */
-  async admitNext(running: string | undefined): Promise<void> {
+  async admitNext(runningRequest: string | undefined): Promise<void> {
     if (!this.isClosed) return;
-    const { application, traffic, profile } = this.#app;
-    const waiting = traffic.withIdle.filter(({ isGated }) => isGated).sort((a, b) => a.atMs - b.atMs);
-    if (waiting.length === 0) return;
-    const isStalled = performance.now() - Math.max(this.#progressMs, this.#findNewStatementMs()) > STALL_MS;
-    if (running !== undefined && isStalled) {
-      const { stalls } = profile.data;
-      if (!this.#watch.options.isDisturbed) stalls.set(running, (stalls.get(running) ?? 0) + 1);
+    const { application, traffic } = this.#app;
+    const waitingPolls = traffic.withIdle.filter(({ isGated }) => isGated).sort((a, b) => a.atMs - b.atMs);
+    if (waitingPolls.length === 0) return;
+    const isStalled =
+      performance.now() - Math.max(this.#lastProgressMs, this.#findLastNewStatementMs()) > STALL_MS;
+    if (runningRequest !== undefined && isStalled) {
+      this.#countStall(runningRequest);
       return this.open();
     }
-    const isFree = running === undefined && (isStalled || this.#isBetweenJobs());
-    const next =
-      waiting.find((statement) => traffic.isAtWork(statement)) ?? (isFree ? waiting[0] : undefined);
+    const mayBeginJob = runningRequest === undefined && (isStalled || this.#isBetweenJobs());
+    // A poll inside a transaction that has already done real work is part of that work, so it never has to wait.
+    const pollOfRunningWork = waitingPolls.find((poll) => traffic.isInWorkingTransaction(poll));
+    const next = pollOfRunningWork ?? (mayBeginJob ? waitingPolls[0] : undefined);
     if (next === undefined) return;
     this.noteProgress();
     await application.admit(next.service, next.id);
     await traffic.poll();
   }
 
+  /** Returns the polls that take the requests' jobs. If those jobs are still to be discovered, any poll may do so. */
+  #listPollsToGate(): readonly Poll[] {
+    const { jobs, idle } = this.#app.profile;
+    const { requests, isPatient } = this.#watch.options;
+    const hasNewRequest = requests.some((request) => jobs.listTypical(request).length === 0);
+    const isDiscoveringJobs = (isPatient || hasNewRequest) && this.#watch.jobs.length === 0;
+    return isDiscoveringJobs ? idle.polls.filter(({ isEmpty }) => isEmpty) : this.#watch.polls;
+  }
+
+  /** Records the stall for `Jobs.mayGate`, unless a pause or a fault that the trial has injected may be its cause. */
+  #countStall(request: string): void {
+    if (this.#watch.options.isDisturbed) return;
+    const { data } = this.#app.profile;
+    data.stalls.set(request, (data.stalls.get(request) ?? 0) + 1);
+  }
+
   #isBetweenJobs(): boolean {
     return this.#listRunningPolls().length === 0 && this.#watch.isBetweenJobs();
   }
 
+  /** Returns the polls that have passed the gate and await their reply, except for blocking commands such as BRPOP. */
   #listRunningPolls(): ClassifiedStatement[] {
     const running = this.#app.traffic.withIdle.filter(({ isOpen, isGated }) => isOpen && !isGated);
     return running.filter(({ poll }) => poll?.isBlocking === false);
   }
 
-  /** A request that asks again and again whether a job is done makes no progress. */
-  #findNewStatementMs(): number {
-    const last = [...Map.groupBy(this.#app.traffic.statements, ({ name }) => name).values()].at(-1)?.[0];
-    return (last?.endedMs ?? last?.atMs ?? 0) - performance.timeOrigin;
+  /**
+   * Returns when a statement with a new name last came, by `performance.now()`. Repetitions do not count as progress,
+   * because a request may ask again and again whether its job is done.
+   */
+  #findLastNewStatementMs(): number {
+    const statementsByName = Map.groupBy(this.#app.traffic.statements, ({ name }) => name);
+    const newest = [...statementsByName.values()].at(-1)?.[0];
+    return (newest?.endedMs ?? newest?.atMs ?? 0) - performance.timeOrigin;
   }
 }

@@ -1,4 +1,12 @@
-/** Watches an application while no request runs, for as long as its workers need to show their idle traffic. */
+/**
+ * Watches an application while no request runs, to learn its *idle traffic*: the statements that it sends by itself.
+ * The most important are the *polls*, with which workers look for jobs. background.ts decides when to watch,
+ * and profile/idle-traffic.ts keeps the result.
+ *
+ * A watch that is too short misses a slow worker, and each second of it delays the search. So the watch ends as soon as
+ * every expected worker has polled. It does not count the time in which workers finish a *backlog* of jobs from before
+ * the watch, because those jobs would be mistaken for idle traffic.
+ */
 import {
   type SentStatement,
   digestReply,
@@ -11,94 +19,114 @@ import type { IdleTraffic } from '../profile/idle-traffic.ts';
 import { PATIENT_MS } from '../profile/profile.ts';
 import type { Traffic } from './traffic.ts';
 
-/** A worker that polls more rarely goes unnoticed. */
+/** The longest wait for a worker's poll. A worker that polls more rarely goes unnoticed. */
 export const POLL_INTERVAL_MAX_MS = 15_000;
-/** The least time of a watch. A queue in SQL has cleanups that come more rarely than its polls. */
-const WATCH_MS = { plain: 2 * PATIENT_MS, sqlQueue: 5500 };
+/** The shortest watch after the backlog. A queue in SQL needs longer, because its cleanups are rarer than its polls. */
+const WATCH_MIN_MS = { normal: 2 * PATIENT_MS, sqlQueue: 5500 };
+/** The longest watch, including the backlog. Only a backlog that never ends reaches this limit. */
+const WATCH_MAX_MS = 3 * POLL_INTERVAL_MAX_MS;
+/** The watch goes on for this long after a poll, so that it also sees the statements that follow the poll. */
+const FOLLOW_UP_MS = 300;
 
-/** What the watch waits for. */
-interface Expectation {
-  /** Nodes that are likely to poll. */
-  readonly senders: readonly string[];
-  /** See `Application.listEarlyPolls`. */
-  readonly pollNames: readonly string[];
+interface IdleWatchOptions {
+  /** The instances that are likely to poll. */
+  readonly expectedSenders: readonly string[];
+  /** The polls that instances sent when they started (`Application.listEarlyPolls`), and are likely to send again. */
+  readonly expectedPollNames: readonly string[];
+  /** How long after the backlog to wait for those expected polls. */
   readonly withinMs: number;
-  /** Since when the traffic has the statements, and no request has run. */
+  /** Since when no request has run and `traffic` has kept all statements, in milliseconds since 1970. */
   readonly begunMs: number;
   readonly signal: AbortSignal;
 }
 
-const takesWork = ({ traits }: SentStatement): boolean => traits.takesWork === true;
-const listEnded = (statements: readonly SentStatement[]): SentStatement[] =>
-  statements.filter(({ isOpen }) => !isOpen);
+type Statements = readonly SentStatement[];
 
-/** The nodes whose latest query has found nothing, as that of a worker does before it sleeps. */
-export function listSleepers(statements: readonly SentStatement[]): string[] {
-  const latest = new Map(statements.filter(touchesData).map((query) => [query.from, query]));
-  return [...latest.values()].filter(foundNothing).map(({ from }) => from);
+/** Whether the form of the statement shows that it takes jobs from a queue, as `SKIP LOCKED` does. */
+const isQueueStatement = ({ traits }: SentStatement): boolean => traits.takesWork === true;
+const listEnded = (statements: Statements): SentStatement[] => statements.filter(({ isOpen }) => !isOpen);
+
+/** Returns the instances whose latest query has found nothing. That is how a worker looks just before it sleeps. */
+export function listSleepers(statements: Statements): string[] {
+  const latestByInstance = new Map(statements.filter(touchesData).map((query) => [query.from, query]));
+  return [...latestByInstance.values()].filter(foundNothing).map(({ from }) => from);
 }
 
-/** Whether it is a blocking command that soon times out. What its worker does then is idle traffic too. */
+/**
+ * Whether the statement is a blocking command, such as `BRPOP jobs 5`, that times out within a watch. What its worker
+ * does after the timeout is idle traffic too, so the watch waits for that.
+ */
 export function wakesSoon({ traits: { blocksMs = Infinity } }: SentStatement): boolean {
   return blocksMs < POLL_INTERVAL_MAX_MS;
 }
 
+/** Watches `traffic` for as long as needed, passes the idle traffic to `idle`, and clears `traffic`. */
 export async function learnIdleTraffic(
   traffic: Traffic,
   idle: IdleTraffic,
-  expectation: Expectation,
+  options: IdleWatchOptions,
 ): Promise<void> {
-  const { begunMs, withinMs, signal } = expectation;
-  let startMs = begunMs;
-  const isDone = (): boolean => {
+  const { begunMs, withinMs, signal } = options;
+  let idleSinceMs = begunMs;
+  const hasSeenEnough = (): boolean => {
     const statements = traffic.withIdle;
-    startMs = Math.max(begunMs, findEndOfBacklog(statements)) + PATIENT_MS;
-    const hasSqlQueue = statements.filter(takesWork).some(({ dataKind }) => dataKind === 'row');
-    const watchedMs = now() - startMs;
-    if (watchedMs < WATCH_MS[hasSqlQueue ? 'sqlQueue' : 'plain']) return false;
-    return watchedMs > withinMs || hasShownAll(statements, startMs, expectation);
+    // The last job of the backlog, or the work of the last request, gets some time to finish.
+    idleSinceMs = Math.max(begunMs, findEndOfBacklogMs(statements)) + PATIENT_MS;
+    const hasSqlQueue = statements.filter(isQueueStatement).some(({ dataKind }) => dataKind === 'row');
+    const watchedMs = now() - idleSinceMs;
+    if (watchedMs < (hasSqlQueue ? WATCH_MIN_MS.sqlQueue : WATCH_MIN_MS.normal)) return false;
+    return watchedMs > withinMs || hasSeenExpectedPolls(statements, idleSinceMs, options);
   };
-  if (!(await traffic.until(isDone, 3 * POLL_INTERVAL_MAX_MS, signal)))
-    startMs = now() - POLL_INTERVAL_MAX_MS;
-  const ended = listEnded(traffic.withIdle).sort((a, b) => a.atMs - b.atMs);
-  const isEmptyPoll = (statement: SentStatement): boolean => takesWork(statement) && foundNothing(statement);
-  const shown = ended.filter((statement) => statement.atMs >= startMs || isEmptyPoll(statement));
-  idle.learn(shown, Math.min(POLL_INTERVAL_MAX_MS, now() - begunMs));
+  const hasEndedInTime = await traffic.until(hasSeenEnough, WATCH_MAX_MS, signal);
+  // Work that never ends counts as idle traffic.
+  if (!hasEndedInTime) idleSinceMs = now() - POLL_INTERVAL_MAX_MS;
+
+  const isEmptyPoll = (statement: SentStatement): boolean =>
+    isQueueStatement(statement) && foundNothing(statement);
+  const idleStatements = listEnded(traffic.withIdle)
+    .sort((a, b) => a.atMs - b.atMs)
+    .filter((statement) => statement.atMs >= idleSinceMs || isEmptyPoll(statement));
+  idle.learn(idleStatements, Math.min(POLL_INTERVAL_MAX_MS, now() - begunMs));
   traffic.clear();
 }
 
-function hasShownAll(
-  statements: readonly SentStatement[],
-  startMs: number,
-  { senders, pollNames }: Expectation,
+function hasSeenExpectedPolls(
+  statements: Statements,
+  idleSinceMs: number,
+  { expectedSenders, expectedPollNames }: IdleWatchOptions,
 ): boolean {
-  // What follows a poll gets a moment to arrive.
-  const shown = listEnded(statements).filter(({ atMs }) => atMs >= startMs && atMs < now() - PATIENT_MS / 5);
-  const emptyPolls = shown.filter(foundNothing).filter(({ footprint }) => footprint.kind !== 'other');
-  const pollers = new Set([...emptyPolls, ...statements.filter(isBlocking)].map(({ from }) => from));
-  const emptyNames = new Set(statements.filter(foundNothing).map(({ pollName }) => pollName));
-  const woken = new Set(shown.map(({ pollName }) => pollName));
-  if (!pollers.isSupersetOf(new Set(senders))) return false;
-  return (
-    emptyNames.isSupersetOf(new Set(pollNames)) &&
-    statements.filter(wakesSoon).every(({ pollName }) => woken.has(pollName))
+  const completed = listEnded(statements).filter(
+    ({ atMs }) => atMs >= idleSinceMs && atMs < now() - FOLLOW_UP_MS,
   );
+  const emptyPolls = completed.filter(foundNothing).filter(({ footprint }) => footprint.kind !== 'other');
+  const pollingInstances = new Set([...emptyPolls, ...statements.filter(isBlocking)].map(({ from }) => from));
+  if (!expectedSenders.every((sender) => pollingInstances.has(sender))) return false;
+
+  const emptyPollNames = new Set(statements.filter(foundNothing).map(({ pollName }) => pollName));
+  if (!expectedPollNames.every((pollName) => emptyPollNames.has(pollName))) return false;
+
+  // Each blocking command with a short timeout must have timed out once.
+  const completedNames = new Set(completed.map(({ pollName }) => pollName));
+  return statements.filter(wakesSoon).every(({ pollName }) => completedNames.has(pollName));
+}
+
+/** Returns when a worker last took a job of the backlog, in milliseconds since 1970, or 0 if there was no backlog. */
+function findEndOfBacklogMs(statements: Statements): number {
+  const byPollName = Map.groupBy(listEnded(statements).filter(touchesData), ({ pollName }) => pollName);
+  return Math.max(0, ...[...byPollName.values()].map(findLastBacklogJobMs));
 }
 
 /**
- * When a worker last took a job that was left from before the watch. Such a poll finds work, and then none. A statement
- * that finds work again after that, or the same work each time, is a cleanup.
+ * Takes the repetitions of one statement. A poll with a backlog finds work in one unbroken series. A statement that
+ * finds work again after it has found none, or finds the same work each time, is a cleanup, and gives 0.
  */
-function findEndOfBacklog(statements: readonly SentStatement[]): number {
-  const byName = Map.groupBy(listEnded(statements).filter(touchesData), ({ pollName }) => pollName);
-  const ends = [...byName.values()].map((repetitions) => {
-    const first = repetitions.findIndex((statement) => !foundNothing(statement));
-    const last = repetitions.findLastIndex((statement) => !foundNothing(statement));
-    if (first < 0 || repetitions.slice(first, last).some(foundNothing)) return 0;
-    const takesNewWork =
-      takesWork(repetitions[0]) && new Set(repetitions.map(digestReply)).size === repetitions.length;
-    const isPoll = repetitions.some(foundNothing) || isBlocking(repetitions[0]) || takesNewWork;
-    return isPoll ? repetitions[last].atMs : 0;
-  });
-  return Math.max(0, ...ends);
+function findLastBacklogJobMs(repetitions: Statements): number {
+  const firstHit = repetitions.findIndex((statement) => !foundNothing(statement));
+  const lastHit = repetitions.findLastIndex((statement) => !foundNothing(statement));
+  if (firstHit < 0 || repetitions.slice(firstHit, lastHit).some(foundNothing)) return 0;
+  const [example] = repetitions;
+  const takesNewJobEachTime =
+    isQueueStatement(example) && new Set(repetitions.map(digestReply)).size === repetitions.length;
+  const isPoll = repetitions.some(foundNothing) || isBlocking(example) || takesNewJobEachTime;
+  return isPoll ? repetitions[lastHit].atMs : 0;
 }

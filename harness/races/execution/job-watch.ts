@@ -1,7 +1,13 @@
 /**
- * Tells when the jobs of one trial are over. Silence proves little on a busy machine. A job is over when its typical
- * last statement has come. If it takes another path, it is over when its queue has been found empty, and nothing has
- * come for a while.
+ * Decides when the background jobs of one trial are over. A *trial* is one run of one or two requests. Its data can be
+ * read only after all jobs have ended, but a search runs many trials, so it must not wait longer than needed.
+ *
+ * Silence proves little on a busy machine, so the watch uses what earlier runs have shown (profile/jobs.ts). A job is
+ * over when its *ending*, the statement that it normally sends last, has come. A job that takes a *detour*, such as an
+ * error path, never sends its ending. It is over when its queue has been found empty, and a longer silence has passed.
+ *
+ * A *poll* is a statement with which a worker looks for a job, and a *claim* is a poll that has found one. A *blocking*
+ * poll, such as `BRPOP`, waits at the server. A statement's *turn* is the index of the request that ran when it came.
  */
 import { sum } from '../../base/collections.ts';
 import {
@@ -15,51 +21,63 @@ import {
 } from '../observation/statement.ts';
 import type { Job } from '../profile/data.ts';
 import { feeds, findPrefix, sharesQueue } from '../profile/idle-traffic.ts';
-import { type AppProfile, PATIENT_MS } from '../profile/profile.ts';
+import { type AppProfile, JOB_PAUSE_MAX_MS, PATIENT_MS } from '../profile/profile.ts';
 import type { RunningApp } from './running-app.ts';
-import { type Traffic, filterTurn } from './traffic.ts';
+import { type Traffic, filterByTurn } from './traffic.ts';
 
-/** How long work may go on after a response, apart from waits for polls. */
+/** How long work may go on after a response, apart from waits for polls. Longer work counts as never ending. */
 export const SETTLE_LIMIT_MS = 5000;
-/** The silence after which a job that has taken another path counts as over. */
-const DETOUR_MS = 400;
-/** The same for a job that has told its queue that it is done. */
-const ACKNOWLEDGED_MS = 25;
-/** What a busy machine may add to the interval of a poll. */
+/** The extra silence after which a job on a detour counts as over. Many trials with a fault wait this long. */
+const DETOUR_SILENCE_MS = 400;
+/** The silence after a job has told its queue that it is done. Nothing more is expected, so a moment is enough. */
+const ACKNOWLEDGED_SILENCE_MS = 25;
+/** How much later than its interval a poll may come on a busy machine. */
 const POLL_DELAY_MS = 5000;
+/** A pause within a job may be this much longer than the longest pause that has been seen. */
+const PAUSE_FACTOR = 1.5;
+/**
+ * How many polling intervals a trial may wait for: a few in any case, and one more for each claim. The claims are
+ * capped, so that a job which keeps enqueuing itself cannot extend the trial for ever.
+ */
+const POLL_ROUNDS = { base: 3, claimsMax: 20 };
 
 export interface WatchOptions {
+  /** The names of the trial's requests. */
   readonly requests: readonly string[];
-  /** The least silence after which the work of a request is over. */
+  /** The silence that is required in any case before work counts as over. */
   readonly quietMs: number;
-  /** The longest typical pause within a job. */
+  /** The silence that outlasts the normal pauses in the work of these requests (`AppProfile.findLagMs`). */
   readonly lagMs: number;
-  /** Whether the requests may have jobs that are still unknown. */
+  /** Whether to wait for jobs that are not known yet. */
   readonly isPatient: boolean;
+  /** Whether to wait longer for known jobs, because a busy machine may delay them. */
   readonly isCareful: boolean;
-  /** Whether a hold or a fault may lead to more jobs than a serial run has. */
+  /** Whether the trial pauses a request or injects a fault, which may lead to more jobs than usual. */
   readonly isDisturbed: boolean;
 }
 
-/** A part of a trial. */
+/** A part of a trial whose end is awaited, such as "the second request and its jobs". */
 export interface Phase {
-  /** The requests whose jobs are due in it. */
+  /** The requests whose jobs must run in this phase. */
   readonly requests: readonly string[];
-  /** Without a turn, it has all statements. */
+  /** The turn whose statements belong to the phase. If undefined, all statements do. */
   readonly turn?: number | undefined;
+  /** From when silence and empty polls count, in milliseconds since 1970. */
   readonly sinceMs: number;
-  /** The node on which a statement is held. It may be unable to poll meanwhile. */
-  readonly busyNode?: string | undefined;
+  /** The instance whose statement is paused, if any. That instance may be unable to poll meanwhile. */
+  readonly heldInstance?: string | undefined;
 }
 
 type Statements = readonly ClassifiedStatement[];
+type JobState = 'ended' | 'unclear' | 'running';
 
 export class JobWatch {
-  /** Whether a worker has stopped polling. */
+  /** Whether a worker has stopped polling for the jobs of these requests. */
   hasLostWorker = false;
   readonly options: WatchOptions;
-  /** The known jobs of the requests, and the polls that take them. */
+  /** The known jobs of the trial's requests. */
   readonly jobs: readonly Job[];
+  /** The polls that take those jobs. */
   readonly polls: readonly Poll[];
   readonly #traffic: Traffic;
   readonly #profile: AppProfile;
@@ -72,158 +90,198 @@ export class JobWatch {
     this.polls = [...new Set(this.jobs.flatMap(({ polls }) => polls))];
   }
 
-  /** How much longer a trial may take, because its jobs wait for polls. */
-  get allowanceMs(): number {
+  /** The time to add to the trial's time limits, because each job has to wait for a poll. It grows with each claim. */
+  get pollAllowanceMs(): number {
     const { polls } = this.#profile.idle;
     if (polls.length === 0) return 0;
-    const claims = this.#traffic.withIdle.filter(isClaim).length;
-    return (
-      POLL_DELAY_MS +
-      (3 + Math.min(claims, 20)) * (Math.max(...polls.map((poll) => poll.intervalMs)) + DETOUR_MS)
-    );
+    const claimCount = this.#traffic.withIdle.filter(isClaim).length;
+    const rounds = POLL_ROUNDS.base + Math.min(claimCount, POLL_ROUNDS.claimsMax);
+    const roundMs = Math.max(...polls.map((poll) => poll.intervalMs)) + DETOUR_SILENCE_MS;
+    return POLL_DELAY_MS + rounds * roundMs;
   }
 
+  /** Whether all work of the phase has ended. If so, the profile also learns which writes have created no job. */
   isOver(phase: Phase): boolean {
     const { turn, sinceMs } = phase;
     const { quietMs, lagMs, isPatient, isDisturbed } = this.options;
     const traffic = this.#traffic;
-    const isQuiet = (ms: number): boolean => traffic.isQuiet(ms, sinceMs - performance.timeOrigin, turn);
-    if (!isQuiet(quietMs)) return false;
-    if (this.jobs.length + this.#profile.idle.polls.length === 0) return isQuiet(lagMs);
+    const isQuietFor = (ms: number): boolean => traffic.isQuiet(ms, sinceMs - performance.timeOrigin, turn);
+    if (!isQuietFor(quietMs)) return false;
+    if (this.jobs.length === 0 && this.#profile.idle.polls.length === 0) return isQuietFor(lagMs);
+    // A blocking poll is gated (gate.ts) only when its reply has a job, so that job has yet to run.
     if (traffic.withIdle.some(({ isGated, poll }) => isGated && poll?.isBlocking)) return false;
-    const statements = filterTurn(traffic.statements, turn);
-    const due = this.#profile.jobs.list(phase.requests);
-    const countDue = (name: string): number =>
-      sum(due.map(({ withRequest }) => countCompleted(withRequest, name)));
-    const haveEnded = due.every(({ ending }) => countCompleted(statements, ending) >= countDue(ending));
-    if (!isQuiet(this.#findSilenceMs(statements, due, haveEnded))) return false;
-    const mayHaveMoreJobs = !haveEnded || isDisturbed || isPatient;
-    const newWrites = this.#listNewWrites(statements);
-    const polls = [...this.#listFedPolls(newWrites, statements), ...(mayHaveMoreJobs ? this.polls : [])];
+
+    const statements = filterByTurn(traffic.statements, turn);
+    const dueJobs = this.#profile.jobs.list(phase.requests);
+    const haveAllEndings = haveSentAllEndings(dueJobs, statements);
+    if (!isQuietFor(this.#findRequiredSilenceMs(statements, dueJobs, haveAllEndings))) return false;
+
+    // Each queue that may still have a job must have been found empty.
+    const unfamiliarWrites = this.#listUnfamiliarWrites(statements);
+    const mayHaveMoreJobs = !haveAllEndings || isDisturbed || isPatient;
+    const polls = [
+      ...this.#listPollsFedBy(unfamiliarWrites, statements),
+      ...(mayHaveMoreJobs ? this.polls : []),
+    ];
     if (!polls.every((poll) => this.#isDrained(poll, statements, phase))) return false;
+
     if (!isDisturbed && !statements.some(isClaim))
-      for (const write of newWrites) this.#profile.data.joblessWrites.add(this.#nameWrite(write));
+      for (const write of unfamiliarWrites) this.#profile.data.joblessWrites.add(this.#toWriteKey(write));
     return true;
   }
 
   /** Whether the job that was taken last is over, so that the next job may begin. */
   isBetweenJobs(): boolean {
     const traffic = this.#traffic;
-    // A job that is held does not keep the next from beginning.
+    // A paused job must not keep the next job from beginning, so during a pause only the current turn counts.
     const turn = traffic.atBreakpoint?.isOpen === true ? traffic.turn : undefined;
-    const statements = filterTurn(traffic.statements, turn);
-    if (!statements.some((statement) => isClaim(statement) || statement.isAtBreakpoint)) return true;
+    const statements = filterByTurn(traffic.statements, turn);
+    const mayHaveBegunJob = statements.some((statement) => isClaim(statement) || statement.isAtBreakpoint);
+    if (!mayHaveBegunJob) return true;
     const { lagMs } = this.options;
-    const pausesMs = {
+    const silenceMsByState = {
       ended: 0,
-      unclear: this.jobs.length === 0 ? DETOUR_MS : lagMs,
+      unclear: this.jobs.length === 0 ? DETOUR_SILENCE_MS : lagMs,
       running: lagMs + PATIENT_MS,
     };
-    return traffic.isQuiet(pausesMs[this.#findJobState(statements)], 0, turn);
+    return traffic.isQuiet(silenceMsByState[this.#findLastJobState(statements)], 0, turn);
   }
 
-  /** The silence that shows that no job is still at work. */
-  #findSilenceMs(statements: Statements, due: readonly Job[], haveEnded: boolean): number {
+  /** Returns how long a silence must last to show that no job is still working. */
+  #findRequiredSilenceMs(statements: Statements, dueJobs: readonly Job[], haveAllEndings: boolean): number {
     const { lagMs, isPatient, isCareful } = this.options;
-    // A job with a delay is not in its queue yet.
-    const pauseMs = Math.max(lagMs, ...due.map(({ silenceMs }) => Math.min(2 * PATIENT_MS, 1.5 * silenceMs)));
-    const detourMs = pauseMs + (isCareful ? PATIENT_MS : DETOUR_MS);
-    const state = this.#findJobState(statements);
+    // An empty queue does not rule out a job that was enqueued with a delay, so the silence must outlast that delay.
+    const jobPausesMs = dueJobs.map(({ silenceMs }) => Math.min(JOB_PAUSE_MAX_MS, PAUSE_FACTOR * silenceMs));
+    const detourMs = Math.max(lagMs, ...jobPausesMs) + (isCareful ? PATIENT_MS : DETOUR_SILENCE_MS);
+    const state = this.#findLastJobState(statements);
     if (state === 'running') return Math.max(detourMs, isPatient ? POLL_DELAY_MS : 0);
-    if (!haveEnded) return detourMs;
+    if (!haveAllEndings) return detourMs;
     const isAcknowledged = state === 'ended' && this.jobs.every(({ ending, acks }) => acks.includes(ending));
-    return isAcknowledged ? ACKNOWLEDGED_MS : lagMs;
+    return isAcknowledged ? ACKNOWLEDGED_SILENCE_MS : lagMs;
   }
 
-  /** Once it is known which statement takes the jobs from a table, the others that look there only clean up. */
-  #listFedPolls(writes: Statements, statements: Statements): Poll[] {
-    const { jobs, idle, queues } = this.#profile;
-    const takers = [...jobs.polls, ...statements.filter(isClaim).flatMap(({ poll }) => poll ?? [])];
-    const prefixes = takers.flatMap((taker) => findPrefix(taker) ?? []);
-    const isCleanup = (poll: Poll): boolean => {
-      if (takers.some(({ pollName }) => pollName === poll.pollName)) return false;
-      return queues.isMaintenance(poll) || prefixes.some((prefix) => prefix === findPrefix(poll));
-    };
-    const fed = idle.polls.filter((poll) => writes.some((write) => feeds(write, poll)));
-    return fed.filter((poll) => !poll.isRare && !isCleanup(poll));
-  }
-
-  /** The writes of which it is still unknown whether they make a job. */
-  #listNewWrites(statements: Statements): Statements {
+  /** Returns the writes of which it is not known yet whether they create a job. */
+  #listUnfamiliarWrites(statements: Statements): Statements {
     const { jobs, data } = this.#profile;
+    // The undisturbed runs came first. If they have shown no worker at all, a disturbed trial expects none either.
     if (this.options.isDisturbed && jobs.polls.length === 0) return [];
-    const typical = new Set(this.jobs.flatMap(({ withRequest }) => withRequest.map(({ name }) => name)));
+    const typicalNames = new Set(this.jobs.flatMap(({ withRequest }) => withRequest.map(({ name }) => name)));
     return statements
       .filter(hasWritten)
-      .filter((write) => !typical.has(write.name) && !data.joblessWrites.has(this.#nameWrite(write)));
+      .filter((write) => !typicalNames.has(write.name) && !data.joblessWrites.has(this.#toWriteKey(write)));
   }
 
-  #nameWrite({ turn = 0, name }: ClassifiedStatement): string {
+  /** Returns the key in `ProfileData.joblessWrites`: the names of the request and of the statement. */
+  #toWriteKey({ turn = 0, name }: ClassifiedStatement): string {
     return `${this.options.requests[turn]}\n${name}`;
   }
 
-  /** Whether the poll has found its queue empty since the last statement that may have added to it. */
-  #isDrained(poll: Poll, statements: Statements, { sinceMs, busyNode }: Phase): boolean {
-    // A worker may poll again before it has acknowledged its job.
-    const isEnding = ({ role, name }: ClassifiedStatement): boolean =>
-      role === 'work' && this.jobs.some(({ ending }) => ending === name);
-    const fedMs = Math.max(
-      sinceMs,
-      statements.findLast((statement) => !isEnding(statement) && !isRead(statement))?.endedMs ?? 0,
-    );
-    // Another worker finds the queue empty while the worker that took a job is still at it.
-    const taker = statements
-      .filter(isClaim)
-      .findLast((claim) => claim.poll === poll && claim.from !== busyNode)?.from;
-    const { withIdle } = this.#traffic;
-    // Where a blocking command wakes the worker, the poll's interval does not matter.
-    const isPrompt = this.#profile.idle.listBlockingPolls(poll).length > 0;
-    const isOpen = withIdle.some((statement) => statement.poll === poll && statement.isOpen);
-    if (isPrompt && isOpen && !poll.isBlocking) return false;
-    const passed = withIdle.filter(({ role, isGated }) => role === 'idle' && !isGated);
-    const ofTaker = passed.filter(({ from }) => from === (taker ?? from));
-    if (ofTaker.some((statement) => showsEmptyQueue(statement, poll, fedMs, withIdle))) return true;
-    const canPoll = [...poll.senders].some((sender) => sender !== busyNode);
-    if (now() - fedMs < (isPrompt ? 0 : poll.intervalMs) + (canPoll ? POLL_DELAY_MS : DETOUR_MS))
-      return false;
-    if (busyNode !== undefined) return true;
-    if (this.polls.includes(poll)) this.hasLostWorker = true;
-    else poll.isRare = true;
-    return true;
+  /** Returns the polls that may find a job because of these writes, and that are worth waiting for. */
+  #listPollsFedBy(writes: Statements, statements: Statements): Poll[] {
+    const { jobs, idle, queues } = this.#profile;
+    const claimingPolls = [...jobs.polls, ...statements.filter(isClaim).flatMap(({ poll }) => poll ?? [])];
+    const queuePrefixes = claimingPolls.flatMap((poll) => findPrefix(poll) ?? []);
+    // Once it is known which poll takes a queue's jobs, the other polls of that queue's tables are taken for cleanups.
+    const isCleanup = (poll: Poll): boolean => {
+      if (claimingPolls.some(({ pollName }) => pollName === poll.pollName)) return false;
+      return queues.isMaintenance(poll) || queuePrefixes.some((prefix) => prefix === findPrefix(poll));
+    };
+    const fedPolls = idle.polls.filter((poll) => writes.some((write) => feeds(write, poll)));
+    return fedPolls.filter((poll) => !poll.isRare && !isCleanup(poll));
   }
 
-  /** Of the job that was taken last. A worker that asks for the next job may run several at once. */
-  #findJobState(statements: Statements): 'ended' | 'unclear' | 'running' {
+  /**
+   * Whether the wait for this poll is over: either the poll has found its queue empty since the last statement that may
+   * have added a job, or the poll is long overdue. An overdue poll sets `hasLostWorker`, or is marked as rare.
+   */
+  #isDrained(poll: Poll, statements: Statements, { sinceMs, heldInstance }: Phase): boolean {
+    const lastFedMs = Math.max(sinceMs, this.#findLastFeedMs(statements));
+    const seen = this.#traffic.withIdle;
+    // If a blocking command wakes the worker, the poll follows at once, whatever its interval is.
+    const isWokenAtOnce = this.#profile.idle.listBlockingPolls(poll).length > 0;
+    const awaitsReply =
+      !poll.isBlocking && seen.some((statement) => statement.poll === poll && statement.isOpen);
+    if (isWokenAtOnce && awaitsReply) return false;
+
+    // Only the worker that took the last job counts. Other workers find the queue empty while that job still runs.
+    const lastWorker = statements
+      .filter(isClaim)
+      .findLast((claim) => claim.poll === poll && claim.from !== heldInstance)?.from;
+    const idleStatements = seen
+      .filter(({ role, isGated }) => role === 'idle' && !isGated)
+      .filter(({ from }) => lastWorker === undefined || from === lastWorker);
+    if (idleStatements.some((statement) => showsEmptyQueue(statement, poll, lastFedMs, seen))) return true;
+
+    const hasFreeWorker = [...poll.senders].some((sender) => sender !== heldInstance);
+    const intervalMs = isWokenAtOnce ? 0 : poll.intervalMs;
+    const graceMs = hasFreeWorker ? POLL_DELAY_MS : DETOUR_SILENCE_MS;
+    const isOverdue = now() - lastFedMs >= intervalMs + graceMs;
+    // During a pause, a missing poll says nothing about the worker.
+    if (isOverdue && heldInstance === undefined) {
+      if (this.polls.includes(poll)) this.hasLostWorker = true;
+      else poll.isRare = true;
+    }
+    return isOverdue;
+  }
+
+  /** Returns when the last statement ended that may have added a job to a queue, or 0 if that is not known. */
+  #findLastFeedMs(statements: Statements): number {
+    // A job's ending does not count, because a worker may send its next poll before it acknowledges the job.
+    const isEnding = ({ role, name }: ClassifiedStatement): boolean =>
+      role === 'work' && this.jobs.some(({ ending }) => ending === name);
+    return statements.findLast((statement) => !isEnding(statement) && !isRead(statement))?.endedMs ?? 0;
+  }
+
+  /** Returns the state of the job that was taken last. It is `unclear` if no claim has been seen. */
+  #findLastJobState(statements: Statements): JobState {
     const claim = statements.findLast(isClaim);
     if (claim?.poll === undefined) return 'unclear';
     const { poll } = claim;
     const endings = this.jobs.flatMap((job) => [job.ending, ...job.endings]);
-    const isEnding = ({ atMs, name }: ClassifiedStatement): boolean =>
-      atMs >= claim.atMs && endings.includes(name);
-    if (statements.slice(-1).some(isEnding)) return 'ended';
-    if (statements.some(isEnding)) return 'unclear';
-    const later = this.#traffic.withIdle.filter(({ from, atMs }) => from === claim.from && atMs > claim.atMs);
-    return later.some((statement) => sharesQueue(statement.poll, poll)) ? 'unclear' : 'running';
+    const lastEndingIndex = statements.findLastIndex(
+      ({ atMs, name }) => atMs >= claim.atMs && endings.includes(name),
+    );
+    if (lastEndingIndex >= 0) return lastEndingIndex === statements.length - 1 ? 'ended' : 'unclear';
+    // A worker that polls again may have finished on a detour, but it may also run several jobs at once.
+    const laterOfWorker = this.#traffic.withIdle.filter(
+      ({ from, atMs }) => from === claim.from && atMs > claim.atMs,
+    );
+    return laterOfWorker.some((statement) => sharesQueue(statement.poll, poll)) ? 'unclear' : 'running';
   }
 }
 
+/** Whether the ending of each job has come as often as it normally does for all these jobs together. */
+function haveSentAllEndings(jobs: readonly Job[], statements: Statements): boolean {
+  const countExpected = (name: string): number =>
+    sum(jobs.map(({ withRequest }) => countCompleted(withRequest, name)));
+  return jobs.every(({ ending }) => countCompleted(statements, ending) >= countExpected(ending));
+}
+
 /**
- * A transaction may have its snapshot and its `now()` from its start, which the gate does not hold back. So it must
- * have begun after `sinceMs` too. But a worker that polls twice in one transaction must expect to see new jobs there.
+ * Whether this statement of idle traffic proves that the poll's queue was empty at some time after `sinceMs`.
+ *
+ * @param seen all statements of the trial so far
  */
 function showsEmptyQueue(
   statement: ClassifiedStatement,
   poll: Poll,
   sinceMs: number,
-  withIdle: Statements,
+  seen: Statements,
 ): boolean {
+  // A blocking command that is still waiting at the server has found no job.
   if (statement.poll?.isBlocking === true) return statement.isOpen && sharesQueue(statement.poll, poll);
   const hasReply = !statement.isOpen && statement.received !== undefined;
   if (statement.poll !== poll || !hasReply) return false;
-  const since = withIdle.filter(
+
+  const recentOfTransaction = seen.filter(
     ({ transaction, atMs }) => transaction === statement.transaction && atMs >= sinceMs,
   );
-  const isEarlierPoll = (other: ClassifiedStatement): boolean =>
-    other.poll === poll && other.id < statement.id;
-  return since.includes(statement) && since.some((other) => !other.continues || isEarlierPoll(other));
+  if (!recentOfTransaction.includes(statement)) return false;
+  // A transaction may take its snapshot and its `now()` when it begins, so an older transaction may miss a new job.
+  const hasBegunRecently = recentOfTransaction.some(({ continues }) => !continues);
+  // But a worker that polls repeatedly within one transaction must be able to see new jobs there.
+  const pollsRepeatedly = recentOfTransaction.some(
+    (earlier) => earlier.poll === poll && earlier.id < statement.id,
+  );
+  return hasBegunRecently || pollsRepeatedly;
 }

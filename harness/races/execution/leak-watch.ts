@@ -1,10 +1,13 @@
 /**
- * Finds the transactions that requests leave open. Such a transaction has begun during its request, and stays silent
- * long after the response. That leaves out those of tests, of workers, and of a commit that follows the response.
+ * Finds *leaked transactions*: SQL transactions that a request begins and never ends. After each *trial* (a run of one
+ * or two requests), trial-runner.ts calls `awaitEnds`, and app-session.ts then calls `findLeaks`.
  *
- * A driver without autocommit leaves a transaction open after each read, and goes on with it in a later request. At the
- * proxy, that looks like a leak until the connection is used again. So a transaction that has only read is put to a
- * test: its trial is repeated, and it is a leak if the application never returns to it, or begins another inside it.
+ * A transaction counts as leaked if it began during its request, and stays open and silent long after the response.
+ * That excludes the transactions of tests and of workers, and a commit that comes shortly after the response.
+ *
+ * A driver without autocommit leaves a transaction open after each read, and continues it in a later request. At the
+ * database proxy, that looks like a leak until the connection is used again. So if a transaction has only read, the
+ * trial is repeated. It is a leak only if the application never returns to it, or begins another transaction inside it.
  */
 import { ProcessTracer } from '../../external/origins/tracer.ts';
 import {
@@ -13,29 +16,40 @@ import {
   hasFailed,
   hasWritten,
   now,
+  toConnectionKey,
 } from '../observation/statement.ts';
-import type { Response } from './send.ts';
+import type { Response } from './response.ts';
 import type { Traffic } from './traffic.ts';
 
-/** Twice the connections of the usual pool, and more than the threads of the usual server. */
+/**
+ * How often a trial is repeated until the application must have come back to a connection. This is twice the size of a
+ * typical pool, and more than the threads of a typical server.
+ */
 const REPETITIONS_MAX = 20;
-/** As long as any work may go on after a response. */
-const SILENCE_MS = 5000;
-/** Work that sends statements for longer after the response has not been abandoned. */
-const LATE_MS = 1000;
+/** The silence after which an open transaction counts as leaked. Any work may go on this long after a response. */
+const LEAK_SILENCE_MS = 5000;
+/** A transaction that still sends statements this long after the response is in use, so it is not reported. */
+const LATE_STATEMENTS_MS = 1000;
+/** Matches a text such as `COMMIT; BEGIN`, of which the parser reports only the last part. */
+const END_BEFORE_NEXT_STATEMENT = /\b(?:commit|rollback)\s*;/i;
 
 type Statements = readonly ObservedStatement[];
+/** For each request of a trial: when it responded, or undefined if it has no response. */
+type ResponseTimes = readonly (number | undefined)[];
 
 export interface OpenTransaction {
+  /** The statement that has begun the transaction. */
   readonly opener: ObservedStatement;
+  /** The transaction's latest statement. */
   readonly last: ObservedStatement;
-  /** Whether no later request could go on with it unharmed: it has written, holds a lock, or has failed. */
+  /** Whether the transaction has written, holds a lock or has failed, so that no later request can safely reuse it. */
   readonly isHarmful: boolean;
-  /** When it was last used, or its request has responded. */
+  /** When the transaction was last used or its request responded, whichever was later. */
   readonly silentSinceMs: number;
 }
 
-interface Run {
+/** The part of `TrialRecord` (trial-runner.ts) that is needed here. */
+interface TrialResult {
   readonly sent: Statements;
   readonly responses: readonly Response[];
   readonly isStuck: boolean;
@@ -43,132 +57,161 @@ interface Run {
   readonly openTransactions: readonly OpenTransaction[];
 }
 
-const countFailed = ({ responses }: Run): number =>
-  responses.filter(({ outcome }) => outcome.type === 'failed').length;
-const nameConnection = ({ service, connection }: SentStatement): string => `${service} ${connection}`;
-const ends = ({ reading: { kind, control = kind } }: SentStatement): boolean =>
-  control === 'commit' || control === 'rollback';
-/** `COMMIT; BEGIN` is read as its last part. */
-const renews = ({ text }: SentStatement): boolean => /\b(?:commit|rollback)\s*;/i.test(text);
-
-/** Inside a transaction of MySQL, BEGIN is read as a commit. */
-function begins(statement: SentStatement): boolean {
-  const { kind, control } = statement.reading;
-  return (kind === 'commit' ? control : kind) === 'begin' && !renews(statement);
-}
-
-/** Whether these statements of one request begin a transaction that they do not end. */
-export function hasUnendedBegin(sent: readonly SentStatement[]): boolean {
-  const ofRows = sent.filter(({ dataKind }) => dataKind === 'row');
-  return [...Map.groupBy(ofRows, nameConnection).values()].some(
-    (ofConnection) => ofConnection.findLastIndex(begins) > ofConnection.findLastIndex(ends),
-  );
-}
-
 export class LeakWatch {
   readonly #traffic: Traffic;
-  readonly #tracer: unknown;
+  readonly #tracer: object | undefined;
   readonly #isInTests: boolean;
-  /** The connections whose open transaction a later request has gone on with. */
-  readonly #reused = new Set<string>();
+  /** The connections on which a later request has continued an open transaction, by `toConnectionKey`. */
+  readonly #reusedConnections = new Set<string>();
+  /** Whether `findLeaks` is repeating a trial. A repetition does not look for leaks of its own. */
   #isRepeating = false;
 
-  constructor(traffic: Traffic, tracer: unknown, isInTests: boolean) {
+  /**
+   * @param tracer finds the line of code that has sent a statement, if the application is traced
+   * @param isInTests whether the application runs inside the process of the user's tests
+   */
+  constructor(traffic: Traffic, tracer: object | undefined, isInTests: boolean) {
     this.#traffic = traffic;
     this.#tracer = tracer;
     this.#isInTests = isInTests;
   }
 
   /**
-   * Gives the transactions of a trial's requests time to end, and returns the others.
+   * Gives the transactions of a trial's requests time to end, and returns those that stay open and silent.
    *
-   * @param listSent the trial's statements so far
-   * @param respondedMs for each request, unless it has no response
+   * @param listSent returns the trial's statements so far
    */
-  async awaitEnds(
-    listSent: () => Statements,
-    respondedMs: readonly (number | undefined)[],
-  ): Promise<OpenTransaction[]> {
+  async awaitEnds(listSent: () => Statements, respondedMs: ResponseTimes): Promise<OpenTransaction[]> {
     const traffic = this.#traffic;
-    if (this.#isRepeating || !traffic.withIdle.some((statement) => traffic.isUnended(statement))) return [];
+    if (this.#isRepeating) return [];
+    if (!traffic.withIdle.some((statement) => traffic.isLatestOfOpenTransaction(statement))) return [];
     const listOpen = (): OpenTransaction[] =>
-      [...Map.groupBy(listSent(), nameConnection).values()].flatMap(
-        (ofConnection) => this.#findOpen(ofConnection, respondedMs) ?? [],
-      );
-    // Without autocommit, nearly every request would have to wait. So the repetition comes first there.
-    const isDue = ({ isHarmful, silentSinceMs }: OpenTransaction): boolean =>
-      now() - silentSinceMs >= (isHarmful || this.#reused.size === 0 ? SILENCE_MS : 0);
-    await traffic.until(() => listOpen().every(isDue), SILENCE_MS + LATE_MS);
-    return listOpen().filter(isDue);
+      groupByConnection(listSent()).flatMap((statements) => this.#findOpen(statements, respondedMs) ?? []);
+    const hasWaitedEnough = ({ isHarmful, silentSinceMs }: OpenTransaction): boolean => {
+      // A reused connection shows a driver without autocommit. Nearly every request then leaves a harmless transaction
+      // open, and waiting for each would be slow. `findLeaks` repeats the trial first, and waits only if it must.
+      const skipsWait = !isHarmful && this.#reusedConnections.size > 0;
+      return now() - silentSinceMs >= (skipsWait ? 0 : LEAK_SILENCE_MS);
+    };
+    await traffic.until(() => listOpen().every(hasWaitedEnough), LEAK_SILENCE_MS + LATE_STATEMENTS_MS);
+    return listOpen().filter(hasWaitedEnough);
   }
 
   /**
    * Returns the first statement of each leaked transaction. If there is any, the application needs a restart.
    *
-   * @param repeat absent if the trial cannot be repeated before a restart
+   * @param repeatTrial undefined if the trial cannot be repeated without a restart
    */
-  async findLeaks(run: Run, repeat: (() => Promise<Run>) | undefined): Promise<ObservedStatement[]> {
-    // The drivers of Node have autocommit, and no restart would refill the pool of the tests after a repetition.
-    const leaks = run.openTransactions.filter(({ isHarmful }) => isHarmful || this.#isInTests);
-    for (const open of run.openTransactions) {
-      if (leaks.length > 0 || repeat === undefined) break;
-      if (await this.#isAbandoned(open, run, repeat)) leaks.push(open);
+  async findLeaks(
+    trial: TrialResult,
+    repeatTrial: (() => Promise<TrialResult>) | undefined,
+  ): Promise<ObservedStatement[]> {
+    // Inside tests, every open transaction is a leak. They run on Node, whose drivers have autocommit. Repetitions
+    // would also drain the tests' connection pool, which no restart can refill.
+    const leaks = trial.openTransactions.filter(({ isHarmful }) => isHarmful || this.#isInTests);
+    for (const transaction of trial.openTransactions) {
+      if (leaks.length > 0 || repeatTrial === undefined) break;
+      if (await this.#isAbandoned(transaction, trial, repeatTrial)) leaks.push(transaction);
     }
-    // The restart would lose the lines of the statements.
+    // The instances know which lines of code have sent the statements, and the restart would lose that.
     if (leaks.length > 0 && this.#tracer instanceof ProcessTracer) await this.#tracer.flush();
     return leaks.map(({ opener }) => opener);
   }
 
+  /** Repeats the trial until the application returns to the connection of a transaction that has only read. */
   async #isAbandoned(
     { last, silentSinceMs }: OpenTransaction,
-    run: Run,
-    repeat: () => Promise<Run>,
+    trial: TrialResult,
+    repeatTrial: () => Promise<TrialResult>,
   ): Promise<boolean> {
-    const traffic = this.#traffic;
-    for (let count = 0; count < REPETITIONS_MAX && traffic.isUnended(last); count++) {
+    const connection = toConnectionKey(last);
+    const isUntouched = (): boolean => this.#traffic.isLatestOfOpenTransaction(last);
+    for (let count = 0; count < REPETITIONS_MAX && isUntouched(); count++) {
       this.#isRepeating = true;
-      const again = await repeat().finally(() => (this.#isRepeating = false));
-      const isPoolUsedUp = again.isStuck || again.hasTimedOut || countFailed(again) > countFailed(run);
-      if (isPoolUsedUp) return true;
-      const later = again.sent.filter((statement) => nameConnection(statement) === nameConnection(last));
-      if (later.at(0)?.continues !== true) continue;
-      const control = later.find((statement) => [begins, ends, renews].some((is) => is(statement)));
-      if (control !== undefined && begins(control)) return true;
-      this.#reused.add(nameConnection(last));
+      const repetition = await repeatTrial().finally(() => (this.#isRepeating = false));
+      const hasNewFailure = countFailedRequests(repetition) > countFailedRequests(trial);
+      const isPoolExhausted = repetition.isStuck || repetition.hasTimedOut || hasNewFailure;
+      if (isPoolExhausted) return true;
+
+      const laterStatements = repetition.sent.filter(
+        (statement) => toConnectionKey(statement) === connection,
+      );
+      if (laterStatements.at(0)?.continues !== true) continue;
+      // A BEGIN inside the open transaction shows that the application does not know about that transaction.
+      const firstBoundary = laterStatements.find(isTransactionBoundary);
+      if (firstBoundary !== undefined && beginsTransaction(firstBoundary)) return true;
+      this.#reusedConnections.add(connection);
     }
-    return !(await traffic.until(() => !traffic.isUnended(last), silentSinceMs + SILENCE_MS - now()));
+    const remainingSilenceMs = silentSinceMs + LEAK_SILENCE_MS - now();
+    const isUsedAgain = await this.#traffic.until(() => !isUntouched(), remainingSilenceMs);
+    return !isUsedAgain;
   }
 
-  #findOpen(
-    ofConnection: Statements,
-    respondedMs: readonly (number | undefined)[],
-  ): OpenTransaction | undefined {
-    const last = ofConnection[ofConnection.length - 1];
-    if (last.dataKind !== 'row' || !this.#traffic.isUnended(last)) return undefined;
-    const opener = findOpener(ofConnection);
-    if (opener?.isJob !== false || last.isOpen) return undefined;
-    const endedMs = respondedMs[opener.by];
-    if (endedMs === undefined) return undefined;
-    const statements = ofConnection.slice(ofConnection.indexOf(opener));
-    const isHarmful = this.#traffic.isUncommitted(last) || statements.some(hasFailed);
-    if (!isHarmful && this.#reused.has(nameConnection(last))) return undefined;
-    return { opener, last, isHarmful, silentSinceMs: Math.max(endedMs, last.endedMs ?? 0) };
+  /** Takes the statements of one connection. Returns its open transaction if that may be the leak of a request. */
+  #findOpen(statements: Statements, respondedMs: ResponseTimes): OpenTransaction | undefined {
+    const last = statements[statements.length - 1];
+    if (last.dataKind !== 'row' || !this.#traffic.isLatestOfOpenTransaction(last)) return undefined;
+    if (last.isOpen) return undefined;
+    const opener = findOpener(statements);
+    if (opener === undefined || opener.isJob) return undefined;
+    const responseMs = respondedMs[opener.by];
+    if (responseMs === undefined) return undefined;
+    const hasError = statements.slice(statements.indexOf(opener)).some(hasFailed);
+    const isHarmful = this.#traffic.isLatestOfUncommitted(last) || hasError;
+    if (!isHarmful && this.#reusedConnections.has(toConnectionKey(last))) return undefined;
+    return { opener, last, isHarmful, silentSinceMs: Math.max(responseMs, last.endedMs ?? 0) };
   }
 }
 
-/** The statement that has begun a connection's open transaction. Undefined if no request is to blame for that. */
-function findOpener(ofConnection: Statements): ObservedStatement | undefined {
-  const endAt = ofConnection.findLastIndex(ends);
-  const sinceEnd = ofConnection.slice(endAt + 1);
-  const begin = sinceEnd.findLast(begins);
-  const hasChangedData = (opener: ObservedStatement): boolean =>
-    sinceEnd.slice(sinceEnd.indexOf(opener)).some(hasWritten);
-  // Without autocommit, MySQL begins a transaction with any statement.
-  const opener = begin ?? sinceEnd.findLast(({ continues }) => !continues);
-  if (opener === undefined || hasChangedData(opener)) return opener;
-  // A request that only replaces the transaction which it has found leaves the connection as it was.
-  const [first] = ofConnection;
-  const hasFoundOpen = first.continues && !begins(first);
-  const isReplacement = hasFoundOpen && endAt >= 0 && ofConnection[endAt].by === opener.by;
-  return isReplacement ? undefined : begin;
+/** Whether these statements of one request begin an SQL transaction that they do not end. */
+export function hasUnendedBegin(sent: readonly SentStatement[]): boolean {
+  return groupByConnection(sent.filter(({ dataKind }) => dataKind === 'row')).some(
+    (statements) => statements.findLastIndex(beginsTransaction) > statements.findLastIndex(endsTransaction),
+  );
+}
+
+/**
+ * Takes the statements of a connection that is inside a transaction, and returns the statement that has begun that
+ * transaction. Returns undefined if none of these statements is to blame for it.
+ */
+function findOpener(statements: Statements): ObservedStatement | undefined {
+  const lastEndIndex = statements.findLastIndex(endsTransaction);
+  const sinceLastEnd = statements.slice(lastEndIndex + 1);
+  const explicitBegin = sinceLastEnd.findLast(beginsTransaction);
+  // Without autocommit, MySQL begins a transaction with any statement. That is to blame only if there was a write.
+  const opener = explicitBegin ?? sinceLastEnd.findLast(({ continues }) => !continues);
+  if (opener === undefined) return undefined;
+  if (sinceLastEnd.slice(sinceLastEnd.indexOf(opener)).some(hasWritten)) return opener;
+
+  // A request that finds a transaction open, ends it and begins another has left the connection as it was.
+  const [first] = statements;
+  const wasOpenBefore = first.continues && !beginsTransaction(first);
+  const hasEndedEarlierOne = lastEndIndex >= 0 && statements[lastEndIndex].by === opener.by;
+  return wasOpenBefore && hasEndedEarlierOne ? undefined : explicitBegin;
+}
+
+/** Whether the statement is a BEGIN, and does not itself end an earlier transaction as `COMMIT; BEGIN` does. */
+function beginsTransaction(statement: SentStatement): boolean {
+  const { kind, control } = statement.reading;
+  // Inside a MySQL transaction, BEGIN commits implicitly, so it has the kind `commit` and the control `begin`.
+  const isBegin = kind === 'begin' || (kind === 'commit' && control === 'begin');
+  return isBegin && !END_BEFORE_NEXT_STATEMENT.test(statement.text);
+}
+
+function endsTransaction({ reading }: SentStatement): boolean {
+  const control = reading.control ?? reading.kind;
+  return control === 'commit' || control === 'rollback';
+}
+
+function isTransactionBoundary(statement: SentStatement): boolean {
+  if (END_BEFORE_NEXT_STATEMENT.test(statement.text)) return true;
+  return beginsTransaction(statement) || endsTransaction(statement);
+}
+
+function groupByConnection<Statement extends SentStatement>(statements: readonly Statement[]): Statement[][] {
+  return [...Map.groupBy(statements, toConnectionKey).values()];
+}
+
+function countFailedRequests({ responses }: TrialResult): number {
+  return responses.filter(({ outcome }) => outcome.type === 'failed').length;
 }

@@ -1,5 +1,14 @@
-/** Tells from the statements of a trial whether a job that a fault or a race has kept from ending may still come. */
-import type { Observation } from '../observation/observation.ts';
+/**
+ * Finds a background job that a fault or a race has interrupted, and that may therefore be delivered again.
+ * trial-runner.ts waits for such a job before the data of the run is judged.
+ *
+ * The statements of the disturbed run are compared with *serial runs*, in which the same requests ran undisturbed. A
+ * job may come again in two cases:
+ * - A worker has taken the job (a *claim*), but has not sent the *ack* that tells the queue that the job is done.
+ * - The job's last statement is missing, and the application has a *sweeper*: a timer that searches the data for
+ *   unfinished rows, such as orders without an email, and enqueues their jobs again.
+ */
+import type { Fault, Observation } from '../observation/observation.ts';
 import {
   type ClassifiedStatement,
   type Poll,
@@ -9,20 +18,38 @@ import {
   isNoOp,
   touchesData,
 } from '../observation/statement.ts';
+import type { Job } from '../profile/data.ts';
 import { feeds } from '../profile/idle-traffic.ts';
 import type { AppProfile } from '../profile/profile.ts';
 
 export interface UnfinishedJob {
-  /** The name of the statement that is missing. */
+  /** The name of the job's statement that has not come. */
   readonly missing: string;
-  /** `claimed`: a queue still thinks that the job runs. `failed`: the worker has told the queue of a failure. */
+  /**
+   * - `claimed`: the queue still counts the job as running.
+   * - `failed`: the worker has told the queue that the job has failed.
+   * - `not taken`: no queue awaits an ack, so only a sweeper can bring the job back.
+   */
   readonly state: 'claimed' | 'failed' | 'not taken';
-  /** Whether a timer looks for old rows where the request has written, as it does to enqueue lost jobs again. */
+  /** Whether a sweeper has a condition with `<` or `>`. It may then skip recent rows, and find the job only later. */
   readonly isSwept: boolean;
 }
 
+type Statements = readonly ClassifiedStatement[];
+
+/** Returns the key in `ProfileData.timedOutRedeliveries`. Jobs with equal keys were interrupted in the same way. */
+export function toRedeliveryKey({ state, missing }: UnfinishedJob, fault: Fault | undefined): string {
+  return `${fault} ${state === 'failed'} ${missing}`;
+}
+
+/**
+ * Returns undefined if all jobs have finished, or if nothing would deliver an unfinished job again.
+ *
+ * @param statements the statements of the disturbed run so far
+ * @param requests the names of that run's requests
+ */
 export function findUnfinishedJob(
-  statements: readonly ClassifiedStatement[],
+  statements: Statements,
   serialRuns: readonly Observation[],
   requests: readonly string[],
   profile: AppProfile,
@@ -30,48 +57,58 @@ export function findUnfinishedJob(
   const jobs = profile.jobs.list(requests);
   const isMissing = (name: string): boolean =>
     serialRuns.every(({ sent }) => countCompleted(statements, name) < countCompleted(sent, name));
-  const ofRequests = jobs.flatMap(({ withRequest }) => withRequest).filter(({ isJob }) => !isJob);
-  const enqueues = ofRequests.filter((statement) => profile.queues.isWrittenBy(statement));
-  const isEnqueued =
-    enqueues.length === 0 || enqueues.some(({ name }) => countCompleted(statements, name) > 0);
-  const isTaken = isEnqueued && statements.some(isClaim);
+  const isTaken = mayHaveEnqueued(statements, jobs, profile) && statements.some(isClaim);
   const missingAck = isTaken ? jobs.flatMap(({ acks }) => acks).find(isMissing) : undefined;
   const missing = missingAck ?? jobs.map(({ ending }) => ending).find(isMissing);
   if (missing === undefined) return undefined;
+
   const sweepers = listSweepers(statements, profile);
   const isSwept = sweepers.some(({ traits }) => traits.hasRange);
-  if (missingAck === undefined)
-    return sweepers.length === 0 ? undefined : { missing, state: 'not taken', isSwept };
-  return { missing, state: reportsFailure(statements, serialRuns, profile) ? 'failed' : 'claimed', isSwept };
+  if (missingAck !== undefined) {
+    const state = hasReportedFailure(statements, serialRuns, profile) ? 'failed' : 'claimed';
+    return { missing, state, isSwept };
+  }
+  return sweepers.length === 0 ? undefined : { missing, state: 'not taken', isSwept };
 }
 
-/** The polls that take no jobs as a rule, and that look where the trial has committed. A cleanup only deletes. */
-function listSweepers(
-  statements: readonly ClassifiedStatement[],
-  { idle, jobs, queues }: AppProfile,
-): Poll[] {
+/** Whether a statement with which the requests normally enqueue their jobs has succeeded. True if none is known. */
+function mayHaveEnqueued(statements: Statements, jobs: readonly Job[], { queues }: AppProfile): boolean {
+  const requestStatements = jobs.flatMap(({ withRequest }) => withRequest).filter(({ isJob }) => !isJob);
+  const enqueues = requestStatements.filter((statement) => queues.writesPolledTable(statement));
+  return enqueues.length === 0 || enqueues.some(({ name }) => countCompleted(statements, name) > 0);
+}
+
+/** Returns the application's recurring queries that may be sweepers, and that search where the run has committed. */
+function listSweepers(statements: Statements, { idle, jobs, queues }: AppProfile): Poll[] {
   const arrived = statements.filter(({ reply }) => reply.status !== 'unsent');
-  const commits = new Set(arrived.filter(isCommit).map(({ transaction }) => transaction));
-  const committed = arrived.filter(({ continues, transaction }) => !continues || commits.has(transaction));
-  const writes = committed.filter(({ footprint }) => footprint.writes.length > 0);
-  const isOfQueue = (poll: Poll): boolean => jobs.polls.includes(poll) || queues.owns(poll);
+  const committedTransactions = new Set(arrived.filter(isCommit).map(({ transaction }) => transaction));
+  const committedWrites = arrived
+    .filter(({ continues, transaction }) => !continues || committedTransactions.has(transaction))
+    .filter(({ footprint }) => footprint.writes.length > 0);
+  // A sweeper finds nothing while the application is idle. A DELETE is a cleanup, and enqueues nothing.
   const searches = idle.polls.filter(({ isEmpty, traits }) => isEmpty && traits.verb !== 'delete');
-  return searches.filter((poll) => !isOfQueue(poll) && writes.some((write) => feeds(write, poll)));
+  const belongsToQueue = (poll: Poll): boolean => jobs.polls.includes(poll) || queues.owns(poll);
+  return searches.filter(
+    (poll) => !belongsToQueue(poll) && committedWrites.some((write) => feeds(write, poll)),
+  );
 }
 
-/** A failure is an unusual write to the queue. So is the renewal of a lease, but the job goes on after that. */
-function reportsFailure(
-  statements: readonly ClassifiedStatement[],
+/**
+ * Whether a worker has told its queue of a failure. That shows as a write to the queue which no serial run has. The
+ * renewal of a lease is such a write too, but after a renewal the same instance goes on with the job's normal work.
+ */
+function hasReportedFailure(
+  statements: Statements,
   serialRuns: readonly Observation[],
   { queues }: AppProfile,
 ): boolean {
-  const expected = new Set(serialRuns.flatMap(({ sent }) => sent.map(({ name }) => name)));
-  const isExpected = ({ name }: ClassifiedStatement): boolean => expected.has(name);
-  const isUnusualWrite = (statement: ClassifiedStatement): boolean =>
-    queues.isWrittenBy(statement) && !isNoOp(statement) && !isExpected(statement);
-  return [...Map.groupBy(statements.filter(touchesData), ({ from }) => from).values()].some((sent) =>
-    sent.some(
-      (statement, at) => isUnusualWrite(statement) && sent.slice(at).find(isExpected)?.role !== 'work',
-    ),
+  const normalNames = new Set(serialRuns.flatMap(({ sent }) => sent.map(({ name }) => name)));
+  const isNormal = ({ name }: ClassifiedStatement): boolean => normalNames.has(name);
+  const isUnusualQueueWrite = (statement: ClassifiedStatement): boolean =>
+    queues.writesPolledTable(statement) && !isNoOp(statement) && !isNormal(statement);
+  const resumesWork = (later: Statements): boolean => later.find(isNormal)?.role === 'work';
+  const statementsByInstance = Map.groupBy(statements.filter(touchesData), ({ from }) => from);
+  return [...statementsByInstance.values()].some((sent) =>
+    sent.some((statement, index) => isUnusualQueueWrite(statement) && !resumesWork(sent.slice(index))),
   );
 }

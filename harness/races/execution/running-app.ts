@@ -1,4 +1,8 @@
-/** One start of the application, as the parts of its session (app-session.ts) see it. */
+/**
+ * A started application, as the helpers of a search for races see it. `AppSession` (app-session.ts) implements this
+ * interface, and passes itself to its helpers, such as `TrialRunner` and `Background`. The interface lets them use the
+ * session without importing it, which would be circular.
+ */
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
 import type { ChangeLog } from '../../databases/change-log.ts';
@@ -7,16 +11,28 @@ import type { LeakWatch } from './leak-watch.ts';
 import type { Traffic } from './traffic.ts';
 
 export interface RunningApp {
+  /** Gives requests access to the instances. Its `entries` are the instances that serve requests. */
   readonly system: SystemAccess;
+  /** Controls the proxies in front of the databases, which can hold a statement back or break its connection. */
   readonly application: Application;
+  /** Reads and undoes the changes to the databases. */
   readonly log: ChangeLog;
+  /** The statements that have passed the proxies. */
   readonly traffic: Traffic;
+  /** Finds transactions that requests leave open. */
   readonly leakWatch: LeakWatch;
+  /** What the search has learned about the application so far. */
   readonly profile: AppProfile;
+  /** Aborts when the search is interrupted. */
   readonly signal: AbortSignal;
   /** The time that one request may take. */
   readonly timeoutMs: number;
-  /** Kills an instance in the middle of a trial, and starts it again on the data that it has left. */
+  /**
+   * Kills an instance and starts it again, without undoing any data.
+   *
+   * @param onDown runs between the kill and the start
+   */
   reboot(instance: string, onDown: () => Promise<void>): Promise<void>;
+  /** Returns the instances whose processes have exited. */
   listDown(): Promise<string[]>;
 }

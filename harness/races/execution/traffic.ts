@@ -1,6 +1,11 @@
 /**
- * The statements that an application sends, as the search sees them. They tell when a request is held, when it waits,
- * and when its work is over, which may be long after its response.
+ * Collects the statements that the application sends through the proxies in front of its databases. A search for races
+ * has no other view into the application: the statements show when a request is paused, when it waits, and when its
+ * background work is over. The proxies buffer the statements, so all state here is as of the last `refresh`.
+ *
+ * Each statement gets its transaction, its tables and a role. *Idle traffic* is what the application also sends without
+ * requests, such as a worker's *poll* of an empty queue. A *claim* is a poll that has found a job. Everything else is
+ * *work*. A statement's *turn* is the index of the request that was allowed to run when the statement came.
  */
 import { sleep } from '../../base/time.ts';
 import type { Application, TracedStatement } from '../../cluster/application.ts';
@@ -12,16 +17,20 @@ import {
   type SentStatement,
   digestReply,
   isRead,
+  toConnectionKey,
 } from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
 
-const POLL_MS = 2;
-/** Long waits need no precision. */
-const SLOW_POLL = { afterMs: 100, ms: 10 };
-const CONTROLS = ['begin', 'commit', 'rollback'];
+/** Most waits take milliseconds, so `until` checks often at first. A long wait needs less precision, and less CPU. */
+const REFRESH_INTERVAL = { fastMs: 2, slowMs: 10, slowAfterMs: 100 };
+const TRANSACTION_CONTROLS = ['begin', 'commit', 'rollback'];
 
-/** Without a turn, all statements. */
-export function filterTurn(
+/** Returns the key for a statement in a Map or Set. An `id` is unique only within its service. */
+export const toStatementKey = ({ service, id }: Pick<SentStatement, 'service' | 'id'>): string =>
+  `${service} ${id}`;
+
+/** Returns the statements of this turn, or all statements if the turn is undefined. */
+export function filterByTurn(
   statements: ClassifiedStatement[],
   turn: number | undefined,
 ): ClassifiedStatement[] {
@@ -29,166 +38,195 @@ export function filterTurn(
 }
 
 export class Traffic {
-  /** See `SentStatement.turn`. Poll before you change it. */
+  /** The turn that new statements get. Undefined while both requests run. Call `refresh` before you change it. */
   turn: number | undefined;
-  /** See `Trace.hasQueue`. */
-  hasQueue = false;
+  /** Whether more bytes wait behind the paused statement, on the same connection. */
+  hasDataBehindHold = false;
   readonly #application: Application;
-  readonly #wires: readonly string[];
+  readonly #protocolNames: readonly string[];
   readonly #log: ChangeLog;
   readonly #profile: AppProfile;
-  readonly #sent = new Map<string, ClassifiedStatement>();
-  /** For each connection: its latest transaction. */
-  readonly #transactions = new Map<string, string>();
-  /** The transactions that have more than idle traffic. */
-  readonly #working = new Set<string>();
-  /** The claims that have only read, since the last work. */
-  readonly #looks = new Set<string>();
+  /** The statements since the last `clear`, by `toStatementKey`. */
+  readonly #statementsByKey = new Map<string, ClassifiedStatement>();
+  /** The latest transaction of each connection, by `toConnectionKey`. */
+  readonly #transactionsByConnection = new Map<string, string>();
+  /** The transactions that contain more than idle traffic. */
+  readonly #workingTransactions = new Set<string>();
+  /** The sender, template and reply of each claim that has only read, since the last work. */
+  readonly #recentReadClaims = new Set<string>();
   /** When anything but idle traffic was last seen, by `performance.now()`. */
-  #activeMs = 0;
+  #lastActivityMs = 0;
+  /** The key of the statement that has reached the breakpoint, where the proxy pauses it or injects a fault. */
   #breakpointKey = '';
+  /** The key of the connection whose statement is paused, if any. */
   #heldConnection: string | undefined;
-  #uncommitted: readonly string[] = [];
-  #unended: readonly string[] = [];
+  /** The key of the latest statement of each open transaction. */
+  #openTransactionKeys: readonly string[] = [];
+  /** Like `#openTransactionKeys`, but only for the transactions that have written or taken a lock. */
+  #uncommittedKeys: readonly string[] = [];
 
-  /** @param wires of the application's services */
-  constructor(application: Application, wires: readonly string[], log: ChangeLog, profile: AppProfile) {
+  /** @param protocolNames for each of `application.services`: the name of its protocol in `PROTOCOLS` */
+  constructor(
+    application: Application,
+    protocolNames: readonly string[],
+    log: ChangeLog,
+    profile: AppProfile,
+  ) {
     this.#application = application;
-    this.#wires = wires;
+    this.#protocolNames = protocolNames;
     this.#log = log;
     this.#profile = profile;
   }
 
-  /** Since `clear`, with the idle traffic. */
+  /** All statements since the last `clear`, including the idle traffic. */
   get withIdle(): ClassifiedStatement[] {
-    return [...this.#sent.values()];
+    return [...this.#statementsByKey.values()];
   }
 
-  /** Since `clear`, without the idle traffic, in the order in which they have arrived. */
+  /** The statements since the last `clear`, without the idle traffic, in the order of arrival. */
   get statements(): ClassifiedStatement[] {
     return this.withIdle.filter((statement) => !this.#isIdle(statement)).sort((a, b) => a.atMs - b.atMs);
   }
 
+  /** Whether any transaction that has written or taken a lock is still open. */
   get hasUncommitted(): boolean {
-    return this.#uncommitted.length > 0;
+    return this.#uncommittedKeys.length > 0;
   }
 
+  /** The statement that was paused or got a fault since the last `clear`, if any. */
   get atBreakpoint(): ClassifiedStatement | undefined {
-    return this.#sent.get(this.#breakpointKey);
+    return this.#statementsByKey.get(this.#breakpointKey);
   }
 
-  /** Whether the statement belongs to a transaction that has more than idle traffic. */
-  isAtWork({ transaction }: SentStatement): boolean {
-    return this.#working.has(transaction);
+  /** Whether the statement's transaction contains more than idle traffic. */
+  isInWorkingTransaction({ transaction }: SentStatement): boolean {
+    return this.#workingTransactions.has(transaction);
   }
 
   /** Whether the statement is the latest of a transaction that is still open. */
-  isUnended({ service, id }: SentStatement): boolean {
-    return this.#unended.includes(`${this.#application.services.indexOf(service)} ${id}`);
+  isLatestOfOpenTransaction(statement: SentStatement): boolean {
+    return this.#openTransactionKeys.includes(toStatementKey(statement));
   }
 
-  /** Whether that transaction has also written, or taken a lock. */
-  isUncommitted({ service, id }: SentStatement): boolean {
-    return this.#uncommitted.includes(`${this.#application.services.indexOf(service)} ${id}`);
+  /** Whether the statement is the latest of an open transaction that has written or taken a lock. */
+  isLatestOfUncommitted(statement: SentStatement): boolean {
+    return this.#uncommittedKeys.includes(toStatementKey(statement));
   }
 
+  /** Forgets the statements so far. A statement that still awaits its reply comes back with the next `refresh`. */
   clear(): void {
-    for (const part of [this.#sent, this.#transactions, this.#working]) part.clear();
+    this.#statementsByKey.clear();
+    this.#transactionsByConnection.clear();
+    this.#workingTransactions.clear();
   }
 
+  /** Fetches the new and the updated statements from the proxies. */
   async poll(): Promise<void> {
     const traces = await this.#application.takeTraces();
-    for (const [at, { statements }] of traces.entries())
-      for (const statement of statements) this.#add(statement, at);
-    this.#uncommitted = traces.flatMap(({ uncommitted }, at) => uncommitted.map((id) => `${at} ${id}`));
-    this.#unended = traces.flatMap(({ unended }, at) => unended.map((id) => `${at} ${id}`));
-    this.hasQueue = traces.some(({ hasQueue }) => hasQueue);
+    for (const [serviceIndex, { statements }] of traces.entries())
+      for (const statement of statements) this.#add(statement, serviceIndex);
+    const toKeys = (ids: readonly number[], serviceIndex: number): string[] =>
+      ids.map((id) => toStatementKey({ service: this.#application.services[serviceIndex], id }));
+    this.#uncommittedKeys = traces.flatMap(({ uncommitted }, index) => toKeys(uncommitted, index));
+    this.#openTransactionKeys = traces.flatMap(({ unended }, index) => toKeys(unended, index));
+    this.hasDataBehindHold = traces.some(({ hasQueue }) => hasQueue);
   }
 
-  /** Polls until the condition holds. Returns false if it does not within the limit, or before the signal. */
+  /** Refreshes until the condition holds. Returns false if the limit passes first, or the signal aborts. */
   async until(
     condition: () => boolean | Promise<boolean>,
     limitMs: number,
     signal?: AbortSignal,
   ): Promise<boolean> {
-    for (const begunMs = performance.now(); signal?.aborted !== true;) {
+    const { fastMs, slowMs, slowAfterMs } = REFRESH_INTERVAL;
+    const begunMs = performance.now();
+    while (signal?.aborted !== true) {
       await this.poll();
       if (await condition()) return true;
       const waitedMs = performance.now() - begunMs;
       if (waitedMs >= limitMs) break;
-      await sleep(waitedMs > SLOW_POLL.afterMs ? SLOW_POLL.ms : POLL_MS);
+      await sleep(waitedMs > slowAfterMs ? slowMs : fastMs);
     }
     return false;
   }
 
-  /** Whether no statement or transaction of this turn, or of any turn, is open, and nothing has come for a while. */
+  /**
+   * Whether nothing but idle traffic has come for `quietMs`, and no other statement or uncommitted write is open.
+   *
+   * @param sinceMs the silence counts from this moment at the earliest, by `performance.now()`
+   * @param turn if given, the open statements and transactions of other turns do not count
+   */
   isQuiet(quietMs: number, sinceMs: number, turn?: number): boolean {
-    if (performance.now() - Math.max(this.#activeMs, sinceMs) < quietMs) return false;
-    const open = [
+    if (performance.now() - Math.max(this.#lastActivityMs, sinceMs) < quietMs) return false;
+    const unfinished = [
       ...this.withIdle.filter(({ isOpen }) => isOpen),
-      ...this.#uncommitted.flatMap((key) => this.#sent.get(key) ?? []),
+      ...this.#uncommittedKeys.flatMap((key) => this.#statementsByKey.get(key) ?? []),
     ];
-    return filterTurn(open, turn).every((statement) => this.#isIdle(statement));
+    return filterByTurn(unfinished, turn).every((statement) => this.#isIdle(statement));
   }
 
-  /** Waits until it is quiet. Returns false if that takes longer than the limit. */
+  /** Waits for a silence of `quietMs`. Returns false if no such silence begins within `limitMs`. */
   settle(quietMs: number, limitMs: number): Promise<boolean> {
     const sinceMs = performance.now();
     return this.until(() => this.isQuiet(quietMs, sinceMs), quietMs + limitMs);
   }
 
-  #add(traced: TracedStatement, at: number): void {
-    const service = this.#application.services[at];
-    const protocol = PROTOCOLS[this.#wires[at]];
-    const key = `${at} ${traced.id}`;
-    const connection = `${at} ${traced.connection}`;
-    const earlier = this.#sent.get(key);
-    const transaction =
-      earlier?.transaction ?? (traced.continues ? this.#transactions.get(connection) : undefined) ?? key;
-    this.#transactions.set(connection, transaction);
-    // A poll belongs to the turn in which it finds its job.
-    const { turn } = earlier === undefined || earlier.role === 'idle' ? this : earlier;
-    const footprint = findFootprint(traced, protocol, this.#log.sql.get(service)?.schema);
-    const name = `${service} ${traced.template}`;
-    // Each trace has its own objects, and copies would slow a request with hundreds of statements.
+  /** Stores a statement. The proxy reports a statement in each trace until it has ended, so this may be an update. */
+  #add(traced: TracedStatement, serviceIndex: number): void {
+    const service = this.#application.services[serviceIndex];
+    const protocol = PROTOCOLS[this.#protocolNames[serviceIndex]];
+    const key = toStatementKey({ service, id: traced.id });
+    const connection = toConnectionKey({ service, connection: traced.connection });
+    const earlierVersion = this.#statementsByKey.get(key);
+    // A transaction is identified by the key of its first statement.
+    const continuedTransaction = traced.continues
+      ? this.#transactionsByConnection.get(connection)
+      : undefined;
+    const transaction = earlierVersion?.transaction ?? continuedTransaction ?? key;
+    this.#transactionsByConnection.set(connection, transaction);
+    // A statement keeps the turn in which it was first seen. But a waiting poll gets the turn in which it finds a job.
+    const keepsTurn = earlierVersion !== undefined && earlierVersion.role !== 'idle';
+    // The traced object is extended in place. Copies would slow down a request with hundreds of statements.
     const sent = Object.assign(traced, {
       service,
-      name,
+      name: `${service} ${traced.template}`,
       dataKind: protocol.dataKind,
-      footprint,
-      turn,
+      footprint: findFootprint(traced, protocol, this.#log.sql.get(service)?.schema),
+      turn: keepsTurn ? earlierVersion.turn : this.turn,
       transaction,
     });
     const statement = Object.assign(sent, {
       role: this.#findRole(sent),
       poll: this.#profile.idle.findPoll(sent),
     });
-    this.#sent.set(key, statement);
-    if (statement.role !== 'idle') this.#working.add(transaction);
+    this.#statementsByKey.set(key, statement);
+    if (statement.role !== 'idle') this.#workingTransactions.add(transaction);
     if (statement.isAtBreakpoint) {
       this.#breakpointKey = key;
       this.#heldConnection = statement.isOpen ? connection : undefined;
     }
-    // A hold keeps back all that the driver has sent in one piece.
+    // A paused statement is not activity. Nor are the statements that the driver has sent in the same batch.
     const isHeld = statement.isOpen && connection === this.#heldConnection;
-    if (!isHeld && !this.#isIdle(statement)) this.#activeMs = performance.now();
+    if (!isHeld && !this.#isIdle(statement)) this.#lastActivityMs = performance.now();
   }
 
   #findRole(statement: SentStatement): ClassifiedStatement['role'] {
     const { idle, queues } = this.#profile;
     const role = queues.isMaintenance(statement) ? 'idle' : idle.findRole(statement);
-    if (role === 'work') this.#looks.clear();
+    if (role === 'work') this.#recentReadClaims.clear();
     if (role !== 'claim' || !isRead(statement)) return role;
-    // A timer that reads the same rows again, and does nothing about them, only watches the data.
-    const look = `${statement.from} ${statement.template} ${digestReply(statement)}`;
-    if (this.#looks.has(look)) return 'idle';
-    this.#looks.add(look);
+    // A timer that reads the same rows again, without any work in between, only monitors the data and takes no job.
+    const readKey = `${statement.from} ${statement.template} ${digestReply(statement)}`;
+    if (this.#recentReadClaims.has(readKey)) return 'idle';
+    this.#recentReadClaims.add(readKey);
     return role;
   }
 
-  /** A job begins and ends its transaction with the same statements as an empty poll. */
   #isIdle(statement: ClassifiedStatement): boolean {
     if (statement.role !== 'idle') return false;
-    return !(CONTROLS.includes(statement.reading.kind) && this.isAtWork(statement));
+    // An empty poll and a real job send the same BEGIN and COMMIT. The rest of the transaction tells which it is.
+    const framesWork =
+      TRANSACTION_CONTROLS.includes(statement.reading.kind) && this.isInWorkingTransaction(statement);
+    return !framesWork;
   }
 }

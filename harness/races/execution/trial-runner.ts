@@ -1,7 +1,16 @@
 /**
- * Sends the requests of one trial by its schedule. The first request runs up to its breakpoint and is held there. The
- * second runs until it ends or has to wait for the first. Then both go on freely. A single request is held while its
- * own jobs run, or meets a fault at its breakpoint.
+ * Sends the requests of one *trial*, and waits until they and their background jobs are over. app-session.ts creates a
+ * runner for each trial, and afterwards reads and undoes the changed data.
+ *
+ * A trial has one or two requests, and a request's *position* is its index. The plan may have a *breakpoint*: a
+ * statement at which the database proxy *holds* (pauses) the first request, or injects a fault. The kinds of trial are:
+ *
+ * - No breakpoint (a *serial* run): each request and its jobs finish before the next request begins.
+ * - A hold in a pair: the second request runs during the hold, until it ends or has to wait. Then both go on freely.
+ * - A hold in a single request: the request's own jobs run during the hold.
+ * - A fault: the connection breaks, the reply is lost, or the process is killed.
+ *
+ * `traffic.turn` is the position of the request that is allowed to run at present. Each statement is marked with it.
  */
 import type { RaceRequest } from '../../external/app/requests.ts';
 import type { IdRange } from '../../databases/change.ts';
@@ -13,79 +22,95 @@ import {
   isOk,
 } from '../observation/observation.ts';
 import { type ObservedStatement, type SentStatement, now } from '../observation/statement.ts';
-import { attribute } from './attribution.ts';
+import { attributeStatements } from './attribution.ts';
 import { Gate } from './gate.ts';
 import { JobWatch, type Phase, SETTLE_LIMIT_MS, type WatchOptions } from './job-watch.ts';
 import type { OpenTransaction } from './leak-watch.ts';
-import { type UnfinishedJob, findUnfinishedJob } from './redelivery.ts';
+import { type UnfinishedJob, findUnfinishedJob, toRedeliveryKey } from './redelivery.ts';
+import type { Response, Success } from './response.ts';
 import type { RunningApp } from './running-app.ts';
-import { type Response, type Success, send } from './send.ts';
-import { filterTurn } from './traffic.ts';
+import { send } from './send.ts';
+import { filterByTurn, toStatementKey } from './traffic.ts';
 import { findBlocked, isSpinning } from './waits.ts';
 
-/** Nothing shows a wait for a mutex, or for a pool. A request that only hashes slowly must not look as if it waits. */
-const SILENCE = { ms: 2000, perSerialMs: 5 };
-/** Work that merely keeps coming has a pause in this time. */
+/**
+ * A wait for a mutex or a pool inside an instance shows only as silence. The silence must last `baseMs` plus a multiple
+ * of the requests' normal duration, so that a request which only hashes a password slowly does not seem to wait.
+ */
+const WAITING_SILENCE = { baseMs: 2000, durationFactor: 5 };
+/** Work that merely keeps coming has a moment without open statements within this time. Stuck work does not. */
 const STUCK_MS = 500;
-/** A request's deadline is set a moment before it begins. */
+/** A request has timed out if it failed after this share of its timeout, whose timer may start a moment earlier. */
 const TIMEOUT_SHARE = 0.9;
 
 export interface TrialPlan extends Schedule {
-  /** The request at position 0 goes to this instance, and the other request to the next. Default: 0. */
+  /** The index of the instance for the request at position 0. The other request gets the next instance. Default: 0. */
   readonly instance?: number;
-  /** The ids that the sequences leave out, so that the run gets other ids than the run that it repeats. */
+  /** The ids that the databases' sequences must skip, so that this run gets other ids than the run that it repeats. */
   readonly skips?: readonly IdRange[];
-  /** Whether the hold counts even if the second request has to wait for the connection. */
+  /** Whether a hold counts as `reached` even if the second request has to wait for the held connection. */
   readonly mayQueue?: boolean;
-  /** With a breakpoint: the serial runs of the requests. */
+  /** With a breakpoint: the serial runs of the same requests, which show what the requests normally do. */
   readonly serialRuns?: readonly (Observation & Pick<TrialRecord, 'tookMs' | 'successes'>)[];
 }
 
-/** `missed`: the statement did not come. `queued`: the second request needed the connection that was held. */
-type Hold = 'reached' | 'missed' | 'queued';
+/**
+ * - `reached`: the hold or the fault took place as planned.
+ * - `missed`: the breakpoint's statement did not come, or could not be disturbed.
+ * - `queued`: the second request could not run, because it needed the connection that was held.
+ */
+type BreakpointResult = 'reached' | 'missed' | 'queued';
 
+/** What happened while the requests ran. */
 export interface TrialRecord {
+  /** The statements of the requests and their jobs, in the order of arrival. */
   readonly sent: readonly ObservedStatement[];
-  /** Those that have waited for a lock. */
+  /** The statements that were seen waiting for a lock during the hold. */
   readonly waited: readonly ObservedStatement[];
-  /** The instance that each request has gone to. */
+  /** The instance that each request was sent to, by position. */
   readonly instances: readonly string[];
   readonly responses: readonly Response[];
+  /** What has succeeded in all the requests, for the target's invariants. */
   readonly successes: readonly Success[];
-  readonly hold: Hold | undefined;
-  /** Present if a job may still come. */
+  /** What became of the breakpoint, whether it was for a hold or a fault. Undefined in a serial run. */
+  readonly hold: BreakpointResult | undefined;
+  /** A job that the hold or the fault has kept from finishing, if any. */
   readonly unfinishedJob: UnfinishedJob | undefined;
-  /** Of the slowest request. */
+  /** How long the slowest request took. */
   readonly tookMs: number;
   readonly hasTimedOut: boolean;
+  /** Whether all work ended in time. */
   readonly isSettled: boolean;
   /** Whether a statement, or a transaction that has written, is still open. */
   readonly isStuck: boolean;
-  /** Those that the requests have begun, and have not ended long after their responses. */
+  /** The transactions that the requests have begun, and that are still open after the responses. */
   readonly openTransactions: readonly OpenTransaction[];
+  /** Whether a worker has stopped looking for jobs. */
   readonly hasLostWorker: boolean;
-  /** Whether a process has exited in a job, and has been started again. */
+  /** Whether a process has exited after a fault in a job, and has been started again. */
   readonly hasRebooted: boolean;
 }
 
-interface RunningRequest {
+interface BegunRequest {
   readonly instance: string;
   readonly begunMs: number;
   readonly response: Promise<Response>;
+  /** Set when the response comes, as is `hasSucceeded`. */
   endedMs?: number;
   hasSucceeded?: boolean;
 }
 
-const identify = ({ service, id }: SentStatement): string => `${service} ${id}`;
-
 export class TrialRunner {
   readonly #app: RunningApp;
   readonly #plan: TrialPlan;
-  /** These three are by position. */
+  /** The names of the requests, by position. */
   readonly #names: readonly string[];
+  /** The functions that send the requests, by position. */
   readonly #requests: readonly RaceRequest[];
-  readonly #running: RunningRequest[] = [];
-  readonly #waited = new Set<string>();
+  /** By position. The array has a hole for a request that has not begun. */
+  readonly #begun: BegunRequest[] = [];
+  /** The statements that were seen waiting for a lock, by `toStatementKey`. */
+  readonly #blockedKeys = new Set<string>();
   readonly #watch: JobWatch;
   readonly #gate: Gate;
   #isSettled = true;
@@ -100,31 +125,35 @@ export class TrialRunner {
     this.#gate = new Gate(app, this.#watch);
   }
 
+  /** Call once. */
   async run(): Promise<TrialRecord> {
     const { traffic, leakWatch, timeoutMs } = this.#app;
     await traffic.poll();
     traffic.clear();
     await this.#gate.close();
-    const { hold, unfinishedJob } = await this.#perform().finally(() => this.#gate.open());
-    const responses = await Promise.all(this.#running.map(({ response }) => response));
-    const timedOut = this.#running.map(
-      ({ begunMs, endedMs = begunMs }, at) =>
-        responses[at].isLost && endedMs - begunMs >= TIMEOUT_SHARE * timeoutMs,
+    const { hold, unfinishedJob } = await this.#followPlan().finally(() => this.#gate.open());
+
+    const responses = await Promise.all(this.#begun.map(({ response }) => response));
+    const durationsMs = this.#begun.map(({ begunMs, endedMs = begunMs }) => endedMs - begunMs);
+    const timedOut = responses.map(
+      ({ isLost }, position) => isLost && durationsMs[position] >= TIMEOUT_SHARE * timeoutMs,
     );
-    const respondedMs = this.#running.map(({ endedMs }, at) => (timedOut[at] ? undefined : endedMs));
-    const openTransactions = await leakWatch.awaitEnds(() => this.#attribute(), respondedMs);
+    const respondedMs = this.#begun.map(({ endedMs }, position) =>
+      timedOut[position] ? undefined : endedMs,
+    );
+    const openTransactions = await leakWatch.awaitEnds(() => this.#attributeStatements(), respondedMs);
     const isStuck = !this.#isSettled && !(await traffic.settle(0, STUCK_MS));
-    const sent = this.#attribute();
+    const sent = this.#attributeStatements();
     traffic.clear();
     return {
       sent,
-      waited: sent.filter((statement) => this.#waited.has(identify(statement))),
-      instances: this.#running.map(({ instance }) => instance),
+      waited: sent.filter((statement) => this.#blockedKeys.has(toStatementKey(statement))),
+      instances: this.#begun.map(({ instance }) => instance),
       responses,
       successes: responses.flatMap(({ successes }) => successes),
       hold,
       unfinishedJob,
-      tookMs: Math.max(...this.#running.map(({ begunMs, endedMs = begunMs }) => endedMs - begunMs)),
+      tookMs: Math.max(...durationsMs),
       isSettled: this.#isSettled,
       isStuck,
       hasTimedOut: timedOut.includes(true),
@@ -134,244 +163,272 @@ export class TrialRunner {
     };
   }
 
-  async #perform(): Promise<Pick<TrialRecord, 'hold' | 'unfinishedJob'>> {
+  async #followPlan(): Promise<Pick<TrialRecord, 'hold' | 'unfinishedJob'>> {
     const { application } = this.#app;
-    const { order, breakpoint, fault = 'hold', defersJobs = false } = this.#plan;
-    let hold: Hold | undefined;
+    const { order, breakpoint, fault, defersJobs = false } = this.#plan;
+    let hold: BreakpointResult | undefined;
     if (breakpoint !== undefined) {
       if (defersJobs) {
+        // The other request runs first. Its jobs wait at the gate until the hold.
         this.#begin(order[1]);
         await this.#awaitResponses();
       }
-      await application.steer({ ...breakpoint, action: fault === 'kill' ? 'hold' : fault });
-      hold = await this.#follow(breakpoint).finally(() => application.steer());
-      await this.#finish();
+      // For a kill, the proxy holds the statement, and this runner kills the process meanwhile.
+      const action = fault === undefined || fault === 'kill' ? 'hold' : fault;
+      await application.steer({ ...breakpoint, action });
+      // `steer()` without a breakpoint releases the held statement.
+      hold = await this.#runWithBreakpoint(breakpoint).finally(() => application.steer());
+      await this.#awaitAllWork();
     }
-    for (const position of order.filter((each) => !(each in this.#running))) {
+    // This sends all requests of a serial run, or the second request after a missed breakpoint.
+    for (const position of order.filter((candidate) => !this.#hasBegun(candidate))) {
       this.#begin(position);
-      await (defersJobs ? this.#awaitResponses() : this.#finish(position));
+      await (defersJobs ? this.#awaitResponses() : this.#awaitAllWork(position));
     }
-    if (defersJobs && breakpoint === undefined) await this.#finish();
+    if (defersJobs && breakpoint === undefined) await this.#awaitAllWork();
     return { hold, unfinishedJob: hold === 'reached' ? await this.#awaitRedelivery() : undefined };
   }
 
-  #begin(position: number): RunningRequest {
+  /** Sends the request at this position, and gives it the turn. Does not wait for the response. */
+  #begin(position: number): BegunRequest {
     const { system, traffic, timeoutMs } = this.#app;
     const instance = system.entries[(position + (this.#plan.instance ?? 0)) % system.entries.length];
-    // A request that is held also waits for the other request, and for jobs.
-    const access = system.access(
-      instance,
-      isHold(this.#plan) ? 2 * timeoutMs + this.#watch.allowanceMs : timeoutMs,
-    );
+    // A held request needs time for itself, for the other request, and for the jobs that run during the hold.
+    const requestTimeoutMs = isHold(this.#plan) ? 2 * timeoutMs + this.#watch.pollAllowanceMs : timeoutMs;
+    const access = system.access(instance, requestTimeoutMs);
     traffic.turn = position;
     this.#gate.noteProgress();
-    const running: RunningRequest = {
+    const request: BegunRequest = {
       instance,
       begunMs: now(),
       response: send(this.#names[position], this.#requests[position], access).then((response) => {
-        Object.assign(running, { endedMs: now(), hasSucceeded: isOk(response.outcome) });
+        request.endedMs = now();
+        request.hasSucceeded = isOk(response.outcome);
         return response;
       }),
     };
-    return (this.#running[position] = running);
+    this.#begun[position] = request;
+    return request;
   }
 
-  /** Lets the jobs begin meanwhile, one after the other. The limit grows with the jobs that come. */
-  async #until(condition: () => boolean | Promise<boolean>, findLimitMs: () => number): Promise<boolean> {
-    const { traffic, signal } = this.#app;
-    const begunMs = now();
-    const result = { holds: false };
-    await traffic.until(async () => {
-      signal.throwIfAborted();
-      result.holds = await condition();
-      if (result.holds) return true;
-      const running = this.#listPositions(traffic.turn).find((position) => this.#isRunning(position));
-      await this.#gate.admitNext(running === undefined ? undefined : this.#names[running]);
-      return now() - begunMs >= findLimitMs();
-    }, Infinity);
-    return result.holds;
+  /** Sends the first request. At the breakpoint, injects the fault, or runs what is planned for the hold. */
+  async #runWithBreakpoint({ isInside }: Breakpoint): Promise<BreakpointResult> {
+    const { traffic, timeoutMs } = this.#app;
+    const { order, fault } = this.#plan;
+    this.#begin(order[0]);
+    // A reply can be lost only after the statement has run. All other disturbances happen when the statement arrives.
+    const isReached = (): boolean =>
+      fault === 'lose' ? traffic.atBreakpoint?.isOpen === false : traffic.atBreakpoint !== undefined;
+    // The breakpoint may lie in a job, so the limit is the longest timeout of a request, plus the time for its jobs.
+    await this.#waitUntil(
+      () => isReached() || this.#hasFinishedWithJobs(order[0]),
+      () => 2 * timeoutMs + SETTLE_LIMIT_MS + this.#watch.pollAllowanceMs,
+    );
+    const statement = traffic.atBreakpoint;
+    if (statement === undefined) return 'missed';
+    if (fault === undefined) return isInside ? this.#holdBeforeCommit(statement) : this.#runDuringHold();
+    if (fault === 'kill') await this.#reboot(statement.from);
+    const hasKeptReply = fault === 'lose' && statement.fault === '';
+    return hasKeptReply ? 'missed' : 'reached';
   }
 
-  /** Without a turn, all positions. */
-  #listPositions(turn: number | undefined): number[] {
-    return [...this.#names.keys()].filter((position) => position === (turn ?? position));
+  /** Moves the hold from the proxy into the database, between the statement's write and its automatic commit. */
+  async #holdBeforeCommit({ service, backend }: SentStatement): Promise<BreakpointResult> {
+    const { traffic, application, log, timeoutMs } = this.#app;
+    const sql = log.sql.get(service);
+    if (sql === undefined || backend === undefined) return 'missed';
+    const releaseCommit = await sql.holdCommit(backend);
+    try {
+      await application.steer();
+      const hasStatementEnded = (): boolean => traffic.atBreakpoint?.isOpen !== true;
+      await traffic.until(async () => hasStatementEnded() || sql.isBlocked([backend]), timeoutMs);
+      return hasStatementEnded() ? 'missed' : await this.#runDuringHold();
+    } finally {
+      await releaseCommit();
+    }
   }
 
-  #isRunning(position: number): boolean {
-    return position in this.#running && this.#running[position].endedMs === undefined;
+  #runDuringHold(): Promise<BreakpointResult> {
+    const hasRequestLeft = this.#plan.order.length > 1 && !this.#plan.defersJobs;
+    return hasRequestLeft ? this.#runSecondRequest() : this.#runJobs();
   }
 
+  /** Lets the workers run the jobs that have been enqueued so far, while a request or one of its jobs is held. */
+  async #runJobs(): Promise<BreakpointResult> {
+    const { traffic } = this.#app;
+    const { order, breakpoint } = this.#plan;
+    const heldPosition = order[0];
+    // The jobs get the other turn, even if there is no other request. That keeps them apart from the held statements.
+    const jobTurn = 1 - heldPosition;
+    traffic.turn = jobTurn;
+    // The awaited jobs are those of the other request if there is one. A job that is itself held cannot be awaited.
+    const jobOwner = this.#names[order.at(1) ?? heldPosition];
+    const phase = this.#createPhase(breakpoint?.isJob === true ? [] : [jobOwner], jobTurn, now());
+    await this.#waitUntilDoneOrBlocked(jobTurn, () => this.#watch.isOver(phase));
+    traffic.turn = heldPosition;
+    return 'reached';
+  }
+
+  /** Runs the second request while the first is held, until it has finished or has to wait for the held request. */
+  async #runSecondRequest(): Promise<BreakpointResult> {
+    const { traffic } = this.#app;
+    const { order, serialRuns = [], mayQueue = false } = this.#plan;
+    const [heldPosition, position] = order;
+    const begunMs = performance.now();
+    const sharesInstance = this.#begin(position).instance === this.#begun[heldPosition].instance;
+    const normalDurationMs = Math.max(0, ...serialRuns.map(({ tookMs }) => tookMs));
+    const silenceMs = WAITING_SILENCE.baseMs + WAITING_SILENCE.durationFactor * normalDurationMs;
+    const isBehindHold = (): boolean => sharesInstance && traffic.hasDataBehindHold;
+    const seemsToWait = (): boolean => isBehindHold() || traffic.isQuiet(silenceMs, begunMs, position);
+    await this.#waitUntilDoneOrBlocked(position, () =>
+      this.#isRunning(position) ? seemsToWait() : this.#hasFinishedWithJobs(position),
+    );
+    // If the second request is still running, both run from here on, so neither has the turn.
+    traffic.turn = this.#isRunning(position) ? undefined : heldPosition;
+
+    const mayLackConnection = sharesInstance && this.#isRunning(position);
+    if (mayQueue || !mayLackConnection) return 'reached';
+    // With a pool of one connection, the second request waits inside the instance, and sends nothing. If the held
+    // request is in a transaction, that wait would also happen without the hold. Otherwise the hold has caused it.
+    const waitsForPool =
+      filterByTurn(traffic.statements, position).length === 0 && traffic.atBreakpoint?.continues === false;
+    return isBehindHold() || waitsForPool ? 'queued' : 'reached';
+  }
+
+  /** Waits for a queue to deliver an interrupted job again. Returns the job if it is still unfinished afterwards. */
+  async #awaitRedelivery(): Promise<UnfinishedJob | undefined> {
+    const { traffic, profile, timeoutMs } = this.#app;
+    const { fault, serialRuns = [] } = this.#plan;
+    const findJob = (): UnfinishedJob | undefined =>
+      findUnfinishedJob(traffic.statements, serialRuns, this.#names, profile);
+    const job = findJob();
+    if (job === undefined) return undefined;
+    // Without a fault, a job's last statement may be missing only because the race has led to fewer jobs.
+    if (fault === undefined && job.state !== 'failed') return undefined;
+    // A wait in vain costs the whole timeout, so the same wait is repeated only if the trial must be careful.
+    const key = toRedeliveryKey(job, fault);
+    if (profile.data.overdue.has(key) && !this.#watch.options.isCareful) return job;
+    const hasFinished = await this.#waitUntil(
+      () => findJob() === undefined,
+      () => timeoutMs,
+    );
+    if (!hasFinished) profile.data.overdue.add(key);
+    await this.#awaitAllWork();
+    return findJob();
+  }
+
+  /** Waits for the responses of all requests that have begun. */
   async #awaitResponses(): Promise<void> {
-    const hasAll = (): boolean => !this.#plan.order.some((position) => this.#isRunning(position));
-    if (this.#gate.isClosed) await this.#until(hasAll, () => Infinity);
-    await Promise.all(this.#running.flatMap(({ response }) => [response]));
+    const haveAllResponded = (): boolean => !this.#plan.order.some((position) => this.#isRunning(position));
+    // A request may wait for its own job. Only `#waitUntil` notices that, and opens the gate.
+    if (this.#gate.isClosed) await this.#waitUntil(haveAllResponded, () => Infinity);
+    await Promise.all(this.#begun.flatMap(({ response }) => [response]));
   }
 
-  /** Waits for the request at this position, or for all requests that have begun, and for their jobs. */
-  async #finish(turn?: number): Promise<void> {
+  /** Waits for the responses, and then for the jobs of the request whose turn is given, or else of all requests. */
+  async #awaitAllWork(turn?: number): Promise<void> {
     const { quietMs, lagMs } = this.#watch.options;
     await this.#awaitResponses();
-    const phase = { requests: this.#listAccepted(turn), turn, sinceMs: now() };
+    const phase = { requests: this.#listSucceeded(turn), turn, sinceMs: now() };
     const isOver = async (): Promise<boolean> => {
-      if (await this.#rebootCrashed()) phase.sinceMs = now();
+      if (await this.#rebootCrashedWorkers()) phase.sinceMs = now();
       return this.#watch.isOver(phase);
     };
-    if (!(await this.#until(isOver, () => quietMs + lagMs + SETTLE_LIMIT_MS + this.#watch.allowanceMs)))
-      this.#isSettled = false;
+    const findLimitMs = (): number => quietMs + lagMs + SETTLE_LIMIT_MS + this.#watch.pollAllowanceMs;
+    if (!(await this.#waitUntil(isOver, findLimitMs))) this.#isSettled = false;
   }
 
-  #listAccepted(turn?: number): string[] {
-    return this.#listPositions(turn).flatMap((position) =>
-      this.#running.at(position)?.hasSucceeded ? this.#names[position] : [],
+  #waitUntilDoneOrBlocked(turn: number, isDone: () => boolean): Promise<unknown> {
+    return this.#waitUntil(
+      async () => isDone() || this.#isWaitingForLock(turn),
+      () => this.#app.timeoutMs + this.#watch.pollAllowanceMs,
     );
   }
 
-  /** The gate opens, because a start may wait for its first poll. */
+  /**
+   * Waits for the condition, and meanwhile lets jobs through the gate, one after the other. Returns false on a timeout.
+   *
+   * @param findLimitMs is a function, because the limit grows with each job that comes
+   */
+  async #waitUntil(condition: () => boolean | Promise<boolean>, findLimitMs: () => number): Promise<boolean> {
+    const { traffic, signal } = this.#app;
+    const begunMs = now();
+    const result = { isMet: false };
+    await traffic.until(async () => {
+      signal.throwIfAborted();
+      result.isMet = await condition();
+      if (result.isMet) return true;
+      const runningPosition = this.#listPositions(traffic.turn).find((position) => this.#isRunning(position));
+      await this.#gate.admitNext(runningPosition === undefined ? undefined : this.#names[runningPosition]);
+      return now() - begunMs >= findLimitMs();
+    }, Infinity);
+    return result.isMet;
+  }
+
+  /** Whether the request or job that has this turn waits for a lock. Remembers a blocked statement for the report. */
+  async #isWaitingForLock(turn: number): Promise<boolean> {
+    const statements = filterByTurn(this.#app.traffic.withIdle, turn);
+    const work = statements.filter(({ role }) => role !== 'idle');
+    if (isSpinning(work, this.#plan.serialRuns ?? [])) return true;
+    // A worker's blocked poll delays only the job, so it counts only after the request has responded.
+    const blocked = await findBlocked(this.#isRunning(turn) ? work : statements, this.#app.log);
+    if (blocked !== undefined) this.#blockedKeys.add(toStatementKey(blocked));
+    return blocked !== undefined;
+  }
+
+  /** Restarts the processes that a fault in a job has made exit, as any deployment would. Returns whether it has. */
+  async #rebootCrashedWorkers(): Promise<boolean> {
+    const hasFaultInJob = this.#plan.fault !== undefined && this.#plan.breakpoint?.isJob === true;
+    if (!hasFaultInJob || this.#hasRebooted) return false;
+    const crashedInstances = await this.#app.listDown();
+    for (const instance of crashedInstances) await this.#reboot(instance);
+    this.#hasRebooted = crashedInstances.length > 0;
+    return this.#hasRebooted;
+  }
+
+  /** The gate opens before the start, because a worker may be ready only after its first poll for jobs. */
   #reboot(instance: string): Promise<void> {
     return this.#app.reboot(instance, () => this.#gate.open());
   }
 
-  /** Any deployment would start a worker again that a fault has made exit. */
-  async #rebootCrashed(): Promise<boolean> {
-    const hasFaultInJob = this.#plan.fault !== undefined && this.#plan.breakpoint?.isJob === true;
-    if (!hasFaultInJob || this.#hasRebooted) return false;
-    const down = await this.#app.listDown();
-    for (const instance of down) await this.#reboot(instance);
-    return (this.#hasRebooted = down.length > 0);
+  #hasBegun(position: number): boolean {
+    return position in this.#begun;
   }
 
-  /** Returns the job that has not ended in time. Only a careful trial repeats a wait that was in vain. */
-  async #awaitRedelivery(): Promise<UnfinishedJob | undefined> {
-    const { traffic, profile, timeoutMs } = this.#app;
-    const { fault, serialRuns = [] } = this.#plan;
-    const find = (): UnfinishedJob | undefined =>
-      findUnfinishedJob(traffic.statements, serialRuns, this.#names, profile);
-    const job = find();
-    if (job === undefined) return undefined;
-    const hasFailed = job.state === 'failed';
-    // Without a fault, an acknowledgement may only be missing because there were fewer jobs.
-    if (fault === undefined && !hasFailed) return undefined;
-    const kind = `${fault} ${hasFailed} ${job.missing}`;
-    if (profile.data.overdue.has(kind) && !this.#watch.options.isCareful) return job;
-    const hasEnded = (): boolean => find() === undefined;
-    if (!(await this.#until(hasEnded, () => timeoutMs))) profile.data.overdue.add(kind);
-    await this.#finish();
-    return find();
+  #isRunning(position: number): boolean {
+    return this.#hasBegun(position) && this.#begun[position].endedMs === undefined;
   }
 
-  /** Ends when the breakpoint has played its part. */
-  async #follow({ isInside }: Breakpoint): Promise<Hold> {
-    const { traffic, timeoutMs } = this.#app;
-    const { order, fault } = this.#plan;
-    this.#begin(order[0]);
-    const isReached = (): boolean =>
-      fault === 'lose' ? traffic.atBreakpoint?.isOpen === false : traffic.atBreakpoint !== undefined;
-    await this.#until(
-      () => isReached() || this.#isOver(order[0]),
-      () => 2 * timeoutMs + SETTLE_LIMIT_MS + this.#watch.allowanceMs,
-    );
-    const statement = traffic.atBreakpoint;
-    if (statement === undefined) return 'missed';
-    if (fault === undefined) return isInside ? this.#holdInside(statement) : this.#runOthers();
-    if (fault === 'kill') await this.#reboot(statement.from);
-    return fault === 'lose' && statement.fault === '' ? 'missed' : 'reached';
-  }
-
-  async #holdInside({ service, backend }: SentStatement): Promise<Hold> {
-    const { traffic, application, log, timeoutMs } = this.#app;
-    const sql = log.sql.get(service);
-    if (sql === undefined || backend === undefined) return 'missed';
-    const release = await sql.holdCommit(backend);
-    try {
-      await application.steer();
-      const isOver = (): boolean => traffic.atBreakpoint?.isOpen !== true;
-      await traffic.until(async () => isOver() || sql.isBlocked([backend]), timeoutMs);
-      return isOver() ? 'missed' : await this.#runOthers();
-    } finally {
-      await release();
-    }
-  }
-
-  #runOthers(): Promise<Hold> {
-    return this.#plan.order.length === 1 || this.#plan.defersJobs ? this.#runJobs() : this.#runSecond();
-  }
-
-  /** Lets the other workers run while a request, or a job of it, is held. */
-  async #runJobs(): Promise<Hold> {
-    const { traffic } = this.#app;
-    const [held, other = held] = this.#plan.order;
-    const turn = 1 - held;
-    traffic.turn = turn;
-    const phase = this.#describePhase(
-      this.#plan.breakpoint?.isJob === true ? [] : [this.#names[other]],
-      turn,
-      now(),
-    );
-    await this.#untilEndOrWait(turn, () => this.#watch.isOver(phase));
-    traffic.turn = held;
-    return 'reached';
-  }
-
-  async #runSecond(): Promise<Hold> {
-    const { traffic } = this.#app;
-    const {
-      order: [first, position],
-      serialRuns = [],
-      mayQueue = false,
-    } = this.#plan;
-    const begunMs = performance.now();
-    const sharesInstance = this.#begin(position).instance === this.#running[first].instance;
-    const silenceMs =
-      SILENCE.ms + SILENCE.perSerialMs * Math.max(0, ...serialRuns.map(({ tookMs }) => tookMs));
-    const isQueued = (): boolean => sharesInstance && traffic.hasQueue;
-    const isKeptWaiting = (): boolean => isQueued() || traffic.isQuiet(silenceMs, begunMs, position);
-    await this.#untilEndOrWait(position, () =>
-      this.#isRunning(position) ? isKeptWaiting() : this.#isOver(position),
-    );
-    traffic.turn = this.#isRunning(position) ? undefined : first;
-    if (mayQueue || !sharesInstance || !this.#isRunning(position)) return 'reached';
-    // A pool of one queues inside the instance. Only a transaction gives the first request a right to its connection.
-    const isKeptOut =
-      filterTurn(traffic.statements, position).length === 0 && traffic.atBreakpoint?.continues === false;
-    return isQueued() || isKeptOut ? 'queued' : 'reached';
-  }
-
-  /** Whether the request has ended, with all its jobs. */
-  #isOver(position: number): boolean {
-    const { endedMs } = this.#running[position];
+  #hasFinishedWithJobs(position: number): boolean {
+    const { endedMs } = this.#begun[position];
     if (endedMs === undefined) return false;
-    return this.#watch.isOver(this.#describePhase(this.#listAccepted(position), position, endedMs));
+    return this.#watch.isOver(this.#createPhase(this.#listSucceeded(position), position, endedMs));
   }
 
-  #describePhase(requests: readonly string[], turn: number, sinceMs: number): Phase {
-    return { requests, turn, sinceMs, busyNode: this.#app.traffic.atBreakpoint?.from };
+  /** Returns the position of the request that has this turn, or all positions if the turn is undefined. */
+  #listPositions(turn: number | undefined): number[] {
+    return [...this.#names.keys()].filter((position) => turn === undefined || position === turn);
   }
 
-  #untilEndOrWait(turn: number, hasEnded: () => boolean): Promise<unknown> {
-    return this.#until(
-      async () => hasEnded() || this.#waitsForLock(turn),
-      () => this.#app.timeoutMs + this.#watch.allowanceMs,
-    );
+  /** Returns the names of the requests of this turn that have succeeded. Only they are expected to have jobs. */
+  #listSucceeded(turn: number | undefined): string[] {
+    const positions = this.#listPositions(turn).filter((position) => this.#begun.at(position)?.hasSucceeded);
+    return positions.map((position) => this.#names[position]);
   }
 
-  async #waitsForLock(turn: number): Promise<boolean> {
-    const withIdle = filterTurn(this.#app.traffic.withIdle, turn);
-    const work = withIdle.filter(({ role }) => role !== 'idle');
-    if (isSpinning(work, this.#plan.serialRuns ?? [])) return true;
-    // A poll that waits keeps only the job from running.
-    const blocked = await findBlocked(this.#isRunning(turn) ? work : withIdle, this.#app.log);
-    if (blocked !== undefined) this.#waited.add(identify(blocked));
-    return blocked !== undefined;
+  #createPhase(requests: readonly string[], turn: number, sinceMs: number): Phase {
+    return { requests, turn, sinceMs, heldInstance: this.#app.traffic.atBreakpoint?.from };
   }
 
-  #attribute(): ObservedStatement[] {
+  #attributeStatements(): ObservedStatement[] {
     const { traffic, system, profile } = this.#app;
-    return attribute(traffic.statements, {
-      requests: this.#running.map((running, at) => ({
-        ...running,
-        typical: profile.jobs.listTypical(this.#names[at]),
+    return attributeStatements(traffic.statements, {
+      requests: this.#begun.map(({ instance, endedMs }, position) => ({
+        instance,
+        endedMs,
+        typicalStatements: profile.jobs.listTypical(this.#names[position]),
       })),
-      order: this.#plan.order.toSorted((a, b) => this.#running[a].begunMs - this.#running[b].begunMs),
+      order: this.#plan.order.toSorted((a, b) => this.#begun[a].begunMs - this.#begun[b].begunMs),
       entries: system.entries,
       isSerial: this.#plan.breakpoint === undefined && !this.#plan.defersJobs,
     });

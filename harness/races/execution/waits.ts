@@ -1,32 +1,44 @@
-/** Tells whether a request waits for a lock, in the database or by trying again and again. */
+/**
+ * Detects that a request is waiting for a lock. While one request of a pair is paused, trial-runner.ts lets the other
+ * request run. If the paused request has a lock that the running request needs, the pause must end, or neither request
+ * would finish. A request can wait inside the database (`findBlocked`), or by retrying in a loop (`isSpinning`).
+ */
 import type { ChangeLog } from '../../databases/change-log.ts';
 import type { Observation } from '../observation/observation.ts';
 import { type SentStatement, now } from '../observation/statement.ts';
 
-/** A statement that is younger is not worth asking the database about. */
-const BLOCKED_MS = 3;
-/** A request that has sent one statement this much more often than in a serial run is retrying for a lock. */
-const SPINS = 3;
+/** Asking the database about locks costs a query, and most statements finish within this time anyway. */
+const BLOCKED_AGE_MIN_MS = 3;
+/** This many extra repetitions of a statement count as a retry loop. Fewer may be retries that end by themselves. */
+const EXTRA_REPETITIONS_MIN = 3;
 
-/** @param statements those of one request so far, without idle traffic */
+/**
+ * Whether the request keeps repeating its latest statement, as with `SET lock NX` in a loop.
+ *
+ * @param statements what the request has sent so far
+ * @param serialRuns runs of the same requests one after the other, which show how often the statement normally comes
+ */
 export function isSpinning(
   statements: readonly SentStatement[],
   serialRuns: readonly Observation[],
 ): boolean {
-  const last = statements.at(-1);
-  const count = (sent: readonly SentStatement[]): number =>
-    sent.filter(({ template }) => template === last?.template).length;
-  const spare = count(statements) - SPINS;
-  return spare >= 0 && serialRuns.every(({ sent }) => count(sent) <= spare);
+  const latestTemplate = statements.at(-1)?.template;
+  const countRepetitions = (sent: readonly SentStatement[]): number =>
+    sent.filter(({ template }) => template === latestTemplate).length;
+  const normalCount = Math.max(0, ...serialRuns.map(({ sent }) => countRepetitions(sent)));
+  return countRepetitions(statements) >= normalCount + EXTRA_REPETITIONS_MIN;
 }
 
+/** Returns the first of the statements that waits for a lock in its SQL database, if any. */
 export async function findBlocked(
   statements: readonly SentStatement[],
   log: ChangeLog,
 ): Promise<SentStatement | undefined> {
-  for (const statement of statements.filter(({ isOpen, isGated }) => isOpen && !isGated)) {
+  // A gated statement waits in the proxy (gate.ts), and has not reached the database.
+  const inDatabase = statements.filter(({ isOpen, isGated }) => isOpen && !isGated);
+  for (const statement of inDatabase) {
     const { service, backend, atMs } = statement;
-    if (backend === undefined || now() - atMs <= BLOCKED_MS) continue;
+    if (backend === undefined || now() - atMs <= BLOCKED_AGE_MIN_MS) continue;
     if ((await log.sql.get(service)?.isBlocked([backend])) === true) return statement;
   }
   return undefined;

@@ -1,6 +1,12 @@
 /**
- * The verdict of `splitbrain races`. The search has compared the data already, and has left its report in the history.
- * A finding fails the run. Otherwise, the run passes only if the search has tried something, and nothing is unknown.
+ * Turns the report of `splitbrain races` into the run's verdict. The search has already compared all data, and drive.ts
+ * has put its report into the run's history, so this checker only reads that entry.
+ *
+ * - The run fails if the report has a finding that is a failure. With `--strict`, a warning counts as a failure too.
+ * - Otherwise the verdict is unknown if the search is incomplete, or has tested nothing.
+ * - Otherwise the run passes, and warnings become notes.
+ *
+ * One bug may cause several findings, for example in two tables. `groupRaces` groups them, with the cause first.
  */
 import { capitalized, formatCount, plural } from '../../base/words.ts';
 import type { Checker, Problem, Verdict } from '../../history/checker.ts';
@@ -19,97 +25,121 @@ import {
 import { formatName } from '../../history/findings/key.ts';
 import type { History } from '../../history/operation.ts';
 
-const withFullStop = (sentence: string): string => sentence.replace(/(?<![.!?])$/, '.');
+const withFullStop = (sentence: string): string => (/[.!?]$/.test(sentence) ? sentence : `${sentence}.`);
 
-/** Fails if a search for races has a finding. It applies only to the run of such a search. */
 export const races: Checker = {
   name: RACES,
+  // A finding is valid even if the run was cut short.
   prefixClosed: true,
   applies: (history) => findRaceEntry(history) !== undefined,
   check(history) {
-    const entry = findRaceEntry(history);
-    return entry === undefined ? withhold(['The search for races left no report.']) : judge(entry, history);
+    const report = findRaceEntry(history);
+    if (report === undefined) return toUnknownVerdict(['The search for races left no report.']);
+    return judgeReport(report, history);
   },
 };
 
-function judge(entry: RaceEntry, history: History): Verdict {
-  const groups = groupRaces(entry);
-  // Each is a problem of its own, also if it follows from another, because each needs its own excuse.
-  const failing = groups.flat().filter(({ fails }) => fails);
-  const reasons = listUnknownReasons(entry, history);
-  const notes = [...groups.flatMap(describeWarnings), ...entry.notes];
-  if (failing.length > 0) {
-    const others = groups.filter(([{ fails }]) => fails).length - 1;
-    const more = others === 0 ? '' : ` The search has ${plural(others, 'more finding')}.`;
-    const summary = withFullStop(failing[0].sentence) + more;
-    return { valid: false, summary, problems: failing.map(explain), notes: [...reasons, ...notes] };
+function judgeReport(report: RaceEntry, history: History): Verdict {
+  const groups = groupRaces(report);
+  const failures = groups.flat().filter(({ fails }) => fails);
+  const unknownReasons = listUnknownReasons(report, history);
+  const notes = [...groups.flatMap(describeWarnings), ...report.notes];
+  if (failures.length > 0) {
+    const furtherCauses = groups.filter(([cause]) => cause.fails).length - 1;
+    const suffix = furtherCauses === 0 ? '' : ` The search has ${plural(furtherCauses, 'more finding')}.`;
+    const summary = withFullStop(failures[0].sentence) + suffix;
+    // A failure that follows from another is a problem too, because it needs its own entry in `knownFailures`.
+    return { valid: false, summary, problems: failures.map(toProblem), notes: [...unknownReasons, ...notes] };
   }
-  if (reasons.length > 0) return { ...withhold(reasons), notes };
-  const judged = entry.pairs.length + entry.breaks;
-  // A shard that has got nothing passes, or a suite with few pairs could not.
-  const examined = judged > 0 && { examined: { judged, what: 'pairs and broken connections' } };
-  return { valid: true, summary: describeCoverage(entry), problems: [], notes, ...examined };
+  if (unknownReasons.length > 0) return { ...toUnknownVerdict(unknownReasons), notes };
+
+  const pass: Verdict = { valid: true, summary: describeCoverage(report), problems: [], notes };
+  const judged = report.pairs.length + report.breaks;
+  // A count of 0 in `examined` would make the verdict unknown. But a shard that has got no pairs must pass, or a suite
+  // with more shards than pairs never could.
+  return judged === 0 ? pass : { ...pass, examined: { judged, what: 'pairs and broken connections' } };
 }
 
-/** One note for the warnings of a cause. */
+/** Returns a single note with all warnings of one group, or nothing if the group has no warning. */
 function describeWarnings(group: readonly Race[]): string[] {
-  const told = group
+  const warnings = group
     .filter(({ fails }) => !fails)
     .map(({ sentence, key }) => `${withFullStop(sentence)} (${formatName(key)})`);
-  const lead = group[0].fails ? `Warning with the cause of "${formatName(group[0].key)}"` : 'Warning';
-  return told.length === 0 ? [] : [`${lead}: ${told.join(' Also: ')}`];
+  if (warnings.length === 0) return [];
+  const [cause] = group;
+  const label = cause.fails ? `Warning with the cause of "${formatName(cause.key)}"` : 'Warning';
+  return [`${label}: ${warnings.join(' Also: ')}`];
 }
 
-function explain({ kind, origin, sentence, remedy, statements }: Race): Problem {
-  const place = findPlace({ statements });
+function toProblem({ kind, origin, sentence, remedy, statements }: Race): Problem {
+  const codePlace = findPlace({ statements });
   return {
     title: origin === '' ? capitalized(kind) : `${capitalized(kind)}: ${origin}`,
     kind,
     origin,
     sentence: withFullStop(sentence),
     explanation: remedy,
-    ...(place && { place }),
+    ...(codePlace && { place: codePlace }),
   };
 }
 
-function withhold(reasons: readonly string[]): Verdict {
-  const more = reasons.length === 1 ? '' : ` The search has ${plural(reasons.length - 1, 'more gap')}.`;
+function toUnknownVerdict(reasons: readonly string[]): Verdict {
+  const suffix = reasons.length === 1 ? '' : ` The search has ${plural(reasons.length - 1, 'more gap')}.`;
   const title = 'The search is incomplete';
   const problems = reasons.map((sentence) => ({ title, sentence, explanation: sentence }));
-  return { valid: 'unknown', summary: reasons[0] + more, problems };
+  return { valid: 'unknown', summary: reasons[0] + suffix, problems };
 }
 
-/** Why the search is incomplete. If it gives no reason, any other reason why its report proves nothing. */
-function listUnknownReasons(entry: RaceEntry, history: History): string[] {
-  const { doubts: reasons, pairs, breaks, findings, only, part } = entry;
-  if (reasons.length > 0) return reasons.map(({ sentence }) => withFullStop(sentence));
-  const open = pairs.find(
+/** Returns why the report cannot support a pass. The search's own reasons, its `doubts`, take precedence. */
+function listUnknownReasons(report: RaceEntry, history: History): string[] {
+  const { doubts, pairs, findings } = report;
+  if (doubts.length > 0) return doubts.map(({ sentence }) => withFullStop(sentence));
+  // A failed pair must not pass unnoticed just because the report has no finding for it.
+  const pairWithoutVerdict = pairs.find(
     ({ state }) => state === 'unknown' || (state === 'failed' && findings.length === 0),
   );
-  if (open !== undefined) return [`The pair ${open.requests.join(' and ')} has no verdict.`];
-  if (findings.length > 0) return [];
-  const isShard = part !== undefined && part.count > 1;
-  if (pairs.length + breaks + countSchedules(entry) === 0)
-    return isShard ? [] : ['No pair of requests was tried. The search needs a request that writes.'];
-  const services = backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value ?? {};
-  if (!Object.values(services).includes(true))
-    return ['No instance connected to a service. Make the application use the addresses that it is given.'];
-  if (countSchedules(entry) + breaks === 0 && !isShard && only === undefined)
-    return ['No request was ever held, so nothing was tested. The search needs a request that writes.'];
-  return [];
+  if (pairWithoutVerdict !== undefined)
+    return [`The pair ${pairWithoutVerdict.requests.join(' and ')} has no verdict.`];
+  // Any finding, even a warning, shows that the search has tested something.
+  const reason = findings.length > 0 ? undefined : explainNothingTested(report, history);
+  return reason === undefined ? [] : [reason];
 }
 
-function describeCoverage(entry: RaceEntry): string {
-  const { pairs, breaks, noise, ignored = [] } = entry;
-  const further = listFurtherFaults(entry);
-  const excused = listExcused(entry);
-  const independent = pairs.filter(({ state }) => state === 'independent').length;
-  return (
-    `Tried ${plural(pairs.length, 'pair')} of requests (${formatCount(independent)} independent) in ` +
-    `${plural(countSchedules(entry), 'interleaving')}, and broke ${plural(breaks, 'connection')}. ` +
-    (further.length === 0 ? '' : `Further faults: ${further.join(', ')}. `) +
-    (noise.length === 0 ? 'No column was treated as noise.' : `Treated as noise: ${noise.join(', ')}.`) +
-    (ignored.length === 0 ? '' : ` Ignored: ${ignored.join(', ')}.`) +
-    (excused.length === 0 ? '' : ` Excused: ${excused.join(', ')}.`)
+/** Returns undefined if the search has tested something, or if `--shard` or `--only` has left it nothing to test. */
+function explainNothingTested(report: RaceEntry, history: History): string | undefined {
+  const { pairs, breaks, only, part } = report;
+  const isShard = part !== undefined && part.count > 1;
+  // A schedule is an interleaving: a run in which one request was paused while another request or a job ran.
+  const hasDisturbedAnyRequest = countSchedules(report) + breaks > 0;
+  if (pairs.length === 0 && !hasDisturbedAnyRequest)
+    return isShard ? undefined : 'No pair of requests was tried. The search needs a request that writes.';
+
+  const serviceUse = backgroundEntries<ServiceUse>(history, SERVICES).at(0)?.value ?? {};
+  const hasUsedAnyService = Object.values(serviceUse).includes(true);
+  if (!hasUsedAnyService)
+    return 'No instance connected to a service. Make the application use the addresses that it is given.';
+
+  const isWholeSearch = !isShard && only === undefined;
+  if (isWholeSearch && !hasDisturbedAnyRequest)
+    return 'No request was ever held, so nothing was tested. The search needs a request that writes.';
+  return undefined;
+}
+
+/** Returns the summary of a pass: what was tried, and which data was left out of the comparison. */
+function describeCoverage(report: RaceEntry): string {
+  const { pairs, breaks, noise, ignored = [] } = report;
+  const furtherFaults = listFurtherFaults(report);
+  const excused = listExcused(report);
+  const independentCount = pairs.filter(({ state }) => state === 'independent').length;
+  const sentences = [
+    `Tried ${plural(pairs.length, 'pair')} of requests (${formatCount(independentCount)} independent) in ` +
+      `${plural(countSchedules(report), 'interleaving')}, and broke ${plural(breaks, 'connection')}.`,
+  ];
+  if (furtherFaults.length > 0) sentences.push(`Further faults: ${furtherFaults.join(', ')}.`);
+  sentences.push(
+    noise.length === 0 ? 'No column was treated as noise.' : `Treated as noise: ${noise.join(', ')}.`,
   );
+  if (ignored.length > 0) sentences.push(`Ignored: ${ignored.join(', ')}.`);
+  if (excused.length > 0) sentences.push(`Excused: ${excused.join(', ')}.`);
+  return sentences.join(' ');
 }

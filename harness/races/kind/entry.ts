@@ -1,6 +1,10 @@
 /**
- * A search for races as an entry of a suite. Each of its runs is a `splitbrain races --shard`, which tries one part of
- * the pairs. Such a run needs no seed, so the part takes the seed's place in journals and commands.
+ * Plans a search for races that is an *entry* of a suite: one item in the configuration's list of tests, such as
+ * `{ target: './shop.ts', races: true }`. `splitbrain suite` offers each entry to `planRaceEntry` first.
+ *
+ * A suite can be split into *shards* that run on different machines. The search is then split too: each of its runs is
+ * a `splitbrain races --shard 2/4`, which tries one part of the pairs of requests. The suite tells an entry's runs
+ * apart by their seeds. A search needs no seed, so the text of the part, such as `2/4`, serves as the seed.
  */
 import { relative } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
@@ -23,79 +27,100 @@ import {
 } from '../../suite/plan-entry.ts';
 import { limitBudget } from './suite.ts';
 
-const FLAGS = OPTION_ROWS.filter(([, row]) => hasFlag(row, 'races')).map(([name]) => name);
-const FIELDS: readonly string[] = ['target', 'races', 'name', 'profiles', 'expect', ...FLAGS];
-/** A rough estimate for a whole search, until a suite has measured it. */
-const SEARCH_MS = 60_000;
+/** The general options of a run that `splitbrain races` also accepts, such as `variant`. */
+const RUN_OPTION_NAMES = OPTION_ROWS.filter(([, row]) => hasFlag(row, 'races')).map(([name]) => name);
+/** The fields that the entry of a search may have beside `target`. */
+const OPTIONAL_FIELDS: readonly string[] = ['races', 'name', 'profiles', 'expect', ...RUN_OPTION_NAMES];
+/** A rough estimate of how long a whole search takes. The suite uses it until it has measured the entry. */
+const ESTIMATED_SEARCH_MS = 60_000;
 
-async function isRaceEntry({ races, target, param }: Entry, home: string): Promise<boolean> {
-  if (races !== undefined) return true;
-  const { requests, workloads } = (await findTestbed(resolveTarget(home, target), param)).target;
-  return requests !== undefined && workloads.length === 0;
-}
-
-/** Undefined if the entry is a test. Throws a UsageError that names the option by its command line flag. */
+/** Returns undefined if the entry is an ordinary test. Throws a UsageError that names a wrong option by its flag. */
 export async function planRaceEntry({
   entry,
-  test,
-  home,
+  test: entryAsWritten,
+  home: configDirectory,
   shards,
 }: EntryRequest): Promise<PlannedEntry | undefined> {
-  if (!(await isRaceEntry(entry, home))) return undefined;
-  refuseOtherFields(test);
-  const target = resolveTarget(home, entry.target);
-  const options: RunOptions = Object.fromEntries(FLAGS.map((name) => [name, entry[name]]));
-  const settings = toSettings(entry.races === true ? {} : { ...entry.races }, home);
+  if (!(await isRaceEntry(entry, configDirectory))) return undefined;
+  assertNoUnusedFields(entryAsWritten);
+  const target = resolveTarget(configDirectory, entry.target);
+  const options: RunOptions = Object.fromEntries(RUN_OPTION_NAMES.map((name) => [name, entry[name]]));
+  const settings = toSettings(entry.races === true ? {} : { ...entry.races }, configDirectory);
   const subject = await loadRaceSubject(target, options, settings);
   const { testbed, runtime, requirements, command, createScenario } = planRaces(subject, options, settings);
-  const kind = entry.expect === 'caught' ? 'caught' : 'test';
-  // Two recordings may differ, and a pair could then be in no part. A variant needs only one finding, in any part.
-  const isRecorded = (settings.record ?? settings.tests) !== undefined;
-  const parts = isRecorded || kind === 'caught' ? 1 : shards;
+
+  // An entry with `expect: 'caught'` has a deliberate bug, and passes if the search finds it. It is not split, because
+  // most parts would find nothing. Nor is a recording: two recordings may differ, and a pair could then be in no part.
+  const expectsFinding = entry.expect === 'caught';
+  const isRecorded = settings.record !== undefined || settings.tests !== undefined;
+  const partCount = isRecorded || expectsFinding ? 1 : shards;
   return {
     about: {
       ...describeTarget(target, testbed, entry.variant),
       ...toJournalRequirements(requirements),
       name: entry.name,
-      kind,
+      kind: expectsFinding ? 'caught' : 'test',
       runtime: runtime.name,
       isRaces: true,
       claims: [],
+      // The command that repeats a run. It lacks only the last word, which is the run's seed.
       command: `${command()} --shard`,
     },
     testbed,
-    runs: parts,
-    seedAt: (run) => `${run + 1}/${parts}`,
-    runMs: SEARCH_MS / parts,
-    createScenario: (part) => ({ ...createScenario(part), races: { ...settings, part: parseShard(part) } }),
-    words(shard, leftMs) {
+    runs: partCount,
+    seedAt: (runIndex) => `${runIndex + 1}/${partCount}`,
+    runMs: ESTIMATED_SEARCH_MS / partCount,
+    createScenario: (seed) => ({ ...createScenario(seed), races: { ...settings, part: parseShard(seed) } }),
+    // The arguments with which the suite starts splitbrain for one run.
+    words(seed, leftMs) {
       const budget = `${limitBudget(settings, leftMs).budgetMs}ms`;
-      return [RACES, target, ...toArguments({ ...options, ...toRaceFlags(settings), shard, budget })];
+      return [RACES, target, ...toArguments({ ...options, ...toRaceFlags(settings), shard: seed, budget })];
     },
   };
 }
 
-function refuseOtherFields(test: SuiteTest): void {
-  const given = Object.entries<unknown>({ ...test }).filter(([, value]) => value !== undefined);
-  const other = given.find(([field]) => !FIELDS.includes(field))?.[0];
-  if (other === undefined) return;
-  const why = test.races === undefined ? 'a target without workloads is searched for races, which' : 'races';
+/** An entry is a search if it says so, or if its target has `requests` and no workload that a test could run. */
+async function isRaceEntry({ races, target, param }: Entry, configDirectory: string): Promise<boolean> {
+  if (races !== undefined) return true;
+  const testbed = await findTestbed(resolveTarget(configDirectory, target), param);
+  return testbed.target.requests !== undefined && testbed.target.workloads.length === 0;
+}
+
+/** Throws a UsageError for a field that only tests use, such as `nemesis`, so that it is not silently ignored. */
+function assertNoUnusedFields(entry: SuiteTest): void {
+  const unusedField = Object.entries<unknown>({ ...entry })
+    .filter(([, value]) => value !== undefined)
+    .map(([field]) => field)
+    .find((field) => field !== 'target' && !OPTIONAL_FIELDS.includes(field));
+  if (unusedField === undefined) return;
+  const subject =
+    entry.races === undefined ? 'a target without workloads is searched for races, which' : 'races';
   throw new UsageError(
-    `${toFlag(other)}: ${why} does not use this option; remove it (its options are ${FIELDS.slice(1).join(', ')})`,
+    `${toFlag(unusedField)}: ${subject} does not use this option; remove it ` +
+      `(its options are ${OPTIONAL_FIELDS.join(', ')})`,
   );
 }
 
+/** Converts the entry's `races` field. The commands of `record` and `tests` run in the configuration's directory. */
 function toSettings(
   { record, tests, migrate, database, allow, strict, budget = DEFAULT_RACES_BUDGET }: RaceOptions,
-  home: string,
+  configDirectory: string,
 ): RaceSettings {
-  // The way is relative, so that it also holds in a checkout of the base commit, and in a regression.
-  const way = relative('', home);
-  const move = (command: string | undefined): string | undefined =>
-    command === undefined || way === '' ? command : `cd ${quoted(`./${way}`)} || exit; ${command}`;
+  // The path is relative, so that the command also works in a checkout of another commit, and in a stored regression.
+  const relativePath = relative('', configDirectory);
+  const inConfigDirectory = (command: string | undefined): string | undefined => {
+    if (command === undefined || relativePath === '') return command;
+    return `cd ${quoted(`./${relativePath}`)} || exit; ${command}`;
+  };
   return {
     budgetMs: duration('--budget', budget),
-    ...defined({ record: move(record), tests: move(tests), migrate, database, strict }),
+    ...defined({
+      record: inConfigDirectory(record),
+      tests: inConfigDirectory(tests),
+      migrate,
+      database,
+      strict,
+    }),
     ...(allow !== undefined && { allow: [allow].flat() }),
   };
 }

@@ -1,7 +1,12 @@
 /**
- * The repro of a search for races. It has only names: of each finding, of one pair of requests that shows it, and of
- * its table. A repetition tries all schedules of those pairs, so it survives a change to the statements. But requests
- * that no longer change the table, as after a failed login, cannot show that the race is gone.
+ * The *repro* of a failed search for races: the file from which `splitbrain replay` repeats the failure, and which
+ * `splitbrain keep` stores in the user's repository as a *regression*. drive.ts writes the file, and those commands
+ * reach the other functions through `RunKind` (tasks/common/run-kinds.ts).
+ *
+ * The repro contains no statements, only names: for each finding, its name, one pair of requests that shows it, and its
+ * table. A replay tries all interleavings of those pairs again, so the repro survives changes to the application's SQL.
+ * But a replay could then pass for the wrong reason, for example because a login fails and the requests do nothing. So
+ * a replay passes only if the requests still change the findings' tables (`mustChange`).
  */
 import assert from 'node:assert/strict';
 import { UsageError } from '../../base/errors.ts';
@@ -25,15 +30,12 @@ import { RUN_FILES } from '../../store/directory.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import type { SuiteTest } from '../../suite/config.ts';
 
-type Findings = readonly KeptFinding[];
-type Search = Pick<Repro, 'scenario' | 'runtime'>;
+/** A replay gets at least the default budget, 10 minutes. A suite may have given the original search only seconds. */
+const REPLAY_BUDGET_MIN_MS = 600_000;
+/** The kind of finding whose origin is the name of an invariant. */
+const INVARIANT_KIND = 'violated invariant';
 
-/** A suite may have given the search only what was left of its time. */
-const BUDGET_MS_MIN = 600_000;
-/** The kind of finding that older files have for an invariant. */
-const OF_INVARIANT = 'violated invariant';
-
-/** Writes nothing if the search has not failed. */
+/** Writes `repro.json` into the run's directory if the search has failed. */
 export function writeRaceRepro(directory: string, plan: RunRecord['plan'], history: History): void {
   const findings = listFailingRaces(history);
   if (findings === undefined) return;
@@ -41,44 +43,59 @@ export function writeRaceRepro(directory: string, plan: RunRecord['plan'], histo
   writeRepro(directory, narrowToFindings({ scenario, runtime: plan.runtime }, findings));
 }
 
-export function narrowToFindings({ scenario, runtime }: Search, findings: Findings): KeptRepro {
-  const { races, known: _known, ...rest } = scenario;
+/** Returns the repro that repeats only the requests of these findings. */
+export function narrowToFindings(
+  { scenario, runtime }: Pick<Repro, 'scenario' | 'runtime'>,
+  findings: readonly KeptFinding[],
+): KeptRepro {
+  // The original run's known failures, its shard and its required changes do not apply to the repro.
+  const { races, known: _known, ...commonFields } = scenario;
   const { part: _part, mustChange: _mustChange, ...settings } = { ...races };
-  const budgetMs = Math.max(BUDGET_MS_MIN, races?.budgetMs ?? 0);
-  const pairs = [...new Map(findings.map(({ requests }) => [JSON.stringify(requests), requests])).values()];
-  // A finding that belongs to no request needs the whole search.
-  const only = pairs.every(({ length }) => length > 0) && { only: pairs };
+  const budgetMs = Math.max(REPLAY_BUDGET_MIN_MS, races?.budgetMs ?? 0);
+  const distinctPairs = [
+    ...new Map(findings.map(({ requests }) => [JSON.stringify(requests), requests])).values(),
+  ];
+  // A finding that belongs to no request can be repeated only by the whole search.
+  const needsWholeSearch = distinctPairs.some((requests) => requests.length === 0);
+  const selection = needsWholeSearch ? {} : { only: distinctPairs };
   return {
-    scenario: { ...rest, timeLimitMs: budgetMs, races: { ...settings, budgetMs, ...only } },
+    scenario: { ...commonFields, timeLimitMs: budgetMs, races: { ...settings, budgetMs, ...selection } },
     failure: { kind: RACES, summary: findings.map(({ key }) => formatName(key)).join('; ') },
     runtime,
     findings,
   };
 }
 
-/** The scenario that passes only if it changes the data of these findings. */
-export function requireChanges(scenario: Scenario, findings: Findings = []): Scenario {
-  const mustChange = [...new Set(findings.flatMap((finding) => finding.tables ?? readData(finding)))];
+/** Returns the scenario for a replay that can pass only if its requests change the data of these findings. */
+export function requireChanges(scenario: Scenario, findings: readonly KeptFinding[] = []): Scenario {
+  const mustChange = [
+    ...new Set(findings.flatMap((finding) => finding.tables ?? inferDataFromName(finding))),
+  ];
   if (mustChange.length === 0) return scenario;
   return { ...scenario, races: { ...readRaceSettings(scenario), mustChange } };
 }
 
-/** An older file has the data only as the origin in its name. That can also be an invariant or a request. */
-function readData({ key: { kind, origin = '' }, requests }: KeptFinding): string[] {
-  const namesData = kind !== OF_INVARIANT && !['', ...requests].includes(origin);
-  return namesData ? [origin] : [];
+/**
+ * Repros of earlier releases lack `tables`. There, the data is the *origin* in the finding's name, such as `item.stock`
+ * in `races: lost update [item.stock]`, unless the origin names an invariant or a request.
+ */
+function inferDataFromName({ key: { kind, origin = '' }, requests }: KeptFinding): string[] {
+  if (origin === '' || kind === INVARIANT_KIND) return [];
+  return requests.includes(origin) ? [] : [origin];
 }
 
-/** Why a repetition does not show whether its findings are fixed. */
-export function findUnchanged(
+/** Returns why a replay cannot pass. The list is empty if the requests have changed all data in `mustChange`. */
+export function listUntestedReasons(
   { mustChange = [] }: RaceSettings,
-  { reached, ignored }: RaceReport,
+  { reached: changedTables, ignored }: RaceReport,
 ): UnknownReason[] {
-  const unchanged = mustChange.filter(
-    (data) => reached?.some((table) => data === table || data.startsWith(`${table}.`)) === false,
-  );
+  if (changedTables === undefined) return [];
+  // An entry of `mustChange` is a table, or a column as `table.column`.
+  const isChanged = (entry: string): boolean =>
+    changedTables.some((table) => entry === table || entry.startsWith(`${table}.`));
+  const unchanged = mustChange.filter((entry) => !isChanged(entry));
   if (unchanged.length === 0) return [];
-  const names = formatList(unchanged.map((data) => `\`${data}\``));
+  const names = formatList(unchanged.map((entry) => `\`${entry}\``));
   const orIgnored = ignored === undefined ? '' : ', or the target ignores that';
   const sentence =
     `The requests no longer change ${names}${orIgnored}, so the race was not tested. ` +
@@ -86,6 +103,7 @@ export function findUnchanged(
   return [{ requests: [], sentence }];
 }
 
+/** Throws a UsageError if the search cannot become a regression: it needs a person, or its commands have a secret. */
 export function assertKeepable(scenario: Scenario): void {
   const { record, tests, migrate } = readRaceSettings(scenario);
   if (record === true)
@@ -101,10 +119,10 @@ export function assertKeepable(scenario: Scenario): void {
       );
 }
 
+/** Returns the options of the smallest entry in a suite's configuration that runs a search like that of this repro. */
 export function suggestEntry({ scenario }: KeptRepro): Partial<SuiteTest> {
   const { record, tests, migrate, database, allow } = readRaceSettings(scenario);
   assert(record !== true, 'such a run cannot be kept');
-  return {
-    races: (record ?? tests) === undefined ? true : defined({ record, tests, migrate, database, allow }),
-  };
+  const usesRequestsOfTarget = record === undefined && tests === undefined;
+  return { races: usesRequestsOfTarget ? true : defined({ record, tests, migrate, database, allow }) };
 }

@@ -1,7 +1,15 @@
-/** What a running suite needs of a search for races: its time limit, its findings, and their trial on the base. */
+/**
+ * What `splitbrain suite` needs in order to run a search for races. The suite reaches these functions through `RunKind`
+ * (tasks/common/run-kinds.ts), after entry.ts has planned the search. A *scenario* is the stored description of a run.
+ *
+ * The suite limits the search to the time that is left, and notes the findings of a failed search in its journal. It
+ * may then try a finding on the *base commit*, to tell whether the race existed before the change under test.
+ */
 import {
   findRaceEntry,
   groupRaces,
+  type Race,
+  type RaceEntry,
   type RaceSettings,
   readRaceSettings,
 } from '../../history/external/races.ts';
@@ -11,13 +19,17 @@ import { problemSentence } from '../../history/problem-kind.ts';
 import { COMPLETE_RUN } from '../../run/checks/requirements.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { loadRun } from '../../store/load.ts';
-import { namedFailures } from '../../store/results.ts';
+import { type CheckResult, namedFailures } from '../../store/results.ts';
 import { withoutSecrets } from '../../store/secrets.ts';
 import type { RunLine } from '../../suite/journal.ts';
 
-/** The most pairs of one finding that are noted, and so repeated on the base commit. */
-const PAIRS_MAX = 5;
+/** How many pairs of requests the journal notes for one finding. Each pair costs time on the base commit. */
+const PAIRS_PER_FINDING_MAX = 5;
 
+/** The findings of a run as the journal stores them, by the finding's name. */
+type JournalFindings = NonNullable<RunLine['findings']>;
+
+/** Shortens the search's budget to the time that the suite has left, as a whole number of at least 1 ms. */
 export function limitBudget(races: RaceSettings, leftMs = Infinity): RaceSettings {
   return { ...races, budgetMs: Math.max(1, Math.ceil(Math.min(races.budgetMs, leftMs))) };
 }
@@ -26,34 +38,50 @@ export function limitTime(scenario: Scenario, leftMs: number): Scenario {
   return { ...scenario, races: limitBudget(readRaceSettings(scenario), leftMs) };
 }
 
-/** A project's tests may have fixed ports and files. */
+/** Whether the suite must make such runs one at a time. A project's own tests may use fixed ports and files. */
 export function needsTurns(scenario: Scenario): boolean {
   return readRaceSettings(scenario).tests !== undefined;
 }
 
+/**
+ * Reads the directory of a failed search, and returns two fields for the journal: the `findings`, and the `doubt`,
+ * which says why the search would not have passed even without them. `doubt` is undefined if the search was complete.
+ */
 export async function readFailure(directory: string): Promise<Pick<RunLine, 'findings' | 'doubt'>> {
   const { history, results } = withoutSecrets(await loadRun(directory));
   const report = findRaceEntry(history);
-  const races = report === undefined ? [] : groupRaces(report).flat();
-  const findings: NonNullable<RunLine['findings']> = {};
-  for (const check of results.checks.filter(({ valid }) => valid === false))
-    for (const [at, name] of namedFailures(check).entries()) {
-      const problem = check.problems.at(at);
+  const findings = collectFindings(results.checks, report === undefined ? [] : groupRaces(report).flat());
+  const statedReason = report?.doubts.at(0)?.sentence ?? results.shown?.obstacles?.[COMPLETE_RUN];
+  return { findings, doubt: statedReason ?? describeUntriedPairs(report) };
+}
+
+/** Includes the failures of all checks. A failure that is not a race, such as a failed start, has no pairs. */
+function collectFindings(checks: readonly CheckResult[], races: readonly Race[]): JournalFindings {
+  const findings: JournalFindings = {};
+  for (const check of checks.filter(({ valid }) => valid === false))
+    for (const [index, name] of namedFailures(check).entries()) {
+      const problem = check.problems.at(index);
       const race = races.find(({ key }) => formatName(key) === name);
-      const { pairs = [] } = race ?? {};
+      const pairs = race?.pairs.slice(0, PAIRS_PER_FINDING_MAX) ?? [];
       findings[name] ??= {
         sentence: problem === undefined ? check.summary : problemSentence(problem),
-        pairs: pairs.slice(0, PAIRS_MAX).flatMap((pair) => (pair.length === 0 ? [] : [[...pair]])),
+        pairs: pairs.filter((pair) => pair.length > 0).map((pair) => [...pair]),
         ...(race && encodeRelated(race)),
       };
     }
-  const isOpen = report === undefined || report.pairs.some(({ state }) => state === 'unknown');
-  const doubt = report?.doubts.at(0)?.sentence ?? results.shown?.obstacles?.[COMPLETE_RUN];
-  return { findings, doubt: doubt ?? (isOpen ? 'The search did not try all pairs.' : undefined) };
+  return findings;
 }
 
-/** Only the pairs of the finding are tried. A failure without pairs, such as a failed start, needs the whole part. */
-export function narrowForBase(scenario: Scenario, only: readonly string[][]): Scenario {
+function describeUntriedPairs(report: RaceEntry | undefined): string | undefined {
+  const hasUntriedPairs = report === undefined || report.pairs.some(({ state }) => state === 'unknown');
+  return hasUntriedPairs ? 'The search did not try all pairs.' : undefined;
+}
+
+/**
+ * Returns the scenario that tries one finding on the base commit: only the finding's pairs, without any shard.
+ * For a failure without pairs, such as a failed start, the original search is repeated.
+ */
+export function narrowForBase(scenario: Scenario, pairs: readonly string[][]): Scenario {
   const { part: _part, mustChange: _mustChange, ...settings } = readRaceSettings(scenario);
-  return only.length === 0 ? scenario : { ...scenario, races: { ...settings, only } };
+  return pairs.length === 0 ? scenario : { ...scenario, races: { ...settings, only: pairs } };
 }

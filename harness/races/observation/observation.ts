@@ -1,122 +1,161 @@
-/** What was run, and what it has left. These are plain values, and all that the judge sees of a search. */
+/**
+ * The values that describe what a search for races has run, and what each run has left behind. execution/ produces
+ * them, and profile/, planning/ and judge/ read them. They are plain data, so a stored search can be judged again
+ * without its application.
+ *
+ * A *trial* (here also called a run) sends one or two requests from a fixed starting state of the data. A request's
+ * *position* is its index in the trial, 0 or 1. A *serial* run sends the requests one after the other. Any other run
+ * has a *breakpoint*: the database statement at which a request is *held* (paused) or gets a fault. A *job* is work
+ * that a worker or a timer does for a request.
+ */
 import type { Json } from '../../base/json.ts';
 import type { Change, IdRange } from '../../databases/change.ts';
 import type { RequestOutcome } from '../../history/external/races.ts';
 import type { ObservedStatement } from './statement.ts';
 
-/** A statement's connection is broken before it arrives, its reply is lost, or its process is killed before it. */
+/**
+ * A fault at a breakpoint.
+ * - `break`: the connection breaks before the statement reaches the database.
+ * - `lose`: the statement runs, but its reply is lost.
+ * - `kill`: the process that sent the statement is killed before the statement reaches the database.
+ */
 export type Fault = 'break' | 'lose' | 'kill';
 
-/** The statement at which a request is held, or meets a fault. */
+/** Identifies the statement at which a request is held, or gets a fault. */
 export interface Breakpoint extends Pick<ObservedStatement, 'service' | 'template' | 'name' | 'isJob'> {
-  /** Among the statements with this name. The first is 1. */
+  /** Which of the statements with this name is meant, counted from 1. */
   readonly occurrence: number;
-  /** Whether the statement runs first, and is held between its write and its own commit. */
+  /** Whether the hold is between the statement's write and its automatic commit, instead of before the statement. */
   readonly isInside: boolean;
-  /** A cache may spare the request a read, so such a breakpoint need not be reached. */
+  /** Whether the statement only reads. A cache may make the read unnecessary, so a trial need not reach it. */
   readonly isRead: boolean;
+  /** Whether the statement is the poll with which a worker takes a job. */
   readonly isClaim: boolean;
-  /** Whether a broken connection ends with RST, or with FIN. */
+  /** Whether a broken connection ends with RST (true) or FIN (false). If undefined, the proxy picks at random. */
   readonly resets?: boolean | undefined;
 }
 
+/** How the requests of a trial are sent. */
 export interface Schedule {
-  /** The positions of the requests, in the order in which they begin. */
+  /** The positions of the requests, in the order in which the requests begin. */
   readonly order: readonly number[];
-  /** Where the first request is held, or where a single request meets the fault. A serial run has none. */
+  /** Where the request at `order[0]` is held or gets the fault. Absent in a serial run. */
   readonly breakpoint?: Breakpoint;
+  /** The fault at the breakpoint. If undefined, the request is held there. */
   readonly fault?: Fault | undefined;
   /**
-   * Whether the jobs begin only after the responses of both requests. With a breakpoint, the other request runs before
-   * the request that is held, and its jobs run during the hold.
+   * Without a breakpoint: whether jobs begin only after both requests have responded.
+   * With a breakpoint: whether the request at `order[1]` runs first, and its jobs run while `order[0]` is held.
    */
   readonly defersJobs?: boolean;
 }
 
-/** One run of one or two requests, from a starting state. */
+/** What happened in one run of one or two requests. */
 export interface Observation {
-  /** Both serial orders of a pair and all its schedules list the names alike, whichever began first. */
+  /** The names of the requests, by position. All runs of a pair use the same positions, whichever request began. */
   readonly requests: readonly string[];
-  /** One for each request. */
+  /** Whether each request succeeded, was refused or failed, by position. */
   readonly outcomes: readonly RequestOutcome[];
-  /** What each request has returned, as JSON. */
+  /** What each request returned, as JSON, by position. Empty for a request that did not succeed. */
   readonly results: readonly string[];
+  /** How the data after the run differs from the starting state. */
   readonly changes: readonly Change[];
-  /** What the sequences have handed out. */
+  /** The ids that the databases' sequences handed out during the run. */
   readonly ids: readonly IdRange[];
+  /** The statements of the requests and their jobs, in the order of arrival. */
   readonly sent: readonly ObservedStatement[];
-  /** When it began and ended, in milliseconds since 1970. */
-  readonly span: readonly [number, number];
+  /** When the run began and ended, in milliseconds since 1970. */
+  readonly span: readonly [begunMs: number, endedMs: number];
 }
 
+/** One of the target's invariants that does not hold after a trial. */
 export interface Violation {
+  /** The invariant's name. */
   readonly invariant: string;
+  /** Whether the invariant is declared with `eventually`, so that it need only hold once all work is over. */
   readonly isEventual: boolean;
+  /** The first few offending rows. */
   readonly rows: readonly Json[];
 }
 
-/** An observation, with what became of the application. */
+/** An observation, together with the condition in which the run has left the application. */
 export interface ObservedTrial extends Observation {
   readonly violations: readonly Violation[];
+  /** Whether a process of the application exited by itself. */
   readonly hasCrashed: boolean;
-  /** Whether a queue still thinks that a job runs which has stopped. */
+  /** Whether a job has stopped halfway, while its queue still counts the job as running. */
   readonly hasClaimedJob: boolean;
-  /** Whether a queue may deliver an unfinished job again, later than the trial has waited. */
+  /** Whether a queue may still deliver an unfinished job again, after the trial has stopped waiting. */
   readonly awaitsRedelivery: boolean;
-  /** The first statement of each transaction that a request has left open. Older captures lack it. */
+  /** The first statement of each transaction that a request left open. Some stored searches lack this field. */
   readonly leaks?: readonly ObservedStatement[];
 }
 
-/** A trial, with the serial runs from the same starting state that it is compared with. */
+/** The judge's input: a trial, and the serial runs from the same starting state that the trial is compared with. */
 export interface Experiment {
   readonly schedule: Schedule;
   readonly trial: ObservedTrial;
-  /** For each position: the run in which that request came first. Two equal requests have one, and one has none. */
+  /**
+   * The serial runs of the pair: in `orders[i]`, the request at position `i` ran first. A request that is paired with
+   * itself has only one serial run, and a trial of a single request has none.
+   */
   readonly orders: readonly Observation[];
-  /** The further serial orders that jobs allow (search/job-orders.ts). */
+  /** Further serial runs, in which the jobs ran in another order (search/job-orders.ts). */
   readonly jobOrders?: readonly Observation[];
-  /** For each position: that request alone. */
+  /** A run of each request by itself, by position. */
   readonly alone: readonly Observation[];
 }
 
+/** The schedule of a single, undisturbed request. */
 export const ALONE: Schedule = { order: [0] };
 
+/** Whether the schedule holds a request at a breakpoint. False for serial runs and for faults. */
 export const isHold = ({ breakpoint, fault }: Schedule): boolean =>
   breakpoint !== undefined && fault === undefined;
 export const isOk = ({ type }: RequestOutcome): boolean => type === 'ok';
-/** For a run of one request. */
+/** Whether the request of a run with a single request has succeeded. */
 export const hasSucceeded = ({ outcomes }: Observation): boolean => isOk(outcomes[0]);
 
-/** A recording calls the second of two different requests of a route `another POST /orders`. */
+/**
+ * Returns the route of a recorded request. When a recording pairs two different requests of one route, it names them
+ * `POST /orders` and `another POST /orders`. Both have the route `POST /orders`.
+ */
 export const nameRoute = (request: string): string => request.replace(/^another (?=[A-Z]+ \/)/, '');
 
 export function describeFault(fault: Fault): string {
   return { break: 'a broken connection', lose: 'a lost reply', kill: 'a killed process' }[fault];
 }
 
-/** Those of the request at this position, and of its jobs. */
+/** Returns the statements that the request at this position and its jobs have sent. */
 export function listStatements({ sent }: Observation, position: number): ObservedStatement[] {
   return sent.filter(({ by }) => by === position);
 }
 
-/** The statement that was held, or has met the fault. */
+/** Returns the statement that was held or got the fault, or undefined if the run has reached no breakpoint. */
 export function findDisturbed({ sent }: Observation): ObservedStatement | undefined {
   return sent.find(({ isAtBreakpoint }) => isAtBreakpoint);
 }
 
-/** The orders in which two requests can begin. */
+/** Returns the schedules of a pair's serial runs. A request that is paired with itself needs only one schedule. */
 export function listOrders([first, second]: readonly string[]): Schedule[] {
   return first === second ? [{ order: [0, 1] }] : [{ order: [0, 1] }, { order: [1, 0] }];
 }
 
-/** The request at this position in the serial order in which it has come first, or second. */
+/**
+ * Returns what the request at `position` did in a serial run of its pair.
+ *
+ * @param orders the pair's serial runs, as in `Experiment.orders`
+ * @param place 0 for the run in which the request ran first, 1 for the run in which it ran second
+ */
 export function findInOrder(
   orders: readonly Observation[],
   position: number,
   place: 0 | 1,
 ): { sent: ObservedStatement[]; outcome: RequestOutcome } {
-  const areEqual = orders.length === 1;
-  const run = orders[areEqual ? 0 : place === 0 ? position : 1 - position];
-  const by = areEqual ? place : position;
-  return { sent: listStatements(run, by), outcome: run.outcomes[by] };
+  // A request that is paired with itself takes both places in the pair's only serial run.
+  if (orders.length === 1)
+    return { sent: listStatements(orders[0], place), outcome: orders[0].outcomes[place] };
+  const firstPosition = place === 0 ? position : 1 - position;
+  const run = orders[firstPosition];
+  return { sent: listStatements(run, position), outcome: run.outcomes[position] };
 }

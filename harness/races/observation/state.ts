@@ -1,109 +1,138 @@
-/** The data that a run has left, with its noise masked, and how two such states differ. */
+/**
+ * Compares the data that two runs of requests have left, for the judge of races (judge/).
+ *
+ * A *state* is the list of rows that one run has changed. Keys of Redis and calls to a mock count as rows too. Values
+ * that differ even between equal runs, such as generated ids, are *masked*: profile/noise.ts has replaced them with
+ * placeholders such as `<fresh>`. A *mismatch* is a row in which two states differ. For example, if two concurrent
+ * deposits leave `balance` at 110, and a serial run leaves 120, that row is a mismatch with the column `balance`.
+ */
 import { addTo, getOrInsert, sum } from '../../base/collections.ts';
 import type { Change } from '../../databases/change.ts';
 import { hasMask, looksGenerated, splitWords } from './words.ts';
 
+/** A changed row, with its masked values. */
 export interface Row extends Change {
-  /** The same in each run that writes this row. Absent if its key is generated. */
+  /** Identifies the row within its table, across runs. Undefined for a new row whose key is generated or missing. */
   readonly id: string | undefined;
-  /** The masked values that were written, by column: all of a new row, and none of a deleted row. */
+  /** The masked values that were written, by column. A new row has all its columns here, and a deleted row none. */
   readonly cells: ReadonlyMap<string, string>;
-  /** Equal for equal effects. */
+  /** The table, `id` and `cells` as one text. Two rows have the same effect if their texts are equal. */
   readonly text: string;
 }
 
+/** The rows that one run has changed, sorted by `Row.text`. */
 export type State = readonly Row[];
+/** Names a table of one service. Every change, row and mismatch can be passed as a reference to its own table. */
 export type InTable = Pick<Change, 'service' | 'table'>;
 
-/** A row of one state, and its counterpart in the other state. */
+/** A row that differs between the state that was found and the state that was expected. */
 export interface Mismatch extends InTable {
+  /** The row in the found state. Undefined if that run has not changed the row. */
   readonly found: Row | undefined;
+  /** The row in the expected state. Undefined if that run has not changed the row. */
   readonly expected: Row | undefined;
-  /** The row that was found, or else the expected row. */
+  /** `found` if it is defined, and otherwise `expected`. */
   readonly row: Row;
-  /** Those that differ. Empty unless the row exists after both runs. */
+  /** The columns that differ, sorted. Empty unless the row exists after both runs. */
   readonly columns: readonly string[];
 }
 
+/** Returns the key for a table in a Map or Set. */
 export const nameTable = ({ service, table }: InTable): string => `${service}\n${table}`;
 export const isSameTable = (a: InTable, b: InTable): boolean =>
   a.table === b.table && a.service === b.service;
-export const hasTable = (rows: readonly InTable[], place: InTable): boolean =>
-  rows.some((row) => isSameTable(row, place));
+export const hasTable = (items: readonly InTable[], table: InTable): boolean =>
+  items.some((item) => isSameTable(item, table));
 export const isInserted = ({ before }: Change): boolean => before === null;
 export const isDeleted = ({ after }: Change): boolean => after === null;
 export const isUpdated = (change: Change): boolean => !isInserted(change) && !isDeleted(change);
+/** Whether the change is to a Redis key that has an expiry. */
 export const expires = ({ kind, before, after }: Change): boolean =>
   kind === 'key' && (after ?? before)?.['expires'] === true;
-/** Whether the run has inserted a row that has no counterpart. */
+/** Whether the found state has a new row that the expected state lacks. */
 export const isExtraRow = ({ row, expected }: Mismatch): boolean => expected === undefined && isInserted(row);
 
-export function filterTable<Item extends InTable>(rows: readonly Item[], place: InTable): Item[] {
-  return rows.filter((row) => isSameTable(row, place));
+export function filterTable<Item extends InTable>(items: readonly Item[], table: InTable): Item[] {
+  return items.filter((item) => isSameTable(item, table));
 }
 
-export function groupByTable<Item extends InTable>(rows: readonly Item[]): Item[][] {
-  return [...Map.groupBy(rows, nameTable).values()];
+export function groupByTable<Item extends InTable>(items: readonly Item[]): Item[][] {
+  return [...Map.groupBy(items, nameTable).values()];
 }
 
-/** The first row of each table. */
-export function listTables<Item extends InTable>(rows: readonly Item[]): Item[] {
-  return groupByTable(rows).map(([row]) => row);
+/** Lists each table once, represented by the first item that belongs to the table. */
+export function listTables<Item extends InTable>(items: readonly Item[]): Item[] {
+  return groupByTable(items).map(([first]) => first);
 }
 
-/** Names the row alike in all starts of an application. So all new rows have one name, and all with a token as key. */
+/**
+ * Returns a label for the row that stays the same when the application starts again on fresh databases. The label is
+ * the row's key, such as `[7]`. A generated key would differ after such a start, so all inserted rows share the label
+ * `new`, and all existing rows whose key has a token or a time share the label `old`.
+ */
 export function labelRow({ key, before }: Change): string {
   if (before === null) return 'new';
   const label = JSON.stringify(key.map((column) => before[column]));
   return splitWords(label).some(looksGenerated) ? 'old' : label;
 }
 
-const identify = (row: Row): string => `${nameTable(row)}\n${row.id}`;
-const indexes = new WeakMap<State, Map<string, Row>>();
+const toRowKey = (row: Row): string => `${nameTable(row)}\n${row.id}`;
+/** A cache for `findRow`: the rows of each state, by `toRowKey`. */
+const rowIndexes = new WeakMap<State, Map<string, Row>>();
 
-/** The same row as another run has left it. A row whose key is generated has no counterpart. */
+/** Looks up a row of another run in `state`. Returns undefined if `state` lacks the row, or if the row has no id. */
 export function findRow(state: State, row: Row): Row | undefined {
   if (row.id === undefined) return undefined;
-  return getOrInsert(indexes, state, () => new Map(state.map((each) => [identify(each), each]))).get(
-    identify(row),
-  );
+  const index = getOrInsert(rowIndexes, state, () => new Map(state.map((each) => [toRowKey(each), each])));
+  return index.get(toRowKey(row));
 }
 
 export function isSameState(a: State, b: State): boolean {
-  return a.length === b.length && a.every((row, at) => row.text === b[at].text);
+  return a.length === b.length && a.every((row, index) => row.text === b[index].text);
 }
 
-/** Sorted by table. */
+/** Returns the rows in which the two states differ, sorted by table. Rows without an id are paired within a table. */
 export function listMismatches(found: State, expected: State): Mismatch[] {
   if (isSameState(found, expected)) return [];
-  const missing = new Map<string, Row[]>();
-  for (const row of subtract(expected, found)) addTo(missing, identify(row), row);
+  const unpairedExpected = new Map<string, Row[]>();
+  for (const row of subtract(expected, found)) addTo(unpairedExpected, toRowKey(row), row);
   const mismatches = subtract(found, expected).map((row) =>
-    toMismatch(row, missing.get(identify(row))?.pop()),
+    toMismatch(row, unpairedExpected.get(toRowKey(row))?.pop()),
   );
-  for (const row of [...missing.values()].flat()) mismatches.push(toMismatch(undefined, row));
+  for (const row of [...unpairedExpected.values()].flat()) mismatches.push(toMismatch(undefined, row));
   return mismatches.sort((a, b) => Number(a.table > b.table) - Number(a.table < b.table));
 }
 
+/**
+ * Measures how far apart two states are, so that the judge can pick the serial run that is nearest to a trial. An
+ * extra or missing row counts 1. A row that differs in 1, 2, 3, … columns counts less: 1/2, 2/3, 3/4, …
+ */
 export function measureDistance(mismatches: readonly Mismatch[]): number {
   return sum(mismatches.map(({ columns }) => (columns.length === 0 ? 1 : 1 - 1 / (1 + columns.length))));
 }
 
-function subtract(rows: State, others: State): Row[] {
-  const unmatched = Map.groupBy(others, (row) => row.text);
+/** Returns the rows that have no equal row in `subtracted`. Each row of `subtracted` cancels only one row. */
+function subtract(rows: State, subtracted: State): Row[] {
+  const unmatched = Map.groupBy(subtracted, (row) => row.text);
   return rows.filter((row) => unmatched.get(row.text)?.pop() === undefined);
 }
 
-/** At least one of the rows is present. */
+/** Compares the two versions of one row. At least one of the versions must be defined. */
 export function toMismatch(found: Row | undefined, expected?: Row): Mismatch {
   const row = (found ?? expected) as Row;
-  const exists = [found, expected].every((side) => (side === undefined ? row.before : side.after) !== null);
-  const written = new Set(exists ? [...(found?.cells.keys() ?? []), ...(expected?.cells.keys() ?? [])] : []);
-  const columns = [...written].filter((column) => found?.cells.get(column) !== expected?.cells.get(column));
-  return { service: row.service, table: row.table, found, expected, row, columns: columns.sort() };
+  // A run that has not changed the row has left it as it was in the starting state.
+  const exists = (version: Row | undefined): boolean =>
+    (version === undefined ? row.before : version.after) !== null;
+  const columns = exists(found) && exists(expected) ? listDifferingColumns(found, expected) : [];
+  return { service: row.service, table: row.table, found, expected, row, columns };
 }
 
-/** Whether the run has left out a write, and has not only written something else. */
+function listDifferingColumns(found: Row | undefined, expected: Row | undefined): string[] {
+  const written = new Set([...(found?.cells.keys() ?? []), ...(expected?.cells.keys() ?? [])]);
+  return [...written].filter((column) => found?.cells.get(column) !== expected?.cells.get(column)).sort();
+}
+
+/** Whether the found state lacks an expected write, as opposed to having another value or an extra row. */
 export function isMissing({ found, expected, columns }: Mismatch): boolean {
   if (found === undefined) return true;
   if (expected === undefined) return false;
@@ -111,12 +140,15 @@ export function isMissing({ found, expected, columns }: Mismatch): boolean {
   return isDeleted(expected) || columns.some((column) => expected.cells.has(column) && isUnwritten(column));
 }
 
-/** Whether the run has only added a row, or counted one up. It has used nothing up, and moved no amount. */
+/**
+ * Whether the found state only has an extra row, or counters that are higher by one, apart from masked values. A log
+ * or a rate limiter differs in this way. Data that uses something up or moves an amount does not.
+ */
 export function isEntryOrCount({ found, expected, columns }: Mismatch): boolean {
   if (!found?.after) return false;
   const { after, before, cells } = found;
-  const compared = expected === undefined ? before : expected.after;
-  const isCount = (column: string): boolean =>
-    Number(after[column]) === Number(compared?.[column] ?? NaN) + 1;
-  return columns.every((column) => hasMask(cells.get(column) ?? '') || isCount(column));
+  const baseline = expected === undefined ? before : expected.after;
+  const isIncremented = (column: string): boolean =>
+    Number(after[column]) === Number(baseline?.[column] ?? NaN) + 1;
+  return columns.every((column) => hasMask(cells.get(column) ?? '') || isIncremented(column));
 }

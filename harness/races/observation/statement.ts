@@ -1,4 +1,14 @@
-/** A statement, with what the search learns about it on its way from the proxy to the judge. */
+/**
+ * The statements that an application sends to its services (SQL, Redis commands, calls to a mock), and the questions
+ * that a search for races asks about them. A proxy traces each statement, and the search adds to it in three stages:
+ *
+ * 1. `SentStatement`: its service, its transaction and the tables that it touches (execution/traffic.ts).
+ * 2. `ClassifiedStatement`: whether it is real work, or traffic that an idle application sends too (same file).
+ * 3. `ObservedStatement`: the request that it belongs to (execution/attribution.ts).
+ *
+ * A *poll* is a statement with which a worker looks for a job. A poll that finds a job is a *claim*. A request's
+ * *position* is its index among the one or two requests that are being tested together.
+ */
 import type { TracedStatement } from '../../cluster/application.ts';
 import type { Change } from '../../databases/change.ts';
 import { ANY, type Footprint } from '../../databases/footprint.ts';
@@ -6,94 +16,110 @@ import type { InTable } from './state.ts';
 
 export interface SentStatement extends TracedStatement {
   readonly service: string;
-  /** Its service and its template. It is the same in each run of a request. */
+  /** The service and the statement's text without values. This name identifies the statement across runs. */
   readonly name: string;
+  /** Whether the service stores rows, keys or calls. */
   readonly dataKind: Change['kind'];
+  /** The tables that the statement reads and writes. */
   readonly footprint: Footprint;
-  /** The position of the request that was running when the statement came. Absent if two were running. */
+  /** The position of the only request that was running when the statement came. Undefined if both were running. */
   readonly turn: number | undefined;
-  /** Equal for the statements of one transaction. */
+  /** An id that all statements of one transaction share. A statement outside a transaction has its own id. */
   readonly transaction: string;
 }
 
-/** A statement that workers send while the application is idle (profile/idle-traffic.ts). */
+/**
+ * A kind of statement that the application sends again and again while it is idle: the poll of one queue, a heartbeat
+ * or a cleanup. profile/idle-traffic.ts creates and updates these records.
+ */
 export interface Poll extends Pick<SentStatement, 'service' | 'footprint' | 'traits' | 'pollName'> {
+  /** Whether the server keeps the command waiting until there is work, as with `BRPOP`. */
   readonly isBlocking: boolean;
+  /** The instances that have sent the poll. */
   readonly senders: Set<string>;
-  /** The longest time between two polls of one sender. */
+  /** The longest time between two polls of the same sender. */
   intervalMs: number;
-  /** Whether it finds nothing while the application is idle, unlike a heartbeat or a cleanup. */
+  /** Whether the poll finds nothing while the application is idle. A heartbeat or a cleanup may find rows. */
   isEmpty: boolean;
-  /** Whether its text has come again, apart from ids and times. */
+  /** Whether the poll has come more than once with the same text, apart from ids and times. */
   repeats?: boolean;
-  /** Whether it may stay away for much longer, so that no trial should wait for it. */
+  /** Whether the next poll may come much later than `intervalMs`, so that no trial should wait for it. */
   isRare?: boolean;
-  /** Whether it is a blocking command that only wakes its worker, which then takes the job with a script. */
+  /** Whether the poll is a blocking command that only wakes its worker, which then takes the job with a script. */
   isSignal?: boolean;
 }
 
 export interface ClassifiedStatement extends SentStatement {
-  /** `idle`: it also comes without requests. `claim`: it is a poll that has found a job. `work`: anything else. */
+  /** `idle`: the statement also comes without requests. `claim`: a poll has found a job. `work`: anything else. */
   readonly role: 'idle' | 'claim' | 'work';
+  /** The known poll of which this statement is a repetition, if any. */
   readonly poll: Poll | undefined;
 }
 
 export interface ObservedStatement extends ClassifiedStatement {
-  /** The position of its request. That of a job's statement is the request that made the job. */
+  /** The position of the request that sent the statement, or that created the job which sent it. */
   readonly by: number;
-  /** Whether it belongs to a job: a worker has sent it, or it came after the response. */
+  /** Whether the statement belongs to a job: a worker has sent it, or it came after its request's response. */
   readonly isJob: boolean;
-  /** The silence before it, but not before the response of its request. The wait for a poll does not count. */
+  /**
+   * The time since the previous statement or since the request's response, whichever was later. It is 0 before the
+   * response, and 0 for a claim, because the wait for a poll is not a pause in a job.
+   */
   readonly pauseMs: number;
 }
 
-/** A statement or a poll. */
+/** A statement or a poll, as far as its tables are concerned. */
 export type TableUser = Pick<SentStatement, 'service' | 'footprint'>;
-type Replied = Pick<SentStatement, 'reply'>;
+type WithReply = Pick<SentStatement, 'reply'>;
 
 export const isRead = ({ footprint }: TableUser): boolean => footprint.kind === 'read';
 export const isWrite = ({ footprint }: TableUser): boolean => footprint.kind === 'write';
 export const isCommit = ({ footprint }: TableUser): boolean => footprint.kind === 'commit';
 export const touchesData = (statement: TableUser): boolean => isRead(statement) || isWrite(statement);
+/** Whether the statement takes a lock explicitly, as `SELECT … FOR UPDATE` does. */
 export const isLocking = ({ reading }: SentStatement): boolean =>
   reading.tables?.some(([action]) => action === 'lock') === true;
 export const isClaim = ({ role }: ClassifiedStatement): boolean => role === 'claim';
+/** Whether the server keeps the command waiting until there is work, as with `BRPOP`. */
 export const isBlocking = ({ traits }: Pick<SentStatement, 'traits'>): boolean =>
   traits.blocksMs !== undefined;
 
-export const hasFailed = ({ reply }: Replied): boolean => reply.status === 'error';
-export const isNoOp = ({ reply }: Replied): boolean => reply.isNoOp === true;
-export const tookEffect = (statement: Replied): boolean => !hasFailed(statement) && !isNoOp(statement);
+export const hasFailed = ({ reply }: WithReply): boolean => reply.status === 'error';
+/** Whether the statement is a write that has changed nothing, such as an UPDATE of no row. */
+export const isNoOp = ({ reply }: WithReply): boolean => reply.isNoOp === true;
+export const tookEffect = (statement: WithReply): boolean => !hasFailed(statement) && !isNoOp(statement);
 export const hasWritten = (statement: SentStatement): boolean => isWrite(statement) && !isNoOp(statement);
 export const foundNothing = ({ isOpen, reply }: SentStatement): boolean => !isOpen && reply.rows === 0;
-/** Equal for replies with equal data. */
+/** Returns a text that is equal for two statements whose replies have the same data. */
 export const digestReply = ({ outcome, checksum = 0 }: SentStatement): string => `${outcome} ${checksum}`;
 
-export function hasSameReply(statement: SentStatement, other: SentStatement | undefined): boolean {
-  return other !== undefined && digestReply(statement) === digestReply(other);
+export function hasSameReply(statement: SentStatement, counterpart: SentStatement | undefined): boolean {
+  return counterpart !== undefined && digestReply(statement) === digestReply(counterpart);
 }
 
-export function reads({ service, footprint }: TableUser, place: InTable): boolean {
-  return service === place.service && footprint.reads.includes(place.table);
+/** Whether the statement's text names the table as one that it reads. */
+export function reads({ service, footprint }: TableUser, target: InTable): boolean {
+  return service === target.service && footprint.reads.includes(target.table);
 }
 
-export function writes({ service, footprint }: TableUser, place: InTable): boolean {
-  return service === place.service && footprint.writes.includes(place.table);
+/** Whether the statement's text names the table as one that it writes. */
+export function writes({ service, footprint }: TableUser, target: InTable): boolean {
+  return service === target.service && footprint.writes.includes(target.table);
 }
 
-/** Also through a function or a view. */
-export function mayRead(statement: TableUser, place: InTable): boolean {
-  const isOpaque = statement.footprint.mayRead.includes(ANY);
-  return isOpaque ? statement.service === place.service : reads(statement, place);
+/** Like `reads`, but a statement that uses a function or a view counts as reading every table of its service. */
+export function mayRead(statement: TableUser, target: InTable): boolean {
+  const mayReadAnyTable = statement.footprint.mayRead.includes(ANY);
+  return mayReadAnyTable ? statement.service === target.service : reads(statement, target);
 }
 
-/** Also through a function, a trigger or a script. */
-export function mayWrite(statement: TableUser, place: InTable): boolean {
-  const isOpaque = statement.footprint.mayWrite.includes(ANY);
-  return isOpaque ? statement.service === place.service : writes(statement, place);
+/** Like `writes`, but a statement that runs a function, trigger or script counts as writing every table there. */
+export function mayWrite(statement: TableUser, target: InTable): boolean {
+  const mayWriteAnyTable = statement.footprint.mayWrite.includes(ANY);
+  return mayWriteAnyTable ? statement.service === target.service : writes(statement, target);
 }
 
-/** The tables that the statement names. */
+/** Returns the tables that the statement's text names. */
 export function listUsedTables({ service, footprint }: TableUser): InTable[] {
   return [...footprint.reads, ...footprint.writes].map((table) => ({ service, table }));
 }
@@ -102,20 +128,29 @@ export function hasNamed(statements: readonly SentStatement[], name: string): bo
   return statements.some((statement) => statement.name === name);
 }
 
-/** Counts the statements of this name that have arrived and succeeded. */
+/** Counts the statements with this name that have reached their service, and have ended without an error. */
 export function countCompleted(statements: readonly SentStatement[], name: string): number {
   const named = statements.filter((statement) => statement.name === name);
   return named.filter(({ isOpen, reply }) => !isOpen && !['error', 'unsent'].includes(reply.status)).length;
 }
 
-/** For each statement: its counterpart in another run, which has its name and comes after as many of that name. */
+/**
+ * Finds the counterpart of each statement in another run: the nth statement with some name corresponds to the nth
+ * statement with that name there. The result has the indexes of `statements`, with undefined for no counterpart.
+ */
 export function matchStatements<Other extends SentStatement>(
   statements: readonly SentStatement[],
-  others: readonly Other[],
+  otherRun: readonly Other[],
 ): (Other | undefined)[] {
-  const unmatched = Map.groupBy(others.toReversed(), ({ name }) => name);
+  const unmatched = Map.groupBy(otherRun.toReversed(), ({ name }) => name);
   return statements.map(({ name }) => unmatched.get(name)?.pop());
 }
 
-/** The clock of the statements. */
+/** Returns the key in a Map or Set for the connection that has carried the statement. */
+export const toConnectionKey = ({
+  service,
+  connection,
+}: Pick<SentStatement, 'service' | 'connection'>): string => `${service} ${connection}`;
+
+/** Returns the present time on the clock of a statement's `atMs` and `endedMs`: milliseconds since 1970. */
 export const now = (): number => performance.timeOrigin + performance.now();

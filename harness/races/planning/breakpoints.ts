@@ -1,69 +1,104 @@
-/** Where a single request meets a fault or its own jobs, as a run of that request alone shows. */
+/**
+ * Chooses the statements at which a single request is disturbed: its connection breaks, a reply is lost, its process
+ * is killed, or it is paused while its own background jobs run. Such a statement is a *breakpoint*. search/ makes one
+ * run for each breakpoint. (holds.ts chooses the breakpoints for a race between two requests.)
+ *
+ * The functions read the statements of an undisturbed run, usually `aloneRun`, in which the request ran by itself. A
+ * *claim* is the statement with which a worker takes a job from its queue.
+ */
 import type { Breakpoint, Observation } from '../observation/observation.ts';
-import { isClaim, isCommit, tookEffect } from '../observation/statement.ts';
+import { type ObservedStatement, isClaim, isCommit, tookEffect } from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { type Step, listSteps, toBreakpoints } from './steps.ts';
 
-/** Each write and commit of the request and its jobs. A poll that fails is only sent again. */
-export function listBreaks(alone: Observation, profile: AppProfile): Breakpoint[] {
-  return toBreakpoints(listTypicalWrites(alone, profile).filter(({ statement }) => !isClaim(statement)));
+/**
+ * Returns where to break the connection: before each write and commit of the request and its jobs. Claims are left
+ * out, because a worker whose poll fails simply polls again.
+ */
+export function listBreaks(aloneRun: Observation, profile: AppProfile): Breakpoint[] {
+  return toBreakpoints(listWrites(aloneRun, profile).filter(({ statement }) => !isClaim(statement)));
 }
 
-/** The statements that make a change permanent. What a transaction writes is lost with its connection. */
-export function listEffects(alone: Observation, profile: AppProfile): Breakpoint[] {
-  const writes = listTypicalWrites(alone, profile).filter(({ statement }) => tookEffect(statement));
+/**
+ * Returns the statements that make a change permanent: commits, and writes outside a transaction. A write inside a
+ * transaction is not among them, because it is rolled back if the connection or the process dies.
+ */
+export function listEffects(aloneRun: Observation, profile: AppProfile): Breakpoint[] {
+  const writes = listWrites(aloneRun, profile).filter(({ statement }) => tookEffect(statement));
   return toBreakpoints(writes.filter(({ statement }) => isCommit(statement) || !statement.continues));
 }
 
-/** The first statement of each job. There is none if the worker has only read the job, so that others can too. */
-export function listJobStarts(alone: Observation, profile: AppProfile): Breakpoint[] {
-  const steps = listRelatedSteps(alone, profile).filter(
+/**
+ * Returns the first statement of each job after the job's claim. Holding a job there lets the next job overtake it.
+ * A claim that only reads gives no such breakpoint, because the job stays in its queue for other workers to take.
+ */
+export function listJobStarts(aloneRun: Observation, profile: AppProfile): Breakpoint[] {
+  const jobSteps = listRelatedSteps(aloneRun, profile).filter(
     ({ statement, reads }) => statement.isJob && reads.length > 0,
   );
-  const takesJob = ({ statement }: Step): boolean =>
-    isClaim(statement) && !statement.reading.tables?.every(([action]) => action === 'read');
-  const firsts = steps.filter((_, at) => at === 0 || takesJob(steps[at - 1]));
-  return toBreakpoints(firsts.filter(({ statement }) => statement.role === 'work'));
+  const starts = jobSteps.filter(
+    (_, index) => index === 0 || isExclusiveClaim(jobSteps[index - 1].statement),
+  );
+  return toBreakpoints(starts.filter(({ statement }) => statement.role === 'work'));
 }
 
-/** The last statement for each service that comes before the breakpoint, and writes nothing. */
+/**
+ * Returns, for each service, the request's last statement before `breakpoint` that writes nothing. A broken connection
+ * there shows whether the request makes the write at `breakpoint` even when it fails, as it would for a log entry.
+ */
 export function listReadsBefore(
-  alone: Observation,
+  aloneRun: Observation,
   breakpoint: Breakpoint,
   profile: AppProfile,
 ): Breakpoint[] {
-  const steps = cutBefore(listSteps(alone, 0, profile), breakpoint);
+  const steps = takeStepsBefore(listSteps(aloneRun, 0, profile), breakpoint);
+  // A statement with an empty template runs nothing.
   const reads = steps.filter(({ writes, statement }) => writes.length === 0 && statement.template !== '');
-  return toBreakpoints([...new Map(reads.map((step) => [step.statement.service, step])).values()]);
+  const lastReadByService = new Map(reads.map((step) => [step.statement.service, step]));
+  return toBreakpoints([...lastReadByService.values()]);
 }
 
-/** The statements that the request at this position sends to the breakpoint's service before the breakpoint. */
+/**
+ * Returns the statements on data that `run.requests[position]` sends to the service of `breakpoint`, before that
+ * breakpoint. A pair whose requests share one connection is held at these statements too (search/pair.ts).
+ */
 export function listEarlier(
   run: Observation,
   position: number,
   breakpoint: Breakpoint,
   profile: AppProfile,
 ): Breakpoint[] {
-  const steps = cutBefore(listSteps(run, position, profile), breakpoint);
+  const steps = takeStepsBefore(listSteps(run, position, profile), breakpoint);
   return toBreakpoints(
     steps.filter(({ statement, reads }) => statement.service === breakpoint.service && reads.length > 0),
   );
 }
 
-function cutBefore(steps: readonly Step[], { name, occurrence }: Breakpoint): Step[] {
+/** Whether the statement takes a job and also writes or locks, so that no other worker can take the same job. */
+function isExclusiveClaim(statement: ObservedStatement): boolean {
+  const onlyReads = statement.reading.tables?.every(([action]) => action === 'read') === true;
+  return isClaim(statement) && !onlyReads;
+}
+
+function takeStepsBefore(steps: readonly Step[], { name, occurrence }: Breakpoint): Step[] {
   const end = steps.findIndex((step) => step.statement.name === name && step.occurrence === occurrence);
   return steps.slice(0, end);
 }
 
-function listRelatedSteps(alone: Observation, profile: AppProfile): Step[] {
-  return listSteps(alone, 0, profile).filter(
-    ({ statement }) => !profile.jobs.isUnrelated(alone.requests[0], statement),
+/** Returns the steps of the request and its jobs, without statements of timers that fell into the run by chance. */
+function listRelatedSteps(aloneRun: Observation, profile: AppProfile): Step[] {
+  const [request] = aloneRun.requests;
+  return listSteps(aloneRun, 0, profile).filter(
+    ({ statement }) => !profile.jobs.isUnrelated(request, statement),
   );
 }
 
-/** A blocking command is at the server before its job is, so nothing can be timed by it. */
-function listTypicalWrites(alone: Observation, profile: AppProfile): Step[] {
-  return listRelatedSteps(alone, profile).filter(
+/**
+ * Returns the steps that write or commit. A blocking command such as `BRPOP` is left out: it reaches the server before
+ * the request has begun, so a breakpoint cannot catch it.
+ */
+function listWrites(aloneRun: Observation, profile: AppProfile): Step[] {
+  return listRelatedSteps(aloneRun, profile).filter(
     ({ statement, writes }) => writes.length > 0 && !statement.poll?.isBlocking,
   );
 }

@@ -1,12 +1,22 @@
 /**
- * Where a request of a pair is held: before each write and commit that conflicts with the other request, and before
- * each read whose result the other request changes. Statements conflict if they may touch one table, and at least one
- * of them writes (databases/footprint.ts).
+ * Chooses where to pause one request of a pair while the other request runs. Each such *hold* costs a run of the pair
+ * (search/pair.ts), so the planner uses the pair's *serial runs*, in which the requests ran one after the other, to
+ * choose only the holds that can give a new result.
+ *
+ * Two statements *conflict* if they may touch the same table, and at least one of them writes. A request is held:
+ * - before each write and commit that conflicts with the other request;
+ * - before a statement that locks a whole table;
+ * - *inside* some statements outside a transaction, which means between the write and its automatic commit;
+ * - before a read whose result the other request changes.
+ *
+ * For example, if both requests send `SELECT balance` and then `UPDATE wallet`, the only hold is before the UPDATE. A
+ * hold before the SELECT would let the other request run entirely first, which is just a serial run again.
  */
 import { ANY } from '../../databases/footprint.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
-import { listTables } from '../observation/state.ts';
+import { type InTable, filterTable, hasTable, listTables } from '../observation/state.ts';
 import {
+  type ObservedStatement,
   hasSameReply,
   isClaim,
   isCommit,
@@ -16,152 +26,175 @@ import {
   tookEffect,
 } from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
-import { type Step, listSteps, meansAnyTable, overlap, qualify, toBreakpoints } from './steps.ts';
+import { type Step, listSteps, overlap, toBreakpoints } from './steps.ts';
 
-/** With fewer requests, an update that they all send may be their business, and pruning saves little. */
-const COMMON_MIN = 6;
+/**
+ * An UPDATE that all requests send counts as routine only if there are this many requests. With fewer requests, the
+ * UPDATE may be their actual purpose, and skipping its holds would save little time.
+ */
+const REQUESTS_FOR_ROUTINE_MIN = 6;
 
 export class HoldPlanner {
   readonly #profile: AppProfile;
-  /** The templates of the updates that every request sends. */
-  readonly #commonUpdates: ReadonlySet<string>;
+  /** The templates of the UPDATEs that every request sends, such as the update of a token's time of last use. */
+  readonly #routineUpdates: ReadonlySet<string>;
 
-  /** @param alone a run of each request of the starting state */
-  constructor(profile: AppProfile, alone: readonly Observation[] = []) {
-    const updates = alone.map(
-      ({ sent }) =>
-        new Set(sent.flatMap(({ traits, template }) => (traits.verb === 'update' ? template : []))),
-    );
+  /** @param aloneRuns for each request that will be paired: a run of that request by itself */
+  constructor(profile: AppProfile, aloneRuns: readonly Observation[] = []) {
     this.#profile = profile;
-    this.#commonUpdates =
-      updates.length < COMMON_MIN ? new Set() : updates.reduce((a, b) => a.intersection(b));
+    this.#routineUpdates =
+      aloneRuns.length < REQUESTS_FOR_ROUTINE_MIN
+        ? new Set()
+        : aloneRuns.map(collectUpdateTemplates).reduce((a, b) => a.intersection(b));
   }
 
-  /** @param orders the serial runs of a pair; the first run begins with the request at the position `held` */
-  listHolds(orders: readonly Observation[], held: number): Breakpoint[] {
-    const steps = this.#listRacingSteps(orders[0], held);
-    // A request with itself has one order, in which the repetition may be refused before it writes.
-    const ofOther = [
-      ...orders.flatMap((run) => this.#listRacingSteps(run, 1 - held)),
-      ...(orders.length === 1 ? steps : []),
-    ];
-    const touched = this.#listTouched(orders, steps);
-    const keep = (tables: readonly string[]): string[] => tables.filter((table) => !touched.has(table));
-    const otherWrites = keep([...new Set(ofOther.flatMap((step) => step.writes))]);
-    const otherUses = [...new Set(ofOther.flatMap((step) => step.reads)), ...otherWrites];
-    const writesShared = (step: Step): boolean => overlap(keep(step.writes), otherUses);
-    const firstConflict = steps.findIndex((step) => writesShared(step) || overlap(step.reads, otherWrites));
-    const writing = steps.filter(writesShared).filter(({ statement }) => !isClaim(statement));
-    // A hold before the first conflict is a serial order. But an earlier read of a key may have been taken for a poll.
-    const heldBefore = writing.filter(
-      (step) => step !== steps[firstConflict] || step.statement.dataKind === 'key',
+  /**
+   * Returns the breakpoints at which to hold one request of a pair.
+   *
+   * @param serialRuns the run in which the held request was first, and then the run in which it was second. A request
+   * that is paired with itself has only one run.
+   * @param heldPosition the index of the held request in the pair, 0 or 1
+   */
+  listHolds(serialRuns: readonly Observation[], heldPosition: number): Breakpoint[] {
+    const steps = this.#listRacingSteps(serialRuns[0], heldPosition);
+    const otherSteps = serialRuns.flatMap((run) => this.#listRacingSteps(run, 1 - heldPosition));
+    // The second copy of a request may be refused before it writes. In a race, it may do all that the first copy does.
+    if (serialRuns.length === 1) otherSteps.push(...steps);
+
+    const routineTables = this.#listRoutineTables(serialRuns, steps);
+    const listWrites = (step: Step): InTable[] =>
+      step.writes.filter((table) => !hasTable(routineTables, table));
+    const otherWrites = listTables(otherSteps.flatMap(listWrites));
+    const otherUses = listTables([...otherSteps.flatMap((step) => step.reads), ...otherWrites]);
+    const isConflictingWrite = (step: Step): boolean => overlap(listWrites(step), otherUses);
+    const firstConflictIndex = steps.findIndex(
+      (step) => isConflictingWrite(step) || overlap(step.reads, otherWrites),
     );
-    const autocommits = writing.filter(isAutocommit);
-    const heldInside = heldBefore.length === 0 ? autocommits : autocommits.filter(decides);
-    // The lock of a whole table also stops the reads of the other request, so a later hold would be a serial order.
-    const locks = steps
-      .slice(firstConflict < 0 ? Infinity : firstConflict + 1)
-      .filter(({ statement }) => statement.traits.verb === 'lock');
-    const changedReads = this.#listChangedReads(orders, held, steps, otherWrites);
+    const conflictingWrites = steps.filter((step) => isConflictingWrite(step) && !isClaim(step.statement));
+
+    // A hold before the first conflict gives a serial run. Redis keys are an exception: an earlier read of the key may
+    // be missing from the steps, because it was mistaken for a worker's poll.
+    const heldBefore = conflictingWrites.filter(
+      (step) => step !== steps[firstConflictIndex] || step.statement.dataKind === 'key',
+    );
+    // A hold inside a plain write is tried only if the request has no write before which it can be held.
+    const autocommits = conflictingWrites.filter(canHoldInside);
+    const heldInside = heldBefore.length === 0 ? autocommits : autocommits.filter(isConditionalWrite);
+    // A table lock also blocks the other request's reads, so a hold after the lock would give a serial run.
+    const afterFirstConflict = firstConflictIndex < 0 ? [] : steps.slice(firstConflictIndex + 1);
+    const tableLocks = afterFirstConflict.filter(({ statement }) => statement.traits.verb === 'lock');
+    const changedReads = this.#listChangedReads(serialRuns, heldPosition, steps, otherWrites);
     return [
-      ...toBreakpoints([...heldBefore, ...locks]),
-      ...toBreakpoints(heldInside, true),
+      ...toBreakpoints([...heldBefore, ...tableLocks]),
+      ...toBreakpoints(heldInside, { isInside: true }),
       ...toBreakpoints(changedReads),
     ];
   }
 
-  /** Whether one of two requests, as they run alone, changes a table that the other request reads. */
-  sharesData(alone: readonly Observation[]): boolean {
-    const changed = alone.map((run) => listTables(this.#profile.noise.findState(run)));
-    return alone.some(({ sent }, at) =>
-      sent.some((statement) => changed[1 - at].some((table) => reads(statement, table))),
-    );
+  /** Takes a run of each of two requests by itself. Returns whether either request reads what the other changes. */
+  sharesData([first, second]: readonly Observation[]): boolean {
+    const readsChanges = (reader: Observation, writer: Observation): boolean => {
+      const changedTables = this.#listChangedTables(writer);
+      return reader.sent.some((statement) => changedTables.some((table) => reads(statement, table)));
+    };
+    return readsChanges(first, second) || readsChanges(second, first);
   }
 
-  /**
-   * The reads that get another result when the other request has run first. Of those that the request does not get as
-   * far as then, the first of each table stands for all. After its last write, only a row that comes or goes counts.
-   */
+  /** Returns the held request's reads that get another result if the other request has run first. */
   #listChangedReads(
-    orders: readonly Observation[],
-    held: number,
+    serialRuns: readonly Observation[],
+    heldPosition: number,
     steps: readonly Step[],
-    otherWrites: string[],
+    otherWrites: readonly InTable[],
   ): Step[] {
-    const changed = new Set(
-      orders.flatMap((run) => listTables(this.#profile.noise.findState(run)).map(qualify)),
+    const changedTables = serialRuns.flatMap((run) => this.#listChangedTables(run));
+    const changedByOther = changedTables.filter((table) => overlap([table], otherWrites));
+    const sentAsSecond =
+      serialRuns.length === 1
+        ? listStatements(serialRuns[0], 1 - heldPosition)
+        : listStatements(serialRuns[1], heldPosition);
+    const counterparts = matchStatements(
+      steps.map(({ statement }) => statement),
+      sentAsSecond,
     );
-    const tables = [...changed].filter((table) => overlap([table], otherWrites));
-    const statements = steps.map(({ statement }) => statement);
-    const asSecond = matchStatements(
-      statements,
-      orders.length === 1 ? listStatements(orders[0], 1 - held) : listStatements(orders[1], held),
+    const hasOtherResult = (step: Step, index: number): boolean =>
+      overlap(step.reads, changedByOther) && !hasSameReply(step.statement, counterparts[index]);
+    // A hold gives a serial run unless the request has already used data that the other request changes.
+    const firstSharedIndex = steps.findIndex(
+      (step, index) => overlap(step.writes, otherWrites) || hasOtherResult(step, index),
     );
-    const readsChanged = (step: Step, at: number): boolean =>
-      overlap(step.reads, tables) && !hasSameReply(step.statement, asSecond[at]);
-    // Until the request has met the data of the other request, a hold is a serial order.
-    const firstMeeting = steps.findIndex(
-      (step, at) => overlap(step.writes, otherWrites) || readsChanged(step, at),
-    );
-    if (firstMeeting < 0) return [];
-    const lastWrite = steps.findLastIndex(({ writes }) => writes.length > 0);
-    const unreached = new Set<string>();
-    return steps.filter((step, at) => {
+    if (firstSharedIndex < 0) return [];
+
+    const lastWriteIndex = steps.findLastIndex(({ writes }) => writes.length > 0);
+    const tablesOfSkippedReads: InTable[] = [];
+    return steps.filter((step, index) => {
       const { statement } = step;
-      if (at <= firstMeeting || !isRead(statement)) return false;
-      if (isClaim(statement) || !readsChanged(step, at)) return false;
-      const other = asSecond[at];
-      if (other !== undefined) return at < lastWrite || summarize(other) !== summarize(statement);
-      const { size } = unreached;
-      for (const table of step.reads) unreached.add(table);
-      return unreached.size > size;
+      if (index <= firstSharedIndex || !isRead(statement)) return false;
+      if (isClaim(statement) || !hasOtherResult(step, index)) return false;
+      const counterpart = counterparts[index];
+      // A read after the last write cannot affect the data, so it counts only if a row appears or disappears.
+      if (counterpart !== undefined)
+        return index < lastWriteIndex || summarizeReply(counterpart) !== summarizeReply(statement);
+      // The request skips this read when it runs second. Of such reads, the first of each table is enough.
+      const newTables = step.reads.filter((table) => !hasTable(tablesOfSkippedReads, table));
+      tablesOfSkippedReads.push(...newTables);
+      return newTables.length > 0;
     });
   }
 
-  /**
-   * Tables that every request updates without effect, such as a token's last use. All pairs would conflict there. A
-   * time that only some requests set may be a guard, as that of the last reward is.
-   */
-  #listTouched(orders: readonly Observation[], steps: readonly Step[]): Set<string> {
-    const hasEffect = (table: string): boolean =>
-      orders.some((run) =>
-        this.#profile.noise.hasEffect({
-          ...run,
-          changes: run.changes.filter((change) => qualify(change) === table),
-        }),
-      );
-    const tables = steps.flatMap(({ statement, writes }) =>
-      this.#commonUpdates.has(statement.template) ? writes : [],
-    );
-    return new Set(tables.filter((table) => !meansAnyTable(table) && !hasEffect(table)));
+  /** Returns the tables in which the run has changed more than noise (generated ids, current times and the like). */
+  #listChangedTables(run: Observation): InTable[] {
+    return listTables(this.#profile.noise.findState(run));
   }
 
-  /** How workers share a queue is tested with a single request (search/single.ts). */
+  /**
+   * Returns the tables that every request updates, and in which only noise changes, as with `token.last_used_at`.
+   * Writes there do not count as conflicts, or every pair would conflict. A time that only some requests set still
+   * counts, because it may guard against repetition, as the time of the last daily reward does.
+   */
+  #listRoutineTables(serialRuns: readonly Observation[], steps: readonly Step[]): InTable[] {
+    const hasEffect = (table: InTable): boolean =>
+      serialRuns.some((run) =>
+        this.#profile.noise.hasEffect({ ...run, changes: filterTable(run.changes, table) }),
+      );
+    const routineSteps = steps.filter(({ statement }) => this.#routineUpdates.has(statement.template));
+    return routineSteps
+      .flatMap(({ writes }) => writes)
+      .filter((written) => written.table !== ANY && !hasEffect(written));
+  }
+
+  /**
+   * Like `listSteps`, but the statements with which workers manage a job queue touch no table, so they cause no holds.
+   * Races between the workers of one queue are tested with a single request instead (search/single.ts).
+   */
   #listRacingSteps(run: Observation, position: number): Step[] {
     const { queues, jobs } = this.#profile;
     const sent = run.sent.map((statement) => {
       if (!queues.owns(statement)) return statement;
       const isOfWorker = statement.isJob || jobs.isUnrelated(run.requests[statement.by], statement);
-      return isOfWorker
-        ? { ...statement, footprint: { ...statement.footprint, mayRead: [], mayWrite: [] } }
-        : statement;
+      if (!isOfWorker) return statement;
+      return { ...statement, footprint: { ...statement.footprint, mayRead: [], mayWrite: [] } };
     });
     return listSteps({ ...run, sent }, position, this.#profile);
   }
 }
 
-/** The number of rows. A key or a call has no rows, so its short reply counts. */
-function summarize({ dataKind, reply, outcome }: Step['statement']): unknown {
+function collectUpdateTemplates({ sent }: Observation): Set<string> {
+  return new Set(sent.filter(({ traits }) => traits.verb === 'update').map(({ template }) => template));
+}
+
+/** Returns the number of rows for SQL, and the shortened reply for Redis or a mock, which have no rows. */
+function summarizeReply({ dataKind, reply, outcome }: ObservedStatement): number | string | undefined {
   return dataKind === 'row' ? reply.rows : outcome;
 }
 
-/** Only a backend can be held between a write and its own commit. */
-function isAutocommit({ statement }: Step): boolean {
+/** Whether the step is an SQL write outside a transaction. Only SQL servers give a connection a `backend` id. */
+function canHoldInside({ statement }: Step): boolean {
   if (statement.continues || isCommit(statement)) return false;
   return statement.backend !== undefined && tookEffect(statement);
 }
 
-/** Whether the write depends on what it reads itself. */
-function decides({ statement: { footprint } }: Step): boolean {
+/** Whether the write may depend on what it reads itself, as `INSERT … WHERE NOT EXISTS` or a function does. */
+function isConditionalWrite({ statement: { footprint } }: Step): boolean {
   return footprint.isConditional || footprint.mayWrite.includes(ANY);
 }

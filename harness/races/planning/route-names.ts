@@ -1,6 +1,13 @@
 /**
- * What all recordings of a search share about the names of requests. Tests may put a random name into a path, and a
- * rerun must still find that request. Users' files may have such a name where a route now has `:id`.
+ * Keeps the names of recorded requests stable across all recordings of one search, and across releases of splitbrain.
+ * sources/record/namer.ts proposes two names for each request:
+ *
+ * - the *literal* name has the words of the path, as in `POST /rooms/oak/bookings`;
+ * - the *general* name has `:id` for each word that names a row, as in `POST /rooms/:id/bookings`.
+ *
+ * The general name is preferred, because tests may put a random word into a path, and a rerun of the tests must find
+ * the same request again. But earlier releases used the literal name, so users' `ignore` lists, regressions and known
+ * failures may still have that name.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
@@ -9,48 +16,57 @@ import type { Ignored } from '../profile/ignored.ts';
 import { isNamed, toFormerName } from './selection.ts';
 
 export class RouteNames {
-  /** By name: those that releases gave its requests. */
+  /** For each name that `pick` has returned: the literal names of its requests. */
   readonly #literalNames = new Map<string, Set<string>>();
-  /** By `place`: the first name that a request has had there. */
-  readonly #places = new Map<string, string>();
-  readonly #remembered = new Set<string>();
+  /** For each place in the tests (see `remember`): the name of the first request that was recorded there. */
+  readonly #namesByPlace = new Map<string, string>();
+  readonly #rememberedNames = new Set<string>();
   readonly #ignored: Ignored;
-  readonly #only: readonly string[];
+  /** The routes that `--only` or a regression names. */
+  readonly #selectedRoutes: readonly string[];
 
   constructor(ignored: Ignored, only: RaceSettings['only'] = []) {
     this.#ignored = ignored;
-    this.#only = only.flat().map(nameRoute);
+    this.#selectedRoutes = only.flat().map(nameRoute);
   }
 
-  /**
-   * Returns the general name, unless `ignore` or a regression asks for the literal name.
-   *
-   * @param general has `:id` for each name that the request has looked up
-   */
-  pick(general: string, literal: string): string {
-    const isListed =
-      this.#ignored.hasTable(literal) || this.#only.some((given) => isNamed([literal], [given]));
-    const name = isListed ? literal : general;
-    getOrInsert(this.#literalNames, name, () => new Set()).add(literal);
+  /** Returns the general name, unless the target's `ignore`, `--only` or a regression has the literal name. */
+  pick(generalName: string, literalName: string): string {
+    const isLiteralInUse =
+      this.#ignored.hasTable(literalName) ||
+      this.#selectedRoutes.some((route) => isNamed([literalName], [route]));
+    const name = isLiteralInUse ? literalName : generalName;
+    getOrInsert(this.#literalNames, name, () => new Set()).add(literalName);
     return name;
   }
 
-  /** @param place says which request of the tests it is, without its path */
+  /**
+   * Notes the name of a request in the first run of the tests, for `recall`.
+   *
+   * @param place identifies the request without its path, such as "the second POST of this test file that uses `room`"
+   */
   remember(name: string, place: string): void {
-    this.#remembered.add(name);
-    if (!this.#places.has(place)) this.#places.set(place, name);
+    this.#rememberedNames.add(name);
+    if (!this.#namesByPlace.has(place)) this.#namesByPlace.set(place, name);
   }
 
-  /** For a rerun. A name that no earlier run has had is that of the same request with another value in its path. */
+  /**
+   * Returns the name for a request in a rerun of the tests. If `name` is new, the path has a random word that was not
+   * recognised, so the request gets the name that was remembered for its place.
+   */
   recall(name: string, place: string): string {
-    return this.#remembered.has(name) ? name : (this.#places.get(place) ?? name);
+    return this.#rememberedNames.has(name) ? name : (this.#namesByPlace.get(place) ?? name);
   }
 
-  /** What known failures may call the request. */
+  /** Returns the other names that earlier releases gave this request. A known failure with such a name matches too. */
   listFormer(name: string): string[] {
     const route = nameRoute(name);
     const literalNames = [...(this.#literalNames.get(route) ?? [route])];
-    const former = new Set(literalNames.flatMap((literal) => [literal, toFormerName(literal)]));
-    return [...former].filter((other) => other !== route).map((other) => name.replace(route, () => other));
+    const formerRoutes = new Set(
+      literalNames.flatMap((literalName) => [literalName, toFormerName(literalName)]),
+    );
+    formerRoutes.delete(route);
+    // This keeps a leading `another`. The replacement is a function, so that a `$` in the route is not special.
+    return [...formerRoutes].map((formerRoute) => name.replace(route, () => formerRoute));
   }
 }

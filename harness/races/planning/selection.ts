@@ -1,52 +1,76 @@
-/** Applies `--only` and `--shard` to the pairs of each starting state. */
+/**
+ * Decides which requests a search for races tests, according to `--only` and `--shard`. The sources of requests
+ * (sources/) call this for each *starting state*: a state of the data, with the requests to race from there.
+ *
+ * `--only pay,cancel` selects that pair. `--only pay` selects the request by itself, which is then tested under faults
+ * and against its own background jobs. Regressions use the same setting, so names from earlier releases must match too.
+ */
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import { toRoute } from '../../databases/route.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
 import { type Pair, type StartingState, namePair } from './starting-state.ts';
 
-/** What is tried from one starting state. */
+/** The lowest bits of FNV-1a are poorly mixed: all pairs of a request with itself have the same last bit. */
+const WEAK_HASH_BITS = 8;
+/** The path in the name of a recorded request: `/orders/:id` in `POST /orders/:id`. */
+const PATH_IN_NAME = /(?<=[A-Z] )\/\S*/;
+
+/** What the search tests from one starting state. */
 export interface Selection {
   readonly state: StartingState;
   readonly pairs: readonly Pair[];
-  /** The requests that meet faults. One state is enough for each. */
+  /** The requests that are tested by themselves: under faults, and against their own jobs. */
   readonly singles: readonly string[];
 }
 
 export function selectTrials(state: StartingState, settings: RaceSettings): Selection {
+  // A recorded request appears in many states, but is tested by itself only in the state in which it was recorded.
   const names = state.recorded === undefined ? Object.keys(state.requests) : [state.recorded];
-  // Tests get no faults, but the repro of a race with a request's own job names that request alone.
-  const hasSingles = settings.tests === undefined || settings.only !== undefined;
+  // Inside the user's tests, no faults are injected. A single request is tested there only if `only` names it, as the
+  // repro of a race between a request and its own job does.
+  const testsSingles = settings.tests === undefined || settings.only !== undefined;
   return {
     state,
     pairs: state.pairs.filter((pair) => isSelected(pair, settings)),
-    singles: hasSingles ? names.filter((name) => isSelected([name], settings)) : [],
+    singles: testsSingles ? names.filter((name) => isSelected([name], settings)) : [],
   };
 }
 
+/** Whether the pair or single request passes `--only`, and belongs to this shard. */
 export function isSelected(requests: readonly string[], { only, part }: RaceSettings): boolean {
-  if (only?.some((given) => isNamed(requests, given)) === false) return false;
-  // By a hash of the names, because the recordings of two shards need not agree in anything else.
-  return part === undefined || (fnv1a(namePair(requests)) >>> 8) % part.count === part.index - 1;
+  if (only !== undefined && !only.some((givenNames) => isNamed(requests, givenNames))) return false;
+  if (part === undefined) return true;
+  // Each shard makes its own recording, so the names are all that two shards can be sure to agree on.
+  const hash = fnv1a(namePair(requests)) >>> WEAK_HASH_BITS;
+  return hash % part.count === part.index - 1;
 }
 
-/** Regressions and known failures may say `:id` for a route's part that is not plain words, such as `sendOTP`. */
-export const toFormerName = (name: string): string => name.replace(/(?<=[A-Z] )\/\S*/, toRoute);
+/**
+ * Returns the name that earlier releases gave a recorded request. They wrote `:id` for each part of the path that is
+ * not plain words, so `POST /api/sendOTP` was `POST /api/:id`.
+ */
+export const toFormerName = (name: string): string => name.replace(PATH_IN_NAME, toRoute);
 
-export function isNamed(requests: readonly string[], given: readonly string[]): boolean {
-  const former = requests.map(toFormerName);
-  if (requests[0] !== requests[1] && former[0] === former[1]) former[1] = `another ${former[1]}`;
-  return [requests, former].map(namePair).includes(namePair(given));
+/** Whether `givenNames` are the current or former names of exactly these one or two requests, in any order. */
+export function isNamed(requests: readonly string[], givenNames: readonly string[]): boolean {
+  const formerNames = requests.map(toFormerName);
+  // If two different requests had the same former name, the second was called `another POST /api/:id`.
+  const haveSameFormerName = requests[0] !== requests[1] && formerNames[0] === formerNames[1];
+  if (haveSameFormerName) formerNames[1] = `another ${formerNames[1]}`;
+  const givenKey = namePair(givenNames);
+  return givenKey === namePair(requests) || givenKey === namePair(formerNames);
 }
 
-/** Throws a UsageError if `only` names another request than these. */
-export function assertKnown(known: readonly string[], { only, record, tests }: RaceSettings): void {
-  const isKnown = (given: string): boolean =>
-    known.flatMap((name) => [name, `another ${name}`]).some((name) => isNamed([name], [given]));
-  const unknown = only?.flat().find((name) => !isKnown(name));
-  if (unknown !== undefined && known.length > 0)
-    throw new UsageError(
-      `the ${(record ?? tests) === undefined ? 'target' : 'recording'} has no request "${unknown}"` +
-        `${didYouMean(unknown, known)}; it has ${known.join(', ')}`,
-    );
+/** Throws a UsageError if `--only` names a request that is not among `knownNames`, unless that list is empty. */
+export function assertKnown(knownNames: readonly string[], { only, record, tests }: RaceSettings): void {
+  const acceptedNames = knownNames.flatMap((name) => [name, `another ${name}`]);
+  const isKnown = (givenName: string): boolean => acceptedNames.some((name) => isNamed([name], [givenName]));
+  const unknownName = only?.flat().find((name) => !isKnown(name));
+  if (unknownName === undefined || knownNames.length === 0) return;
+  const source = (record ?? tests) === undefined ? 'target' : 'recording';
+  throw new UsageError(
+    `the ${source} has no request "${unknownName}"${didYouMean(unknownName, knownNames)}; ` +
+      `it has ${knownNames.join(', ')}`,
+  );
 }

@@ -1,74 +1,111 @@
-/** The statements of one request as steps, each with the tables that it may touch, and as breakpoints. */
+/**
+ * Turns the recorded statements of one request into steps, and steps into breakpoints.
+ *
+ * A *step* is a statement together with all tables that it may read or write. holds.ts and breakpoints.ts select the
+ * steps that are worth disturbing. A *breakpoint* names such a step so that a later run of the request can pause the
+ * statement, or break its connection: "the second `UPDATE wallet SET …`".
+ */
 import { ANY } from '../../databases/footprint.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
-import type { InTable } from '../observation/state.ts';
-import { type ObservedStatement, isClaim, isCommit, isRead } from '../observation/statement.ts';
+import { type InTable, listTables } from '../observation/state.ts';
+import {
+  type ObservedStatement,
+  isClaim,
+  isCommit,
+  isRead,
+  toConnectionKey,
+} from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
 
-/** Of a statement in a loop, the first two and the last are enough. */
-const LOOP_HEAD = 2;
+/**
+ * A statement in a loop gets breakpoints in this many first iterations, and in the last iteration. Each breakpoint
+ * costs a run, and the iterations in between resemble each other.
+ */
+const FIRST_ITERATIONS = 2;
 
-/** Tables are written as `service table`. */
+/** In `reads` and `writes`, the table `ANY` stands for every table of its service. Ignored tables are left out. */
 export interface Step {
-  readonly reads: readonly string[];
-  /** Those of a commit are those of its transaction. */
-  readonly writes: readonly string[];
   readonly statement: ObservedStatement;
+  /** Which of the request's statements with this name it is, counted from 1. */
   readonly occurrence: number;
+  /** The tables that the statement may read. */
+  readonly reads: readonly InTable[];
+  /** The tables that the statement may write. A commit counts as writing all that its transaction has written. */
+  readonly writes: readonly InTable[];
 }
 
-export const qualify = ({ service, table }: InTable): string => `${service} ${table}`;
-export const meansAnyTable = (name: string): boolean => name.endsWith(` ${ANY}`);
-
-export function overlap(tables: readonly string[], others: readonly string[]): boolean {
-  const covers = (name: string, other: string): boolean =>
-    meansAnyTable(name) ? other.startsWith(name.slice(0, -1)) : name === other;
-  return tables.some((table) => others.some((other) => covers(table, other) || covers(other, table)));
+/** Whether the two lists may have a table in common. */
+export function overlap(tables: readonly InTable[], otherTables: readonly InTable[]): boolean {
+  return tables.some((table) => otherTables.some((otherTable) => mayBeSameTable(table, otherTable)));
 }
 
-export function listSteps(run: Observation, position: number, { ignored, queues }: AppProfile): Step[] {
-  const listCompared = (service: string, tables: readonly string[]): string[] =>
-    tables.flatMap((table) => (table !== ANY && ignored.hasTable(table) ? [] : qualify({ service, table })));
-  const named = [
-    ...new Set(run.sent.flatMap(({ service, footprint }) => listCompared(service, footprint.mayWrite))),
-  ];
-  // Cascades change tables that no statement names.
-  const changes = ignored.filter(run.changes).filter((change) => !queues.has(change));
-  const unnamed = [...new Set(changes.map(qualify))].filter((table) => !overlap([table], named));
-  const counts = new Map<string, number>();
-  const uncommitted = new Map<string, readonly string[]>();
+function mayBeSameTable(a: InTable, b: InTable): boolean {
+  if (a.service !== b.service) return false;
+  return a.table === b.table || a.table === ANY || b.table === ANY;
+}
+
+/** Returns a step for each statement that `run.requests[position]` and its jobs have sent. */
+export function listSteps(run: Observation, position: number, profile: AppProfile): Step[] {
+  const cascadeTables = listCascadeTables(run, profile);
+  const countsByName = new Map<string, number>();
+  const uncommittedByConnection = new Map<string, readonly InTable[]>();
   return listStatements(run, position).map((statement) => {
-    const { service, name, connection, continues, footprint } = statement;
-    const written = listCompared(service, footprint.mayWrite);
-    const writes = written.length === 0 ? written : [...written, ...unnamed];
-    const occurrence = (counts.get(name) ?? 0) + 1;
-    counts.set(name, occurrence);
-    const earlier = continues ? (uncommitted.get(`${service} ${connection}`) ?? []) : [];
-    uncommitted.set(`${service} ${connection}`, [...new Set([...earlier, ...writes])]);
-    const reads = listCompared(service, footprint.mayRead);
-    return { statement, occurrence, reads, writes: isCommit(statement) ? earlier : writes };
+    const { service, name, continues, footprint } = statement;
+    const occurrence = (countsByName.get(name) ?? 0) + 1;
+    countsByName.set(name, occurrence);
+
+    const directWrites = listComparedTables(service, footprint.mayWrite, profile);
+    // It is unknown which write has caused a cascade, so every write counts as its cause.
+    const writes = directWrites.length === 0 ? [] : [...directWrites, ...cascadeTables];
+    const connection = toConnectionKey(statement);
+    const uncommitted = continues ? (uncommittedByConnection.get(connection) ?? []) : [];
+    uncommittedByConnection.set(connection, listTables([...uncommitted, ...writes]));
+
+    const reads = listComparedTables(service, footprint.mayRead, profile);
+    return { statement, occurrence, reads, writes: isCommit(statement) ? uncommitted : writes };
   });
 }
 
-export function toBreakpoints(steps: readonly Step[], isInside = false): Breakpoint[] {
-  // Statements that a driver sends in one piece can only be held together.
-  const pieces = Map.groupBy(steps, ({ statement: { service, connection, bytes } }) =>
+/** Returns the tables that have changed although no statement names them, as with `ON DELETE CASCADE`. */
+function listCascadeTables(run: Observation, profile: AppProfile): InTable[] {
+  const namedTables = listTables(
+    run.sent.flatMap(({ service, footprint }) => listComparedTables(service, footprint.mayWrite, profile)),
+  );
+  const changes = profile.ignored.filter(run.changes).filter((change) => !profile.queues.has(change));
+  return listTables(changes).filter((table) => !overlap([table], namedTables));
+}
+
+/** Returns those of the service's tables that the target's `ignore` does not name. */
+function listComparedTables(service: string, tables: readonly string[], { ignored }: AppProfile): InTable[] {
+  return tables
+    .filter((table) => table === ANY || !ignored.hasTable(table))
+    .map((table) => ({ service, table }));
+}
+
+/**
+ * Returns breakpoints for the steps. A batch of statements gets only one breakpoint, and a loop only a few.
+ *
+ * @param options.isInside whether to pause each statement between its write and its automatic commit
+ */
+export function toBreakpoints(steps: readonly Step[], { isInside = false } = {}): Breakpoint[] {
+  // The proxy holds back whole chunks of bytes, so statements that a driver sends in one chunk are held together.
+  const batches = Map.groupBy(steps, ({ statement: { service, connection, bytes } }) =>
     [service, connection, bytes].join(),
   );
-  const firsts = [...pieces.values()].map(([step]) => step);
-  return [...Map.groupBy(firsts, ({ statement }) => statement.name).values()]
-    .flatMap((loop) => [...loop.slice(0, LOOP_HEAD), ...loop.slice(LOOP_HEAD).slice(-1)])
-    .map(({ statement, occurrence }) => {
-      const { service, template, name, isJob } = statement;
-      return {
-        service,
-        template,
-        name,
-        isJob,
-        occurrence,
-        isInside,
-        isRead: isRead(statement),
-        isClaim: isClaim(statement),
-      };
-    });
+  const firstOfEachBatch = [...batches.values()].map(([step]) => step);
+  const loops = Map.groupBy(firstOfEachBatch, ({ statement }) => statement.name);
+  return [...loops.values()].flatMap(pickIterations).map(({ statement, occurrence }) => ({
+    service: statement.service,
+    template: statement.template,
+    name: statement.name,
+    isJob: statement.isJob,
+    occurrence,
+    isInside,
+    isRead: isRead(statement),
+    isClaim: isClaim(statement),
+  }));
+}
+
+function pickIterations(loop: readonly Step[]): Step[] {
+  return loop.filter((_, index) => index < FIRST_ITERATIONS || index === loop.length - 1);
 }

@@ -1,10 +1,18 @@
 /**
- * Bookkeeping is what a request writes whatever becomes of it, such as the count of a rate limiter or a line of an
- * access log. It tells nothing about who has won a race. No name of a table says what it is for, so this goes by when
- * a request writes there. judge/exemptions.ts says which differences in it are accepted.
+ * Learns which of a request's writes are *bookkeeping*: data that the request writes whether or not it succeeds, such
+ * as a line in an access log or the count of a rate limiter. Bookkeeping says nothing about which request has won a
+ * race, so the judge accepts many differences in it (judge/exemptions.ts).
+ *
+ * The name of a table does not tell its purpose, so bookkeeping is recognised by behaviour. It is:
+ * - what a request writes even when it is refused (`learnRefusal`);
+ * - what a request adds or counts after a broken connection has made it fail (`learnFailure`);
+ * - any number in a Redis key that has an expiry.
+ *
+ * A `State` is the rows that a run has changed, and a `Mismatch` is a row in which two states differ.
  */
 import { type Observation, hasSucceeded, listStatements } from '../observation/observation.ts';
 import {
+  type InTable,
   type Mismatch,
   type Row,
   type State,
@@ -22,74 +30,89 @@ import { writes } from '../observation/statement.ts';
 import type { ProfileData } from './data.ts';
 import type { Noise } from './noise.ts';
 
-/** Stands for rows that come or go, among the columns that are updated. */
-const ROWS = '';
+/** Takes the place of a column's name if the bookkeeping inserts or deletes whole rows. */
+const WHOLE_ROW = '';
 
 export class Bookkeeping {
-  readonly #known: Set<string>;
+  /** The columns that are known to be bookkeeping, by `toBookkeepingKey`. */
+  readonly #knownColumns: Set<string>;
   readonly #noise: Noise;
 
   constructor(data: ProfileData, noise: Noise) {
-    this.#known = data.bookkeeping;
+    this.#knownColumns = data.bookkeeping;
     this.#noise = noise;
   }
 
   /**
-   * Learns what a request writes when it is turned away in a serial run.
+   * Learns what a request writes when it is refused, in a run without overlap or faults. Does nothing if no request of
+   * the run was refused.
    *
-   * @param alone for a pair: each of its requests alone
+   * @param aloneRuns if the run has two requests: a run of each request by itself, in the order of `run.requests`
    */
-  learnRefusal(run: Observation, alone: readonly Observation[] = []): void {
-    const refused = run.outcomes.findIndex(({ type }) => type === 'refused');
-    if (refused < 0) return;
-    const [found, ofOther = []] = this.#noise.mask([run, ...alone.filter((_, at) => at !== refused)]);
-    const statements = listStatements(run, refused);
-    for (const mismatches of groupByTable(listMismatches(found, ofOther)))
-      if (statements.some((statement) => writes(statement, mismatches[0])))
-        this.#add(run.requests[refused], mismatches);
+  learnRefusal(run: Observation, aloneRuns: readonly Observation[] = []): void {
+    const refusedIndex = run.outcomes.findIndex(({ type }) => type === 'refused');
+    if (refusedIndex < 0) return;
+    const runsOfOtherRequest = aloneRuns.filter((_, index) => index !== refusedIndex);
+    const [state, stateOfOtherRequest = []] = this.#noise.mask([run, ...runsOfOtherRequest]);
+    const refusedStatements = listStatements(run, refusedIndex);
+    // What the other request does not explain is due to the refused request, if that has written to the table.
+    for (const mismatches of groupByTable(listMismatches(state, stateOfOtherRequest)))
+      if (refusedStatements.some((statement) => writes(statement, mismatches[0])))
+        this.#remember(run.requests[refusedIndex], mismatches);
   }
 
-  /** Learns what a request still adds or counts after a broken connection has made it fail. */
-  learnFailure(trial: Observation, alone: Observation): void {
-    if (hasSucceeded(trial)) return;
-    const brokenAt = trial.sent.findIndex(({ isAtBreakpoint }) => isAtBreakpoint);
-    const [found, expected] = this.#noise.mask([trial, alone]);
-    // A retry writes again where the request has written before.
-    const writtenLater = listTables(expected).filter(
-      (table) => trial.sent.findIndex((statement) => writes(statement, table)) > brokenAt,
-    );
-    const rows = found.filter((row) => hasTable(writtenLater, row));
-    this.#add(trial.requests[0], listMismatches(rows, []).filter(isEntryOrCount));
+  /**
+   * Learns what a request still adds or counts after a broken connection has made it fail.
+   *
+   * @param brokenRun a run of one request, in which a connection was broken
+   * @param aloneRun a run of the same request without a fault
+   */
+  learnFailure(brokenRun: Observation, aloneRun: Observation): void {
+    if (hasSucceeded(brokenRun)) return;
+    const breakIndex = brokenRun.sent.findIndex(({ isAtBreakpoint }) => isAtBreakpoint);
+    const [brokenState, normalState] = this.#noise.mask([brokenRun, aloneRun]);
+    // Only a table's first write counts. A later write after the break may be a retry of the request's real work.
+    const isFirstWrittenAfterBreak = (table: InTable): boolean =>
+      brokenRun.sent.findIndex((statement) => writes(statement, table)) > breakIndex;
+    const tables = listTables(normalState).filter(isFirstWrittenAfterBreak);
+    const rows = brokenState.filter((row) => hasTable(tables, row));
+    this.#remember(brokenRun.requests[0], listMismatches(rows, []).filter(isEntryOrCount));
   }
 
-  /** Whether the difference lies in the bookkeeping of any of these requests. */
+  /** Whether the mismatch lies entirely in the bookkeeping of these requests. */
   covers(mismatch: Mismatch, requests: readonly string[]): boolean {
-    const isKnown = (place: string): boolean =>
-      requests.some((request) => this.#known.has(`${request}\n${place}`));
-    return isExpiringCounter(mismatch.row) || listPlaces(mismatch).every(isKnown);
+    const isKnown = (column: string): boolean =>
+      requests.some((request) => this.#knownColumns.has(toBookkeepingKey(request, mismatch.row, column)));
+    return isExpiringCounter(mismatch.row) || listColumns(mismatch).every(isKnown);
   }
 
-  /** The state without the bookkeeping of these requests. */
+  /** Returns the state without the bookkeeping of these requests. */
   strip(state: State, requests: readonly string[]): State {
     return state.filter((row) => !this.covers(toMismatch(row), requests));
   }
 
-  /** Whether the run has changed anything but noise and bookkeeping. */
+  /** Whether the run has changed anything but bookkeeping and noise, such as timestamps. */
   hasEffect(run: Observation): boolean {
     return this.#noise.findState(run).some((row) => !this.covers(toMismatch(row), run.requests));
   }
 
-  #add(request: string, mismatches: readonly Mismatch[]): void {
-    for (const place of mismatches.flatMap(listPlaces)) this.#known.add(`${request}\n${place}`);
+  #remember(request: string, mismatches: readonly Mismatch[]): void {
+    for (const mismatch of mismatches)
+      for (const column of listColumns(mismatch))
+        this.#knownColumns.add(toBookkeepingKey(request, mismatch.row, column));
   }
 }
 
-function listPlaces({ row, columns }: Mismatch): string[] {
-  const isWholeRow = columns.length === 0 || isInserted(row);
-  return (isWholeRow ? [ROWS] : columns).map((column) => `${nameTable(row)}\n${column}`);
+function toBookkeepingKey(request: string, table: InTable, column: string): string {
+  return `${request}\n${nameTable(table)}\n${column}`;
 }
 
-/** A rate limiter counts in a key that expires. */
+function listColumns({ row, columns }: Mismatch): readonly string[] {
+  const isWholeRow = columns.length === 0 || isInserted(row);
+  return isWholeRow ? [WHOLE_ROW] : columns;
+}
+
+/** Whether the row is a Redis key with a number and an expiry, which is how rate limiters count. */
 function isExpiringCounter(row: Row): boolean {
   return expires(row) && typeof row.after?.['value'] === 'number';
 }

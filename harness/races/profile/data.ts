@@ -1,110 +1,123 @@
 /**
- * All that a search has learned about an application, as one value. It holds for every start of the application. It has
- * no functions, so `structuredClone` and `v8.serialize` keep it whole, and a stored trial can be judged again.
+ * Everything that a search for races has learned about an application, as one value. The classes of this folder fill
+ * and query it (see profile.ts). It stays valid when the application is restarted. It contains no functions, so
+ * `v8.serialize` can store it, and a stored search can be judged again (test/tools/races/capture.ts).
+ *
+ * A *trial* runs one or two requests, and then restores the data. *Noise* is data that differs between equal runs,
+ * such as generated ids. A *job* is work that a worker or a timer does for a request. A *poll* is a statement with
+ * which a worker looks for a job.
  */
 import type { InTable } from '../observation/state.ts';
 import type { ObservedStatement, Poll } from '../observation/statement.ts';
 import type { Change } from '../../databases/change.ts';
 import type { Variation } from './variation.ts';
 
-/** By service, table, row and column, and then by the path in the value. */
-export type NoisyPlaces = Map<string, Map<string, Variation>>;
+/** The noise in one column of one row, by the path within the column's JSON value. A plain value has the path ''. */
+export type CellNoise = Map<string, Variation>;
+/** The noise of all cells that have any, by `toCellKey` (noise.ts). */
+export type NoiseByCell = Map<string, CellNoise>;
 
-/** What happens to one table while no request runs. */
+/** How one table changes while no request runs. */
 export interface TimerWrites {
-  /** For each column that is updated: the rows. */
+  /** For each column that gets updated: the labels (`labelRow`) of the updated rows. */
   readonly columns: Map<string, Set<string>>;
-  /** The rows that come and go, without their numbers and tokens. */
+  /** The rows that get inserted or deleted, as JSON with `#` in place of each number and token. */
   readonly shapes: Set<string>;
 }
 
-/** What a request does alone. `changed` has a row of each table. */
+/** What a request does when it runs by itself. */
 export interface TypicalRun {
+  /** The statements of the request and its jobs. */
   readonly sent: readonly ObservedStatement[];
+  /** One changed row of each table that the run changes. */
   readonly changed: readonly Change[];
 }
 
-/** The work that workers or timers do for one request. */
+/** All the work that workers or timers do for one request. If the request enqueues several jobs, this covers all. */
 export interface Job {
-  /** The polls that take it. None if it runs on a timer. */
+  /** The polls with which workers take the job. Empty if a timer runs the job. */
   readonly polls: readonly Poll[];
   readonly statements: readonly ObservedStatement[];
+  /** The job's statements together with the statements of its request. */
   readonly withRequest: readonly ObservedStatement[];
-  /** The name of its last statement. */
+  /** The name of the last statement. Its arrival shows that the work is over. */
   readonly ending: string;
-  /** If there are several jobs: the names of the last statement of each. */
+  /** If there are several jobs: the name of the last statement of each job but the final job. */
   readonly endings: readonly string[];
-  /** The names of the statements with which it tells a queue that it is done. */
+  /** The names of the acknowledgements: the statements with which the worker tells the queue that the job is done. */
   readonly acks: readonly string[];
-  /** The longest time that has passed before any of its statements. */
+  /** The longest time between a statement of the job and the statement before it. */
   readonly silenceMs: number;
 }
 
+/** The tables and Redis keys that belong to job queues. queues.ts learns them. */
 export interface QueueTables {
-  /** The idle traffic from which these were learned. */
+  /** All polls that were known when these tables were learned. */
   readonly polls: readonly Poll[];
   /** The tables from which workers take jobs. */
   readonly polled: readonly InTable[];
-  /** `table` is the beginning of a queue's names, such as `pgboss.`. */
+  /** The schemas and key prefixes that belong to a queue as a whole. Here, `table` is a prefix such as `pgboss.`. */
   readonly prefixes: readonly InTable[];
-  /** The polled tables that hold data of the application. */
+  /** The polled tables that also hold the application's data, such as `orders` with a column `state`. */
   readonly shared: readonly InTable[];
-  /** The keys that a job writes and leaves as they were, such as a list of the jobs in progress. */
+  /** The Redis keys that a job writes but leaves as they were, such as a list of the jobs in progress. */
   readonly transient: readonly InTable[];
 }
 
 export class ProfileData {
-  /** When the search began, in milliseconds since 1970. */
+  /** When the search's process began, in milliseconds since 1970. */
   readonly startedMs: number = performance.timeOrigin;
-  /** The target's. */
+  /** The target's `ignore`: the tables, columns and keys that the user does not want compared. */
   readonly ignore: readonly string[];
 
-  /** By the requests of the equal runs that have differed there. */
-  readonly noise = new Map<string, NoisyPlaces>();
-  /** The same as `table.column`, for people. */
+  /** The noise of each request or pair of requests, by `toRequestsKey` (noise.ts). */
+  readonly noise = new Map<string, NoiseByCell>();
+  /** The names of the noisy data for the report, such as `orders.token`. */
   readonly noiseColumns = new Set<string>();
-  /** For each request: the positions of the words in its response that differ between equal runs. */
+  /** By request name: the indexes of the words in its response that differ between equal runs. */
   readonly responseNoise = new Map<string, Set<number>>();
-  /** By table. */
+  /** The changes that happen while no request runs, by `toTableKey`. */
   readonly timers = new Map<string, TimerWrites>();
-  /** As request, service, table and column. */
+  /** The columns that a request writes whether or not it succeeds, by `toBookkeepingKey` (bookkeeping.ts). */
   readonly bookkeeping = new Set<string>();
-  /** The tables that a request or a job reads, updates or deletes from. */
+  /** The tables that a request or a job reads, updates or deletes from, by `toTableKey`. */
   readonly readTables = new Set<string>();
 
-  /** By service and poll name: the kinds of replies that an idle application gets. */
+  /** The kinds of replies that each statement gets in the idle application, by `toPollKey` (idle-traffic.ts). */
   readonly idleReplies = new Map<string, Set<string>>();
-  /** By queue. */
+  /** The known polls, by `toQueueKey` (idle-traffic.ts). */
   readonly polls = new Map<string, Poll>();
   queues: QueueTables = { polls: [], polled: [], prefixes: [], shared: [], transient: [] };
-  /** These three are by request. */
+  /** By request name: the latest few runs of the request by itself. */
   readonly recentRuns = new Map<string, TypicalRun[]>();
+  /** By request name: what most of its `recentRuns` have in common. */
   readonly typicalRuns = new Map<string, TypicalRun>();
+  /** By request name. A request without a job has no entry. */
   readonly jobs = new Map<string, Job>();
-  /** The nodes that have worked on a job. */
+  /** The instances that have worked on a job. */
   readonly workers = new Set<string>();
-  /** For each request: how often it has come to a halt while the polls were gated. */
+  /** By request name: how often the request has got stuck while the polls were held back (execution/gate.ts). */
   readonly stalls = new Map<string, number>();
-  /** The writes, with their requests, after which a trial has waited for the polls, and no poll has found a job. */
+  /** The writes that have turned out to create no job, by `#toWriteKey` (execution/job-watch.ts). */
   readonly joblessWrites = new Set<string>();
-  /** The kinds of redelivery that a trial has waited for in vain. */
+  /** The redeliveries of jobs that a trial has waited for in vain, by `toRedeliveryKey` (execution/redelivery.ts). */
   readonly overdue = new Set<string>();
 
-  /** Whether anything has been seen to happen outside a request. */
+  /** Whether the application has shown any sign of work outside requests. */
   hasBackground = false;
-  /** Whether a survey has had the application watched for slow workers. */
+  /** Whether the idle application has been watched a second time, to find workers that poll rarely. */
   hasWatchedAgain = false;
-  /** Whether work other than the idle traffic keeps coming after a start. */
+  /** Whether statements other than polls and heartbeats keep coming after the application has started. */
   hasScheduler = false;
-  /** Whether a request has ignored the instance that it was given. */
+  /** Whether a request was handled by another instance than the instance that it was meant for. */
   ignoresInstance = false;
-  /** For each request that goes on after its response: the silence after which it is done. */
+  /** For each request whose work goes on after its response: how long a silence shows that the work is over. */
   readonly lags = new Map<string, number>();
-  /** The requests that repeat only on instances that have just started. */
+  /** The requests that give repeatable results only on freshly started instances, usually because of a cache. */
   readonly needsRestart = new Set<string>();
-  /** The requests that have been watched for jobs. A recording has them in many starting states. */
+  /** The requests that have been watched for jobs. A request that recurs in a recording is watched only once. */
   readonly watched = new Set<string>();
-  /** For each request that does its work: where it redirects to then, or an empty text if it does not. */
+  /** By request name: the route to which the request redirects when it succeeds, or '' if it does not redirect. */
   readonly redirects = new Map<string, string>();
 
   constructor(ignore: readonly string[] = []) {

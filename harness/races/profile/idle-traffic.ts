@@ -1,6 +1,11 @@
 /**
- * The statements that an application sends while no request runs: heartbeats, and above all the *polls* of empty
- * queues. A poll that gets another kind of reply than in the idle application has found a job, and is a *claim*.
+ * Tells an application's *idle traffic* from its real work. Idle traffic is the statements that the application sends
+ * while no request runs: heartbeats, cleanups, and above all the *polls* with which workers look for jobs.
+ * execution/idle-watch.ts collects that traffic for `learn`, and execution/traffic.ts asks about each later statement.
+ *
+ * No queue library is known here. A poll that gets another kind of reply than in the idle application has found a job,
+ * and is then called a *claim*. For example, `SELECT … FOR UPDATE SKIP LOCKED` is idle traffic when it returns no row,
+ * and a claim when it returns a row. A *blocking* poll, such as `BRPOP`, waits at the server until there is a job.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { ANY } from '../../databases/footprint.ts';
@@ -18,120 +23,165 @@ import {
 } from '../observation/statement.ts';
 import type { ProfileData } from './data.ts';
 
-const identify = ({ service, pollName }: SentStatement): string => `${service} ${pollName}`;
-/** Tells only none from some, because what a poll reads, such as the latest id, changes with any request. */
-const summarizeReply = ({ reply }: SentStatement): string => `${reply.status} ${reply.rows === 0}`;
+/** `bull:mail:` in the Redis key `bull:mail:wait`. */
+const KEY_PREFIX = /^.*:/;
+/** `pgboss.` in the table `pgboss.job`. */
+const SCHEMA_PREFIX = /^[^:]*\./;
 
 export class IdleTraffic {
-  readonly #replies: ProfileData['idleReplies'];
-  readonly #polls: ProfileData['polls'];
+  readonly #idleReplies: ProfileData['idleReplies'];
+  readonly #pollsByQueue: ProfileData['polls'];
 
   constructor(data: ProfileData) {
-    this.#replies = data.idleReplies;
-    this.#polls = data.polls;
+    this.#idleReplies = data.idleReplies;
+    this.#pollsByQueue = data.polls;
   }
 
   get polls(): Poll[] {
-    return [...this.#polls.values()];
+    return [...this.#pollsByQueue.values()];
   }
 
-  /** @param watchedMs stands for the interval of a statement that has come only once */
+  /**
+   * Learns from the statements that the idle application has sent, given in the order of their arrival.
+   *
+   * @param watchedMs how long the application was watched. It serves as the interval of a poll that came only once.
+   */
   learn(statements: readonly SentStatement[], watchedMs: number): void {
     for (const statement of statements)
-      getOrInsert(this.#replies, identify(statement), () => new Set()).add(summarizeReply(statement));
-    for (const [queue, repetitions] of Map.groupBy(statements.filter(touchesData), identifyQueue)) {
-      const senders = Map.groupBy(repetitions, ({ from }) => from);
-      const gaps = [...senders.values()].flatMap((sent) =>
-        sent.slice(1).map(({ atMs }, at) => atMs - sent[at].atMs),
-      );
-      const poll = getOrInsert(this.#polls, queue, () => toPoll(repetitions[0]));
-      poll.intervalMs = gaps.length === 0 ? watchedMs : gaps.reduce((a, b) => Math.max(a, b));
+      getOrInsert(this.#idleReplies, toPollKey(statement), () => new Set()).add(toReplyKind(statement));
+    for (const [queueKey, repetitions] of Map.groupBy(statements.filter(touchesData), toQueueKey)) {
+      const repetitionsBySender = Map.groupBy(repetitions, ({ from }) => from);
+      const gapsMs = [...repetitionsBySender.values()].flatMap(listGapsMs);
+      const poll = getOrInsert(this.#pollsByQueue, queueKey, () => createPoll(repetitions[0]));
+      poll.intervalMs = gapsMs.length === 0 ? watchedMs : gapsMs.reduce((a, b) => Math.max(a, b));
       poll.isEmpty = repetitions.every(foundNothing);
       poll.repeats = repetitions.length > 1;
-      poll.isRare = gaps.length === 0 && !poll.isEmpty;
-      for (const sender of senders.keys()) poll.senders.add(sender);
+      poll.isRare = gapsMs.length === 0 && !poll.isEmpty;
+      for (const sender of repetitionsBySender.keys()) poll.senders.add(sender);
     }
   }
 
-  /** Also learns who sends the poll. */
+  /**
+   * Returns the poll that the statement repeats, if any, and adds the statement's sender to that poll. A blocking
+   * command always counts as a poll, even if the idle application has not sent it.
+   */
   findPoll(statement: SentStatement): Poll | undefined {
-    if (isBlocking(statement)) getOrInsert(this.#polls, identifyQueue(statement), () => toPoll(statement));
+    if (isBlocking(statement))
+      getOrInsert(this.#pollsByQueue, toQueueKey(statement), () => createPoll(statement));
     else if (this.#findIdleReplies(statement) === undefined) return undefined;
-    // The poll of another queue must not show this queue as empty. But the text of some polls never repeats.
-    const candidates = foundNothing(statement) ? this.polls.filter(({ repeats }) => !repeats) : this.polls;
-    const poll =
-      this.#polls.get(identifyQueue(statement)) ??
-      candidates.find(({ pollName }) => pollName === statement.pollName);
+    const poll = this.#pollsByQueue.get(toQueueKey(statement)) ?? this.#findSimilarPoll(statement);
     poll?.senders.add(statement.from);
     return poll;
   }
 
-  /** Also learns which blocking commands are only signals. */
+  /** Classifies the statement. On a claim, this also marks the blocking commands of the same queue as `isSignal`. */
   findRole(statement: SentStatement): ClassifiedStatement['role'] {
     if (statement.traits.isKeepAlive === true) return 'idle';
     const idleReplies = this.#findIdleReplies(statement);
     if (idleReplies === undefined && !isBlocking(statement)) return 'work';
-    if (statement.isOpen || ['missing', 'unsent'].includes(statement.reply.status)) return 'idle';
-    if (isBlocking(statement) ? foundNothing(statement) : idleReplies?.has(summarizeReply(statement)))
-      return 'idle';
-    if (hasFailed(statement) || foundNothing(statement) || !touchesData(statement)) return 'work';
+
+    const lacksReply = statement.isOpen || ['missing', 'unsent'].includes(statement.reply.status);
+    if (lacksReply) return 'idle';
+    const hasIdleReply = isBlocking(statement)
+      ? foundNothing(statement)
+      : idleReplies?.has(toReplyKind(statement));
+    if (hasIdleReply) return 'idle';
+    const hasFoundJob = touchesData(statement) && !hasFailed(statement) && !foundNothing(statement);
+    if (!hasFoundJob) return 'work';
+
     const poll = this.findPoll(statement);
+    // If a script takes the jobs, the blocking commands of its queue only wake the worker.
     if (poll?.isBlocking === false) for (const signal of this.listBlockingPolls(poll)) signal.isSignal = true;
     return poll?.isSignal === true ? 'idle' : 'claim';
   }
 
-  /** The blocking commands that wake the workers of the poll's queue. */
+  /** Returns the blocking commands with which workers wait for the poll's queue. */
   listBlockingPolls(poll: Poll): Poll[] {
-    return this.polls.filter((other) => other.isBlocking && sharesQueue(other, poll));
+    return this.polls.filter((candidate) => candidate.isBlocking && sharesQueue(candidate, poll));
   }
 
-  /** Most applications have no idle traffic, and a template is long to hash. */
+  /** Finds a poll that differs from the statement only in its values, as a poll with a changing cursor does. */
+  #findSimilarPoll(statement: SentStatement): Poll | undefined {
+    // If a poll always has the same values, other values mean another queue. An empty reply from that other queue must
+    // not be taken as proof that this poll's queue is empty.
+    const candidates = foundNothing(statement) ? this.polls.filter(({ repeats }) => !repeats) : this.polls;
+    return candidates.find(({ pollName }) => pollName === statement.pollName);
+  }
+
   #findIdleReplies(statement: SentStatement): ReadonlySet<string> | undefined {
-    return this.#replies.size === 0 ? undefined : this.#replies.get(identify(statement));
+    // Most applications have no idle traffic. The first test saves them the hashing of a long key for each statement.
+    return this.#idleReplies.size === 0 ? undefined : this.#idleReplies.get(toPollKey(statement));
   }
 }
 
-/** Where a poll takes its jobs from. It may join further tables. */
+/** Returns the tables that a poll takes jobs from: those it writes, or else the first it reads, without joins. */
 export function listPolled({ footprint: { reads, writes } }: TableUser): readonly string[] {
-  // That is also the pattern of all keys without a word.
-  return (writes.length > 0 ? writes : reads.slice(0, 1)).filter((table) => table !== ANY);
+  const tables = writes.length > 0 ? writes : reads.slice(0, 1);
+  // A Redis key without any plain word has the pattern `*`, which would be mistaken for "every table".
+  return tables.filter((table) => table !== ANY);
 }
 
-/** The schema of the poll's tables, or what the keys of its script begin with: `pgboss.`, `bull:mail:`. */
+/**
+ * Returns what the names of all the poll's tables begin with: an SQL schema such as `pgboss.`, or the prefix of a
+ * script's keys such as `bull:mail:`. Returns undefined if there is no such prefix.
+ */
 export function findPrefix(poll: Poll): string | undefined {
-  const names = listPolled(poll);
-  const isScript = poll.traits.verb === 'script' && names.length > 1;
-  const prefix = (isScript ? /^.*:/ : /^[^:]*\./).exec(names.at(0) ?? '')?.[0];
-  return names.every((name) => name.startsWith(prefix ?? '')) ? prefix : undefined;
+  const tables = listPolled(poll);
+  const isScriptWithSeveralKeys = poll.traits.verb === 'script' && tables.length > 1;
+  const pattern = isScriptWithSeveralKeys ? KEY_PREFIX : SCHEMA_PREFIX;
+  const prefix = pattern.exec(tables.at(0) ?? '')?.[0];
+  if (prefix === undefined) return undefined;
+  return tables.every((table) => table.startsWith(prefix)) ? prefix : undefined;
 }
 
-/** Whether they are the same poll, or a blocking command and a script of one queue. */
-export function sharesQueue(poll: Poll | undefined, other: Poll): boolean {
-  if (poll?.service !== other.service) return false;
-  if (poll.isBlocking === other.isBlocking) return poll === other;
-  const [command, script] = poll.isBlocking ? [poll, other] : [other, poll];
+/** Whether the two polls are the same, or are the blocking command and the script of one queue, as in BullMQ. */
+export function sharesQueue(poll: Poll | undefined, otherPoll: Poll): boolean {
+  if (poll?.service !== otherPoll.service) return false;
+  if (poll.isBlocking === otherPoll.isBlocking) return poll === otherPoll;
+  const blockingCommand = poll.isBlocking ? poll : otherPoll;
+  const script = poll.isBlocking ? otherPoll : poll;
   const prefix = findPrefix(script);
-  return prefix !== undefined && listPolled(command).some((key) => key.startsWith(prefix));
+  return prefix !== undefined && listPolled(blockingCommand).some((key) => key.startsWith(prefix));
 }
 
-/** Whether the statement may give the poll something to find. */
+/** Whether the statement may have written a job that the poll can find. */
 export function feeds(statement: SentStatement, poll: TableUser): boolean {
   if (statement.service !== poll.service || !tookEffect(statement)) return false;
   const { writes, mayWrite } = statement.footprint;
-  const written = writes.length > 0 ? writes : mayWrite;
-  const polled = listPolled(poll);
-  const isOpaque = polled.length === 0 && poll.footprint.mayRead.includes(ANY);
-  return isOpaque ? written.length > 0 : written.some((table) => [ANY, ...polled].includes(table));
+  const writtenTables = writes.length > 0 ? writes : mayWrite;
+  const polledTables = listPolled(poll);
+  const mayPollAnyTable = polledTables.length === 0 && poll.footprint.mayRead.includes(ANY);
+  if (mayPollAnyTable) return writtenTables.length > 0;
+  return writtenTables.some((table) => table === ANY || polledTables.includes(table));
 }
 
-function toPoll(statement: SentStatement): Poll {
+/** Returns a poll with default values, which `learn` replaces if the idle application sends the poll. */
+function createPoll(statement: SentStatement): Poll {
   const { service, footprint, traits, pollName } = statement;
-  const unknown = { senders: new Set<string>(), intervalMs: 0, isEmpty: true };
-  return { service, footprint, traits, pollName, isBlocking: isBlocking(statement), ...unknown };
+  const defaults = { senders: new Set<string>(), intervalMs: 0, isEmpty: true };
+  return { service, footprint, traits, pollName, isBlocking: isBlocking(statement), ...defaults };
 }
 
-/** The name of a queue is among the values. Some workers list their queues in a random order. */
-function identifyQueue(statement: SentStatement): string {
+/** Returns the times between consecutive statements. */
+function listGapsMs(statements: readonly SentStatement[]): number[] {
+  return statements.slice(1).map(({ atMs }, previousIndex) => atMs - statements[previousIndex].atMs);
+}
+
+/** Returns a key that is equal for statements which differ only in their values. */
+function toPollKey({ service, pollName }: SentStatement): string {
+  return `${service} ${pollName}`;
+}
+
+/**
+ * Like `toPollKey`, but it includes the statement's keys or words, because the name of the queue is among them. They
+ * are sorted, because some workers list their queues in a random order.
+ */
+function toQueueKey(statement: SentStatement): string {
   const words = statement.dataKind === 'key' ? listPolled(statement) : withoutIds(statement.text).split(' ');
-  return `${identify(statement)} ${words.toSorted().join(' ')}`;
+  return `${toPollKey(statement)} ${words.toSorted().join(' ')}`;
+}
+
+/** Only the status counts, and whether there are rows. A poll's data, such as the latest id, changes with requests. */
+function toReplyKind({ reply }: SentStatement): string {
+  return `${reply.status} ${reply.rows === 0}`;
 }

@@ -1,4 +1,11 @@
-/** The changes that the judge does not see: those that the target's `ignore` names, and those of timers. */
+/**
+ * Removes two kinds of changes from the data of a run, before the judge of races compares that data:
+ *
+ * - Changes that the target's `ignore` names. An entry is a table (`page_view`), a column (`users.last_seen`) or a
+ *   Redis key, and `*` matches any text (`rate:*`).
+ * - Changes of *timers*: whatever the application was seen to write while no request ran, such as a worker's heartbeat.
+ *   Such writes fall into some runs and not into others.
+ */
 import { getOrInsert } from '../../base/collections.ts';
 import { canonical, equal } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';
@@ -8,83 +15,100 @@ import type { ProfileData, TimerWrites } from './data.ts';
 
 export class Ignored {
   readonly #data: ProfileData;
+  /** The regular expression for each entry of `ignore`. */
   readonly #patterns: ReadonlyMap<string, RegExp>;
-  /** For each name that was asked about: the entries of `ignore` that match it. */
-  readonly #matches = new Map<string, string[]>();
+  /** For each name that has been looked up: the entries of `ignore` that match the name. */
+  readonly #matchingEntries = new Map<string, string[]>();
 
   constructor(data: ProfileData) {
-    const toPattern = (entry: string): RegExp =>
-      new RegExp(`^${entry.replaceAll(/[^\w*]/g, String.raw`\$&`).replaceAll('*', '.*')}$`, 's');
     this.#data = data;
-    this.#patterns = new Map(data.ignore.map((entry) => [entry, toPattern(entry)]));
+    this.#patterns = new Map(data.ignore.map((entry) => [entry, compileWildcards(entry)]));
   }
 
-  /** The entries that no data has matched. */
+  /** The entries of `ignore` that have matched nothing so far. The report has a note about them. */
   get unused(): string[] {
-    const used = [...this.#matches.values()].flat();
-    return [...this.#patterns.keys()].filter((entry) => !used.includes(entry));
+    const usedEntries = [...this.#matchingEntries.values()].flat();
+    return [...this.#patterns.keys()].filter((entry) => !usedEntries.includes(entry));
   }
 
-  /** Whether the target ignores all of this table. */
+  /** Whether `ignore` names the whole table. This also serves to look up a route that must not be raced. */
   hasTable(table: string): boolean {
-    return this.#isNamed(table) || this.#isNamed(`${table}.*`);
+    return this.#matchesEntry(table) || this.#matchesEntry(`${table}.*`);
   }
 
-  hasTimer(place: InTable): boolean {
-    return this.#data.timers.has(nameTable(place));
+  /** Whether a timer has been seen to write to the table. */
+  hasTimer(table: InTable): boolean {
+    return this.#data.timers.has(nameTable(table));
   }
 
-  /** Returns what it has learned, as `table.column` or `some rows of table`. */
+  /**
+   * Learns from a change that was made while no request ran. Returns the report's names for the data that is left out
+   * from then on, such as `worker.seen_at` or `some rows of heartbeat`.
+   */
   learnTimer(change: Change): string[] {
     const { table, before, after } = change;
-    const timer = getOrInsert(this.#data.timers, nameTable(change), (): TimerWrites => ({
+    const timerWrites = getOrInsert(this.#data.timers, nameTable(change), (): TimerWrites => ({
       columns: new Map(),
       shapes: new Set(),
     }));
     if (before === null || after === null) {
-      timer.shapes.add(toShape(change));
+      timerWrites.shapes.add(toRowShape(change));
       return [`some rows of ${table}`];
     }
-    const columns = Object.keys(after).filter((column) => !equal(before[column], after[column]));
-    for (const column of columns) getOrInsert(timer.columns, column, () => new Set()).add(labelRow(change));
-    return columns.map((column) => `${table}.${column}`);
+    const updatedColumns = Object.keys(after).filter((column) => !equal(before[column], after[column]));
+    for (const column of updatedColumns)
+      getOrInsert(timerWrites.columns, column, () => new Set()).add(labelRow(change));
+    return updatedColumns.map((column) => `${table}.${column}`);
   }
 
+  /** Returns the changes without the ignored rows. In the remaining rows, ignored columns appear unchanged. */
   filter(changes: readonly Change[]): readonly Change[] {
-    if (this.#patterns.size + this.#data.timers.size === 0) return changes;
+    if (this.#patterns.size === 0 && this.#data.timers.size === 0) return changes;
     return changes.flatMap((change) => {
-      const { table, before, after } = change;
-      const timer = this.#data.timers.get(nameTable(change));
-      if (this.hasTable(table) || this.#isNamedKey(change)) return [];
-      if (!isUpdated(change) && timer?.shapes.has(toShape(change)) === true) return [];
-      const hidden = Object.keys(after ?? {}).filter(
-        (column) => this.#isNamed(`${table}.${column}`) || isTimedRow(change, timer?.columns.get(column)),
-      );
-      if (hidden.length === 0) return change;
-      const kept = Object.fromEntries(hidden.map((column) => [column, before?.[column] ?? null]));
-      return { ...change, after: { ...after, ...kept } };
+      const timerWrites = this.#data.timers.get(nameTable(change));
+      if (this.hasTable(change.table) || this.#isIgnoredKey(change)) return [];
+      const isRowOfTimer = !isUpdated(change) && timerWrites?.shapes.has(toRowShape(change)) === true;
+      return isRowOfTimer ? [] : this.#revertIgnoredColumns(change, timerWrites);
     });
   }
 
-  #isNamedKey({ kind, before, after }: Change): boolean {
-    return kind === 'key' && this.#isNamed((after ?? before)?.['key'] as string);
+  #revertIgnoredColumns(change: Change, timerWrites: TimerWrites | undefined): Change {
+    const { table, before, after } = change;
+    const ignoredColumns = Object.keys(after ?? {}).filter(
+      (column) => this.#matchesEntry(`${table}.${column}`) || isUpdatedByTimer(change, column, timerWrites),
+    );
+    if (ignoredColumns.length === 0) return change;
+    const oldValues = Object.fromEntries(ignoredColumns.map((column) => [column, before?.[column] ?? null]));
+    return { ...change, after: { ...after, ...oldValues } };
   }
 
-  #isNamed(name: string): boolean {
-    const listEntries = (): string[] =>
+  /** The `table` of a Redis key is a pattern such as `cart:*`, but `ignore` may also name the key itself. */
+  #isIgnoredKey({ kind, before, after }: Change): boolean {
+    return kind === 'key' && this.#matchesEntry((after ?? before)?.['key'] as string);
+  }
+
+  #matchesEntry(name: string): boolean {
+    const listMatches = (): string[] =>
       [...this.#patterns].flatMap(([entry, pattern]) => (pattern.test(name) ? entry : []));
-    return getOrInsert(this.#matches, name, listEntries).length > 0;
+    return getOrInsert(this.#matchingEntries, name, listMatches).length > 0;
   }
 }
 
-/** A timer that has been seen at several rows goes through them all. */
-function isTimedRow(change: Change, timedRows: ReadonlySet<string> | undefined): boolean {
-  if (timedRows === undefined || isInserted(change)) return false;
-  return timedRows.size > 1 || timedRows.has(labelRow(change));
+/** In an entry of `ignore`, `*` matches any text, and every other character matches only itself. */
+function compileWildcards(entry: string): RegExp {
+  const escaped = entry.replaceAll(/[^\w*]/g, String.raw`\$&`);
+  return new RegExp(`^${escaped.replaceAll('*', '.*')}$`, 's');
 }
 
-function toShape({ before, after }: Change): string {
-  return canonical(after ?? before).replaceAll(WORD, (word) =>
-    /\d/.test(word) || looksRandom(word) ? '#' : word,
-  );
+function isUpdatedByTimer(change: Change, column: string, timerWrites: TimerWrites | undefined): boolean {
+  const rowLabels = timerWrites?.columns.get(column);
+  if (rowLabels === undefined || isInserted(change)) return false;
+  // A timer that has updated the column in several rows is assumed to update it in all rows.
+  return rowLabels.size > 1 || rowLabels.has(labelRow(change));
+}
+
+/** Returns the row as JSON with `#` for each number and token, so that all rows which one timer inserts look alike. */
+function toRowShape({ before, after }: Change): string {
+  const mayVary = (word: string): boolean => /\d/.test(word) || looksRandom(word);
+  return canonical(after ?? before).replaceAll(WORD, (word) => (mayVary(word) ? '#' : word));
 }

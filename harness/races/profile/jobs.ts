@@ -1,6 +1,10 @@
 /**
- * The *jobs* of each request: the work that a worker, or a timer, does for it. The statements of rare timers fall into
- * trials too, so only what comes in most runs of a request alone counts.
+ * Learns the *job* of each request: the work that a worker or a timer does for the request, such as sending an order's
+ * email. execution/ uses this to know when a run is over, and planning/ to disturb only statements that recur.
+ *
+ * The job is learned from runs of the request by itself. Statements of unrelated timers fall into such runs by chance,
+ * so only the *typical* statements count: those that come in most of the recent runs. A *poll* is a statement with
+ * which a worker looks for a job, and a *claim* is a poll that has found one.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { Observation } from '../observation/observation.ts';
@@ -10,7 +14,12 @@ import type { Job, ProfileData, TypicalRun } from './data.ts';
 import { feeds } from './idle-traffic.ts';
 import type { Queues } from './queues.ts';
 
-const RUNS_KEPT = 3;
+/** Three is the smallest number of runs in which a majority can outvote one unusual run. */
+const RECENT_RUNS_MAX = 3;
+/** After this many stalls, polls are not held back for a request. A single stall may just be a slow first run. */
+const GATE_STALLS_MAX = 2;
+
+type Statements = readonly ObservedStatement[];
 
 export class Jobs {
   readonly #data: ProfileData;
@@ -21,11 +30,12 @@ export class Jobs {
     this.#queues = queues;
   }
 
-  /** Those that take the jobs of any request. */
+  /** The polls that take the job of any request. */
   get polls(): Poll[] {
     return [...new Set([...this.#data.jobs.values()].flatMap(({ polls }) => polls))];
   }
 
+  /** Returns undefined if the request is not known to have a job. */
   find(request: string): Job | undefined {
     return this.#data.jobs.get(request);
   }
@@ -34,96 +44,112 @@ export class Jobs {
     return requests.flatMap((request) => this.find(request) ?? []);
   }
 
-  /** Whether a worker takes the request's job, and not a timer. */
+  /** Whether the request has a job that a worker takes from a queue, as opposed to a job that a timer runs. */
   hasWorker(request: string): boolean {
     return Boolean(this.find(request)?.polls.length);
   }
 
-  /** Not if a request waits for its own job, or sends the same statement as a poll. A first run may only be slow. */
+  /**
+   * Whether the polls may be held back while these requests run (execution/gate.ts). That stalls a request which waits
+   * for its own job, or which sends the same statement as a poll.
+   */
   mayGate(requests: readonly string[]): boolean {
-    return requests.every((request) => (this.#data.stalls.get(request) ?? 0) < 2);
+    return requests.every((request) => (this.#data.stalls.get(request) ?? 0) < GATE_STALLS_MAX);
   }
 
-  /** What the request sends alone, with its jobs. */
-  listTypical(request: string): readonly ObservedStatement[] {
+  /** Returns the typical statements of the request and its job. Empty if the request has never run by itself. */
+  listTypical(request: string): Statements {
     return this.#data.typicalRuns.get(request)?.sent ?? [];
   }
 
-  /** Whether the statement is neither a part of the request nor of its typical jobs. */
+  /** Whether the statement is background work or queue traffic that has fallen into the request's run by chance. */
   isUnrelated(request: string, statement: ObservedStatement): boolean {
     if (statement.isJob) return !hasNamed(this.find(request)?.statements ?? [], statement.name);
     return this.#queues.owns(statement) && !hasNamed(this.listTypical(request), statement.name);
   }
 
-  /** Takes a run of one request without a fault. */
+  /** Learns from a run of one request without a fault. */
   learn(run: Observation): void {
     const [request] = run.requests;
-    const { sent } = this.#learnTypical(run);
-    const ofJobs = sent.filter(({ isJob, poll }) => isJob && poll?.isSignal !== true);
-    const candidates = ofJobs.some(isWrite) ? ofJobs : [];
-    const polls = [
-      ...new Set(
-        listFedClaims(sent).flatMap((claim) => (candidates.includes(claim) ? (claim.poll ?? []) : [])),
-      ),
-    ];
-    if (polls.length + this.polls.length > 0) this.#queues.learn([...polls, ...this.polls]);
+    const { sent } = this.#learnTypicalRun(run);
+    const background = sent.filter(({ isJob, poll }) => isJob && poll?.isSignal !== true);
+    // Background work that only reads leaves no data to compare, so it does not count as a job.
+    const candidates = background.some(isWrite) ? background : [];
+    const claims = listClaimsCausedByRun(sent).filter((claim) => candidates.includes(claim));
+    const polls = [...new Set(claims.flatMap(({ poll }) => poll ?? []))];
+
+    // The queues are learned first, because `isMaintenance` and `#describeJob` depend on them.
+    const claimingPolls = [...polls, ...this.polls];
+    if (claimingPolls.length > 0) this.#queues.learn(claimingPolls);
     const statements = candidates.filter((statement) => !this.#queues.isMaintenance(statement));
     for (const { from } of statements) this.#data.workers.add(from);
     if (statements.length === 0) this.#data.jobs.delete(request);
-    else
-      this.#data.jobs.set(request, {
-        polls,
-        statements,
-        withRequest: sent,
-        ...this.#describe(statements, sent),
-      });
+    else this.#data.jobs.set(request, this.#describeJob(polls, statements, sent));
   }
 
-  #learnTypical({ requests: [request], sent, changes }: Observation): TypicalRun {
-    const runs = getOrInsert(this.#data.recentRuns, request, () => []);
-    runs.push({ sent, changed: listTables(changes) });
-    runs.splice(0, runs.length - RUNS_KEPT);
-    const statements = runs.map((run) => run.sent);
-    const tables = runs.map((run) => run.changed);
-    const typical = {
-      sent: keepCommon(statements, ({ isJob, name }) => `${isJob} ${name}`),
-      changed: keepCommon(tables, nameTable),
+  #learnTypicalRun({ requests: [request], sent, changes }: Observation): TypicalRun {
+    const recentRuns = getOrInsert(this.#data.recentRuns, request, () => []);
+    recentRuns.push({ sent, changed: listTables(changes) });
+    if (recentRuns.length > RECENT_RUNS_MAX) recentRuns.shift();
+    const statementsByRun = recentRuns.map((run) => run.sent);
+    const tablesByRun = recentRuns.map((run) => run.changed);
+    const typicalRun = {
+      sent: keepMajority(statementsByRun, ({ isJob, name }) => `${isJob} ${name}`),
+      changed: keepMajority(tablesByRun, nameTable),
     };
-    this.#data.typicalRuns.set(request, typical);
-    return typical;
+    this.#data.typicalRuns.set(request, typicalRun);
+    return typicalRun;
   }
 
-  #describe(
-    statements: Job['statements'],
-    sent: Job['withRequest'],
-  ): Pick<Job, 'ending' | 'endings' | 'acks' | 'silenceMs'> {
-    const steps = statements.filter(({ footprint }) => footprint.kind !== 'other');
-    // Each idle worker may wake up, so the number of blocking commands varies.
-    const last = steps.findLast(({ poll }) => poll?.isBlocking !== true) ?? statements[0];
-    const silences = sent.slice(1).map(({ isJob, atMs }, at) => (isJob ? atMs - sent[at].atMs : 0));
+  /** @param sent the typical statements of the request, including the job's `statements` */
+  #describeJob(polls: readonly Poll[], statements: Statements, sent: Statements): Job {
+    const onData = statements.filter(({ footprint }) => footprint.kind !== 'other');
+    // A blocking command such as BRPOP cannot mark the end: each idle worker may wake up, so their number varies.
+    const last = onData.findLast(({ poll }) => poll?.isBlocking !== true) ?? statements[0];
+    const beforeClaims = onData.filter((_, index) => onData.at(index + 1)?.role === 'claim');
+    const acks = onData.filter(
+      (statement) => statement.role === 'work' && this.#queues.mayReportProgress(statement),
+    );
     return {
+      polls,
+      statements,
+      withRequest: sent,
       ending: last.name,
-      endings: steps.filter((_, at) => steps.at(at + 1)?.role === 'claim').map(({ name }) => name),
-      acks: steps
-        .filter((step) => step.role === 'work' && this.#queues.isToldBy(step))
-        .map(({ name }) => name),
-      silenceMs: silences.reduce((a, b) => Math.max(a, b), 0),
+      endings: beforeClaims.map(({ name }) => name),
+      acks: acks.map(({ name }) => name),
+      silenceMs: findLongestJobSilenceMs(sent),
     };
   }
 }
 
-/** A cleanup may find work too, but not because of the request. If no claim is fed, a trigger may lie between. */
-function listFedClaims(sent: readonly ObservedStatement[]): ObservedStatement[] {
+/** Returns the longest time that has passed between a job's statement and the statement before it. */
+function findLongestJobSilenceMs(sent: Statements): number {
+  let longestMs = 0;
+  for (let index = 1; index < sent.length; index++)
+    if (sent[index].isJob) longestMs = Math.max(longestMs, sent[index].atMs - sent[index - 1].atMs);
+  return longestMs;
+}
+
+/**
+ * Returns the claims on tables to which the run has written. Another claim may be a cleanup that has found unrelated
+ * work. If no claim is on such a table, a trigger may have created the job, so all claims are returned.
+ */
+function listClaimsCausedByRun(sent: Statements): ObservedStatement[] {
   const claims = sent.filter(isClaim);
   const work = sent.filter(({ role }) => role === 'work');
-  const fed = claims.filter((claim) => work.some((statement) => feeds(statement, claim)));
-  return fed.length > 0 ? fed : claims;
+  const causedClaims = claims.filter((claim) => work.some((statement) => feeds(statement, claim)));
+  return causedClaims.length > 0 ? causedClaims : claims;
 }
 
-/** The items that most of the lists have, as they stand in the list that has most of them. */
-function keepCommon<Item>(lists: readonly (readonly Item[])[], identify: (item: Item) => string): Item[] {
-  const sets = lists.map((list) => new Set(list.map(identify)));
-  const isCommon = (name: string): boolean => 2 * sets.filter((set) => set.has(name)).length > sets.length;
-  const counts = sets.map((set) => [...set].filter(isCommon).length);
-  return lists[counts.lastIndexOf(Math.max(...counts))].filter((item) => isCommon(identify(item)));
+/**
+ * Returns the items whose key occurs in more than half of the lists. The items and their order come from the list that
+ * has the most such keys, or from the latest such list in a tie.
+ */
+function keepMajority<Item>(lists: readonly (readonly Item[])[], toKey: (item: Item) => string): Item[] {
+  const keySets = lists.map((list) => new Set(list.map(toKey)));
+  const isInMajority = (key: string): boolean =>
+    keySets.filter((keys) => keys.has(key)).length > lists.length / 2;
+  const majorityCounts = keySets.map((keys) => [...keys].filter(isInMajority).length);
+  const fullestList = lists[majorityCounts.lastIndexOf(Math.max(...majorityCounts))];
+  return fullestList.filter((item) => isInMajority(toKey(item)));
 }

@@ -1,4 +1,12 @@
-/** Learns an application from its serial runs, and answers questions about it. data.ts has all that it knows. */
+/**
+ * What a search for races knows about the application under test. The search feeds the profile with *serial runs*, in
+ * which one or two requests run without overlap or faults. execution/ then asks the profile how long to wait for
+ * background work, and judge/ asks which differences in the data matter.
+ *
+ * Each field of `AppProfile` covers one topic, and all of them store their knowledge in `ProfileData`. The class itself
+ * learns three small things: the noise in responses, which tables are ever read, and each request's *lag*. The lag is
+ * how long the application must be silent after a response before the request's background work counts as finished.
+ */
 import { getOrInsert } from '../../base/collections.ts';
 import { ANY } from '../../databases/footprint.ts';
 import type { Observation } from '../observation/observation.ts';
@@ -13,11 +21,19 @@ import { Jobs } from './jobs.ts';
 import { Noise } from './noise.ts';
 import { Queues } from './queues.ts';
 
-/** Work that begins later than this after a response, or after the work before it, shows only through a poll. */
+/**
+ * How long the search waits for background work that it does not know yet. Work that begins after a longer silence is
+ * noticed only if a worker polls for it. A larger value would find slower timers, but slow down every search.
+ */
 export const PATIENT_MS = 1500;
-const LAG_MIN_MS = 25;
-/** Stands for the number of words among the positions in a response. */
-const LENGTH = -1;
+/** The longest pause within a known job that a run waits for. */
+export const JOB_PAUSE_MAX_MS = 2 * PATIENT_MS;
+/** A lag is a multiple of the longest pause that was seen, plus a margin, because the next pause may be longer. */
+const LAG = { pauseFactor: 2, marginMs: 25 };
+/** In a list of the indexes of differing words, this entry says that the number of words differs. */
+const WORD_COUNT_DIFFERS = -1;
+/** The actions of a statement that change no existing row. `request` is a call to a mock. */
+const APPEND_ONLY_ACTIONS = ['insert', 'request', 'read'];
 
 export class AppProfile {
   readonly data: ProfileData;
@@ -40,91 +56,106 @@ export class AppProfile {
 
   learnSerialRun(run: Observation): void {
     if (run.requests.length === 1) this.jobs.learn(run);
-    this.#learnReads(run);
+    this.#learnReadTables(run);
     this.#learnLags(run);
   }
 
   /**
-   * Takes runs of the same serial order from the same state.
+   * Learns the *noise*: what differs between runs of the same requests, in the same order and from the same data.
+   * Learns nothing if a request has not had the same outcome in all runs.
    *
-   * @param runs the second has got other ids than the first, and a third the same ids
-   * @param isCacheRuledOut whether each run had instances that had just started
+   * @param runs two or three runs. The sequences gave the second run other ids than the first, and a third run the same
+   * ids as the first. So a value that differs only in the second run comes from a sequence.
+   * @param isCacheRuledOut whether the instances were restarted before each run
    */
   learnEqualRuns(runs: readonly Observation[], isCacheRuledOut = false): void {
-    const [first, ...others] = runs;
-    const listTypes = ({ outcomes }: Observation): string => outcomes.map(({ type }) => type).join();
-    if (others.some((run) => listTypes(run) !== listTypes(first))) return;
+    const [first, ...repetitions] = runs;
+    const joinOutcomes = ({ outcomes }: Observation): string => outcomes.map(({ type }) => type).join();
+    if (repetitions.some((run) => joinOutcomes(run) !== joinOutcomes(first))) return;
     this.noise.learn(runs, isCacheRuledOut);
     if (first.requests.length > 1) return;
-    const noisy = getOrInsert(this.data.responseNoise, first.requests[0], () => new Set());
-    for (const position of others.flatMap((run) => listDifferingWords(first, run))) noisy.add(position);
+    const noisyWords = getOrInsert(this.data.responseNoise, first.requests[0], () => new Set());
+    for (const index of repetitions.flatMap((run) => listDifferingWords(first, run))) noisyWords.add(index);
   }
 
-  /** Whether two runs of one request have given responses that differ by more than noise. */
-  hasOtherResponse(run: Observation, other: Observation): boolean {
-    const noisy = this.data.responseNoise.get(run.requests[0]);
-    if (noisy?.has(LENGTH) !== false) return false;
-    return listDifferingWords(run, other).some((position) => !noisy.has(position));
+  /** Whether the responses in two runs of one request differ by more than noise. False if that cannot be told. */
+  hasOtherResponse(run: Observation, otherRun: Observation): boolean {
+    const noisyWords = this.data.responseNoise.get(run.requests[0]);
+    if (noisyWords === undefined || noisyWords.has(WORD_COUNT_DIFFERS)) return false;
+    return listDifferingWords(run, otherRun).some((index) => !noisyWords.has(index));
   }
 
-  /** Whether any request or job does more with the table than to add rows. */
-  isRead(place: InTable): boolean {
-    return this.data.readTables.has(nameTable(place));
+  /** Whether any request or job reads, updates or deletes rows of the table. A pure log only gets new rows. */
+  isRead(table: InTable): boolean {
+    return this.data.readTables.has(nameTable(table));
   }
 
-  /** Also through a function, a view or a script. Whatever lies behind a mock may read its calls. */
-  mayBeRead(place: InTable): boolean {
-    return this.isRead(place) || this.isRead({ service: place.service, table: ANY });
+  /** Like `isRead`, but also true if a function, a view, a script or a mock may read any table of that service. */
+  mayBeRead(table: InTable): boolean {
+    return this.isRead(table) || this.isRead({ service: table.service, table: ANY });
   }
 
+  /** Returns the longest lag of these requests, which is 0 if none of them works after its response. */
   findLag(requests: readonly string[]): number {
     return Math.max(...requests.map((request) => this.data.lags.get(request) ?? 0));
   }
 
-  /** Call if work has come after its trial. */
+  /** Call when work of these requests has come after their run was thought to be over. */
   lengthenLags(requests: readonly string[]): void {
     for (const request of requests)
-      this.data.lags.set(request, Math.min(PATIENT_MS, LAG_MIN_MS + 2 * this.findLag([request])));
+      this.data.lags.set(request, Math.min(PATIENT_MS, addLagMargin(this.findLag([request]))));
   }
 
-  #learnReads({ sent, changes }: Observation): void {
+  #learnReadTables({ sent, changes }: Observation): void {
     const { readTables } = this.data;
     for (const change of changes) if (!isInserted(change)) readTables.add(nameTable(change));
     for (const { service, footprint, reading } of sent) {
-      const onlyAdds =
-        reading.tables?.every(([action]) => ['insert', 'request', 'read'].includes(action)) === true;
-      const opaque = footprint.mayRead.filter((table) => table === ANY);
-      for (const table of [...footprint.reads, ...opaque, ...(onlyAdds ? [] : footprint.writes)])
-        readTables.add(nameTable({ service, table }));
+      const tables = [...footprint.reads];
+      if (footprint.mayRead.includes(ANY)) tables.push(ANY);
+      const onlyAppends = reading.tables?.every(([action]) => APPEND_ONLY_ACTIONS.includes(action)) === true;
+      if (!onlyAppends) tables.push(...footprint.writes);
+      for (const table of tables) readTables.add(nameTable({ service, table }));
     }
   }
 
-  /** In a pair, the jobs are those of a request that is known to have some, if there is such a request. */
   #learnLags({ requests, sent }: Observation): void {
-    const { lags } = this.data;
-    const ofJobs = sent.filter(({ isJob }) => isJob);
-    const work = ofJobs.filter((statement) => isClaim(statement) || !this.queues.owns(statement));
+    const jobStatements = sent.filter(({ isJob }) => isJob);
+    const work = jobStatements.filter((statement) => isClaim(statement) || !this.queues.owns(statement));
     if (work.length === 0) return;
-    // A poll whose reply looks the same with and without a job does not show as a claim.
+    // Without a visible claim, a worker may still have taken the job with a poll whose reply looks as it does when
+    // idle. The lag must then cover the wait for that poll.
     const polls = work.some(isClaim) ? [] : this.idle.polls.filter(({ isBlocking }) => !isBlocking);
-    const intervalMs = polls.length === 0 ? 0 : Math.min(...polls.map((poll) => poll.intervalMs));
-    const known = requests.filter((request) => lags.has(request));
-    for (const request of known.length > 0 ? known : requests) {
+    const pollWaitMs = polls.length === 0 ? 0 : Math.min(...polls.map((poll) => poll.intervalMs));
+    // In a pair, the work is put down to the request that is known to have a lag, or else to both requests.
+    const knownToLag = requests.filter((request) => this.data.lags.has(request));
+    for (const request of knownToLag.length > 0 ? knownToLag : requests) {
       const job = this.jobs.find(request);
-      if (!job?.polls.length) lags.set(request, Math.max(toLag(work, intervalMs), this.findLag([request])));
-      // The typical statements of a job include no unrelated statements, so they may also shorten the lag.
-      else if (requests.length === 1) lags.set(request, toLag(job.statements, 0));
+      if (job === undefined || job.polls.length === 0) {
+        this.data.lags.set(request, Math.max(computeLagMs(work, pollWaitMs), this.findLag([request])));
+      } else if (requests.length === 1) {
+        // The known statements of a worker's job include no chance traffic, so they may also shorten the lag.
+        this.data.lags.set(request, computeLagMs(job.statements, 0));
+      }
     }
   }
 }
 
-function toLag(statements: readonly ObservedStatement[], leastMs: number): number {
-  const longestMs = statements.reduce((most, { pauseMs }) => Math.max(most, pauseMs), leastMs);
-  return Math.min(2 * PATIENT_MS, LAG_MIN_MS + 2 * longestMs);
+function computeLagMs(statements: readonly ObservedStatement[], pauseMinMs: number): number {
+  const longestPauseMs = statements.reduce(
+    (longestMs, { pauseMs }) => Math.max(longestMs, pauseMs),
+    pauseMinMs,
+  );
+  return Math.min(JOB_PAUSE_MAX_MS, addLagMargin(longestPauseMs));
 }
 
-function listDifferingWords(run: Observation, other: Observation): number[] {
-  const [words, otherWords] = [run, other].map(({ results }) => splitWords(maskGenerated(results[0])));
-  if (words.length !== otherWords.length) return [LENGTH];
-  return [...words.keys()].filter((position) => words[position] !== otherWords[position]);
+function addLagMargin(pauseMs: number): number {
+  return LAG.marginMs + LAG.pauseFactor * pauseMs;
+}
+
+/** Returns the indexes of the words in which two responses of one request differ, apart from ids and times. */
+function listDifferingWords(run: Observation, otherRun: Observation): number[] {
+  const words = splitWords(maskGenerated(run.results[0]));
+  const otherWords = splitWords(maskGenerated(otherRun.results[0]));
+  if (words.length !== otherWords.length) return [WORD_COUNT_DIFFERS];
+  return [...words.keys()].filter((index) => words[index] !== otherWords[index]);
 }

@@ -1,16 +1,19 @@
 /**
- * How the texts at one place of the data differ between equal serial runs, and what is therefore masked there. A mask
- * hides bugs, so it covers only the words that have differed. A value that all runs agree on stays visible even there,
- * and a time keeps its distance from the present.
+ * Decides which words of a stored text are noise. noise.ts passes in the texts that *equal runs* (the same requests,
+ * from the same data) have written to one column. The result, a `Variation`, tells masking.ts which words to replace
+ * with a placeholder, or *mask*, before runs are compared.
+ *
+ * For example, if two runs write `Invoice 8f3a2c for Ann` and `Invoice 91bd07 for Ann`, word 1 gets the mask `FRESH`.
+ * A mask can hide a bug, so a difference gets a mask only if it has an explanation: a time, a sequence, a random token
+ * or a generated name. If the runs write the balances 110 and 120, nothing is masked. An instance may have cached the
+ * balance of the earlier run, and the search must notice that.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { ColumnRoles } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';
 import {
   FRESH,
-  NOW,
   UNKNOWN,
-  WORD,
   isNumber,
   isTime,
   looksRandom,
@@ -18,175 +21,162 @@ import {
   splitWords,
 } from '../observation/words.ts';
 
-/** A time in whole seconds lies up to that much before the moment at which it was taken. */
-const SECOND_MS = 1000;
-/** Coarser than any trial is long, and fine enough to tell one extension of a subscription from two. */
-const TIME_STEP_MS = 900_000;
-/** Distances from the present that differ by more are random, or do not depend on the present. */
-const JITTER_MS = 60_000;
-/** A status may differ between two runs. A text that is new so often is a generated name. */
-const NAMES_MIN = 3;
-/** Stands for the whole text among the positions of its words. */
-const WHOLE = -1;
+/** Times count as a fixed offset from the present, such as "in 30 days", if their offsets differ by less than this. */
+const OFFSET_TOLERANCE_MS = 60_000;
+/** A text counts as a generated name if it differs in this many runs. Two runs may just differ in a status. */
+const GENERATED_NAME_RUNS_MIN = 3;
+/** The key in a `Variation` for noise that covers the whole text, and not a single word. */
+export const WHOLE_TEXT = -1;
 
-type Span = Observation['span'];
-/** For each of several equal runs: its texts or words at one place. */
+type Mask = typeof FRESH | typeof UNKNOWN;
+/** For each of the equal runs: its texts, or its words. A run has several if it has written several similar rows. */
 type Samples = readonly (readonly string[])[];
 
-export interface Circumstances {
-  readonly spans: readonly Span[];
-  /** Whether the instances have been restarted, so that no cache explains a difference. */
+/** The facts about the runs and the column that may explain a difference. */
+interface Circumstances {
+  /** When each run began and ended. */
+  readonly spans: readonly Observation['span'][];
+  /** Whether the instances were restarted before each run, so that no cache can explain a difference. */
   readonly isCacheRuledOut: boolean;
-  /** Whether the second run has got other ids from a sequence than the first, and the third the same ids. */
+  /** Whether there are three runs, of which only the second has got other ids from the databases' sequences. */
   readonly hasOtherIds: boolean;
-  /** Whether the place lies in rows that the runs have added. */
-  readonly isNew: boolean;
+  /** Whether the runs have inserted the row. */
+  readonly isNewRow: boolean;
+  /** What the database's schema says about the column. */
   readonly role: ColumnRoles[string];
 }
 
-interface Varying {
-  mask?: typeof FRESH | typeof UNKNOWN;
+/** How the words at one index of a text differ between equal runs. */
+export interface WordNoise {
+  /** The mask for words that are not times. Absent if only times have differed. */
+  mask?: Mask;
+  /** `relative`: the times have a fixed offset from the present. `any`: they do not. Absent if no time has differed. */
   times?: 'relative' | 'any';
-  /** For each word of this starting state: whether all equal runs have had it equally often. */
+  /** For each word that was seen: whether all equal runs had it equally often. If so, the word is not masked. */
   readonly agreed: Map<string, boolean>;
 }
 
-/** By the position of a word in the text. */
-export type Variation = Map<number, Varying>;
+/** The noise in a text, by the index of the word, or by `WHOLE_TEXT`. Empty if the text has no noise. */
+export type Variation = Map<number, WordNoise>;
 
-/** @param known what other requests have shown at this place */
+/**
+ * Adds to `variation` what the texts of the equal runs show.
+ *
+ * @param knownVariations what other runs of these requests have shown in this column. Their masks are taken over.
+ */
 export function learnVariation(
   variation: Variation,
-  texts: Samples,
+  textsByRun: Samples,
   circumstances: Circumstances,
-  known: readonly Variation[],
+  knownVariations: readonly Variation[],
 ): void {
-  if (!haveOneLength(texts)) return;
-  const inherit = (position: number): Varying['mask'] =>
-    [variation, ...known].map((positions) => positions.get(position)?.mask).find(Boolean);
-  const findVarying = (position: number): Varying =>
-    getOrInsert(variation, position, (): Varying => ({ agreed: new Map() }));
-  const addMask = (
-    position: number,
-    mask: NonNullable<Varying['mask']>,
-    agreed: ReadonlyMap<string, boolean>,
-  ): void => {
-    const varying = Object.assign(findVarying(position), { mask });
-    for (const [word, isAgreed] of agreed)
-      if (varying.agreed.get(word) !== false) varying.agreed.set(word, isAgreed);
-  };
-  let isExplained = true;
-  for (const [position, words] of groupByPosition(texts).entries()) {
-    const times = classifyTimes(
-      words.map((ofRun) => ofRun.filter(isTime)),
-      circumstances.spans,
-    );
-    if (times !== undefined && findVarying(position).times !== 'any') findVarying(position).times = times;
-    const others = words.map((ofRun) => ofRun.filter((word) => !isTime(word)));
-    const agreed = findAgreement(others);
-    const differing = [...agreed.keys()].filter((word) => agreed.get(word) === false);
-    const mask = inherit(position) ?? explain(differing, others, circumstances);
-    if (mask !== undefined) addMask(position, mask, agreed);
-    else if (differing.length > 0) isExplained = false;
+  if (!haveSameLength(textsByRun)) return;
+  const findKnownMask = (wordIndex: number): Mask | undefined =>
+    [variation, ...knownVariations].map((known) => known.get(wordIndex)?.mask).find(Boolean);
+
+  let hasUnexplainedWord = false;
+  for (const [wordIndex, wordsByRun] of groupByWordIndex(textsByRun).entries()) {
+    const timesByRun = wordsByRun.map((words) => words.filter(isTime));
+    const timeNoise = classifyTimes(timesByRun, circumstances.spans);
+    if (timeNoise !== undefined) {
+      const noise = getOrCreateNoise(variation, wordIndex);
+      if (noise.times !== 'any') noise.times = timeNoise;
+    }
+
+    const plainWordsByRun = wordsByRun.map((words) => words.filter((word) => !isTime(word)));
+    const agreement = findAgreement(plainWordsByRun);
+    const differingWords = [...agreement.keys()].filter((word) => agreement.get(word) === false);
+    const mask = findKnownMask(wordIndex) ?? chooseMask(differingWords, plainWordsByRun, circumstances);
+    if (mask !== undefined) setMask(getOrCreateNoise(variation, wordIndex), mask, agreement);
+    else if (differingWords.length > 0) hasUnexplainedWord = true;
   }
-  const areGenerated = !isExplained && areNames(texts, circumstances);
-  if (areGenerated || inherit(WHOLE) !== undefined) addMask(WHOLE, UNKNOWN, findAgreement(texts));
+
+  const isGeneratedName = hasUnexplainedWord && areGeneratedNames(textsByRun, circumstances);
+  if (isGeneratedName || findKnownMask(WHOLE_TEXT) !== undefined)
+    setMask(getOrCreateNoise(variation, WHOLE_TEXT), UNKNOWN, findAgreement(textsByRun));
 }
 
-/** Even without a variation the present is masked, because two runs often get the same second by chance. */
-export function createTextMask(variations: readonly Variation[], span: Span): (text: string) => string {
-  const listAt = (position: number): Varying[] =>
-    variations.flatMap((positions) => positions.get(position) ?? []);
-  const whole = listAt(WHOLE);
-  const byPosition: Varying[][] = [];
-  const maskAt = (position: number, word: string): string => {
-    const varyings = (byPosition[position] ??= listAt(position));
-    const time = parseTime(word);
-    return (time === undefined ? maskWord(word, varyings) : maskTime(time, span, varyings)) ?? word;
-  };
-  return (text) => {
-    let position = 0;
-    return (
-      maskWord(text, whole) ??
-      (isNumber(text) ? maskAt(0, text) : text.replaceAll(WORD, (word) => maskAt(position++, word)))
-    );
-  };
+function getOrCreateNoise(variation: Variation, wordIndex: number): WordNoise {
+  return getOrInsert(variation, wordIndex, (): WordNoise => ({ agreed: new Map() }));
 }
 
-export function isPresent(time: number, [begunMs, endedMs]: Span): boolean {
-  return time > begunMs - SECOND_MS && time < endedMs + SECOND_MS;
+function setMask(noise: WordNoise, mask: Mask, agreement: ReadonlyMap<string, boolean>): void {
+  noise.mask = mask;
+  // A word that has differed once stays masked, even if later runs agree on it.
+  for (const [word, isAgreed] of agreement)
+    if (noise.agreed.get(word) !== false) noise.agreed.set(word, isAgreed);
 }
 
-const haveOneLength = (samples: Samples): boolean =>
-  samples.every(({ length }) => length === samples[0].length);
-const areEqual = (samples: Samples): boolean => [...findAgreement(samples).values()].every(Boolean);
-
-/** Undefined unless the times differ. */
-function classifyTimes(times: Samples, spans: readonly Span[]): Varying['times'] {
-  if (!haveOneLength(times) || areEqual(times)) return undefined;
-  const distances = times.map((ofRun, run) =>
-    Float64Array.from(ofRun, (word) => (parseTime(word) as number) - spans[run][0]).sort(),
+/** Returns undefined unless the runs have equally many times, and those differ. */
+function classifyTimes(timesByRun: Samples, spans: Circumstances['spans']): WordNoise['times'] {
+  if (!haveSameLength(timesByRun) || haveSameWords(timesByRun)) return undefined;
+  const offsetsByRun = timesByRun.map((times, runIndex) => {
+    const [runBegunMs] = spans[runIndex];
+    return Float64Array.from(times, (time) => (parseTime(time) as number) - runBegunMs).sort();
+  });
+  const [firstOffsetsMs] = offsetsByRun;
+  const hasFixedOffset = offsetsByRun.every((offsetsMs) =>
+    offsetsMs.every((offsetMs, index) => Math.abs(offsetMs - firstOffsetsMs[index]) < OFFSET_TOLERANCE_MS),
   );
-  const isRelative = distances.every((ofRun) =>
-    ofRun.every((distance, at) => Math.abs(distance - distances[0][at]) < JITTER_MS),
-  );
-  return isRelative ? 'relative' : 'any';
+  return hasFixedOffset ? 'relative' : 'any';
 }
 
-function maskWord(word: string, varyings: readonly Varying[]): string | undefined {
-  const votes = varyings.map(({ agreed }) => agreed.get(word));
-  if (votes.includes(true) && !votes.includes(false)) return undefined;
-  return (varyings.find(({ mask }) => mask === UNKNOWN) ?? varyings.find(({ mask }) => mask))?.mask;
+/** Returns the mask for words that differ. Returns undefined if none differ, or if the difference is unexplained. */
+function chooseMask(
+  differingWords: readonly string[],
+  wordsByRun: Samples,
+  { isCacheRuledOut, hasOtherIds, isNewRow, role }: Circumstances,
+): Mask | undefined {
+  if (differingWords.length === 0 || !haveSameLength(wordsByRun)) return undefined;
+  // A word comes from a sequence if it differs only in the run that has got other ids.
+  const [firstRun, , thirdRun] = wordsByRun;
+  if (hasOtherIds && haveSameWords([firstRun, thirdRun])) return FRESH;
+  if (isNewRow && role === 'generated') return FRESH;
+  // A long number may be an id that the application has generated, except in a column that may hold a balance.
+  const mayNumberBeId = isNewRow ? role !== 'amount' : role === 'reference';
+  const possibleIds = mayNumberBeId ? differingWords : differingWords.filter((word) => !isNumber(word));
+  if (possibleIds.some(looksRandom)) return FRESH;
+  // Without a cache to blame, a number or a short code that differs is random, as a PIN is.
+  const hasDigits = differingWords.some((word) => /\d/.test(word));
+  return isCacheRuledOut && hasDigits ? UNKNOWN : undefined;
 }
 
-function maskTime(time: number, span: Span, varyings: readonly Varying[]): string | undefined {
-  if (varyings.some(({ times }) => times === 'any')) return NOW;
-  if (isPresent(time, span)) return NOW;
-  if (!varyings.some(({ times }) => times === 'relative')) return undefined;
-  const steps = Math.round((time - span[0]) / TIME_STEP_MS);
-  return steps === 0 ? NOW : `<now + ${steps}>`;
+/** Whether the texts look like names that the application picks at random, such as `Brave Otter`. */
+function areGeneratedNames(textsByRun: Samples, { isCacheRuledOut, isNewRow }: Circumstances): boolean {
+  const agreement = findAgreement(textsByRun);
+  const differingByRun = textsByRun.map((texts) => texts.filter((text) => agreement.get(text) === false));
+  // A cached amount also differs in each run, and so does a list in an existing row that keeps growing in a cache.
+  const mayComeFromCache = !isNewRow || differingByRun.flat().some(isNumber);
+  if (mayComeFromCache && !isCacheRuledOut) return false;
+  const distinctResults = new Set(differingByRun.map((texts) => texts.toSorted().join()));
+  return distinctResults.size >= GENERATED_NAME_RUNS_MIN;
 }
 
-/** For each position in a text: the words that each run has there. */
-function groupByPosition(samples: Samples): string[][][] {
-  const positions: string[][][] = [];
-  for (const [run, texts] of samples.entries())
+/** Splits the texts into words. Element `i` of the result has each run's words at index `i` of their texts. */
+function groupByWordIndex(textsByRun: Samples): Samples[] {
+  const samplesByWordIndex: string[][][] = [];
+  for (const [runIndex, texts] of textsByRun.entries())
     for (const text of texts)
-      for (const [position, word] of splitWords(text).entries())
-        (positions[position] ??= samples.map(() => []))[run].push(word);
-  return positions;
+      for (const [wordIndex, word] of splitWords(text).entries()) {
+        samplesByWordIndex[wordIndex] ??= textsByRun.map(() => []);
+        samplesByWordIndex[wordIndex][runIndex].push(word);
+      }
+  return samplesByWordIndex;
 }
 
-/** For each word: whether all runs have it equally often. */
+/** Returns, for each word or text in the samples, whether all runs have it equally often. */
 function findAgreement(samples: Samples): Map<string, boolean> {
-  const counts = new Map<string, number[]>();
-  for (const [run, words] of samples.entries())
-    for (const word of words) getOrInsert(counts, word, () => samples.map(() => 0))[run]++;
-  const isAgreed = (byRun: readonly number[]): boolean => byRun.every((count) => count === byRun[0]);
-  return new Map(counts.entries().map(([word, byRun]) => [word, isAgreed(byRun)]));
+  const countsByWord = new Map<string, number[]>();
+  for (const [runIndex, words] of samples.entries())
+    for (const word of words) getOrInsert(countsByWord, word, () => samples.map(() => 0))[runIndex]++;
+  const areEqual = (counts: readonly number[]): boolean => counts.every((count) => count === counts[0]);
+  return new Map(countsByWord.entries().map(([word, counts]) => [word, areEqual(counts)]));
 }
 
-/** Undefined if nothing differs, or if a cache that has outlived the undo may be the reason. */
-function explain(
-  differing: readonly string[],
-  samples: Samples,
-  circumstances: Circumstances,
-): Varying['mask'] {
-  const { isCacheRuledOut, hasOtherIds, isNew, role } = circumstances;
-  if (differing.length === 0 || !haveOneLength(samples)) return undefined;
-  if (hasOtherIds && areEqual([samples[0], samples[2]])) return FRESH;
-  if (isNew && role === 'generated') return FRESH;
-  // A long number may be an id that the application has made, but not where it replaces a balance.
-  const mayBeId = isNew ? role !== 'amount' : role === 'reference';
-  if ((mayBeId ? differing : differing.filter((word) => !isNumber(word))).some(looksRandom)) return FRESH;
-  return isCacheRuledOut && differing.some((word) => /\d/.test(word)) ? UNKNOWN : undefined;
+function haveSameLength(samples: Samples): boolean {
+  return samples.every(({ length }) => length === samples[0].length);
 }
 
-function areNames(samples: Samples, { isCacheRuledOut, isNew }: Circumstances): boolean {
-  const agreed = findAgreement(samples);
-  const differing = samples.map((texts) => texts.filter((text) => agreed.get(text) === false));
-  // An amount that a cache holds differs each time too, and so does a list that grows in a cache.
-  const looksCached = !isNew || differing.flat().some(isNumber);
-  if (looksCached && !isCacheRuledOut) return false;
-  return new Set(differing.map((texts) => texts.toSorted().join())).size >= NAMES_MIN;
+function haveSameWords(samples: Samples): boolean {
+  return [...findAgreement(samples).values()].every(Boolean);
 }

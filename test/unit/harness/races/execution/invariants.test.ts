@@ -3,7 +3,7 @@ import { Invariants } from '../../../../../harness/races/execution/invariants.ts
 import { onCountingClock } from '../../../../support/clock.ts';
 
 async function listViolated(invariants: object, isFinal: boolean): Promise<string[]> {
-  const check = () => new Invariants(Object.entries(invariants), []).check([], isFinal);
+  const check = () => new Invariants(Object.entries(invariants), []).check([], { isFinal });
   const { result } = await onCountingClock(1000, check);
   return result.map(({ invariant }) => invariant);
 }

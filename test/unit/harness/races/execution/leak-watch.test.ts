@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { LeakWatch, hasUnendedBegin } from '../../../../../harness/races/execution/leak-watch.ts';
+import type { Traffic } from '../../../../../harness/races/execution/traffic.ts';
 import { judge } from '../../../../../harness/races/judge/judge.ts';
 import { now } from '../../../../../harness/races/observation/statement.ts';
 import { createProfile, name, run, toStatement } from '../runs.ts';
@@ -24,10 +25,10 @@ function send(texts, more = {}) {
 async function watch(sent, { isInTests = true, respondedMs = [LONG_AGO_MS], again = {} } = {}) {
   let latest = sent.at(-1);
   let repetitions = 0;
-  const traffic = {
+  const traffic: Partial<Traffic> = {
     withIdle: sent,
-    isUnended: (statement) => statement === latest,
-    isUncommitted: () => sent.some(({ text }) => text === WRITE),
+    isLatestOfOpenTransaction: (statement) => statement === latest,
+    isLatestOfUncommitted: () => sent.some(({ text }) => text === WRITE),
     until: (condition) => Promise.resolve(condition()),
   };
   const leakWatch = new LeakWatch(traffic, undefined, isInTests);

@@ -9,7 +9,8 @@ import {
   running,
   service,
 } from '../../../../../harness/index.ts';
-import { assertCanRace, planRaces } from '../../../../../harness/races/kind/plan.ts';
+import { planRaces } from '../../../../../harness/races/kind/plan.ts';
+import { assertCanRace } from '../../../../../harness/races/kind/preconditions.ts';
 import { planTest } from '../../../../../harness/plan/test.ts';
 import { requireTarget } from '../../../../../harness/run/target/load-target.ts';
 import { parseScenario } from '../../../../../harness/run/repro/scenario.ts';

@@ -3,7 +3,11 @@ import { selectFindings } from '../../../../../harness/explore/replay.ts';
 import { listFailingRaces } from '../../../../../harness/history/external/races.ts';
 import { decodeFinding } from '../../../../../harness/history/findings/finding.ts';
 import { formatName } from '../../../../../harness/history/findings/key.ts';
-import { findUnchanged, narrowToFindings, requireChanges } from '../../../../../harness/races/kind/repro.ts';
+import {
+  listUntestedReasons,
+  narrowToFindings,
+  requireChanges,
+} from '../../../../../harness/races/kind/repro.ts';
 import { readRepro, writeRepro } from '../../../../../harness/run/repro/repro.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { racesRecord, sampleFinding } from '../../../reports/races/sample.ts';
@@ -17,7 +21,7 @@ const kept = (name, requests = ['pay', 'pay']) => ({ ...decodeFinding(name), req
 const FINDINGS = [kept(PAID), kept(LOST), kept(PARTS, ['cancel'])];
 const select = (findings, name) => selectFindings({ findings }, name).map(({ key }) => formatName(key));
 const listDoubts = (findings, reached) =>
-  findUnchanged(requireChanges({ races: {} }, findings).races, { reached });
+  listUntestedReasons(requireChanges({ races: {} }, findings).races, { reached });
 
 describe('the repro of a search for races', () => {
   it('should try the pair of each finding once, in no shard and with the whole budget', () => {

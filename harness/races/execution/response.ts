@@ -1,0 +1,157 @@
+/**
+ * Decides the outcome of a request in a search for races, from what the user's function for that request has returned
+ * or thrown (send.ts calls the function). The outcome is one of:
+ *
+ * - `ok`: the request has done its work.
+ * - `refused`: the application has declined it, as with status 409, a GraphQL error or a redirect back to the form.
+ * - `failed`: something went wrong, as with status 500, a timeout or a crash.
+ *
+ * The function may use any HTTP client, so responses and errors are recognised by their fields.
+ */
+import { attempt } from '../../base/attempt.ts';
+import { messageOf } from '../../base/errors.ts';
+import type { Json } from '../../base/json.ts';
+import { isProgrammingError } from '../../base/mistake.ts';
+import { hidePasswords } from '../../base/passwords.ts';
+import { toRoute } from '../../databases/route.ts';
+import type { Visit } from '../../external/visit.ts';
+import type { RequestOutcome } from '../../history/external/races.ts';
+import type { Operation } from '../../history/operation.ts';
+import { Refusal } from '../../node/program.ts';
+
+/** A longer message, such as a whole error page, is cut, because reports show it in one line. */
+const MESSAGE_LENGTH_MAX = 200;
+const GRAPHQL_FIELDS = ['errors', 'data', 'extensions'];
+
+/** A request or an operation that has succeeded, in the form that the target's invariants get. `f` is its name. */
+export type Success = Pick<Operation, 'f' | 'key' | 'value'>;
+
+export interface Redirect {
+  /** The redirect's target without ids and without the values of its query, such as `/orders/:id?error`. */
+  readonly route: string;
+  /** Whether the redirect was the response to a method that writes, such as POST. */
+  readonly isAfterWrite: boolean;
+}
+
+export interface Response {
+  readonly outcome: RequestOutcome;
+  /** The request's successful calls of `operations`. If a successful request has made none, the request itself. */
+  readonly successes: readonly Success[];
+  /** What the request has returned, as JSON. Present only if it has succeeded. */
+  readonly result?: string;
+  /** The last redirect that the request has got. Present only if it has succeeded. */
+  readonly redirect?: Redirect | undefined;
+  /** Whether no response has come. The instance may have crashed, or may still be working. */
+  readonly isLost: boolean;
+  /** The error, if it points to a bug in the user's function for the request, as a ReferenceError does. */
+  readonly bug?: unknown;
+}
+
+interface FinishedCall {
+  /** The name of the request. */
+  readonly name: string;
+  /** The calls of `operations` that have succeeded. If there are none, a successful request adds itself here. */
+  readonly successes: Success[];
+  /** The record of the HTTP requests that the function has sent through `user(name)`. */
+  readonly visit: Visit;
+}
+
+/** Returns the response of a request whose function has returned `result`. */
+export function classifyResult(result: unknown, { name, successes, visit }: FinishedCall): Response {
+  const status = findStatus(result);
+  const httpResponse = isHttpResponse(result) ? result : undefined;
+  const bodyText = typeof httpResponse?.text === 'string' ? httpResponse.text : undefined;
+  if (httpResponse !== undefined && isErrorStatus(status)) {
+    const message = bodyText === undefined ? `status ${status}` : `status ${status}: ${bodyText}`;
+    const outcome = createOutcome(isClientError(status) ? 'refused' : 'failed', message);
+    return { outcome, successes, isLost: false };
+  }
+  const graphqlError = findGraphqlError(result);
+  if (graphqlError !== undefined)
+    return { outcome: createOutcome('refused', graphqlError), successes, isLost: false };
+
+  if (successes.length === 0) successes.push({ f: name, value: (result ?? null) as Json });
+  // The headers of an HTTP response differ each time, so only its status and body are kept for comparison.
+  const comparable = bodyText === undefined ? result : [status, bodyText];
+  return {
+    outcome: { type: 'ok' },
+    result: attempt(() => JSON.stringify(comparable ?? null)) ?? '',
+    redirect: readRedirect(visit),
+    successes,
+    isLost: false,
+  };
+}
+
+/** Returns the response of a request whose function has thrown `error`, or has timed out. */
+export function classifyError(error: unknown, successes: readonly Success[]): Response {
+  // axios has the status in `error.response`.
+  const status = findStatus(error) ?? findStatus((error as { response?: unknown } | null)?.response);
+  const isRefused = error instanceof Refusal || isClientError(status);
+  // `fetch` reports a network error as a TypeError too, but that error has a cause.
+  const isBug = isProgrammingError(error) && (error as Error).cause === undefined;
+  return {
+    outcome: createOutcome(isRefused ? 'refused' : 'failed', messageOf(error)),
+    successes,
+    isLost: !isRefused && status === undefined,
+    bug: isBug ? error : undefined,
+  };
+}
+
+/**
+ * Returns the response's outcome, but turns a success into a refusal if it has led to an unusual page. An HTML form
+ * reports an error by redirecting somewhere else, or by showing itself again without a redirect.
+ *
+ * @param successRoute where the request redirects to when it does its work: '' for nowhere, undefined if unknown
+ */
+export function checkRedirect(
+  { outcome, redirect }: Response,
+  successRoute: string | undefined,
+): RequestOutcome {
+  if (outcome.type !== 'ok' || successRoute === undefined) return outcome;
+  const route = redirect?.route ?? '';
+  if (route === successRoute) return outcome;
+  return {
+    type: 'refused',
+    message: redirect === undefined ? `it did not redirect to ${successRoute}` : `it redirected to ${route}`,
+  };
+}
+
+function readRedirect({ redirect }: Visit): Redirect | undefined {
+  if (redirect === undefined) return undefined;
+  // The base only lets a relative location be parsed.
+  const url = URL.parse(redirect.location, 'http://localhost');
+  if (url === null) return undefined;
+  const parameterNames = [...new Set(url.searchParams.keys())].map(toRoute).sort().join('&');
+  const query = parameterNames === '' ? '' : `?${parameterNames}`;
+  return { route: toRoute(url.pathname) + query, isAfterWrite: redirect.isAfterWrite };
+}
+
+function createOutcome(type: 'refused' | 'failed', text: string): RequestOutcome {
+  const oneLine = text.replaceAll(/\s+/g, ' ');
+  return { type, message: hidePasswords(oneLine).slice(0, MESSAGE_LENGTH_MAX).trim() };
+}
+
+const isErrorStatus = (status = 0): boolean => status >= 400;
+const isClientError = (status = 0): boolean => status >= 400 && status < 500;
+
+function findStatus(value: unknown): number | undefined {
+  const { status } = Object(value) as { status?: unknown };
+  return typeof status === 'number' ? status : undefined;
+}
+
+/** Returns the first message of a body such as `{ errors: [{ message }] }`. GraphQL sends that with status 200. */
+function findGraphqlError(body: unknown): string | undefined {
+  const fields = Object(body) as { errors?: unknown };
+  const firstError: unknown = Array.isArray(fields.errors) ? fields.errors[0] : undefined;
+  const { message } = Object(firstError) as { message?: unknown };
+  if (typeof message !== 'string') return undefined;
+  return Object.keys(fields).every((field) => GRAPHQL_FIELDS.includes(field)) ? message : undefined;
+}
+
+/**
+ * Whether the value is a whole response, as `fetch`, axios and `user(name).request` return it. A `status` is not enough
+ * to tell, because a parsed body may have a field of that name.
+ */
+function isHttpResponse(value: unknown): value is { readonly text?: unknown } {
+  return ['headers', 'text'].some((field) => field in Object(value));
+}
