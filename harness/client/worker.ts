@@ -24,6 +24,12 @@ const GRACE_MS = 250;
 const PAUSE_MS = 50;
 /** How long a thread stays away from its own node, at least. */
 const AWAY_MS_MIN = 1000;
+/**
+ * A thread leaves its node after a timeout. So a node that is cut off for long would get no more requests, and its stale
+ * reads would go unseen. A thread that has been away for `awayMs`, which is longer than most faults, *visits* its node.
+ * It stays there through some timeouts, because its writes hang, and its first read has a new key without values.
+ */
+const VISIT = { awayMs: 5000, timeouts: 2 };
 /** How long a request to a node that the thread avoids gets to leave. */
 const SENDING_MS = 1;
 /** One thread in this number stays away from a crowded node, because some bugs show only from another node. */
@@ -60,8 +66,10 @@ export interface WorkerOptions {
   readonly nodes?: () => readonly NodeId[];
   /** The node that most threads prefer first. */
   readonly crowded?: NodeId | undefined;
-  /** Whether a thread that errors have driven away this long ago may go back to its own node now. Default: never. */
-  readonly mayReturn?: ((awayMs: number) => boolean) | undefined;
+  /** Whether a thread that errors have driven away may go back to its own node now. Default: never. */
+  readonly mayReturn?: (() => boolean) | undefined;
+  /** Whether a thread also visits its own node while `mayReturn` says no. See `VISIT`. */
+  readonly visitsHome?: boolean;
   readonly impatience?: Impatience | undefined;
   /** Receives every outcome, to find bugs in the target. */
   readonly mistakes?: Pick<TargetBugDetector, 'clear' | 'suspect'>;
@@ -87,6 +95,8 @@ export class ClientWorker {
   /** The value of `#closedCount` when the thread was last at its own node. */
   #closedCountAtHome = 0;
   #reopenedNs = 0;
+  /** The unknown outcomes that do not yet end the present visit to its own node. */
+  #visitTimeoutsLeft = 0;
   #key: Invocation['key'];
   #opened: OpenClient | undefined;
   #pinned: NodeId | undefined;
@@ -166,7 +176,9 @@ export class ClientWorker {
   /** Continues as another process after an `info` ended the current one. */
   become(process: number): void {
     this.#process = process;
+    const timeoutsLeft = this.#visitTimeoutsLeft;
     this.#reopen();
+    if (timeoutsLeft > 0) this.#goHome(timeoutsLeft - 1);
   }
 
   /** From now on, this thread's clients talk only to this node. */
@@ -214,22 +226,30 @@ export class ClientWorker {
     this.#refusals?.moved();
     this.#opened = undefined;
     this.#closedCount++;
+    this.#visitTimeoutsLeft = 0;
     this.#reopenedNs = this.#options.cluster.time.now();
   }
 
   /** Only between two keys: a lock or a delivery may last as long as its connection. */
   #returnHomeIfDue({ key }: Invocation): void {
-    const { cluster, mayReturn } = this.#options;
+    const { cluster, mayReturn, visitsHome = false } = this.#options;
     if (mayReturn === undefined) return;
     const lastKey = this.#key;
     this.#key = key;
     const isAway = this.#closedCount > this.#closedCountAtHome;
     if (!isAway) return;
     const awayNs = cluster.time.now() - this.#reopenedNs;
-    if (awayNs < AWAY_MS_MIN * NANOS_PER_MS) return;
-    if (isDeepStrictEqual(key, lastKey) || !mayReturn(awayNs / NANOS_PER_MS)) return;
+    if (awayNs < AWAY_MS_MIN * NANOS_PER_MS || isDeepStrictEqual(key, lastKey)) return;
+    const isVisit = !mayReturn();
+    if (isVisit && !(visitsHome && awayNs >= VISIT.awayMs * NANOS_PER_MS)) return;
     this.#reopen();
+    this.#goHome(isVisit ? VISIT.timeouts : 0);
+  }
+
+  /** Lets the next client prefer the thread's own node. */
+  #goHome(visitTimeouts: number): void {
     this.#closedCountAtHome = this.#closedCount;
+    this.#visitTimeoutsLeft = visitTimeouts;
   }
 
   #open(): OpenClient {

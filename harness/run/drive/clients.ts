@@ -27,13 +27,6 @@ import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 import { followsRule } from '../../cluster/rules.ts';
 
-/**
- * A client leaves its node after a timeout. While a fault lasts, the client tries that node again after this time.
- * Otherwise a node that is cut off would get no request until the fault ends, and its stale reads would go unseen. Each
- * try can cost a timeout, so the time is longer than most faults of a default schedule.
- */
-const RETURN_DURING_FAULT_MS = 5000;
-
 export interface Clients {
   /** One worker for each thread, indexed by thread. */
   readonly workers: readonly ClientWorker[];
@@ -100,16 +93,15 @@ export function createClients(
   const exchanges = recordsExchanges
     ? new ExchangeWatch(system, () => watch.time.now(), detector, exchangeSink)
     : undefined;
-  // The simulator keeps its clients away, because a return would change the run that each seed gives.
-  const returnsDuringFaults = runtime.simulates !== true;
-  const mayReturn = (awayMs: number): boolean =>
-    watch.isCalm() || (returnsDuringFaults && awayMs >= RETURN_DURING_FAULT_MS);
   const options = {
     routing,
     impatience,
     crowded: habits?.crowd?.node,
-    // A workload without signatures may keep a session across keys, so its clients never go back to their first node.
-    mayReturn: routing.returnsHome ? signatures && mayReturn : undefined,
+    // A client may return to its first node while no fault is active. It must not if the workload has no signatures,
+    // because such a workload may keep a session across keys.
+    mayReturn: routing.returnsHome ? signatures && watch.isCalm : undefined,
+    // In the simulator, visits would change the run that each seed gives.
+    visitsHome: runtime.simulates !== true,
     cluster: ledger.cluster,
     factory: withObservers(client, { results, exchanges }),
     timeoutMs: plan.operationTimeoutMs,

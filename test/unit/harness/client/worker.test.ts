@@ -92,7 +92,7 @@ describe('client worker', () => {
       timeoutMs: 1000,
       random: createRandom(1),
       factory: ({ node }) => ({ invoke: () => Promise.resolve({ type: 'ok', value: node }) }),
-      mayReturn: (awayMs) => isCalm || awayMs >= 5000,
+      mayReturn: () => isCalm,
     });
     const nodeFor = async (key) => (await worker.perform({ ...READ, key: [key] })).value;
     assert.equal(await nodeFor(1), 'n2');
@@ -106,12 +106,34 @@ describe('client worker', () => {
     assert.equal(await nodeFor(4), 'n2');
     worker.become(7);
     assert.equal(await nodeFor(4), 'n3');
-    isCalm = false;
-    nowMs = 5999;
-    assert.equal(await nodeFor(5), 'n3', 'not yet away for long');
-    nowMs = 6000;
-    assert.equal(await nodeFor(6), 'n2', 'away for long during a fault');
   });
+
+  for (const [visitsHome, expected] of [
+    [true, ['n3', 'n2', 'n2', 'n2', 'n3']],
+    [false, ['n3', 'n3', 'n1', 'n2', 'n3']],
+  ] as const)
+    it(`should ${visitsHome ? '' : 'not '}visit its own node during a long fault, for three unknown outcomes`, async () => {
+      let nowMs = 0;
+      const cluster = new FakeCluster(NODES);
+      Object.assign(cluster, { time: { now: () => nowMs * NANOS_PER_MS, sleep: cluster.time.sleep } });
+      const worker = new ClientWorker(1, {
+        cluster,
+        timeoutMs: 1000,
+        random: createRandom(1),
+        factory: ({ node }) => ({ invoke: () => Promise.resolve({ type: 'ok', value: node }) }),
+        mayReturn: () => false,
+        visitsHome,
+      });
+      const nodes = [];
+      const perform = async () => nodes.push((await worker.perform({ ...READ, key: nodes.length })).value);
+      worker.become(4);
+      for (nowMs of [4999, 5000]) await perform();
+      for (const process of [7, 10, 13]) {
+        worker.become(process);
+        await perform();
+      }
+      assert.deepEqual(nodes, expected);
+    });
 
   it('should give up on a client that takes too long, as indeterminate', async () => {
     const { worker } = workerOf(() => new Promise(() => undefined));
