@@ -1,27 +1,30 @@
 /**
- * The search for races. An application is its own model: two requests that run at once must leave the data as one of
- * their serial orders would. This is the idea of Line-Up (Burckhardt and others, PLDI 2010), applied to databases.
- * README.md has the pipeline.
+ * The entry point of `splitbrain races`, which kind/drive.ts calls with a started application. The application serves
+ * as its own model: two requests that run at once must leave the same data as they do one after the other, in either
+ * order. This is the idea of Line-Up (Burckhardt and others, PLDI 2010), applied to databases.
+ *
+ * This file picks the source of the requests (sources/), which then drives the search. It also builds the report, even
+ * if the search ends early. README.md describes the whole pipeline.
  */
 import { formatDuration } from '../base/time.ts';
 import { plural } from '../base/words.ts';
 import type { RaceReport } from '../history/external/races.ts';
 import { FailedRestart, LeakedTransaction } from './execution/app-session.ts';
-import { toLine } from './judge/show.ts';
-import { OutOfTime, type RaceSearch, SearchContext } from './search/context.ts';
+import { toSingleLine } from './judge/show.ts';
+import { OutOfTime, type RaceSearchOptions, SearchContext } from './search/context.ts';
 import { quoteOutput } from './sources/in-tests/messages.ts';
 import { searchInTests } from './sources/in-tests/search.ts';
 import { searchRecorded } from './sources/record/search.ts';
 import { WrittenSearch } from './sources/written.ts';
 
 /** Rejects with a UsageError if the target's `requests` or invariants are wrong. */
-export async function searchRaces(options: RaceSearch): Promise<RaceReport> {
+export async function searchRaces(options: RaceSearchOptions): Promise<RaceReport> {
   const { settings } = options;
   const search = new SearchContext(options);
-  const startTook = formatDuration(performance.now() - options.begunMs);
+  const startupMs = performance.now() - options.begunMs;
   const reportEarlyEnd = (error: unknown): RaceReport => {
-    search.tally.markUnknown([], explainEnd(search, error, startTook));
-    // The report has the unconfirmed failures among its unknown reasons.
+    search.tally.markUnknown([], explainEarlyEnd(search, error, startupMs));
+    // An unconfirmed failure already makes the verdict unknown, and is listed as a reason. A warning needs a note.
     for (const { sentence } of search.findings.listUnconfirmed('warning'))
       search.tally.note(`Unconfirmed warning: ${sentence}.`);
     return createReport(search);
@@ -38,56 +41,69 @@ export async function searchRaces(options: RaceSearch): Promise<RaceReport> {
   return createReport(search);
 }
 
-/** Throws the error unless it is an expected end. */
-function explainEnd(search: SearchContext, error: unknown, startTook: string): string {
-  const { options, tally, tests } = search;
+/**
+ * Returns the reason for the verdict unknown. Throws the error again if it is not one of the expected ways to end.
+ *
+ * @param startupMs the part of the budget that the start of the application has used
+ */
+function explainEarlyEnd(search: SearchContext, error: unknown, startupMs: number): string {
+  const { options, tally } = search;
   if (options.signal.aborted) return describeProgress(search, 'The search was interrupted');
   if (error instanceof OutOfTime) {
-    const progress = describeProgress(
-      search,
-      `The budget of ${formatDuration(options.settings.budgetMs)} ended`,
-    );
+    const budget = formatDuration(options.settings.budgetMs);
+    const progress = describeProgress(search, `The budget of ${budget} ended`);
     const remedy =
-      tests?.requests === 0 ? 'If the tests only start slowly, raise --budget' : 'Raise --budget';
-    return `${progress}. The start took ${startTook} of the budget. ${remedy}`;
+      search.tests?.requests === 0 ? 'If the tests only start slowly, raise --budget' : 'Raise --budget';
+    return `${progress}. The start took ${formatDuration(startupMs)} of the budget. ${remedy}`;
   }
   if (error instanceof LeakedTransaction)
     return `A request of ${error.run.trial.requests.join(' and ')} left a transaction open, which ended the search`;
-  if (!(error instanceof FailedRestart)) throw error;
-  return (
-    `The application did not start again after a kill, so the search ended with ${tally.describeRest()}. ` +
-    `Let its start clear what a crash leaves, such as a lock. ${error.message}`
-  );
+  if (error instanceof FailedRestart)
+    return (
+      `The application did not start again after a kill, so the search ended with ${tally.describeUntried()}. ` +
+      `Let its start clear what a crash leaves, such as a lock. ${error.message}`
+    );
+  throw error;
 }
 
-/** @param end the words with which the sentence begins */
-function describeProgress({ tally, tests }: SearchContext, end: string): string {
-  const rest = `${end} with ${tally.describeRest()}`;
-  if (tests === undefined) return rest;
-  const { requests, outputFile, outputAtEnd = '' } = tests;
+/** Completes a sentence such as "The search was interrupted" by saying how far the search has come. */
+function describeProgress(search: SearchContext, sentenceStart: string): string {
+  const { tally } = search;
+  const sentence = `${sentenceStart} with ${tally.describeUntried()}`;
+  if (search.tests === undefined) return sentence;
+  const { requests, outputFile, outputAtEnd = '' } = search.tests;
   if (requests > 0)
-    return `${rest}. The tests had sent ${plural(requests, 'request')}; raced: ${tally.progress}`;
+    return `${sentence}. The tests had sent ${plural(requests, 'request')}; raced: ${tally.progress}`;
   return (
-    `${end} before the tests had sent any request. They may be waiting for something that does not come. ` +
+    `${sentenceStart} before the tests had sent any request. They may be waiting for something that does not come. ` +
     `${quoteOutput(outputAtEnd)}Their output is in ${outputFile}`
   );
 }
 
-function createReport({ tally, findings, profile, options: { ignore = [] } }: SearchContext): RaceReport {
+function createReport(search: SearchContext): RaceReport {
+  const { tally, findings, options } = search;
   const { confirmed } = findings;
-  // Only the values that vary are masked, so a finding may be about the rest, such as whether a time is set at all.
-  const shown = confirmed.flatMap(({ origin, rows }) => [
+  const report = {
+    ...tally.toReport(confirmed, findings.unknownReasons),
+    noise: describeNoise(search.profile.data.noiseColumns, confirmed),
+    excused: findings.excuses,
+  };
+  const { ignore = [] } = options;
+  return ignore.length === 0 ? report : { ...report, ignored: ignore };
+}
+
+/**
+ * Lists the *noise*: the columns that differ between equal runs, such as ids and timestamps. Only the part of a value
+ * that varies is left out of comparisons. So a finding can still be about such a column, for example about whether
+ * `used_at` is set at all, and the list must then not claim that the whole column was left out.
+ */
+function describeNoise(noiseColumns: ReadonlySet<string>, findings: RaceReport['findings']): string[] {
+  const columnsInFindings = findings.flatMap(({ origin, rows }) => [
     origin,
     ...rows.flatMap(({ table, columns }) => columns.map((column) => `${table}.${column}`)),
   ]);
-  const noise = [...profile.data.noiseColumns]
-    .map(toLine)
+  return [...noiseColumns]
+    .map(toSingleLine)
     .sort()
-    .map((column) => (shown.includes(column) ? `the varying part of ${column}` : column));
-  const report = {
-    ...tally.toReport(confirmed, findings.unknownReasons),
-    noise,
-    excused: findings.excuses,
-  };
-  return ignore.length === 0 ? report : { ...report, ignored: ignore };
+    .map((column) => (columnsInFindings.includes(column) ? `the varying part of ${column}` : column));
 }

@@ -1,6 +1,10 @@
 /**
- * Holds the data of a trial against each outcome that two requests may have: a serial order, one request without the
- * other if that other request was turned away, or nothing at all.
+ * Compares the data that two overlapping requests have left (the *trial*) with each result that would be correct.
+ * pair.ts draws the verdict from these comparisons. A correct application may leave:
+ *
+ * - the data of a *serial order*, in which the requests run one after the other;
+ * - the data of one request alone, if the other request (the *loser*) was refused or has failed;
+ * - no change at all, if neither request has succeeded.
  */
 import { isOk, listStatements } from '../observation/observation.ts';
 import {
@@ -14,85 +18,120 @@ import {
   nameTable,
 } from '../observation/state.ts';
 import { type ObservedStatement, writes } from '../observation/statement.ts';
-import { isWrittenBeforeReads, listLosingStatements } from './conditions.ts';
-import { type Evidence, hasSerialOutcome } from './evidence.ts';
+import { isWrittenBeforeReads } from './conditions.ts';
+import { type Evidence, hasSerialOutcome, otherPosition } from './evidence.ts';
 import { Excuses, findExemption } from './exemptions.ts';
+import { listLosingStatements } from './losing-statements.ts';
 
-interface Outcome {
+/** A result that a correct application may leave. A *position* is the index of a request in `trial.requests`. */
+interface AllowedResult {
   readonly expected: State;
-  /** Which requests succeed in leaving that data. */
+  /** For each position: whether that request succeeds in this result. */
   readonly succeeded: readonly boolean[];
-  /** The positions of the requests that have no part in it. */
+  /** The positions of the requests that must have left no data, if the trial is to match this result. */
   readonly losers: readonly number[];
 }
 
-export interface Comparison extends Outcome {
+export interface Comparison extends AllowedResult {
+  /** The differences from `expected` that no rule in exemptions.ts covers. If there are none, the data is right. */
   readonly mismatches: readonly Mismatch[];
-  /** Further differences, which an exemption turns into a warning. */
-  readonly warned: readonly Mismatch[];
+  /** The differences that a rule turns into a warning. */
+  readonly warnings: readonly Mismatch[];
+  /** The rules that have let the remaining differences pass. */
   readonly excuses: Excuses;
 }
 
-export function compareWithOutcomes(evidence: Evidence): Comparison[] {
-  const { trial, profile, found, serialStates, alone, aloneStates } = evidence;
-  const candidates = listOutcomes(evidence).map((outcome) => {
-    const excuses = new Excuses();
-    const differences = listMismatches(found, outcome.expected).filter(
-      (mismatch) => !excuses.grant(mismatch.table, 'cache', { mismatch, serialStates }),
-    );
-    return { outcome, excuses, differences, differingTables: new Set(differences.map(nameTable)) };
-  });
-  const changed = listTables(found).filter((row) => !expires(row));
-  const lasting = aloneStates.flatMap(listTables).filter((row) => !expires(row));
-
-  return candidates.map(({ outcome, excuses, differences, differingTables }) => {
-    const contested = lasting.filter((row) => !differingTables.has(nameTable(row)));
-    const ofLosers = outcome.losers.map((position) => listStatements(trial, position));
-    const losing = outcome.losers.flatMap((position, at) =>
-      listLosingStatements(ofLosers[at], alone[position].sent, contested),
-    );
-    const comparison = { ...outcome, excuses, mismatches: [] as Mismatch[], warned: [] as Mismatch[] };
-    for (const tableMismatches of groupByTable(differences)) {
-      const [place] = tableMismatches;
-      const writesTable = (statement: ObservedStatement): boolean => writes(statement, place);
-      const isWrittenByLoser = ofLosers.flat().some(writesTable);
-      const facts = {
-        trial,
-        profile,
-        isWrittenByLoser,
-        fitsOtherOutcome: candidates.some((other) => !other.differingTables.has(nameTable(place))),
-        isEntryOfLoser:
-          isWrittenByLoser && !losing.some(writesTable) && tableMismatches.every(isEntryOrCount),
-        precedesReads: isWrittenBeforeReads(place, trial, changed),
-      };
-      for (const mismatch of tableMismatches) {
-        const rule = findExemption('pair', { mismatch, ...facts });
-        if (rule?.verdict === 'pass') excuses.set(place.table, rule);
-        else (rule === undefined ? comparison.mismatches : comparison.warned).push(mismatch);
-      }
-    }
-    return comparison;
-  });
+/** A comparison before the rules for pairs are applied. Those rules need the differences from all results. */
+interface RawComparison {
+  readonly result: AllowedResult;
+  readonly excuses: Excuses;
+  readonly differences: readonly Mismatch[];
+  /** The tables of the differences, as `nameTable` names them. */
+  readonly differingTables: ReadonlySet<string>;
 }
 
-function listOutcomes(evidence: Evidence): Outcome[] {
-  const { trial, serialRuns, serialStates, alone, aloneStates } = evidence;
-  const hasSucceeded = trial.outcomes.map(isOk);
-  const outcomes = serialStates.flatMap((expected, at): Outcome[] => {
-    const succeeded = serialRuns[at].outcomes.map(isOk);
-    const mirrored = trial.requests[0] === trial.requests[1] ? [succeeded.toReversed()] : [];
-    return [succeeded, ...mirrored].map((each) => ({ expected, succeeded: each, losers: [] }));
+export function compareWithAllowedResults(evidence: Evidence): Comparison[] {
+  const { trialState, serialStates } = evidence;
+  const rawComparisons = listAllowedResults(evidence).map((result): RawComparison => {
+    const excuses = new Excuses();
+    const differences = listMismatches(trialState, result.expected).filter(
+      (mismatch) => !excuses.tryExcuse(mismatch.table, 'cache', { mismatch, serialStates }),
+    );
+    return { result, excuses, differences, differingTables: new Set(differences.map(nameTable)) };
   });
-  const isTurnedAwayByRace = (position: number): boolean => !hasSerialOutcome(evidence, position);
-  if (!hasSucceeded.includes(true))
-    outcomes.push({ expected: [], succeeded: [false, false], losers: [0, 1].filter(isTurnedAwayByRace) });
-  for (const [position, expected] of aloneStates.entries()) {
-    const loser = 1 - position;
-    if (hasSucceeded[loser]) continue;
-    // Two wrong passwords must count two attempts. A request that only the race has turned away need not count any.
-    if (!hasSucceeded[position] && !isTurnedAwayByRace(loser)) continue;
-    const succeeded = [false, false].with(position, isOk(alone[position].outcomes[0]));
-    outcomes.push({ expected, succeeded, losers: [loser] });
+  return rawComparisons.map((raw) => applyPairRules(raw, rawComparisons, evidence));
+}
+
+/** Returns the comparison with only the mismatches of some tables. `isKept` gets the name that `nameTable` gives. */
+export function filterTables(comparison: Comparison, isKept: (table: string) => boolean): Comparison {
+  return {
+    ...comparison,
+    mismatches: comparison.mismatches.filter((mismatch) => isKept(nameTable(mismatch))),
+  };
+}
+
+function listAllowedResults(evidence: Evidence): AllowedResult[] {
+  const { trial, serialRuns, serialStates, alone, aloneStates } = evidence;
+  const results: AllowedResult[] = [];
+  for (const [index, expected] of serialStates.entries()) {
+    const succeeded = serialRuns[index].outcomes.map(isOk);
+    results.push({ expected, succeeded, losers: [] });
+    // Two copies of one request run in only one serial order, which stands for both orders.
+    if (trial.requests[0] === trial.requests[1])
+      results.push({ expected, succeeded: succeeded.toReversed(), losers: [] });
   }
-  return outcomes;
+
+  const hasSucceeded = trial.outcomes.map(isOk);
+  const isRejectedOnlyInRace = (position: number): boolean => !hasSerialOutcome(evidence, position);
+  if (!hasSucceeded.includes(true))
+    results.push({ expected: [], succeeded: [false, false], losers: [0, 1].filter(isRejectedOnlyInRace) });
+
+  for (const [position, expected] of aloneStates.entries()) {
+    const loser = otherPosition(position);
+    if (hasSucceeded[loser]) continue;
+    // Two logins with wrong passwords are refused in a serial order too, and must count as two attempts. Only a
+    // request that is rejected because of the race may leave nothing beside another refusal.
+    if (!hasSucceeded[position] && !isRejectedOnlyInRace(loser)) continue;
+    const succeeded = [false, false].with(position, isOk(alone[position].outcomes[0]));
+    results.push({ expected, succeeded, losers: [loser] });
+  }
+  return results;
+}
+
+/** Sorts the differences from one allowed result into mismatches, warnings and excused differences. */
+function applyPairRules(
+  { result, excuses, differences, differingTables }: RawComparison,
+  rawComparisons: readonly RawComparison[],
+  { trial, profile, trialState, alone, aloneStates }: Evidence,
+): Comparison {
+  const changedTables = listTables(trialState).filter((table) => !expires(table));
+  const contestedTables = aloneStates
+    .flatMap(listTables)
+    .filter((table) => !expires(table) && !differingTables.has(nameTable(table)));
+  const loserStatements = result.losers.flatMap((position) => listStatements(trial, position));
+  const losingStatements = result.losers.flatMap((position) =>
+    listLosingStatements(listStatements(trial, position), alone[position].sent, contestedTables),
+  );
+
+  const mismatches: Mismatch[] = [];
+  const warnings: Mismatch[] = [];
+  for (const tableDifferences of groupByTable(differences)) {
+    const [table] = tableDifferences;
+    const writesTable = (statement: ObservedStatement): boolean => writes(statement, table);
+    const isWrittenByLoser = loserStatements.some(writesTable);
+    const isWrittenWhileLosing = losingStatements.some(writesTable);
+    const tableFacts = {
+      isWrittenByLoser,
+      fitsOtherResult: rawComparisons.some((raw) => !raw.differingTables.has(nameTable(table))),
+      isEntryOfLoser: isWrittenByLoser && !isWrittenWhileLosing && tableDifferences.every(isEntryOrCount),
+      precedesReads: isWrittenBeforeReads(table, trial, changedTables),
+    };
+    for (const mismatch of tableDifferences) {
+      const rule = findExemption('pair', { mismatch, trial, profile, ...tableFacts });
+      if (rule === undefined) mismatches.push(mismatch);
+      else if (rule.verdict === 'warning') warnings.push(mismatch);
+      else excuses.set(mismatch.table, rule);
+    }
+  }
+  return { ...result, excuses, mismatches, warnings };
 }

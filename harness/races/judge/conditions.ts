@@ -1,4 +1,11 @@
-/** The longer conditions of the rules in exemptions.ts. */
+/**
+ * The conditions of the rules in exemptions.ts that do not fit into one line. Those rules decide which differences in
+ * the data are harmless.
+ *
+ * The *trial* is the run that is judged: its requests have overlapped, or have met a fault. A *mismatch* is a row,
+ * Redis key or call that differs between the trial (`found`) and an undisturbed run (`expected`). Either side is
+ * undefined if that run has not written the row.
+ */
 import { type Observation, findDisturbed, listStatements } from '../observation/observation.ts';
 import {
   type InTable,
@@ -11,131 +18,79 @@ import {
   isMissing,
   listTables,
 } from '../observation/state.ts';
-import {
-  type ObservedStatement,
-  hasFailed,
-  hasSameReply,
-  isNoOp,
-  isWrite,
-  listUsedTables,
-  matchStatements,
-  reads,
-  writes,
-} from '../observation/statement.ts';
-import { isTime } from '../observation/words.ts';
+import { isWrite, matchStatements, reads, writes } from '../observation/statement.ts';
+import { overshoots } from './amounts.ts';
 
+/**
+ * Whether the mismatch is a Redis key that is absent after the trial, and that looks like a cache: the key expires, or
+ * it is also absent after some serial order of the requests.
+ */
 export function isEmptyCache({ row, found }: Mismatch, serialStates: readonly State[]): boolean {
-  const exists = (written: Row | undefined): boolean =>
+  // A run that has not written the key has left the key as it was before.
+  const existsAfter = (written: Row | undefined): boolean =>
     (written === undefined ? row.before : written.after) !== null;
-  if (row.kind !== 'key' || exists(found)) return false;
+  if (row.kind !== 'key' || existsAfter(found)) return false;
   if (expires(row)) return true;
-  return row.id !== undefined && serialStates.some((state) => !exists(findRow(state, row)));
+  const hasFixedName = row.id !== undefined;
+  return hasFixedName && serialStates.some((state) => !existsAfter(findRow(state, row)));
 }
 
-/** Whether a new row with a generated key stands in the place of another such row. */
-export function isOtherEntry({ found, expected, row }: Mismatch): boolean {
-  return ![found, expected].includes(undefined) && row.id === undefined;
+/** Whether each run has inserted a row with a generated key, such as a line of a log, but with different values. */
+export function isDifferentNewRow({ found, expected, row }: Mismatch): boolean {
+  const isWrittenInBothRuns = found !== undefined && expected !== undefined;
+  return isWrittenInBothRuns && row.id === undefined;
 }
 
 /**
- * Whether the requests write the table only before they have read any of the data that they go on to change, and never
- * read it.
+ * Whether the requests never read the table, and write it only before they read any of the data that they change. Such
+ * a write, like the record of a visit, cannot depend on that data.
+ *
+ * @param changedRows the data that the requests change
  */
-export function isWrittenBeforeReads(place: InTable, run: Observation, changed: State): boolean {
-  if (run.sent.some((statement) => reads(statement, place))) return false;
-  if (!run.sent.some((statement) => writes(statement, place))) return false;
-  const tables = listTables(changed);
+export function isWrittenBeforeReads(table: InTable, run: Observation, changedRows: State): boolean {
+  if (run.sent.some((statement) => reads(statement, table))) return false;
+  if (!run.sent.some((statement) => writes(statement, table))) return false;
+  const changedTables = listTables(changedRows);
   return run.requests.every((_, position) => {
     const statements = listStatements(run, position);
-    const lastWrite = statements.findLastIndex((statement) => writes(statement, place));
-    const firstRead = statements.findIndex((statement) => tables.some((table) => reads(statement, table)));
-    return lastWrite < Math.max(0, firstRead);
+    const lastWriteIndex = statements.findLastIndex((statement) => writes(statement, table));
+    if (lastWriteIndex < 0) return true;
+    // If the request reads none of the changed data, the index is -1, and the write does not count as early.
+    const firstReadIndex = statements.findIndex((statement) =>
+      changedTables.some((changedTable) => reads(statement, changedTable)),
+    );
+    return lastWriteIndex < firstReadIndex;
   });
 }
 
 /**
- * The statements in which a request has lost a race: from its first read of the contested data to the statement that
- * has told it so. What it writes before and afterwards, it would write for any other refusal too.
+ * Whether a request seems to have recorded a fault in another service, as when a mail cannot be sent and is stored in
+ * PostgreSQL for a retry. The service with the fault must differ only in calls or keys, and not in SQL rows.
  *
- * @param alone the loser's statements when it runs alone
- * @param contested the tables that either request changes, except caches and those in which the loser has left data
+ * @param alone a run of the same request without the fault
  */
-export function listLosingStatements(
-  statements: readonly ObservedStatement[],
-  alone: readonly ObservedStatement[],
-  contested: readonly InTable[],
-): readonly ObservedStatement[] {
-  const counterparts = matchStatements(statements, alone);
-  const writesContested = (statement: ObservedStatement): boolean =>
-    contested.some((table) => writes(statement, table));
-  // A reply that comes only after the request has left out its work has not stopped it.
-  const sent = new Set(counterparts);
-  const omittedAt = alone.findLastIndex((statement) => !sent.has(statement) && writesContested(statement));
-  const beforeOmission = new Set(omittedAt < 0 ? alone : alone.slice(0, omittedAt));
-  const pairs = statements.flatMap((raced, at) =>
-    counterparts[at] ? { raced, serial: counterparts[at] } : [],
-  );
-  const refusal =
-    statements.find((raced, at) => hasFailed(raced) && counterparts[at]?.reply.status !== 'error') ??
-    pairs
-      .filter(({ raced, serial }) => isNoOp(raced) && !isNoOp(serial))
-      .find(({ raced }) => writesContested(raced))?.raced ??
-    pairs.findLast(({ raced, serial }) => beforeOmission.has(serial) && !hasSameReply(raced, serial))?.raced;
-  if (refusal === undefined) return statements;
-  const tables = [...contested, ...listUsedTables(refusal)];
-  const untilRefusal = statements.slice(0, statements.indexOf(refusal) + 1);
-  const firstRead = untilRefusal.findIndex((statement) => tables.some((table) => reads(statement, table)));
-  return firstRead < 0 ? [refusal] : untilRefusal.slice(firstRead);
-}
-
-/** Whether only calls or keys are wrong in the service of the fault, and the request has written more elsewhere. */
 export function hasRecordedError(
   trial: Observation,
   alone: Observation,
   mismatches: readonly Mismatch[],
 ): boolean {
-  const isElsewhere = ({ service }: { readonly service: string }): boolean => service !== broken;
-  const broken = findDisturbed(trial)?.service;
-  const kinds = mismatches.filter((mismatch) => !isElsewhere(mismatch)).map(({ row }) => row.kind);
-  if (kinds.length === 0 || kinds.includes('row')) return false;
-  // The target may ignore the table, so the statements count too.
+  const faultyService = findDisturbed(trial)?.service;
+  const isInOtherService = ({ service }: { readonly service: string }): boolean => service !== faultyService;
+  const inFaultyService = mismatches.filter((mismatch) => !isInOtherService(mismatch));
+  if (inFaultyService.length === 0 || inFaultyService.some(({ row }) => row.kind === 'row')) return false;
+  const hasLeftRecord = mismatches.filter(isInOtherService).some((mismatch) => !isMissing(mismatch));
+  // The target's `ignore` may hide the table of that record, so an additional write statement counts too.
   const counterparts = matchStatements(trial.sent, alone.sent);
-  const further = trial.sent.filter((_, at) => counterparts[at] === undefined);
-  return further.filter(isElsewhere).some(isWrite) || !mismatches.filter(isElsewhere).every(isMissing);
+  const additionalStatements = trial.sent.filter((_, index) => counterparts[index] === undefined);
+  return hasLeftRecord || additionalStatements.filter(isInOtherService).some(isWrite);
 }
 
-/** Takes a difference in a queue. */
+/**
+ * Whether a mismatch in the data of a queue only records another attempt at a job. That holds for any Redis key. In an
+ * SQL row, each number that has grown too far must be too high by exactly one, like `job.attempts`.
+ */
 export function isJobAttempt(mismatch: Mismatch): boolean {
   if (mismatch.row.kind === 'key') return true;
-  const byColumn = mismatch.columns.map((column) => ({ ...mismatch, columns: [column] }));
-  return byColumn.filter(goesFurther).every(isEntryOrCount);
-}
-
-/** Whether the run has moved an amount further than the other run has, or in the other direction. */
-export function isOutOfRange({ found, expected, row }: Mismatch, column: string): boolean {
-  const [before, is, serial] = [row.before, found?.after, expected?.after].map((side) =>
-    Number(side?.[column]),
-  );
-  return is < Math.min(before, serial) || is > Math.max(before, serial);
-}
-
-/** A further row, an amount that has moved on, or a list that has grown. Another status or token is none of those. */
-export function goesFurther({ found, expected, columns }: Mismatch): boolean {
-  if (found === undefined) return false;
-  if (expected === undefined) return true;
-  return columns.some((name) => exceeds(found.after?.[name], expected.after?.[name], found.before?.[name]));
-}
-
-function exceeds(found: unknown, expected: unknown, before: unknown): boolean {
-  if (Array.isArray(found) && Array.isArray(expected) && found.length !== expected.length)
-    return exceeds(found.length, expected.length, Array.isArray(before) ? before.length : 0);
-  if (typeof found === 'object' && found !== null)
-    return Object.entries(found).some(([name, value]) =>
-      exceeds(value, Reflect.get(Object(expected), name), Reflect.get(Object(before), name)),
-    );
-  const step = Number(expected) - Number(before ?? 0);
-  if (!Number.isNaN(step)) return !isTime(String(found)) && step * (Number(found) - Number(expected)) > 0;
-  const start = typeof before === 'string' ? before : '';
-  if (typeof expected !== 'string' || expected === start) return false;
-  return found === expected + expected.slice(start.length);
+  const columnMismatches = mismatch.columns.map((column) => ({ ...mismatch, columns: [column] }));
+  return columnMismatches.filter(overshoots).every(isEntryOrCount);
 }

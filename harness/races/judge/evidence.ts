@@ -1,4 +1,10 @@
-/** What the parts of the judge share about one experiment, and what they return. */
+/**
+ * The input and the output that the parts of the judge share. judge.ts gathers the evidence once for each experiment.
+ *
+ * An *experiment* is a *trial*, in which requests overlap or meet a fault, together with undisturbed runs of the same
+ * requests from the same data. A *state* is the list of rows that a run has changed. Values that differ in every run,
+ * such as generated ids, are masked in a state. A *position* is the index of a request in `trial.requests`.
+ */
 import { messageTemplate } from '../../history/failure-name.ts';
 import type { Anomaly, RequestOutcome } from '../../history/external/races.ts';
 import type { Experiment, Observation } from '../observation/observation.ts';
@@ -7,54 +13,71 @@ import type { ObservedStatement } from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { Excuses } from './exemptions.ts';
 
+/** Something that is wrong with a trial. The search needs the fields below, but does not store them in its report. */
 export interface JudgedAnomaly extends Anomaly {
-  /** The statement in the trial that has read the outdated data on which a request has acted. */
+  /** The statement of the trial that has read the outdated data on which a request has acted. */
   readonly decidedBy?: ObservedStatement | undefined;
-  /** Whether it is named after data that no request reads. */
+  /** Whether the anomaly is named after data that no request reads, such as a log. */
   readonly isUnread?: boolean;
-  /** For a warning: that of the database's error behind it. */
+  /** The code of the database error behind a warning, such as `SQLSTATE 40001`. */
   readonly errorCode?: string;
 }
 
 export interface Evidence extends Experiment {
+  /** What the search has learned about the application. */
   readonly profile: AppProfile;
+  /** Collects the rules that let a difference pass. The parts of the judge add to it. */
   readonly excuses: Excuses;
-  /** The data that the trial has left. */
-  readonly found: State;
-  /** The serial orders, with those that jobs allow. */
+  readonly trialState: State;
+  /**
+   * The undisturbed runs whose data counts as correct: the requests one after the other, or a single request alone.
+   * The list ends with the further orders that background jobs allow.
+   */
   readonly serialRuns: readonly Observation[];
+  /** The state after each of `serialRuns`. */
   readonly serialStates: readonly State[];
+  /** For each position: the state after that request has run alone. */
   readonly aloneStates: readonly State[];
 }
 
 export function gatherEvidence(experiment: Experiment, profile: AppProfile): Evidence {
   const { trial, orders, jobOrders = [], alone } = experiment;
+  // All states get the masks of the trial's requests. Otherwise they could not be compared.
   const findState = (run: Observation): State => profile.noise.findState(run, trial.requests);
   const serialRuns = [...(orders.length === 0 ? alone : orders), ...jobOrders];
-  const states = {
-    found: findState(trial),
+  return {
+    ...experiment,
+    profile,
+    excuses: new Excuses(),
+    trialState: findState(trial),
+    serialRuns,
     serialStates: serialRuns.map(findState),
     aloneStates: alone.map(findState),
   };
-  return { ...experiment, profile, excuses: new Excuses(), serialRuns, ...states };
 }
 
+/** Returns the position of the other request in a pair. */
+export const otherPosition = (position: number): number => 1 - position;
+
+/** Lists how the request at this position ends in the serial runs. If it is paired with itself, both copies count. */
 export function listSerialOutcomes({ trial, serialRuns }: Evidence, position: number): RequestOutcome[] {
   return serialRuns.flatMap(({ outcomes }) =>
-    outcomes.filter((_, at) => trial.requests[at] === trial.requests[position]),
+    outcomes.filter((_, index) => trial.requests[index] === trial.requests[position]),
   );
 }
 
-/** Whether the request fails in a serial order too, or is refused there for the same reason. */
+/** Whether the request ends in some serial run as it did in the trial. A refusal must also have the same reason. */
 export function hasSerialOutcome(evidence: Evidence, position: number): boolean {
   const summarize = ({ type, message = '' }: RequestOutcome): string =>
     type === 'refused' ? `${type} ${messageTemplate(message)}` : type;
-  return listSerialOutcomes(evidence, position)
-    .map(summarize)
-    .includes(summarize(evidence.trial.outcomes[position]));
+  const trialSummary = summarize(evidence.trial.outcomes[position]);
+  return listSerialOutcomes(evidence, position).map(summarize).includes(trialSummary);
 }
 
-/** By table. A table that the requests read comes before one that only follows it, as an audit does. */
-export function groupContestedFirst(mismatches: readonly Mismatch[], { profile }: Evidence): Mismatch[][] {
+/**
+ * Groups the mismatches by table, and puts the tables that the application reads first. A table that is only written,
+ * such as an audit log, is more likely to show a consequence of the bug than its cause.
+ */
+export function groupReadTablesFirst(mismatches: readonly Mismatch[], { profile }: Evidence): Mismatch[][] {
   return groupByTable(mismatches).sort(([a], [b]) => Number(profile.isRead(b)) - Number(profile.isRead(a)));
 }

@@ -1,76 +1,99 @@
 /**
- * Every difference that the judge accepts, or only warns about. A rule with the verdict `pass` is named in the report
- * whenever it has excused something. Within each list, the first rule that applies decides.
+ * The rules by which the judge accepts a difference in the data, or only warns about it. Any other difference between a
+ * *trial*, in which requests overlap or meet a fault, and the undisturbed runs is reported.
+ *
+ * There is one list of rules for each situation (see `RuleInputs`). The first rule in a list that applies decides. The
+ * report names each rule that has let a difference pass. To add a rule, give it a case in exemptions.test.ts too.
+ *
+ * Many rules are about *bookkeeping*: data that a request writes whether or not it succeeds, such as an access log or
+ * the counter of a rate limiter. A *loser* is a request that was refused or has failed in a race.
  */
 import type { Fault, Observation } from '../observation/observation.ts';
 import { type Mismatch, type State, expires, hasTable, isExtraRow } from '../observation/state.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import {
   hasRecordedError,
+  isDifferentNewRow,
   isEmptyCache,
   isJobAttempt,
-  isOtherEntry,
   isWrittenBeforeReads,
 } from './conditions.ts';
 
-export interface Difference {
+interface Difference {
+  /** One row, Redis key or call that differs between the trial and an undisturbed run. */
   readonly mismatch: Mismatch;
   readonly trial: Observation;
   readonly profile: AppProfile;
 }
 
-/** What the rules of each list are asked about. */
-export interface Subjects {
-  /** A difference from a serial run. */
+/** For each list of rules: the situation in which the judge consults the list, and the facts that its rules get. */
+export interface RuleInputs {
+  /** Any difference from an undisturbed run. The judge consults this list before the other lists. */
   cache: { readonly mismatch: Mismatch; readonly serialStates: readonly State[] };
-  /** A difference between two requests at once and one outcome that they may have. */
+  /** Two overlapping requests have left other data than one of their allowed results (comparison.ts). */
   pair: Difference & {
-    /** Whether its table is as another outcome leaves it. */
-    readonly fitsOtherOutcome: boolean;
-    /** Whether a request has written the table that has no part in the outcome. */
+    /** Whether the table of the mismatch matches another allowed result. */
+    readonly fitsOtherResult: boolean;
+    /** Whether a loser has written the table. */
     readonly isWrittenByLoser: boolean;
-    /** Whether such a request has only added entries there, before or after the statements in which it lost. */
+    /** Whether the loser has only added rows or counted up, before it read the contested data or after it lost. */
     readonly isEntryOfLoser: boolean;
+    /** Whether the requests never read the table, and write it before they read the data that they change. */
     readonly precedesReads: boolean;
   };
-  /** A difference between one request that was disturbed and that request alone. */
+  /** One request has met a fault or has overlapped with its own background jobs, and has left other data than alone. */
   single: Difference & { readonly expected: State; readonly fault?: Fault };
-  /** The same, if the request has failed or was refused because its job has overtaken it. */
-  overtaken: Difference & { readonly isOfRequestOnly: boolean };
-  /** A write that a request has lost, although it has reported success. */
+  /** A request has failed or was refused because its own job has overtaken it. */
+  overtaken: Difference & {
+    /** Whether the request writes the table, and none of its jobs does. */
+    readonly isWrittenOnlyByRequest: boolean;
+  };
+  /** A request has reported success after a fault, but one of its writes is missing. */
   lostWrite: Difference & {
+    /** A run of the request without the fault. */
     readonly alone: Observation;
+    /** The data that `alone` has left. */
     readonly expected: State;
+    /** All differences of the trial, including `mismatch`. */
     readonly mismatches: readonly Mismatch[];
   };
-  /** A write that a retry, or a job that was delivered again, has made twice. */
-  repeatedWrite: Difference & { readonly isInJob: boolean };
-  /** A write of a request or a job that has stopped halfway. */
-  unfinished: Pick<Difference, 'mismatch'> & { readonly hasLostReply: boolean };
-  /** Other data that a request has left after a lost reply, although it has succeeded and lost no write. */
-  recovered: Pick<Difference, 'mismatch'>;
-  /** Two successes, with the data of an order in which one request is turned away. */
+  /** A retry, or a job that was delivered again, has made a write twice. */
+  repeatedWrite: Difference & {
+    /** Whether the fault was injected into a job, and not into the request itself. */
+    readonly isInJob: boolean;
+  };
+  /** A request or a job has stopped halfway, so only some of its writes exist. */
+  unfinished: { readonly mismatch: Mismatch; readonly hasLostReply: boolean };
+  /** A request has succeeded after a lost reply and has lost no write, but its data differs in another way. */
+  recovered: { readonly mismatch: Mismatch };
+  /** Both requests have succeeded, but the data matches a serial order in which one request is refused. */
   doubleSuccess: {
+    /** Whether the requests have returned the same response, and make the same changes when they run alone. */
     readonly areAlike: boolean;
+    /** Whether the requests change a number, such as a balance. Two successes must then change it twice. */
     readonly takesAmount: boolean;
+    /** Whether the requests store a generated value in an existing row, where only one of two values can survive. */
     readonly setsToken: boolean;
-    /** Whether a request came twice, and its second copy has changed nothing and left out the write of the token. */
-    readonly hasSecondStopped: boolean;
+    /** Whether the requests are copies, and one copy has changed nothing and has skipped the write of the token. */
+    readonly hasSecondCopyStopped: boolean;
   };
 }
 
-export interface Exemption<Subject = never> {
+export interface Exemption<Input = never> {
+  /** Appears in reports and in docs/reference/races.md. */
   readonly name: string;
   readonly verdict: 'pass' | 'warning';
+  /** Why the difference is harmless, or probably harmless. Reports quote it. */
   readonly reason: string;
+  /** The case that exemptions.test.ts checks. */
   readonly example: string;
-  applies(subject: Subject): boolean;
+  applies(input: Input): boolean;
 }
 
 const isBookkeeping = ({ mismatch, trial, profile }: Difference): boolean =>
   profile.bookkeeping.covers(mismatch, trial.requests);
 
-export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption<Subjects[List]>[] } = {
+export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exemption<RuleInputs[List]>[] } = {
   cache: [
     {
       name: 'empty cache',
@@ -87,7 +110,7 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
       verdict: 'pass',
       reason: 'A request that is turned away still writes its bookkeeping.',
       example: 'A rate limiter counts the edit that a version check refuses.',
-      applies: (subject) => subject.isWrittenByLoser && isBookkeeping(subject),
+      applies: (input) => input.isWrittenByLoser && isBookkeeping(input),
     },
     {
       name: 'bookkeeping in another order',
@@ -95,14 +118,14 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
       reason:
         'Bookkeeping may come in another order than the rest. A count that fits no order is still a race.',
       example: 'An access log names Ann last, although Bob has booked last.',
-      applies: (subject) => subject.fitsOtherOutcome && isBookkeeping(subject),
+      applies: (input) => input.fitsOtherResult && isBookkeeping(input),
     },
     {
       name: 'log of other outcomes',
       verdict: 'pass',
       reason: 'A log tells how each request has ended, so its new rows differ when the outcomes do.',
       example: 'The log has the status 409 where a serial order has 404.',
-      applies: (subject) => isOtherEntry(subject.mismatch) && isBookkeeping(subject),
+      applies: (input) => isDifferentNewRow(input.mismatch) && isBookkeeping(input),
     },
     {
       name: 'entry of the loser',
@@ -117,8 +140,8 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
       verdict: 'warning',
       reason: 'What requests write before they read their data, and never read again, records no decision.',
       example: 'Each request first sets `visit.last_user`, and the two then book in the other order.',
-      applies: ({ isWrittenByLoser, fitsOtherOutcome, precedesReads }) =>
-        !isWrittenByLoser && fitsOtherOutcome && precedesReads,
+      applies: ({ isWrittenByLoser, fitsOtherResult, precedesReads }) =>
+        !isWrittenByLoser && fitsOtherResult && precedesReads,
     },
   ],
   single: [
@@ -145,8 +168,8 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
       reason:
         'A request that fails may log other lines. A log is a table that is never read, and that no job writes.',
       example: 'A request adds a row to `error_log`, because its job has come first.',
-      applies: ({ mismatch, profile, isOfRequestOnly }) =>
-        mismatch.row.kind === 'row' && isOfRequestOnly && !profile.isRead(mismatch),
+      applies: ({ mismatch, profile, isWrittenOnlyByRequest }) =>
+        mismatch.row.kind === 'row' && isWrittenOnlyByRequest && !profile.isRead(mismatch),
     },
   ],
   lostWrite: [
@@ -208,7 +231,7 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
       verdict: 'pass',
       reason: 'A job that is delivered again records each attempt.',
       example: 'Each delivery adds a row to `job_log`.',
-      applies: (subject) => subject.isInJob && isBookkeeping(subject),
+      applies: (input) => input.isInJob && isBookkeeping(input),
     },
     {
       name: 'repeated bookkeeping',
@@ -268,23 +291,25 @@ export const EXEMPTIONS: { readonly [List in keyof Subjects]: readonly Exemption
         'A token is not issued twice if the second request stops after a conditional write that changes nothing.',
       example:
         'Of two cancellations, only the request whose UPDATE finds the row gives the next guest a ticket.',
-      applies: ({ areAlike, takesAmount, hasSecondStopped }) => areAlike && !takesAmount && hasSecondStopped,
+      applies: ({ areAlike, takesAmount, hasSecondCopyStopped }) =>
+        areAlike && !takesAmount && hasSecondCopyStopped,
     },
   ],
 };
 
-export function findExemption<List extends keyof Subjects>(
+/** Returns the first rule of the list that applies, or undefined if the difference is not exempt. */
+export function findExemption<List extends keyof RuleInputs>(
   list: List,
-  subject: Subjects[List],
+  input: RuleInputs[List],
 ): Exemption | undefined {
-  return EXEMPTIONS[list].find((rule) => rule.applies(subject));
+  return EXEMPTIONS[list].find((rule) => rule.applies(input));
 }
 
-/** By table: the rule that has first excused a difference there. */
+/** Maps the name of a table to a rule that has let a difference in that table pass. The report lists these entries. */
 export class Excuses extends Map<string, Exemption> {
-  /** Returns whether a rule lets the subject pass, and notes that for the table. */
-  grant<List extends keyof Subjects>(table: string, list: List, subject: Subjects[List]): boolean {
-    const rule = findExemption(list, subject);
+  /** Returns whether a rule of the list lets the difference pass. If so, records the rule, unless the table has one. */
+  tryExcuse<List extends keyof RuleInputs>(table: string, list: List, input: RuleInputs[List]): boolean {
+    const rule = findExemption(list, input);
     if (rule?.verdict !== 'pass') return false;
     if (!this.has(table)) this.set(table, rule);
     return true;

@@ -1,6 +1,12 @@
 /**
- * The judge: a function from an experiment and the application's profile to anomalies. It runs nothing and learns
- * nothing, so it gives a stored experiment the same verdict again.
+ * The entry point of the judge, which decides what is wrong with one experiment of a search for races.
+ *
+ * An *experiment* is a *trial* (one run of one or two requests) together with undisturbed runs of the same requests
+ * from the same data. The trial's *schedule* may have a *breakpoint*: the statement at which a request is held or meets
+ * a fault. An *anomaly* is one thing that is wrong with the trial, such as a lost update.
+ *
+ * The judge sends no request and changes nothing in the application's profile. So search/findings.ts can judge an
+ * experiment again after the search has learned more, and tests can judge a stored experiment without a database.
  */
 import { isJsonObject } from '../../base/json.ts';
 import type { Anomaly } from '../../history/external/races.ts';
@@ -13,32 +19,33 @@ import { reportLeak } from './leak.ts';
 import { judgeOwnJobs } from './own-jobs.ts';
 import { judgePair } from './pair.ts';
 import { judgeSerialError } from './responses.ts';
-import { toLine } from './show.ts';
+import { toSingleLine } from './show.ts';
 
 export interface Judgement {
-  /** Failures come before warnings, and the likeliest cause of the others comes first. */
+  /** Empty if the trial has passed. Failures come before warnings, and the likeliest cause of the rest comes first. */
   readonly anomalies: readonly JudgedAnomaly[];
+  /** The rules that have let a difference in the data pass. */
   readonly excuses: Excuses;
 }
 
 export function judge(experiment: Experiment, profile: AppProfile): Judgement {
   const { schedule, trial } = experiment;
   const { leaks = [] } = trial;
-  // What an open transaction has written is in no state, so the data would only mislead.
+  // The writes of a transaction that was left open are invisible, so a comparison of the data would mislead.
   if (leaks.length > 0) {
     const anomalies = leaks.map((opener) => reportLeak(opener, trial, describeTrial(experiment)));
-    return { anomalies: mergeAlike(anomalies), excuses: new Excuses() };
+    return { anomalies: mergeByName(anomalies), excuses: new Excuses() };
   }
-  const evidence = schedule.breakpoint && gatherEvidence(experiment, profile);
-  const anomalies = [
+  // A trial without a breakpoint is itself a serial run, so its data is correct by definition.
+  const evidence = schedule.breakpoint === undefined ? undefined : gatherEvidence(experiment, profile);
+  const anomalies = mergeByName([
     ...(evidence === undefined ? [] : judgeData(evidence)),
     ...trial.violations.map((violation) => reportViolation(violation, experiment)),
     ...(trial.hasCrashed ? [reportCrash(experiment)] : []),
     ...(evidence === undefined ? judgeSerialError(experiment) : []),
-  ];
-  const named = mergeAlike(anomalies);
-  named.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
-  return { anomalies: named, excuses: evidence?.excuses ?? new Excuses() };
+  ]);
+  anomalies.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
+  return { anomalies, excuses: evidence?.excuses ?? new Excuses() };
 }
 
 function judgeData(evidence: Evidence): JudgedAnomaly[] {
@@ -47,30 +54,42 @@ function judgeData(evidence: Evidence): JudgedAnomaly[] {
   return order.length === 1 ? judgeOwnJobs(evidence) : judgePair(evidence);
 }
 
-function mergeAlike(anomalies: readonly JudgedAnomaly[]): JudgedAnomaly[] {
-  return [...Map.groupBy(anomalies, ({ kind, origin }) => `${kind}\n${origin}`).values()].map(merge);
+/** Keeps the first anomaly of each name, which consists of kind and origin, and prepares it for the report. */
+function mergeByName(anomalies: readonly JudgedAnomaly[]): JudgedAnomaly[] {
+  const groups = Map.groupBy(anomalies, ({ kind, origin }) => `${kind}\n${origin}`);
+  return [...groups.values()].map(mergeGroup);
 }
 
-/** Takes anomalies with one name. Names and values come from the application, and may have line breaks. */
-function merge(alike: readonly JudgedAnomaly[]): JudgedAnomaly {
-  const { origin, sentence, remedy, ignore, formerNames: _, ...rest } = alike[0];
-  const formerNames = alike.flatMap((anomaly) => anomaly.formerNames ?? []);
-  const isUnread = ignore !== undefined && `${ignore}.`.startsWith(`${origin}.`);
-  // Data that a stale read has spoilt shows a bug, even if no request reads that data.
-  const offer = isUnread && rest.decidedBy === undefined ? { ignore: toLine(ignore) } : {};
-  const lines = { origin: toLine(origin), sentence: toLine(sentence), remedy: toLine(remedy) };
-  return { ...rest, ...lines, ...offer, isUnread, ...(formerNames.length === 0 ? {} : { formerNames }) };
+function mergeGroup(group: readonly JudgedAnomaly[]): JudgedAnomaly {
+  const { origin, sentence, remedy, ignore, formerNames: _, ...otherFields } = group[0];
+  const formerNames = group.flatMap((anomaly) => anomaly.formerNames ?? []);
+  // `ignore` names data that no request reads. The anomaly may be named after other data, which is read.
+  const isUnread = ignore !== undefined && (ignore === origin || ignore.startsWith(`${origin}.`));
+  // An outdated read is a bug even if nobody reads the wrong data, so the report must not suggest ignoring that data.
+  const suggestsIgnore = isUnread && otherFields.decidedBy === undefined;
+  return {
+    ...otherFields,
+    // These texts quote names and values of the application, which may contain line breaks.
+    origin: toSingleLine(origin),
+    sentence: toSingleLine(sentence),
+    remedy: toSingleLine(remedy),
+    ...(suggestsIgnore && { ignore: toSingleLine(ignore) }),
+    isUnread,
+    ...(formerNames.length > 0 && { formerNames }),
+  };
 }
 
-function describeTrial({ schedule: { order, breakpoint, fault }, trial: { requests } }: Experiment): string {
-  const [first, second] = order.map((position) => requests[position]);
-  if (fault !== undefined) return `${first} with ${describeFault(fault)}`;
-  if (requests.length === 1)
-    return breakpoint === undefined ? `${first} alone` : `${first} beside its own jobs`;
-  return breakpoint === undefined ? `${first} and then ${second}` : `${requests.join(' and ')} at once`;
+/** Returns a phrase such as "pay and cancel at once" or "pay with a lost reply". */
+function describeTrial({ schedule, trial: { requests } }: Experiment): string {
+  const [first, second] = schedule.order.map((position) => requests[position]);
+  if (schedule.fault !== undefined) return `${first} with ${describeFault(schedule.fault)}`;
+  const isSerial = schedule.breakpoint === undefined;
+  if (requests.length === 1) return isSerial ? `${first} alone` : `${first} beside its own jobs`;
+  return isSerial ? `${first} and then ${second}` : `${requests.join(' and ')} at once`;
 }
 
 function reportViolation({ invariant, rows }: Violation, experiment: Experiment): Anomaly {
+  // An invariant that only returns `false` has no rows to show.
   const found = rows.filter((row) => row !== false).map((row) => (isJsonObject(row) ? row : { value: row }));
   return {
     severity: 'failure',

@@ -1,15 +1,30 @@
-/** Finds the writes that a fault has cost a request or its job (fault.ts). */
+/**
+ * Finds the writes that are missing after a fault: a broken connection, a lost reply or a killed process. fault.ts
+ * calls these functions if the *trial*, the run with the fault, has left other data than the request leaves *alone*,
+ * without the fault. A *mismatch* is one row that differs between the two runs.
+ *
+ * A request that reports success must have made all its writes. A request that fails should have made all or none of
+ * them. And once a request is accepted, its background job must be done.
+ */
 import type { Anomaly } from '../../history/external/races.ts';
-import { type Fault, type Observation, findDisturbed, hasSucceeded } from '../observation/observation.ts';
+import { type Observation, findDisturbed, hasSucceeded } from '../observation/observation.ts';
 import { type Mismatch, type Row, type State, expires, isMissing, toMismatch } from '../observation/state.ts';
-import { isCommit, isNoOp, isRead, matchStatements, mayWrite } from '../observation/statement.ts';
-import { isOutOfRange } from './conditions.ts';
-import { type Evidence, groupContestedFirst } from './evidence.ts';
+import {
+  type ObservedStatement,
+  isCommit,
+  isNoOp,
+  isRead,
+  matchStatements,
+  mayWrite,
+} from '../observation/statement.ts';
+import { isOutOfRange } from './amounts.ts';
+import { groupReadTablesFirst } from './evidence.ts';
 import { findExemption } from './exemptions.ts';
-import { ONE_TRANSACTION } from './remedies.ts';
+import { type FaultEvidence, describeFaultEffect } from './fault-evidence.ts';
+import { USE_ONE_TRANSACTION } from './remedies.ts';
 import { describeMismatch, showData } from './show.ts';
 
-const OTHER_DATA = 'other data after an error';
+const OTHER_DATA_KIND = 'other data after an error';
 const WRITE_REMEDIES: Record<Row['kind'], (table: string) => string> = {
   row: (table) =>
     `Write ${table} in the request's transaction, and let an error there or in the commit fail the request.`,
@@ -22,145 +37,172 @@ const JOB_REMEDIES = {
   'stuck job': 'Take each job with a lease, and let another worker take the job when the lease has ended.',
 };
 
-export interface FaultEvidence extends Evidence {
-  readonly fault: Fault;
-  /** How its sentences begin: `with a broken connection, pay`. */
-  readonly lead: string;
-  /** Whether the fault has met a job, and not the request itself. */
-  readonly isInJob: boolean;
-  readonly expected: State;
-  readonly mismatches: readonly Mismatch[];
-}
+/** Reports a failure for each table with a lost write. If no write is lost, any other difference gets one warning. */
+export function judgeSuccessfulRequest(evidence: FaultEvidence): Anomaly[] {
+  const { excuses, mismatches, fault } = evidence;
+  const lostByTable = groupLostWrites(evidence);
+  if (lostByTable.length > 0)
+    return lostByTable.map((lost, index) => {
+      // The first finding also shows the differences in all other tables.
+      const shown = index === 0 ? [lost[0], ...mismatches] : lost;
+      return reportWrongSuccess(shown, 'failure', evidence);
+    });
 
-/** For a request that has reported success. */
-export function judgeSuccess(evidence: FaultEvidence): Anomaly[] {
-  const { trial, profile, excuses, found, expected, mismatches, lead, fault } = evidence;
-  const [alone] = evidence.alone;
-  const broken = findDisturbed(trial);
-  const count = ({ sent }: Observation): number =>
-    sent.filter(({ template }) => template === broken?.template).length;
-  // After a retry, another value may only count the attempts.
-  const isRetried = count(trial) > count(alone);
-  const hasOldValue = ({ service, columns }: Mismatch): boolean =>
-    !isRetried && service === broken?.service && columns.length > 0;
-  const candidates = mismatches.filter((mismatch) => isMissing(mismatch) || hasOldValue(mismatch));
-  const lost = groupContestedFirst(candidates, evidence).filter(
-    ([mismatch]) =>
-      findExemption('lostWrite', { mismatch, trial, profile, alone, expected, mismatches }) === undefined,
-  );
-  const report = (shown: readonly Mismatch[], severity: Anomaly['severity']): Anomaly => {
-    const { did, instead, verb } = describeMismatch(shown[0], found, expected);
-    const { table, row } = shown[0];
-    return {
-      severity,
-      kind: severity === 'warning' ? OTHER_DATA : 'lost write',
-      origin: table,
-      sentence: `${lead} reported success, but ${did}; without the fault, it ${verb}s ${instead}`,
-      remedy: WRITE_REMEDIES[row.kind](`\`${table}\``),
-      ...showData(shown, expected, evidence),
-      formerNames: severity === 'warning' || isMissing(shown[0]) ? [] : [{ kind: OTHER_DATA, origin: table }],
-    };
-  };
-  if (lost.length > 0)
-    return lost.map((ofTable, at) => report(at === 0 ? [ofTable[0], ...mismatches] : ofTable, 'failure'));
   const isRecovery = (mismatch: Mismatch): boolean =>
-    excuses.grant(mismatch.table, 'recovered', { mismatch });
-  const other = fault === 'lose' ? mismatches.filter((mismatch) => !isRecovery(mismatch)) : mismatches;
-  return other.length === 0 ? [] : [report([other.find(isMissing) ?? other[0], ...mismatches], 'warning')];
+    fault === 'lose' && excuses.tryExcuse(mismatch.table, 'recovered', { mismatch });
+  const unexcused = mismatches.filter((mismatch) => !isRecovery(mismatch));
+  if (unexcused.length === 0) return [];
+  const mainMismatch = unexcused.find(isMissing) ?? unexcused[0];
+  return [reportWrongSuccess([mainMismatch, ...mismatches], 'warning', evidence)];
 }
 
-/** @param kept what the request has left, without its bookkeeping */
-export function judgeFailure(evidence: FaultEvidence, kept: State): Anomaly[] {
-  const { lead, trial, found, expected, mismatches } = evidence;
-  // What a request leaves beside its data, such as a record of the error, is not a part of it.
-  const extra = new Set(
-    mismatches.flatMap((mismatch) => (mismatch.expected === undefined ? mismatch.row : [])),
-  );
-  const parts = kept.filter((row) => !extra.has(row)).map((row) => toMismatch(row));
-  const missing = mismatches.filter(isMissing);
-  if (parts.length === 0 || missing.length === 0) return judgeAmounts(evidence);
-  const [part, lost] = [parts, missing].map((candidates) =>
-    candidates.find((mismatch) => !isExcused(mismatch, evidence)),
-  );
-  if (part === undefined || lost === undefined) return judgeAmounts(evidence);
-  const { did } = describeMismatch(part, found, []);
+/** Returns the lost writes of each table, without the tables for which an exemption asks for a warning only. */
+function groupLostWrites(evidence: FaultEvidence): Mismatch[][] {
+  const { trial, profile, expected, mismatches } = evidence;
+  const [alone] = evidence.alone;
+  const faultedStatement = findDisturbed(trial);
+  const countAttempts = ({ sent }: Observation): number =>
+    sent.filter(({ template }) => template === faultedStatement?.template).length;
+  // A wrong value in the service with the fault means a lost update, unless the request has sent the statement again.
+  // After such a retry, the value may just count the attempts.
+  const isRetried = countAttempts(trial) > countAttempts(alone);
+  const hasWrongValue = ({ service, columns }: Mismatch): boolean =>
+    service === faultedStatement?.service && columns.length > 0;
+  const isLost = (mismatch: Mismatch): boolean =>
+    isMissing(mismatch) || (!isRetried && hasWrongValue(mismatch));
+  const isExempt = (mismatch: Mismatch): boolean =>
+    findExemption('lostWrite', { mismatch, trial, profile, alone, expected, mismatches }) !== undefined;
+  return groupReadTablesFirst(mismatches.filter(isLost), evidence).filter(([first]) => !isExempt(first));
+}
+
+/** @param shown the mismatches that the report shows. The anomaly is named after the first mismatch. */
+function reportWrongSuccess(
+  shown: readonly Mismatch[],
+  severity: Anomaly['severity'],
+  evidence: FaultEvidence,
+): Anomaly {
+  const [mismatch] = shown;
+  const { table, row } = mismatch;
+  // Earlier releases only warn about a lost update, and users may list that warning as a known failure.
+  const isLostUpdate = severity === 'failure' && !isMissing(mismatch);
+  return {
+    severity,
+    kind: severity === 'warning' ? OTHER_DATA_KIND : 'lost write',
+    origin: table,
+    sentence: `${evidence.sentenceStart} reported success, but ${describeFaultEffect(mismatch, evidence)}`,
+    remedy: WRITE_REMEDIES[row.kind](`\`${table}\``),
+    ...showData(shown, evidence.expected, evidence),
+    formerNames: isLostUpdate ? [{ kind: OTHER_DATA_KIND, origin: table }] : [],
+  };
+}
+
+/**
+ * Warns if a request that has failed or was refused has made only some of its writes, or has left a wrong amount.
+ *
+ * @param keptRows the rows that the trial has changed, without bookkeeping such as an access log
+ */
+export function judgeFailedRequest(evidence: FaultEvidence, keptRows: State): Anomaly[] {
+  const { sentenceStart, trial, trialState, expected, mismatches, excuses, fault } = evidence;
+  // A row that the request writes only after a fault, such as a record of the error, is not a part of its work.
+  const extraRows = new Set(mismatches.filter((mismatch) => !mismatch.expected).map(({ row }) => row));
+  const madeWrites = keptRows.filter((row) => !extraRows.has(row)).map((row) => toMismatch(row));
+  const missingWrites = mismatches.filter(isMissing);
+  if (madeWrites.length === 0 || missingWrites.length === 0) return judgeAmounts(evidence);
+
+  const matters = (mismatch: Mismatch): boolean =>
+    !excuses.tryExcuse(mismatch.table, 'unfinished', { mismatch, hasLostReply: fault === 'lose' });
+  const madeWrite = madeWrites.find(matters);
+  const missingWrite = missingWrites.find(matters);
+  if (madeWrite === undefined || missingWrite === undefined) return judgeAmounts(evidence);
+  const made = describeMismatch(madeWrite, trialState, []).did;
+  const missed = describeMismatch(missingWrite, trialState, expected).did;
   return [
     {
       severity: 'warning',
       kind: 'commits in parts',
-      // The tables would give each of its statements a name of its own.
+      // The table depends on where the fault was injected, so a name with the table would split one bug into many.
       origin: trial.requests[0],
-      sentence: `${lead} stopped halfway: it ${did}, but ${describeMismatch(lost, found, expected).did}`,
-      remedy: ONE_TRANSACTION,
-      rows: showData([lost, ...mismatches], expected, evidence).rows,
-      table: part.table,
+      sentence: `${sentenceStart} stopped halfway: it ${made}, but ${missed}`,
+      remedy: USE_ONE_TRANSACTION,
+      rows: showData([missingWrite, ...mismatches], expected, evidence).rows,
+      table: madeWrite.table,
     },
   ];
 }
 
-/** A failed request may leave another status, but an amount must lie between its old value and its new value. */
+/**
+ * A failed request may leave another status, but an amount must stay between its old value and its value after a
+ * success. For example, a request must not refund a payment that it never took.
+ */
 function judgeAmounts(evidence: FaultEvidence): Anomaly[] {
-  const { lead, trial, found, expected, mismatches } = evidence;
-  const amounts = trial.sent.flatMap(({ traits }) => traits.increments ?? []);
-  const wrong = mismatches
+  const { sentenceStart, trial, expected, mismatches } = evidence;
+  // An amount is a column that some statement increments or decrements.
+  const amountColumns = trial.sent.flatMap(({ traits }) => traits.increments ?? []);
+  const wrongAmounts = mismatches
     .filter(({ row }) => !expires(row))
     .flatMap((mismatch) => {
       const columns = mismatch.columns.filter(
-        (column) => amounts.includes(column.toLowerCase()) && isOutOfRange(mismatch, column),
+        (column) => amountColumns.includes(column.toLowerCase()) && isOutOfRange(mismatch, column),
       );
       return columns.length === 0 ? [] : { ...mismatch, columns };
     });
-  if (wrong.length === 0) return [];
-  const { did, instead, verb } = describeMismatch(wrong[0], found, expected);
+  if (wrongAmounts.length === 0) return [];
   return [
     {
       severity: 'warning',
-      kind: OTHER_DATA,
-      origin: wrong[0].table,
-      sentence: `${lead} failed, but ${did}; without the fault, it ${verb}s ${instead}`,
-      remedy: ONE_TRANSACTION,
-      ...showData(wrong, expected, evidence),
+      kind: OTHER_DATA_KIND,
+      origin: wrongAmounts[0].table,
+      sentence: `${sentenceStart} failed, but ${describeFaultEffect(wrongAmounts[0], evidence)}`,
+      remedy: USE_ONE_TRANSACTION,
+      ...showData(wrongAmounts, expected, evidence),
     },
   ];
 }
 
-function isExcused(mismatch: Mismatch, { excuses, fault }: FaultEvidence): boolean {
-  return excuses.grant(mismatch.table, 'unfinished', { mismatch, hasLostReply: fault === 'lose' });
-}
-
-/** @param kept as for `judgeFailure` */
-export function judgeLostJob(evidence: FaultEvidence, kept: State): Anomaly[] {
-  const { trial, alone, found, expected, mismatches, lead, fault, isInJob, excuses } = evidence;
-  const isOwed = hasSucceeded(trial) || !kept.every(expires);
-  if (!isOwed) return [];
-  const [ofJob, resent] = [alone[0], trial].map(({ sent }) =>
-    sent.filter((statement) => statement.isJob && !isNoOp(statement)),
+/**
+ * Warns if a write of the request's job is missing, although the request has succeeded or has left lasting data.
+ *
+ * @param keptRows the rows that the trial has changed, without bookkeeping such as an access log
+ */
+export function judgeLostJob(evidence: FaultEvidence, keptRows: State): Anomaly[] {
+  const { trial, expected, sentenceStart, isInJob, excuses } = evidence;
+  const isJobDue = hasSucceeded(trial) || !keptRows.every(expires);
+  if (!isJobDue) return [];
+  const lost = listLostJobWrites(evidence).filter(
+    (mismatch) => !excuses.tryExcuse(mismatch.table, 'unfinished', { mismatch, hasLostReply: false }),
   );
-  const job = ofJob.filter((statement) => !isRead(statement));
-  const counterparts = matchStatements(
-    job,
-    fault === 'lose' ? resent : resent.filter(({ isAtBreakpoint }) => !isAtBreakpoint),
-  );
-  const unsent = job.filter((_, at) => counterparts[at] === undefined);
-  const uncommitted = unsent.some(isCommit) ? job : unsent;
-  // Where a job has made its write after all, another value may only count the attempts.
-  const isLost = (mismatch: Mismatch): boolean =>
-    (isMissing(mismatch) ? job : uncommitted).some((statement) => mayWrite(statement, mismatch));
-  const lost = mismatches
-    .filter((mismatch) => mismatch.expected !== undefined && isLost(mismatch))
-    .filter((mismatch) => !excuses.grant(mismatch.table, 'unfinished', { mismatch, hasLostReply: false }));
   if (lost.length === 0) return [];
   const kind = isInJob && trial.hasClaimedJob ? 'stuck job' : 'lost job';
-  const { did, instead, verb } = describeMismatch(lost[0], found, expected);
-  const ending = `${hasSucceeded(trial) ? 'was accepted' : 'kept its own writes'}, but its job was never done`;
+  const requestResult = hasSucceeded(trial) ? 'was accepted' : 'kept its own writes';
+  const effect = describeFaultEffect(lost[0], evidence);
   return [
     {
       severity: 'warning',
       kind,
       origin: trial.requests[0],
-      sentence: `${lead} ${ending}: it ${did}; without the fault, it ${verb}s ${instead}`,
+      sentence: `${sentenceStart} ${requestResult}, but its job was never done: it ${effect}`,
       remedy: JOB_REMEDIES[kind],
       ...showData(lost, expected, evidence),
     },
   ];
+}
+
+/** Returns the mismatches in rows that the job writes when there is no fault. */
+function listLostJobWrites({ trial, alone, mismatches, fault }: FaultEvidence): Mismatch[] {
+  const listJobStatements = ({ sent }: Observation): ObservedStatement[] =>
+    sent.filter((statement) => statement.isJob && !isNoOp(statement));
+  const expectedWrites = listJobStatements(alone[0]).filter((statement) => !isRead(statement));
+  // The statement with the fault has reached the database only if the fault was a lost reply.
+  const arrived = listJobStatements(trial).filter(
+    ({ isAtBreakpoint }) => fault === 'lose' || !isAtBreakpoint,
+  );
+  const counterparts = matchStatements(expectedWrites, arrived);
+  const unsent = expectedWrites.filter((_, index) => counterparts[index] === undefined);
+  const uncommitted = unsent.some(isCommit) ? expectedWrites : unsent;
+  return mismatches.filter((mismatch) => {
+    if (mismatch.expected === undefined) return false;
+    // If the job has committed its write after all, a different value may just count the attempts.
+    const suspectWrites = isMissing(mismatch) ? expectedWrites : uncommitted;
+    return suspectWrites.some((statement) => mayWrite(statement, mismatch));
+  });
 }

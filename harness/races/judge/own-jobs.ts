@@ -1,50 +1,66 @@
-/** Judges a request that was held while its own jobs ran, or whose job was held while the other workers ran. */
+/**
+ * Judges a race between one request and its own background jobs. In such a *trial*, the search pauses the request while
+ * its jobs run, or pauses a job while the other workers run. For example, a job may look for an order that its request
+ * has not committed yet. The data must equal that of a *serial run*, in which the jobs run one at a time after the
+ * request.
+ */
 import type { Anomaly } from '../../history/external/races.ts';
 import { findDisturbed, hasSucceeded } from '../observation/observation.ts';
 import { type Mismatch, type State, listMismatches } from '../observation/state.ts';
 import { writes } from '../observation/statement.ts';
-import { type Evidence, groupContestedFirst } from './evidence.ts';
+import { type Evidence, groupReadTablesFirst } from './evidence.ts';
 import { Excuses } from './exemptions.ts';
 import { HANDLE_CONFLICT } from './remedies.ts';
 import { nameByError } from './responses.ts';
 import { describeMismatch, describeOutcome, showData } from './show.ts';
 
-const KINDS = {
+/** For each kind of finding: the words for the trial and for the serial run, and the fix. */
+const WORDING = {
   'early job': {
-    how: 'when its job overtook it',
-    serially: 'when the job runs afterwards',
+    inTrial: 'when its job overtook it',
+    inSerialRun: 'when the job runs afterwards',
     remedy:
       'Let the job become visible only with the last write: store it in the same transaction (an outbox).',
   },
   'concurrent jobs': {
-    how: 'with two workers at once',
-    serially: 'with one after the other',
+    inTrial: 'with two workers at once',
+    inSerialRun: 'with one after the other',
     remedy:
       'Take a job with one atomic statement (FOR UPDATE SKIP LOCKED, or LMOVE), and lock what several jobs change.',
   },
 };
-/** Releases have found these races in pairs. */
+/** Earlier releases report the same races under these kinds, which users may list as known failures. */
 const FORMER_KINDS = ['inconsistent data', 'duplicate row', 'repeated call'];
 
+interface SerialComparison {
+  readonly expected: State;
+  /** The differences from `expected` that no rule has excused. */
+  readonly mismatches: readonly Mismatch[];
+  readonly excuses: Excuses;
+}
+
+/** Returns a failure for each wrong table, and a warning if the race has made the request fail. */
 export function judgeOwnJobs(evidence: Evidence): Anomaly[] {
-  const { trial, found } = evidence;
+  const { trial, trialState } = evidence;
   const [request] = trial.requests;
   const kind = findDisturbed(trial)?.isJob === true ? 'concurrent jobs' : 'early job';
-  const { how, serially, remedy } = KINDS[kind];
-  const { expected, mismatches } = compareWithSerialRuns(evidence);
-  const outcome = `${how}, ${request} ${describeOutcome(trial.outcomes[0])}`;
-  const lead = hasSucceeded(trial) ? `${how}, ${request}` : `${outcome} and`;
-  const failures = groupContestedFirst(mismatches, evidence).map((ofTable): Anomaly => {
-    const { did, instead, verb } = describeMismatch(ofTable[0], found, expected);
-    const origin = ofTable[0].table;
+  const { inTrial, inSerialRun, remedy } = WORDING[kind];
+  const { expected, mismatches, excuses } = compareWithSerialRuns(evidence);
+  for (const [table, rule] of excuses) evidence.excuses.set(table, rule);
+
+  const outcome = `${inTrial}, ${request} ${describeOutcome(trial.outcomes[0])}`;
+  const sentenceStart = hasSucceeded(trial) ? `${inTrial}, ${request}` : `${outcome} and`;
+  const failures = groupReadTablesFirst(mismatches, evidence).map((tableMismatches): Anomaly => {
+    const { did, instead, verb } = describeMismatch(tableMismatches[0], trialState, expected);
+    const origin = tableMismatches[0].table;
     return {
       severity: 'failure',
       kind,
       origin,
-      sentence: `${lead} ${did}; ${serially}, it ${verb}s ${instead}`,
+      sentence: `${sentenceStart} ${did}; ${inSerialRun}, it ${verb}s ${instead}`,
       remedy,
-      ...showData(ofTable, expected, evidence),
-      formerNames: FORMER_KINDS.map((former) => ({ kind: former, origin })),
+      ...showData(tableMismatches, expected, evidence),
+      formerNames: FORMER_KINDS.map((formerKind) => ({ kind: formerKind, origin })),
     };
   });
   if (hasSucceeded(trial)) return failures;
@@ -52,35 +68,39 @@ export function judgeOwnJobs(evidence: Evidence): Anomaly[] {
     severity: 'warning',
     kind: 'concurrent error',
     origin: request,
-    sentence: `${outcome}; ${serially}, it succeeds`,
+    sentence: `${outcome}; ${inSerialRun}, it succeeds`,
     remedy: HANDLE_CONFLICT,
     rows: [],
   };
-  const ofRequest = trial.sent.filter(({ isJob }) => !isJob);
-  return [...failures, nameByError(warning, ofRequest)];
+  const requestStatements = trial.sent.filter(({ isJob }) => !isJob);
+  return [...failures, nameByError(warning, requestStatements)];
 }
 
-/** The data must be that of a serial run. A request that has not succeeded may also leave nothing. */
-function compareWithSerialRuns(evidence: Evidence): { expected: State; mismatches: Mismatch[] } {
-  const { trial, profile, found, serialRuns, serialStates } = evidence;
-  const hasFailed = !hasSucceeded(trial);
+/** Returns a comparison without mismatches if there is one, and otherwise the comparison with the first serial run. */
+function compareWithSerialRuns(evidence: Evidence): SerialComparison {
+  const { trial, serialStates } = evidence;
+  // A request that has not succeeded may also have changed nothing.
+  const noChange: State = [];
+  const allowedStates = hasSucceeded(trial) ? serialStates : [...serialStates, noChange];
+  const comparisons = allowedStates.map((expected) => compareWithState(expected, evidence));
+  return comparisons.find(({ mismatches }) => mismatches.length === 0) ?? comparisons[0];
+}
+
+function compareWithState(expected: State, evidence: Evidence): SerialComparison {
+  const { trial, profile, trialState, serialRuns, serialStates } = evidence;
   const statements = [trial, ...serialRuns].flatMap(({ sent }) => sent);
-  const comparisons = (hasFailed ? [...serialStates, []] : serialStates).map((expected) => {
-    const excuses = new Excuses();
-    const isExcused = (mismatch: Mismatch): boolean => {
-      const { table } = mismatch;
-      if (excuses.grant(table, 'cache', { mismatch, serialStates })) return true;
-      if (excuses.grant(table, 'single', { mismatch, trial, profile, expected })) return true;
-      if (!hasFailed) return false;
-      const writers = statements.filter((statement) => writes(statement, mismatch));
-      const isOfRequestOnly = writers.length > 0 && !writers.some(({ isJob }) => isJob);
-      if (excuses.grant(table, 'overtaken', { mismatch, trial, profile, isOfRequestOnly })) return true;
-      return excuses.grant(table, 'unfinished', { mismatch, hasLostReply: false });
-    };
-    const mismatches = listMismatches(found, expected).filter((mismatch) => !isExcused(mismatch));
-    return { expected, mismatches, excuses };
-  });
-  const closest = comparisons.find(({ mismatches }) => mismatches.length === 0) ?? comparisons[0];
-  for (const [table, rule] of closest.excuses) evidence.excuses.set(table, rule);
-  return closest;
+  const excuses = new Excuses();
+  const isExcused = (mismatch: Mismatch): boolean => {
+    const { table } = mismatch;
+    if (excuses.tryExcuse(table, 'cache', { mismatch, serialStates })) return true;
+    if (excuses.tryExcuse(table, 'single', { mismatch, trial, profile, expected })) return true;
+    if (hasSucceeded(trial)) return false;
+    const writers = statements.filter((statement) => writes(statement, mismatch));
+    const isWrittenOnlyByRequest = writers.length > 0 && !writers.some(({ isJob }) => isJob);
+    if (excuses.tryExcuse(table, 'overtaken', { mismatch, trial, profile, isWrittenOnlyByRequest }))
+      return true;
+    return excuses.tryExcuse(table, 'unfinished', { mismatch, hasLostReply: false });
+  };
+  const mismatches = listMismatches(trialState, expected).filter((mismatch) => !isExcused(mismatch));
+  return { expected, mismatches, excuses };
 }

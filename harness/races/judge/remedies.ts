@@ -1,11 +1,16 @@
-/** The usual fix for each kind of race. It must not advise what the statements or the schema show to be there. */
+/**
+ * Chooses the *remedy* of a race: the sentence in a finding that tells the user how to fix the bug. A remedy must not
+ * advise something that the application already has. For example, if a table with duplicates has a unique constraint,
+ * the remedy explains why that constraint did not help. So the choice looks at the statements and at the schema too.
+ */
 import { type Row, expires } from '../observation/state.ts';
 import { type ObservedStatement, isLocking, isWrite, writes } from '../observation/statement.ts';
 import { hasMask } from '../observation/words.ts';
-import type { Cause } from './cause.ts';
+import type { Cause, CauseKind } from './cause.ts';
 import type { Evidence } from './evidence.ts';
 
-const REMEDIES = {
+/** The usual fix for each kind of race. Each function gets the name of the table in backticks. */
+const DEFAULT_REMEDIES = {
   'orphaned row': (table) =>
     `Give ${table} a foreign key to its parent, or lock the parent (SELECT … FOR SHARE) while writing the row.`,
   'used twice': (table) =>
@@ -28,46 +33,49 @@ const REMEDIES = {
     `Send an idempotency key with ${table}, or reserve the work with a lock or a conditional update before the call.`,
   'inconsistent data': (table) =>
     `Read and write ${table} in one transaction, and lock the rows that it depends on, or use SERIALIZABLE.`,
-} satisfies Record<Cause['kind'], (table: string) => string>;
+} satisfies Record<CauseKind, (table: string) => string>;
 
+/** The remedy for a request that fails when it meets a conflict in the database. */
 export const HANDLE_CONFLICT =
   'Handle the conflict: retry after a deadlock or a serialization failure, and respond to a duplicate with a 4xx.';
-export const ONE_TRANSACTION =
+/** The remedy for a request that can leave a part of its writes. */
+export const USE_ONE_TRANSACTION =
   'Write everything in one transaction. Make a call to another service safe to repeat, or use an outbox.';
 
-/** @param decidedBy see `JudgedAnomaly` */
+/** @param decidedBy the statement that has read the outdated data, or undefined if none was found */
 export function suggestRemedy(
   cause: Cause,
   decidedBy: ObservedStatement | undefined,
   { trial }: Evidence,
 ): string {
-  const { kind, row, checked } = cause;
+  const { kind, row, staleTable } = cause;
   const writers = trial.sent.filter((statement) => writes(statement, row));
-  const remedy = writers.at(0)?.traits.remedy;
-  if (remedy !== undefined) return remedy;
-  if (checked !== undefined)
+  // The module of a database may attach its own advice to a statement.
+  const databaseRemedy = writers.at(0)?.traits.remedy;
+  if (databaseRemedy !== undefined) return databaseRemedy;
+  if (staleTable !== undefined)
     return (
-      `Let a write to \`${checked.table}\` make the check, such as a conditional UPDATE, an INSERT with a unique key ` +
-      `or SET NX. Change \`${row.table}\` only if that write took effect.`
+      `Let a write to \`${staleTable.table}\` make the check, such as a conditional UPDATE, an INSERT with a unique ` +
+      `key or SET NX. Change \`${row.table}\` only if that write took effect.`
     );
-  if (row.kind === 'key') return suggestForKey(cause);
-  const usual = REMEDIES[kind](`\`${row.table}\``);
+  if (row.kind === 'key') return suggestForRedisKey(cause);
   if (kind === 'orphaned row') return suggestForOrphan(cause);
-  if (kind === 'duplicate row') return describeUniqueKey(row) ?? usual;
-  if (decidedBy === undefined || row.kind === 'call') return usual;
+  const defaultRemedy = DEFAULT_REMEDIES[kind](`\`${row.table}\``);
+  if (kind === 'duplicate row') return explainInsufficientUniqueKeys(row) ?? defaultRemedy;
+  if (decidedBy === undefined || row.kind === 'call') return defaultRemedy;
   if (isWrite(decidedBy))
     return (
       'A subquery does not see what another request has yet to commit. Lock a row that both requests need ' +
       '(SELECT … FOR UPDATE) in an earlier statement of the same transaction, or use SERIALIZABLE.'
     );
-  const isUnlockedEarly =
+  const isLockReleasedEarly =
     isLocking(decidedBy) && !writers.some(({ transaction }) => transaction === decidedBy.transaction);
-  return isUnlockedEarly
+  return isLockReleasedEarly
     ? `The read's lock ends before \`${row.table}\` is written. Send both statements in one transaction.`
-    : usual;
+    : defaultRemedy;
 }
 
-function suggestForKey({ kind, row }: Cause): string {
+function suggestForRedisKey({ kind, row }: Cause): string {
   if (kind === 'inconsistent data' && expires(row))
     return `If \`${row.table}\` is a cache, it is stale. Put a version into its key, or fill it under a lock.`;
   return (
@@ -76,24 +84,29 @@ function suggestForKey({ kind, row }: Cause): string {
   );
 }
 
-/** The table may have other foreign keys, so this names the column. */
-function suggestForOrphan({ kind, row, reference = '' }: Cause): string {
-  const column = `\`${row.table}.${reference}\``;
-  if (row.constraints?.parents[reference] === undefined) return REMEDIES[kind](column);
+/** The advice names the column, because the table may already have foreign keys on other columns. */
+function suggestForOrphan({ row, referenceColumn = '' }: Cause): string {
+  const column = `\`${row.table}.${referenceColumn}\``;
+  const hasForeignKey = row.constraints?.parents[referenceColumn] !== undefined;
+  if (!hasForeignKey) return DEFAULT_REMEDIES['orphaned row'](column);
   return `The foreign key of ${column} was not enforced. See whether the application switches such checks off.`;
 }
 
-/** Undefined if the table has none, apart from keys whose values are generated. */
-function describeUniqueKey({ table, constraints, roles, cells, after }: Row): string | undefined {
+/**
+ * Explains why the table's unique keys have allowed the duplicate. Returns undefined if the table has no unique key,
+ * apart from keys of generated values such as `id`, which never collide.
+ */
+function explainInsufficientUniqueKeys({ table, constraints, roles, cells, after }: Row): string | undefined {
   const isGenerated = (column: string): boolean =>
     roles?.[column] === 'generated' || hasMask(cells.get(column) ?? '');
   const keys = constraints?.uniqueKeys.filter((key) => !key.every(isGenerated)) ?? [];
   if (keys.length === 0) return undefined;
-  const listed = keys.map((key) => `(${key.join(', ')})`).join(' and ');
-  const unset = keys.flat().find((column) => after?.[column] === null);
-  const why = unset === undefined ? 'these rows' : `equal rows in which \`${unset}\` is NULL`;
+  const keyList = keys.map((key) => `(${key.join(', ')})`).join(' and ');
+  // A unique constraint does not consider two NULLs equal.
+  const nullColumn = keys.flat().find((column) => after?.[column] === null);
+  const allowed = nullColumn === undefined ? 'these rows' : `equal rows in which \`${nullColumn}\` is NULL`;
   return (
-    `\`${table}\` is already unique on ${listed}, but that allows ${why}. Cover the values that must not repeat, ` +
-    'or check and insert under one lock (a row lock on the parent, or an advisory lock).'
+    `\`${table}\` is already unique on ${keyList}, but that allows ${allowed}. Cover the values that must not ` +
+    'repeat, or check and insert under one lock (a row lock on the parent, or an advisory lock).'
   );
 }

@@ -1,59 +1,72 @@
-/** Finds the work that a retry, or a job that was delivered again, has done twice. */
+/**
+ * Finds work that was done twice after a fault. For example, the reply to a charge is lost, the application retries,
+ * and the card is charged twice. A queue that delivers an interrupted job again can have the same effect.
+ *
+ * fault.ts passes the rows (*mismatches*) in which the run with the fault, the *trial*, differs from a run of the same
+ * request without the fault. A write counts as repeated only on two signs: its data has gone too far, and its statement
+ * has taken effect more often than without the fault.
+ */
 import type { Anomaly } from '../../history/external/races.ts';
 import type { Observation } from '../observation/observation.ts';
-import { type InTable, hasTable } from '../observation/state.ts';
-import { mayWrite, tookEffect } from '../observation/statement.ts';
-import { goesFurther } from './conditions.ts';
-import { groupContestedFirst } from './evidence.ts';
+import { type InTable, type Mismatch, type Row, hasTable } from '../observation/state.ts';
+import { type ObservedStatement, mayWrite, tookEffect } from '../observation/statement.ts';
+import { overshoots } from './amounts.ts';
+import { groupReadTablesFirst } from './evidence.ts';
 import { findExemption } from './exemptions.ts';
-import type { FaultEvidence } from './lost-writes.ts';
-import { describeMismatch, showData } from './show.ts';
+import { type FaultEvidence, describeFaultEffect } from './fault-evidence.ts';
+import { showData } from './show.ts';
 
-const REMEDIES = {
+const REMEDIES: Record<Row['kind'], string> = {
   call: 'Send the same idempotency key with each attempt.',
   key: 'Use a command that is safe to repeat, or give the work an id. A driver such as ioredis retries by itself.',
   row: 'Make the work safe to repeat: give it a unique key, or check in its transaction whether it has been done.',
 };
 
+/** Returns one anomaly for each table with a repeated write that no rule excuses. */
 export function judgeRepeatedWrites(evidence: FaultEvidence): Anomaly[] {
-  const { trial, profile, excuses, found, expected, mismatches, lead, fault, isInJob } = evidence;
-  const retried = groupContestedFirst(mismatches.filter(goesFurther), evidence).filter(([table]) =>
-    isRetried(table, evidence),
-  );
-  return retried.flatMap((candidates) => {
-    const repeated = candidates.filter(
-      (mismatch) => !excuses.grant(mismatch.table, 'repeatedWrite', { mismatch, trial, profile, isInJob }),
-    );
-    if (repeated.length === 0) return [];
-    const [mismatch] = repeated;
-    const { row } = mismatch;
-    const { did, instead, verb } = describeMismatch(mismatch, found, expected);
-    // A queue delivers a job again after a broken connection or a kill. That is its contract, so it is only a warning.
-    const fails =
-      fault === 'lose' && findExemption('repeatedWrite', { mismatch, trial, profile, isInJob }) === undefined;
-    const isOfRetry = fault === 'lose' && (fails || !profile.queues.has(row));
-    const what = isOfRetry ? 'did its work twice' : 'had its job run again';
-    return {
-      severity: fails ? 'failure' : 'warning',
-      kind: isOfRetry ? 'repeated effect' : 'repeated job',
-      origin: row.table,
-      sentence: `${lead} ${what}, and ${did}; without the fault, it ${verb}s ${instead}`,
-      remedy: REMEDIES[row.kind],
-      ...showData(repeated, expected, evidence),
-    };
+  const { trial, profile, excuses, mismatches, isInJob } = evidence;
+  const isExcused = (mismatch: Mismatch): boolean =>
+    excuses.tryExcuse(mismatch.table, 'repeatedWrite', { mismatch, trial, profile, isInJob });
+  return groupReadTablesFirst(mismatches.filter(overshoots), evidence).flatMap((tableMismatches) => {
+    if (!isWrittenMoreOften(tableMismatches[0], evidence)) return [];
+    const repeated = tableMismatches.filter((mismatch) => !isExcused(mismatch));
+    return repeated.length === 0 ? [] : reportRepeatedWrites(repeated, evidence);
   });
 }
 
-/** Whether a statement of the request alone has written to the table more often in the trial. */
-function isRetried(table: InTable, { trial, alone: [alone] }: FaultEvidence): boolean {
-  const groupWrites = ({ sent }: Observation): Map<string, unknown[]> =>
+/** Whether a statement that writes the table without the fault has taken effect more often in the trial. */
+function isWrittenMoreOften(table: InTable, evidence: FaultEvidence): boolean {
+  const [alone] = evidence.alone;
+  if (!hasTable(alone.changes, table)) return false;
+  const groupWritesByName = ({ sent }: Observation): Map<string, ObservedStatement[]> =>
     Map.groupBy(
       sent.filter((statement) => mayWrite(statement, table) && tookEffect(statement)),
       ({ name }) => name,
     );
-  if (!hasTable(alone.changes, table)) return false;
-  const expected = groupWrites(alone);
-  return [...groupWrites(trial)].some(
-    ([name, { length }]) => length > (expected.get(name)?.length ?? Infinity),
+  const trialWrites = groupWritesByName(evidence.trial);
+  return [...groupWritesByName(alone)].some(
+    ([name, aloneWrites]) => (trialWrites.get(name)?.length ?? 0) > aloneWrites.length,
   );
+}
+
+/** @param repeated the mismatches in one table */
+function reportRepeatedWrites(repeated: readonly Mismatch[], evidence: FaultEvidence): Anomaly {
+  const { trial, profile, expected, sentenceStart, fault, isInJob } = evidence;
+  const [mismatch] = repeated;
+  const { row } = mismatch;
+  // A queue promises to deliver a job again after a broken connection or a kill, so those faults only give warnings.
+  const hasLostReply = fault === 'lose';
+  const hasWarningRule = findExemption('repeatedWrite', { mismatch, trial, profile, isInJob }) !== undefined;
+  const isFailure = hasLostReply && !hasWarningRule;
+  // A harmless second entry in a queue is reported as a repeated job, even if a retry has added the entry.
+  const blamesRetry = isFailure || (hasLostReply && !profile.queues.has(row));
+  const event = blamesRetry ? 'did its work twice' : 'had its job run again';
+  return {
+    severity: isFailure ? 'failure' : 'warning',
+    kind: blamesRetry ? 'repeated effect' : 'repeated job',
+    origin: row.table,
+    sentence: `${sentenceStart} ${event}, and ${describeFaultEffect(mismatch, evidence)}`,
+    remedy: REMEDIES[row.kind],
+    ...showData(repeated, expected, evidence),
+  };
 }

@@ -1,4 +1,10 @@
-/** Judges whether serial runs are fit to be compared with: they must repeat, and noise must not hide a conflict. */
+/**
+ * Checks that serial runs, in which requests do not overlap, are a sound baseline for judging races. The search reports
+ * the verdict unknown if they are not.
+ *
+ * *Noise* is data that differs between equal runs, such as generated ids, and is masked in every comparison. A baseline
+ * is sound if equal runs differ in nothing but noise, and if the masks do not hide the data that the requests race for.
+ */
 import type { Experiment, Observation } from '../observation/observation.ts';
 import {
   type State,
@@ -11,44 +17,67 @@ import {
 import { isNoOp, writes } from '../observation/statement.ts';
 import { UNKNOWN } from '../observation/words.ts';
 import type { AppProfile } from '../profile/profile.ts';
-import { describeMismatch, describeOutcome, toLine } from './show.ts';
+import { describeMismatch, describeOutcome, toSingleLine } from './show.ts';
 
-/** How equal runs differ beyond their noise, as a clause: "it left 1 row in `payment`, and then none". */
+/**
+ * Says how runs of the same requests in the same order differ beyond their noise, as in "it left 1 row in `payment`,
+ * and then none". Returns undefined if all runs have the same outcomes and the same data.
+ */
 export function describeDifference(runs: readonly Observation[], { noise }: AppProfile): string | undefined {
-  const [first, ...others] = runs;
-  for (const again of others) {
-    const position = first.outcomes.findIndex(({ type }, at) => type !== again.outcomes[at].type);
+  const [firstRun, ...laterRuns] = runs;
+  for (const laterRun of laterRuns) {
+    const position = firstRun.outcomes.findIndex(({ type }, index) => type !== laterRun.outcomes[index].type);
     if (position < 0) continue;
-    const [once, then] = [first, again].map(({ outcomes }) => describeOutcome(outcomes[position]));
-    return toLine(`${first.requests[position]} ${once}, and then ${then}`);
+    const firstOutcome = describeOutcome(firstRun.outcomes[position]);
+    const laterOutcome = describeOutcome(laterRun.outcomes[position]);
+    return toSingleLine(`${firstRun.requests[position]} ${firstOutcome}, and then ${laterOutcome}`);
   }
-  const [found, ...later] = noise.mask(runs);
-  const expected = later.find((state) => !isSameState(found, state));
-  if (expected === undefined) return undefined;
-  const { did, instead } = describeMismatch(listMismatches(found, expected)[0], found, expected);
-  return toLine(`it ${did}, and then ${instead}`);
+  const [firstState, ...laterStates] = noise.mask(runs);
+  const differingState = laterStates.find((state) => !isSameState(firstState, state));
+  if (differingState === undefined) return undefined;
+  const [mismatch] = listMismatches(firstState, differingState);
+  const { did, instead } = describeMismatch(mismatch, firstState, differingState);
+  return toSingleLine(`it ${did}, and then ${instead}`);
 }
 
-/** The column or table that both requests of a pair write, and that noise masks. A race over it would go unseen. */
+/**
+ * Returns a column (`table.column`) or a table that both requests of a pair write, and whose values are not compared.
+ * A race for that data would go unseen. Returns undefined if there is no such data.
+ */
 export function findMaskedConflict(
   { orders, alone }: Pick<Experiment, 'orders' | 'alone'>,
   profile: AppProfile,
 ): string | undefined {
-  const [, ...states] = profile.noise.mask([orders[0], ...alone]);
-  for (const row of states[0])
-    for (const [column, text] of findRow(states[1], row)?.cells ?? [])
-      if (row.cells.has(column) && `${text}${row.cells.get(column)}`.includes(UNKNOWN))
-        return `${row.table}.${column}`;
-  const [first, second] = alone.map((run, at) => listTakenForTimer(run, states[at], profile));
-  return first.find((table) => second.includes(table));
+  // `mask` applies the noise of its first run to all runs. That run must be one of the pair.
+  const [, firstState, secondState] = profile.noise.mask([orders[0], ...alone]);
+  const column = findIncomparableColumn(firstState, secondState);
+  if (column !== undefined) return column;
+  const firstTables = listTablesHiddenByTimer(alone[0], firstState, profile);
+  const secondTables = listTablesHiddenByTimer(alone[1], secondState, profile);
+  return firstTables.find((table) => secondTables.includes(table));
 }
 
-/** The tables that the request has changed only where a timer does. */
-function listTakenForTimer(run: Observation, state: State, { ignored, queues }: AppProfile): string[] {
-  const timed = listTables(run.changes).filter(
-    (table) => ignored.hasTimer(table) && !ignored.hasTable(table.table),
-  );
+/** Finds a cell that both states have, and whose value cannot be compared in one of them, such as a random PIN. */
+function findIncomparableColumn(firstState: State, secondState: State): string | undefined {
+  for (const row of firstState)
+    for (const [column, secondValue] of findRow(secondState, row)?.cells ?? []) {
+      const firstValue = row.cells.get(column);
+      if (firstValue === undefined) continue;
+      if (firstValue.includes(UNKNOWN) || secondValue.includes(UNKNOWN)) return `${row.table}.${column}`;
+    }
+  return undefined;
+}
+
+/**
+ * Data that changes while no request runs, such as a heartbeat, is attributed to a timer and is not compared. This
+ * lists the tables that the request writes itself, but in which all its changes are hidden for that reason.
+ *
+ * @param state the changes of the run that are compared
+ */
+function listTablesHiddenByTimer(run: Observation, state: State, { ignored, queues }: AppProfile): string[] {
   const statements = run.sent.filter((statement) => !isNoOp(statement) && !queues.owns(statement));
-  const written = timed.filter((table) => statements.some((statement) => writes(statement, table)));
-  return written.filter((table) => !hasTable(state, table)).map(({ table }) => table);
+  return listTables(run.changes)
+    .filter((table) => ignored.hasTimer(table) && !ignored.hasTable(table.table))
+    .filter((table) => statements.some((statement) => writes(statement, table)) && !hasTable(state, table))
+    .map(({ table }) => table);
 }

@@ -1,6 +1,12 @@
-/** Puts differences into words and rows for people. Reports get published, so secrets are hidden and tokens cut. */
+/**
+ * Turns differences in the data into the phrases and the rows that a finding shows. A *mismatch* is one row, Redis key
+ * or call that differs between two runs: the run under test (`found`), and the run that it is compared with
+ * (`expected`). A *state* is the list of all rows that a run has changed.
+ *
+ * Users publish reports, for example in CI. So every value goes through redact.ts, which hides secrets.
+ */
 import { isJsonObject, ownField, type Json, type JsonObject } from '../../base/json.ts';
-import { HIDDEN, hidePasswords, hideSecrets, nameField, namesSecret } from '../../base/passwords.ts';
+import { hideSecrets, namesSecret } from '../../base/passwords.ts';
 import { formatCount, plural, printable } from '../../base/words.ts';
 import type { Anomaly, RequestOutcome, RowDifference } from '../../history/external/races.ts';
 import type { Observation } from '../observation/observation.ts';
@@ -13,181 +19,215 @@ import {
   isDeleted,
   isInserted,
 } from '../observation/state.ts';
-import {
-  WORD,
-  hasMask,
-  isNumber,
-  isTime,
-  looksRandom,
-  maskGenerated,
-  openJson,
-} from '../observation/words.ts';
+import { hasMask, isNumber, maskGenerated, openJson } from '../observation/words.ts';
 import type { Evidence } from './evidence.ts';
+import { cutTokens, redactMessage, redactRow, shorten } from './redact.ts';
 
-const SHOWN_MAX = { tables: 6, rows: 5, inRow: 200, inSentence: 60 };
-/** A random word of this length may open a door, whatever its column is called. Its beginning tells rows apart. */
-const TOKEN = { lengthMin: 20, shown: 6 };
+// These limits keep a finding short enough to read, and a report small, even after a bulk write.
+const TABLES_MAX = 6;
+const ROWS_PER_TABLE_MAX = 5;
+const SENTENCE_VALUE_LENGTH_MAX = 60;
 
-export function toLine(text: string): string {
-  return printable(text).replaceAll(/[\u2028\u2029]/g, ' ');
+const UNICODE_LINE_BREAKS = /[\u2028\u2029]/g;
+const OUTCOME_VERBS = { ok: 'succeeded', refused: 'was refused', failed: 'failed' };
+
+/** The parts of a sentence such as "they left `account.balance` at 90; one after the other, they leave 80". */
+interface MismatchPhrases {
+  /** What the run under test has done: "left `account.balance` at 90". */
+  readonly did: string;
+  /** The verb of `did` in the present tense: "leave". */
+  readonly verb: string;
+  /** The value or the count in the other run: "80". */
+  readonly instead: string;
 }
 
-export const describePair = ({ requests }: Observation): string =>
-  `${requests[0]} and ${requests[1]} at once`;
-
-/** The rows of an anomaly, and the table of its first difference. */
-export function showData(
-  mismatches: readonly Mismatch[],
-  expected: State,
-  { found, profile }: Evidence,
-): Pick<Anomaly, 'rows' | 'table' | 'ignore'> {
-  const [{ table, columns, row }] = mismatches;
-  const data = { rows: showRows(mismatches, found, expected), table };
-  // To ignore data that a request reads would hide the bug.
-  if (profile.mayBeRead(row)) return data;
-  return {
-    ...data,
-    ignore: columns.length === 1 && row.kind === 'row' ? `${table}.${columns[0]}` : table,
-  };
+export function toSingleLine(text: string): string {
+  return printable(text).replaceAll(UNICODE_LINE_BREAKS, ' ');
 }
 
+export function describePair({ requests }: Observation): string {
+  return `${requests[0]} and ${requests[1]} at once`;
+}
+
+/** Returns a phrase such as "succeeded" or "was refused (sold out)". */
 export function describeOutcome({ type, message }: RequestOutcome): string {
-  const verb = { ok: 'succeeded', refused: 'was refused', failed: 'failed' }[type];
-  if (message === undefined) return verb;
-  return `${verb} (${showMessage(message)})`;
+  const verb = OUTCOME_VERBS[type];
+  return message === undefined ? verb : `${verb} (${redactMessage(message)})`;
 }
 
-export function showMessage(message: string): string {
-  return shorten(cutTokens(hidePasswords(message.split('\n', 1)[0])), SHOWN_MAX.inRow);
-}
-
-/**
- * What one run did, and what the other does instead: "left `account.balance` at 90", "80" and "leave".
- *
- * @param wanted the column to tell of, if it is among those that differ
- */
+/** @param preferredColumn the column to describe, if that column differs */
 export function describeMismatch(
   mismatch: Mismatch,
   found: State,
   expected: State,
-  wanted?: string,
-): { did: string; instead: string; verb: string } {
-  const { table, columns, row } = mismatch;
-  // A time or an id that only one run has set differs too, but says less than the status beside it.
-  const isPlain = (name: string): boolean =>
-    [mismatch.found, mismatch.expected].every((side) => !hasMask(side?.cells.get(name) ?? ''));
-  const column = columns.find((name) => name === wanted) ?? columns.find(isPlain) ?? columns.at(0);
-  const hasSameCell = ({ cells }: Row): boolean =>
-    cells.get(column ?? '') === (mismatch.found?.cells.get(column ?? '') ?? null);
-  const isAlike = column !== undefined ? hasSameCell : isInserted(row) ? isInserted : isDeleted;
-  const [count, expectedCount] = [found, expected].map(
-    (state) => filterTable(state, row).filter(isAlike).length,
-  );
-  const some = count === 0 ? `no ${row.kind}` : plural(count, row.kind);
-  const instead =
-    expectedCount === 0 ? 'none' : expectedCount === count ? 'another' : formatCount(expectedCount);
-  if (column === undefined) {
-    if (row.kind === 'call') return { did: `made ${some} to \`${table}\``, instead, verb: 'make' };
-    if (isInserted(row)) return { did: `left ${some} in \`${table}\``, instead, verb: 'leave' };
-    return { did: `deleted ${some} of \`${table}\``, instead, verb: 'delete' };
+  preferredColumn?: string,
+): MismatchPhrases {
+  const { table, row } = mismatch;
+  const column = pickColumn(mismatch, preferredColumn);
+  if (column === undefined) return describeRowCount(mismatch, found, expected);
+
+  const { path, value, expectedValue } = showDifferingValues(mismatch, column);
+  const otherValue = value === expectedValue ? 'another value' : expectedValue;
+  if (row.kind === 'call') {
+    const field = [column, ...path].join('.');
+    return { did: `called \`${table}\` with the ${field} ${value}`, instead: otherValue, verb: 'send' };
   }
-  const sides = [mismatch.found, mismatch.expected].map((side) =>
-    readCell(side?.after ?? row.before, column),
-  );
-  const { path, values } = namesSecret(row.kind === 'key' ? table : column)
-    ? { path: [], values: sides }
-    : narrow(sides);
-  const [value, expectedValue] = values.map((side) => showValue(row, path.at(-1) ?? column, side));
-  const other = value === expectedValue ? 'another value' : expectedValue;
-  if (row.kind === 'call')
+  const place = [nameCell(row, column), ...path].join('.');
+  // If several rows have the wrong value, the number of those rows says more than the expected value of one row.
+  const wrongCell = mismatch.found?.cells.get(column) ?? null;
+  const counts = compareCounts(row, found, expected, ({ cells }) => cells.get(column) === wrongCell);
+  if (counts.foundCount > 1)
     return {
-      did: `called \`${table}\` with the ${[column, ...path].join('.')} ${value}`,
-      instead: other,
-      verb: 'send',
+      did: `left ${counts.rows} with \`${place}\` at ${value}`,
+      instead: counts.instead,
+      verb: 'leave',
     };
-  const place = [namePlace(row, column), ...path].join('.');
-  if (count > 1) return { did: `left ${some} with \`${place}\` at ${value}`, instead, verb: 'leave' };
-  return { did: `left \`${place}\` at ${value}`, instead: other, verb: 'leave' };
+  return { did: `left \`${place}\` at ${value}`, instead: otherValue, verb: 'leave' };
 }
 
-/** What the row was in the starting state: "`account.balance` at 100". */
+/** Returns undefined if no column differs, because the row exists after only one of the runs. */
+function pickColumn(
+  { columns, found, expected }: Mismatch,
+  preferred: string | undefined,
+): string | undefined {
+  // A masked value, such as a time that only one run has set, says less than the status beside it.
+  const isUnmasked = (column: string): boolean =>
+    [found, expected].every((row) => !hasMask(row?.cells.get(column) ?? ''));
+  return columns.find((column) => column === preferred) ?? columns.find(isUnmasked) ?? columns.at(0);
+}
+
+/** Describes a row that only one run has inserted or deleted. */
+function describeRowCount({ table, row }: Mismatch, found: State, expected: State): MismatchPhrases {
+  const { rows, instead } = compareCounts(row, found, expected, isInserted(row) ? isInserted : isDeleted);
+  if (row.kind === 'call') return { did: `made ${rows} to \`${table}\``, instead, verb: 'make' };
+  if (isInserted(row)) return { did: `left ${rows} in \`${table}\``, instead, verb: 'leave' };
+  return { did: `deleted ${rows} of \`${table}\``, instead, verb: 'delete' };
+}
+
+/** Counts rows of the table of `row` in both states. In the result, `rows` is like "2 rows", and `instead` like "1". */
+function compareCounts(
+  row: Row,
+  found: State,
+  expected: State,
+  isCounted: (row: Row) => boolean,
+): { foundCount: number; rows: string; instead: string } {
+  const foundCount = filterTable(found, row).filter(isCounted).length;
+  const expectedCount = filterTable(expected, row).filter(isCounted).length;
+  const rows = foundCount === 0 ? `no ${row.kind}` : plural(foundCount, row.kind);
+  if (expectedCount === 0) return { foundCount, rows, instead: 'none' };
+  return { foundCount, rows, instead: expectedCount === foundCount ? 'another' : formatCount(expectedCount) };
+}
+
+/** Formats the column's value in both runs. `path` leads to the differing property if the column holds JSON. */
+function showDifferingValues(
+  mismatch: Mismatch,
+  column: string,
+): { path: readonly string[]; value: string; expectedValue: string } {
+  const { table, row } = mismatch;
+  // A run that has not written the row has left its old value.
+  const cells: ValueDifference = {
+    path: [],
+    found: readCell(mismatch.found?.after ?? row.before, column),
+    expected: readCell(mismatch.expected?.after ?? row.before, column),
+  };
+  const isSecret = namesSecret(row.kind === 'key' ? table : column);
+  const { path, found, expected } = isSecret ? cells : narrowToProperty(cells);
+  const name = path.at(-1) ?? column;
+  return { path, value: showValue(row, name, found), expectedValue: showValue(row, name, expected) };
+}
+
+/** Two values that differ, and the names of the JSON properties that lead to them from their column. */
+interface ValueDifference {
+  readonly path: readonly string[];
+  readonly found: Json;
+  readonly expected: Json;
+}
+
+/**
+ * Two long JSON objects may be equal in the part that fits into a sentence. So this descends to the first property that
+ * differs in more than generated ids and times, and that is not a secret.
+ */
+function narrowToProperty(difference: ValueDifference): ValueDifference {
+  const found = openJson(difference.found);
+  const expected = openJson(difference.expected);
+  if (!isJsonObject(found) || !isJsonObject(expected)) return difference;
+  const mask = (value: Json | undefined): string => maskGenerated(JSON.stringify(value ?? null));
+  const name = Object.keys(found).find(
+    (key) => !namesSecret(key) && mask(found[key]) !== mask(ownField(expected, key)),
+  );
+  if (name === undefined) return difference;
+  return narrowToProperty({
+    path: [...difference.path, cutTokens(name)],
+    found: found[name],
+    expected: ownField(expected, name) ?? null,
+  });
+}
+
+/** Describes the row as it was before the requests ran, as in "`account.balance` at 100". */
 export function describeOldValue(row: Row, column: string | undefined): string {
   if (column === undefined) return `the same ${row.kind} of \`${row.table}\``;
-  return `\`${namePlace(row, column)}\` at ${showValue(row, column, readCell(row.before, column))}`;
+  return `\`${nameCell(row, column)}\` at ${showValue(row, column, readCell(row.before, column))}`;
 }
 
-const readCell = (values: JsonObject | null, column: string): Json =>
-  (hideSecrets(values) as JsonObject | null)?.[column] ?? null;
-const namePlace = ({ kind, table }: Row, column: string): string =>
-  kind === 'key' && column === 'value' ? table : `${table}.${column}`;
+function readCell(values: JsonObject | null, column: string): Json {
+  return (hideSecrets(values) as JsonObject | null)?.[column] ?? null;
+}
 
+/** Returns `table.column`. The value of a Redis key is named by the key alone. */
+function nameCell({ kind, table }: Row, column: string): string {
+  return kind === 'key' && column === 'value' ? table : `${table}.${column}`;
+}
+
+/** @param name the column or property that holds the value. The name tells whether the value is a secret. */
 function showValue(row: Row, name: string, value: Json): string {
-  const shown = showRow(row, { [name]: value })[name];
+  const shown = redactRow(row, { [name]: value })[name];
   const text = typeof shown === 'string' && isNumber(shown) ? shown : JSON.stringify(shown ?? null);
-  return shorten(text, SHOWN_MAX.inSentence);
+  return shorten(text, SENTENCE_VALUE_LENGTH_MAX);
 }
 
-/** Two long JSON values may begin alike, so a sentence shows the first property that differs and is not noise. */
-function narrow(sides: readonly Json[]): { path: string[]; values: readonly Json[] } {
-  const [first, second] = sides.map(openJson);
-  if (!isJsonObject(first) || !isJsonObject(second)) return { path: [], values: sides };
-  const mask = (value: Json | undefined): string => maskGenerated(JSON.stringify(value ?? null));
-  const name = Object.keys(first).find(
-    (key) => !namesSecret(key) && mask(first[key]) !== mask(ownField(second, key)),
-  );
-  if (name === undefined) return { path: [], values: sides };
-  const { path, values } = narrow([first[name], ownField(second, name) ?? null]);
-  return { path: [cutTokens(name), ...path], values };
+/**
+ * Returns the fields of an anomaly that show its data. `table` and `ignore` refer to the first mismatch, and the tables
+ * in `rows` keep the order of the mismatches.
+ */
+export function showData(
+  mismatches: readonly Mismatch[],
+  expected: State,
+  { trialState, profile }: Evidence,
+): Pick<Anomaly, 'rows' | 'table' | 'ignore'> {
+  const [{ table, columns, row }] = mismatches;
+  const rows = groupByTable([...new Set(mismatches)])
+    .slice(0, TABLES_MAX)
+    .map((tableMismatches) => showTable(tableMismatches, trialState, expected));
+  // A report must not suggest ignoring data that a request reads, because that would hide the bug.
+  if (profile.mayBeRead(row)) return { rows, table };
+  const isOneColumn = columns.length === 1 && row.kind === 'row';
+  return { rows, table, ignore: isOneColumn ? `${table}.${columns[0]}` : table };
 }
 
-/** The tables keep the order of their first mismatch. */
-function showRows(mismatches: readonly Mismatch[], found: State, expected: State): RowDifference[] {
-  return groupByTable([...new Set(mismatches)])
-    .slice(0, SHOWN_MAX.tables)
-    .map((differing) => {
-      const show = (side: 'found' | 'expected', state: State): JsonObject[] => {
-        const shown = differing.slice(0, SHOWN_MAX.rows);
-        const rows = shown.flatMap((mismatch) => {
-          const values = mismatch[side] === undefined ? mismatch.row.before : mismatch[side].after;
-          return values === null ? [] : [showRow(mismatch.row, values)];
-        });
-        if (shown.every(({ columns }) => columns.length > 0)) return rows;
-        // A duplicate makes sense only beside the row that it repeats.
-        const listed = new Set(differing.map((mismatch) => mismatch[side]));
-        const beside = filterTable(state, shown[0]).filter((row) => isInserted(row) && !listed.has(row));
-        return [
-          ...beside.slice(0, SHOWN_MAX.rows - rows.length).map((row) => showRow(row, row.after)),
-          ...rows,
-        ];
-      };
-      const { service, table } = differing[0];
-      const columns = [...new Set(differing.flatMap((mismatch) => mismatch.columns))];
-      return { service, table, found: show('found', found), expected: show('expected', expected), columns };
-    });
+function showTable(mismatches: readonly Mismatch[], found: State, expected: State): RowDifference {
+  const [{ service, table }] = mismatches;
+  return {
+    service,
+    table,
+    found: showRows(mismatches, 'found', found),
+    expected: showRows(mismatches, 'expected', expected),
+    columns: [...new Set(mismatches.flatMap(({ columns }) => columns))],
+  };
 }
 
-function showRow(row: Row, values: JsonObject | null): JsonObject {
-  // It is the key that names its value.
-  const hidden: JsonObject =
-    row.kind === 'key' && namesSecret(row.table) ? { key: row.table, value: HIDDEN } : {};
-  const entries = Object.entries(values ?? {}).map(([column, value]): [string, Json] => {
-    const name = nameField(values ?? {}, column);
-    const shown = (hideSecrets({ [name]: openJson(value) }) as JsonObject)[name];
-    if (Object.hasOwn(hidden, column)) return [column, hidden[column]];
-    if (typeof shown === 'string') return [column, shorten(cutTokens(shown), SHOWN_MAX.inRow)];
-    if (!isJsonObject(shown) && !Array.isArray(shown)) return [column, shown];
-    return [column, openJson(shorten(cutTokens(JSON.stringify(shown)), SHOWN_MAX.inRow))];
+/** Shows the mismatching rows of one table as one of the two runs has left them. `state` belongs to that run. */
+function showRows(mismatches: readonly Mismatch[], side: 'found' | 'expected', state: State): JsonObject[] {
+  const shown = mismatches.slice(0, ROWS_PER_TABLE_MAX);
+  const rows = shown.flatMap((mismatch) => {
+    const values = mismatch[side] === undefined ? mismatch.row.before : mismatch[side].after;
+    return values === null ? [] : [redactRow(mismatch.row, values)];
   });
-  return Object.fromEntries(entries);
-}
-
-function cutTokens(text: string): string {
-  return text.replaceAll(WORD, (word) => {
-    const isToken = word.length >= TOKEN.lengthMin && looksRandom(word) && !isTime(word);
-    return isToken ? `${word.slice(0, TOKEN.shown)}…` : word;
-  });
-}
-
-function shorten(text: string, lengthMax: number): string {
-  return text.length > lengthMax ? `${text.slice(0, lengthMax - 1).toWellFormed()}…` : text;
+  const differOnlyInValues = shown.every(({ columns }) => columns.length > 0);
+  if (differOnlyInValues) return rows;
+  // A reader recognises a duplicate only beside the row that it repeats, so the other new rows are shown too.
+  const mismatchingRows = new Set(mismatches.map((mismatch) => mismatch[side]));
+  const otherNewRows = filterTable(state, shown[0])
+    .filter((row) => isInserted(row) && !mismatchingRows.has(row))
+    .slice(0, ROWS_PER_TABLE_MAX - rows.length);
+  return [...otherNewRows.map((row) => redactRow(row, row.after)), ...rows];
 }

@@ -1,9 +1,15 @@
 /**
- * Finds the statement that has decided wrongly. Nothing shows which replies an application uses, so this compares what
- * a request does after each read when it comes first in a serial order, and when it comes second.
+ * Finds the statement to blame for a race between two requests, so that the finding can name its line of code. That is
+ * usually a *stale read*: a request reads data, the other request changes the data, and the first request then acts on
+ * the old value.
+ *
+ * The proxy cannot see which replies an application uses. So this file compares the *trial*, in which the requests have
+ * overlapped, with the *serial orders*, in which they ran one after the other. A read is suspect if it got the reply
+ * that it gets when its request comes first, but gets another reply when its request comes second. For example, both
+ * requests have read `stock = 1`, although the second request of a serial order reads `stock = 0`.
  */
 import { findInOrder, listStatements } from '../observation/observation.ts';
-import { type InTable, type Row, isUpdated } from '../observation/state.ts';
+import { type InTable, type Row, type State, isUpdated } from '../observation/state.ts';
 import {
   type ObservedStatement,
   hasSameReply,
@@ -17,83 +23,106 @@ import {
   writes,
 } from '../observation/statement.ts';
 import { hasMask, maskGenerated } from '../observation/words.ts';
-import type { Evidence } from './evidence.ts';
+import { type Evidence, otherPosition } from './evidence.ts';
 
-/** A statement of the trial that both serial orders have, with the reply that its request gets when it comes first. */
+/** A statement of the trial that occurs in both serial orders, and has got the same reply as `asFirst`. */
 interface Suspect {
   readonly statement: ObservedStatement;
+  /** The same statement in the serial order in which its request comes first. */
   readonly asFirst: ObservedStatement;
+  /** The same statement in the serial order in which its request comes second. */
   readonly asSecond: ObservedStatement;
-  /** The writes of its request that follow it in the trial. */
+  /** The writes that its request has sent after the statement in the trial. */
   readonly laterWrites: readonly ObservedStatement[];
-  /** Whether a request that comes second goes on with other writes, rolls back, or has another outcome. */
+  /** Whether the request goes on differently when it comes second: with other writes, a rollback or another outcome. */
   readonly changesPath: boolean;
 }
 
+/** Selects the statements that may become suspects. The parameters are those of `Suspect`. */
+type SuspectFilter = (statement: ObservedStatement, asSecond: ObservedStatement) => boolean;
+
 /**
- * The stale read, or a write with a subquery, such as `SET books = (SELECT count(*) …)`.
+ * Returns the stale read, or a write whose own subquery has read outdated data, as in
+ * `UPDATE shelf SET books = (SELECT count(*) …)`. Returns undefined if no statement is suspect.
  *
- * @param checked a read of this table is preferred
+ * @param wrongTable the table whose data is wrong
+ * @param preferredTable a read of this table is preferred to other reads
  */
-export function findDecision(
+export function findDecidingStatement(
   evidence: Evidence,
-  wrong: InTable,
-  checked = wrong,
+  wrongTable: InTable,
+  preferredTable = wrongTable,
 ): ObservedStatement | undefined {
-  const readingWrites = listSuspects(evidence, (statement) => {
-    const ofOther = evidence.aloneStates[1 - statement.by];
-    return (
-      statement.footprint.isConditional &&
-      writes(statement, wrong) &&
-      ofOther.some((row) => reads(statement, row))
-    );
+  const readsChangedData = (statement: ObservedStatement): boolean =>
+    listChangesOfOtherRequest(evidence, statement).some((row) => reads(statement, row));
+  const writesWithSubquery = listSuspects(evidence, (statement) => {
+    const isConditionalWrite = statement.footprint.isConditional && writes(statement, wrongTable);
+    return isConditionalWrite && readsChangedData(statement);
   });
-  // If a write has the same values in both orders, no earlier reply has gone into it.
-  const independent = readingWrites.findLast(
+  // If a write has the same text in both orders, no earlier reply has gone into its values. Its subquery is to blame.
+  const selfContainedWrite = writesWithSubquery.findLast(
     ({ asFirst, asSecond }) => maskGenerated(asFirst.text) === maskGenerated(asSecond.text),
   );
-  return independent?.statement ?? findStaleRead(evidence, wrong, checked) ?? readingWrites.at(-1)?.statement;
+  if (selfContainedWrite !== undefined) return selfContainedWrite.statement;
+  return findStaleRead(evidence, wrongTable, preferredTable) ?? writesWithSubquery.at(-1)?.statement;
 }
 
 /**
- * A request stops at the check that refuses it, so among equally likely reads that check is the last.
+ * Returns the likeliest stale read, or undefined if no read is suspect.
  *
- * @param wrong the table whose data is wrong
- * @param checked a read of this table is preferred
+ * @param wrongTable the table whose data is wrong, if that is known
+ * @param preferredTable a read of this table is preferred to other reads
  */
 export function findStaleRead(
   evidence: Evidence,
-  wrong?: InTable,
-  checked?: InTable,
+  wrongTable?: InTable,
+  preferredTable?: InTable,
 ): ObservedStatement | undefined {
-  const preferences: ((suspect: Suspect) => boolean)[] = [
-    ({ statement }) => !isLocking(statement),
-    ({ changesPath, laterWrites }) =>
-      changesPath || laterWrites.some((write) => wrong && mayWrite(write, wrong)),
-    ({ statement }) => checked !== undefined && reads(statement, checked),
-    (suspect) => evidence.aloneStates[1 - suspect.statement.by].some((row) => seesChange(suspect, row)),
-  ];
+  const takesNoLock = ({ statement }: Suspect): boolean => !isLocking(statement);
+  const mayCauseWrongData = ({ changesPath, laterWrites }: Suspect): boolean =>
+    changesPath || (wrongTable !== undefined && laterWrites.some((write) => mayWrite(write, wrongTable)));
+  const readsPreferredTable = ({ statement }: Suspect): boolean =>
+    preferredTable !== undefined && reads(statement, preferredTable);
+  const seesOtherRequest = (suspect: Suspect): boolean =>
+    listChangesOfOtherRequest(evidence, suspect.statement).some((row) => seesChange(suspect, row));
+
+  // A read can only have done harm if something that its request does afterwards may depend on the reply.
   let suspects = listChangedReads(evidence).filter(
     ({ changesPath, laterWrites }) => changesPath || laterWrites.length > 0,
   );
-  for (const isPreferred of preferences)
+  // Each preference narrows the list, unless no suspect would be left.
+  for (const isPreferred of [takesNoLock, mayCauseWrongData, readsPreferredTable, seesOtherRequest])
     if (suspects.some(isPreferred)) suspects = suspects.filter(isPreferred);
+  // A request stops at the check that refuses it. So among equally likely reads, that check is the last.
   return suspects.at(-1)?.statement;
 }
 
-/** Releases have named some races after this read, whether it was used or not. */
+/**
+ * Returns the read that earlier releases blame, whether or not the application has used its reply. Users may list the
+ * names that follow from this read as known failures.
+ */
 export function findLastChangedRead(evidence: Evidence): ObservedStatement | undefined {
-  const changed = listChangedReads(evidence).map(({ statement }) => statement);
-  return changed.findLast((statement) => !isLocking(statement)) ?? changed.at(-1);
+  const changedReads = listChangedReads(evidence).map(({ statement }) => statement);
+  return changedReads.findLast((statement) => !isLocking(statement)) ?? changedReads.at(-1);
 }
 
-/** Whether the read sees more than noise in the row. A request may well check if a time such as `used_at` is set. */
+/** Returns the rows that the other request, which has not sent the statement, changes when it runs alone. */
+function listChangesOfOtherRequest({ aloneStates }: Evidence, statement: ObservedStatement): State {
+  return aloneStates[otherPosition(statement.by)];
+}
+
+/**
+ * Whether the read can see a meaningful change in the row. A change of a masked value, such as a timestamp, does not
+ * count. The exception is a value that was null and affects the request's path, as `used_at` does.
+ */
 function seesChange({ statement, changesPath }: Suspect, row: Row): boolean {
-  const isVisible = ([column, text]: [string, string]): boolean =>
-    !hasMask(text) || (changesPath && row.before?.[column] === null);
-  return mayRead(statement, row) && (!isUpdated(row) || [...row.cells].some(isVisible));
+  if (!mayRead(statement, row)) return false;
+  if (!isUpdated(row)) return true;
+  const wasCheckedForNull = (column: string): boolean => changesPath && row.before?.[column] === null;
+  return [...row.cells].some(([column, value]) => !hasMask(value) || wasCheckedForNull(column));
 }
 
+/** Lists the reads that would have got another reply if the other request had finished first. */
 function listChangedReads(evidence: Evidence): Suspect[] {
   return listSuspects(
     evidence,
@@ -101,32 +130,42 @@ function listChangedReads(evidence: Evidence): Suspect[] {
   );
 }
 
-function listSuspects(
-  { schedule, trial, orders }: Evidence,
-  isWanted: (statement: ObservedStatement, asSecond: ObservedStatement) => boolean,
-): Suspect[] {
-  const findEndMs = (position: number): number =>
+/**
+ * Lists the suspects of both requests. The request that has finished its writes last has probably acted on outdated
+ * data, so its suspects come last, where the callers prefer them. After a tie, the request that began first comes last.
+ */
+function listSuspects(evidence: Evidence, isWanted: SuspectFilter): Suspect[] {
+  const { schedule, trial } = evidence;
+  const findLastWriteMs = (position: number): number =>
     listStatements(trial, position).findLast((statement) => !isRead(statement))?.endedMs ?? 0;
-  // The request that has finished its writes last has acted on the oldest data, unless it has locked that data.
-  const positions = schedule.order.toReversed().sort((a, b) => findEndMs(a) - findEndMs(b));
-  return positions.flatMap((position) => {
-    const sent = listStatements(trial, position);
-    const first = findInOrder(orders, position, 0);
-    const second = findInOrder(orders, position, 1);
-    const inFirst = matchStatements(sent, first.sent);
-    const inSecond = matchStatements(sent, second.sent);
-    return sent.flatMap((statement, at) => {
-      const asFirst = inFirst[at];
-      const asSecond = inSecond[at];
-      if (asFirst === undefined || asSecond === undefined || !hasSameReply(statement, asFirst)) return [];
-      if (!isWanted(statement, asSecond)) return [];
-      const changesPath = describePath(first, asFirst) !== describePath(second, asSecond);
-      return { statement, asFirst, asSecond, laterWrites: sent.slice(at + 1).filter(isWrite), changesPath };
-    });
+  const positions = schedule.order.toReversed().sort((a, b) => findLastWriteMs(a) - findLastWriteMs(b));
+  return positions.flatMap((position) => listSuspectsOfRequest(evidence, position, isWanted));
+}
+
+/** @param position the index of the request in `trial.requests` */
+function listSuspectsOfRequest(
+  { trial, orders }: Evidence,
+  position: number,
+  isWanted: SuspectFilter,
+): Suspect[] {
+  const statements = listStatements(trial, position);
+  const runAsFirst = findInOrder(orders, position, 0);
+  const runAsSecond = findInOrder(orders, position, 1);
+  const counterpartsAsFirst = matchStatements(statements, runAsFirst.sent);
+  const counterpartsAsSecond = matchStatements(statements, runAsSecond.sent);
+  return statements.flatMap((statement, index) => {
+    const asFirst = counterpartsAsFirst[index];
+    const asSecond = counterpartsAsSecond[index];
+    if (asFirst === undefined || asSecond === undefined) return [];
+    if (!hasSameReply(statement, asFirst) || !isWanted(statement, asSecond)) return [];
+    const laterWrites = statements.slice(index + 1).filter(isWrite);
+    const changesPath = summarizePath(runAsFirst, asFirst) !== summarizePath(runAsSecond, asSecond);
+    return { statement, asFirst, asSecond, laterWrites, changesPath };
   });
 }
 
-function describePath({ sent, outcome }: ReturnType<typeof findInOrder>, after: ObservedStatement): string {
-  const rest = sent.slice(sent.indexOf(after) + 1).filter((statement) => !isRead(statement));
-  return [...rest.map(({ name }) => name), outcome.type].join('\n');
+/** Returns a text that is equal for two runs if, after the statement, they send the same writes and end alike. */
+function summarizePath({ sent, outcome }: ReturnType<typeof findInOrder>, after: ObservedStatement): string {
+  const laterWrites = sent.slice(sent.indexOf(after) + 1).filter((statement) => !isRead(statement));
+  return [...laterWrites.map(({ name }) => name), outcome.type].join('\n');
 }

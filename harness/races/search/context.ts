@@ -1,4 +1,10 @@
-/** What every search has, wherever its requests come from: its budget, what it has learned, and what it has found. */
+/**
+ * The state that all parts of one search for races share, wherever its requests come from (sources/): its time budget,
+ * what it has learned about the application, what it has tried, and what it has found. search.ts creates it.
+ *
+ * The search first sees an *anomaly*, such as a lost update. *Confirming* an anomaly means to reproduce it after a
+ * fresh start of the application, which turns the anomaly into a *finding*.
+ */
 import { tryReadFile } from '../../base/attempt.ts';
 import { timerMs } from '../../base/time.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
@@ -12,54 +18,66 @@ import { AppProfile } from '../profile/profile.ts';
 import { Findings } from './findings.ts';
 import { Tally } from './tally.ts';
 
-const PROGRESS_MS = 1000;
+/** The search can finish many pairs in a second, so the line with their counts is not printed after each pair. */
+const PROGRESS_INTERVAL_MS = 1000;
 
-export interface RaceSearch {
-  /** A started application. Its plan has `tracesOrigins`. */
+export interface RaceSearchOptions {
+  /** The started application. Its plan must have `tracesOrigins`, so that findings can name lines of code. */
   readonly cluster: Cluster;
-  /** Starts another cluster like it, without a directory, for as long as the work takes. */
+  /** Starts a second copy of the application on fresh databases, and stops the copy when the work ends. */
   readonly withFreshCluster: <T>(work: (cluster: Cluster) => Promise<T>) => Promise<T>;
-  /** Absent only if `settings.record` or `settings.tests` is present. */
+  /** The target's `requests`. Undefined only if `settings.record` or `settings.tests` supplies the requests. */
   readonly requests: Requests | undefined;
-  readonly invariants: readonly (readonly [string, DataInvariant])[];
-  /** The target's `ignore`. */
+  readonly invariants: readonly (readonly [name: string, invariant: DataInvariant])[];
+  /** The target's `ignore`: the tables, columns and keys that are not compared. */
   readonly ignore?: readonly string[] | undefined;
   readonly settings: RaceSettings;
   /** When the budget began, by `performance.now()`. */
   readonly begunMs: number;
   /** The time that one request may take. */
   readonly timeoutMs: number;
-  /** The run's directory. */
+  /** The run's directory, which gets the logs of the user's commands. */
   readonly directory: string;
-  /** Ends the search early. It then reports what it has, and its verdict is at best unknown. */
+  /** Ends the search early. The search then reports what it has found, and cannot pass. */
   readonly signal: AbortSignal;
-  /** Gets a line for people. A `routine` line tells the progress, and replaces the line before it. */
+  /** Prints a line for the user. A `routine` line shows progress, and the next line replaces it. */
   readonly say: (line: string, kind?: 'routine') => void;
-  /** Gets each credential of the fresh clusters' users, as the first cluster's `system.listen` does for its own. */
-  readonly onCredentials: (secret: readonly string[]) => void;
-  /** Gets a function that reports what is known, for a search that does not end after an interruption. */
+  /** Gets the tokens and passwords from recordings and from fresh clusters, so that reports can hide them. */
+  readonly onCredentials: (secrets: readonly string[]) => void;
+  /** Gets a function that builds a report at once. The caller needs it if the search hangs after an interruption. */
   readonly onBegin?: (reportInterrupted: () => RaceReport) => void;
   /** Called as soon as a finding is confirmed. */
   readonly onFinding: (finding: RaceFinding) => void;
 }
 
+/** How far the first run of the user's tests has come. A search that ends early explains itself with this. */
+interface TestRunProgress {
+  /** The number of requests that the tests have sent. */
+  requests: number;
+  readonly outputFile: string;
+  /** The tests' output at the moment when they were stopped, if they had sent no request by then. */
+  outputAtEnd?: string;
+}
+
+/** The budget of the search has ended. */
 export class OutOfTime extends Error {}
 
 export class SearchContext {
-  readonly options: RaceSearch;
+  readonly options: RaceSearchOptions;
   readonly profile: AppProfile;
   readonly routes: RouteNames;
   readonly tally = new Tally();
   readonly findings: Findings;
+  /** When the budget ends, by `performance.now()`. The time in which a person records requests extends it. */
   deadlineMs: number;
-  /** How far the first run of the user's tests has come. */
-  tests: { requests: number; readonly outputFile: string; outputAtEnd?: string } | undefined;
-  /** An anomaly is repeated even after the budget, because it may turn an unknown verdict into a failure. */
+  /** Undefined unless the search runs inside the user's tests. */
+  tests: TestRunProgress | undefined;
+  /** A confirmation goes on after the deadline, because it can turn an unknown verdict into a failure. */
   #isConfirming = false;
-  #hasAnnounced = false;
-  #shownMs = 0;
+  #hasAnnouncedFailure = false;
+  #tallyShownAtMs = 0;
 
-  constructor(options: RaceSearch) {
+  constructor(options: RaceSearchOptions) {
     this.options = options;
     this.profile = new AppProfile(new ProfileData(options.ignore));
     this.routes = new RouteNames(this.profile.ignored, options.settings.only);
@@ -69,6 +87,7 @@ export class SearchContext {
 
   readonly showProgress = (line: string): void => this.options.say(line, 'routine');
 
+  /** Opens a session, through which requests are sent to the cluster and undone, for the duration of the work. */
   async withSession<T>(cluster: Cluster, work: (session: AppSession) => Promise<T>): Promise<T> {
     const { options, profile, showProgress, checkTime } = this;
     const isInTests = options.settings.tests !== undefined;
@@ -82,53 +101,62 @@ export class SearchContext {
     return work(session).finally(() => session.close());
   }
 
-  /** Aborts with the search, or at the end of the budget. A confirmation gets as long again. */
+  /**
+   * Returns a signal for the user's command, which aborts when the search is interrupted or its budget ends. A command
+   * that confirms a finding gets a whole budget of its own.
+   */
   limitTime(): AbortSignal {
-    const leftMs = this.#isConfirming ? this.options.settings.budgetMs : this.deadlineMs - performance.now();
-    const late = new AbortController();
-    setTimeout(() => late.abort(new OutOfTime()), timerMs(Math.max(0, leftMs + 1))).unref();
-    const limit = AbortSignal.any([this.options.signal, late.signal]);
-    // A runner that is stopped reports its tests as failed, which would hide what they were doing.
+    const remainingMs = this.#isConfirming
+      ? this.options.settings.budgetMs
+      : this.deadlineMs - performance.now();
+    const timeout = new AbortController();
+    // The extra millisecond puts the abort after the deadline, so that `checkTime` then throws too.
+    setTimeout(() => timeout.abort(new OutOfTime()), timerMs(Math.max(0, remainingMs + 1))).unref();
+    const limit = AbortSignal.any([this.options.signal, timeout.signal]);
+    // A test runner that is stopped prints its tests as failed. The output from before shows what they were doing.
     limit.addEventListener('abort', () => {
       if (this.tests?.requests === 0) this.tests.outputAtEnd ??= tryReadFile(this.tests.outputFile);
     });
     return limit;
   }
 
+  /** Throws if the search was interrupted, and throws OutOfTime if its budget has ended. */
   readonly checkTime = (): void => {
     this.options.signal.throwIfAborted();
     if (!this.#isConfirming && performance.now() > this.deadlineMs) throw new OutOfTime();
   };
 
+  /** Prints how many pairs have been tried, unless that was printed a moment ago. */
   showTally(): void {
-    if (performance.now() - this.#shownMs <= PROGRESS_MS) return;
-    this.#shownMs = performance.now();
+    if (performance.now() - this.#tallyShownAtMs <= PROGRESS_INTERVAL_MS) return;
+    this.#tallyShownAtMs = performance.now();
     this.showProgress(`racing: ${this.tally.progress}`);
   }
 
-  /** Prints the first failure at once, because a fresh start may take longer than all trials so far. */
+  /** Prints the first failure before it is confirmed, because a fresh start may take longer than the search so far. */
   announce(): void {
-    const failure = this.#hasAnnounced ? undefined : this.findings.listUnconfirmed('failure').at(0);
+    if (this.#hasAnnouncedFailure) return;
+    const failure = this.findings.listUnconfirmed('failure').at(0);
     if (failure === undefined) return;
-    this.#hasAnnounced = true;
+    this.#hasAnnouncedFailure = true;
     this.options.say(`suspected: ${failure.sentence}`);
   }
 
-  /** @param repeat is called if any anomaly is pending */
-  async confirm(repeat: () => Promise<void>): Promise<void> {
+  /** @param reproduce starts the application afresh and calls `findings.confirm`. Skipped if no anomaly is waiting. */
+  async confirmPending(reproduce: () => Promise<void>): Promise<void> {
     if (this.findings.listUnconfirmed().length === 0) return;
     this.announce();
     this.showProgress(`repeating a finding after a fresh start; ${this.tally.progress}`);
     this.#isConfirming = true;
-    await repeat().finally(() => (this.#isConfirming = false));
+    await reproduce().finally(() => (this.#isConfirming = false));
   }
 
-  /** Confirms what the work has found, also if the budget or a failed restart ends it. */
-  async confirmAfter(work: Promise<void>, repeat: () => Promise<void>): Promise<void> {
+  /** Awaits the work and then confirms its anomalies, even if the budget or a failed restart has ended the work. */
+  async confirmAfter(work: Promise<void>, reproduce: () => Promise<void>): Promise<void> {
     await work.catch(async (error: unknown) => {
-      if (error instanceof OutOfTime || error instanceof FailedRestart) await this.confirm(repeat);
+      if (error instanceof OutOfTime || error instanceof FailedRestart) await this.confirmPending(reproduce);
       throw error;
     });
-    await this.confirm(repeat);
+    await this.confirmPending(reproduce);
   }
 }

@@ -1,78 +1,103 @@
-/** Says which findings have one cause, so that reports can show them together. It excuses none of them. */
+/**
+ * Decides which findings come from one bug, so that reports can show them together. For example, a voucher that is
+ * redeemed twice gives one finding for `voucher` and another finding for `audit_log`. findings.ts asks for the cause of
+ * each finding. The grouping only affects the presentation: each finding still counts for the verdict.
+ */
 import type { JudgedAnomaly } from '../judge/evidence.ts';
 import { LEAKED_TRANSACTION } from '../judge/leak.ts';
+import { UNEXPLAINED_SUCCESS } from '../judge/unexplained-success.ts';
 
-/** An anomaly, with where it has shown. */
+/** An anomaly, such as a lost update, with the circumstances in which the search has seen it. */
 export interface Sighting {
   readonly anomaly: JudgedAnomaly;
-  /** The lists of requests that have shown it. */
+  /** The pairs, or single requests, that have shown the anomaly. The key is `namePair`. */
   readonly pairs: Map<string, readonly string[]>;
-  /** The name of the anomaly that has led its first trial. Absent once it has led a trial itself. */
+  /**
+   * One run of the requests can show several anomalies, and the judge puts the likeliest cause first. This is the name
+   * of that first anomaly in the first run that showed this anomaly. Undefined once this anomaly has come first itself.
+   */
   follows: string | undefined;
-  /** Whether its first trial had a fault. A race of the same request with its own job has another cause. */
-  readonly isOfFault?: boolean;
+  /** Whether the anomaly was first seen after an injected fault, and not in a race. */
+  readonly isFromFault?: boolean;
 }
 
-export const nameAnomaly = ({ severity, kind, origin }: JudgedAnomaly): string =>
-  [severity, kind, origin].join('\n');
+/** Anomalies with the same name are one finding. */
+export function nameAnomaly({ severity, kind, origin }: JudgedAnomaly): string {
+  return [severity, kind, origin].join('\n');
+}
+
 export const isFailure = ({ anomaly }: Sighting): boolean => anomaly.severity === 'failure';
 export const isLeak = ({ anomaly }: Sighting): boolean => anomaly.kind === LEAKED_TRANSACTION;
-const listRequests = ({ pairs }: Sighting): Set<string> => new Set([...pairs.values()].flat());
 
 /**
- * The sighting itself, unless it follows from an earlier or a graver sighting.
+ * Returns the sighting that is the root cause of this sighting. That is the sighting itself, unless it is related to a
+ * sighting that is more telling, or is as telling and was seen earlier.
  *
- * @param sightings in the order in which they came, with this sighting
+ * @param sightings all sightings including `sighting`, in the order in which they were first seen
  */
 export function findCause(sighting: Sighting, sightings: readonly Sighting[]): Sighting {
-  const ranked = sightings.toSorted((a, b) => rank(a) - rank(b));
-  const earlier = ranked.slice(0, ranked.indexOf(sighting)).filter((other) => mayShareCause(other, sighting));
+  const ranked = sightings.toSorted(compareMostTellingFirst);
+  const candidates = ranked
+    .slice(0, ranked.indexOf(sighting))
+    .filter((candidate) => mayShareCause(candidate, sighting));
   const cause =
-    earlier.find(({ anomaly }) => nameAnomaly(anomaly) === sighting.follows) ??
-    earlier.find((other) => showsInSamePairs(other, sighting)) ??
-    earlier.find((other) => sharesStaleRead(other, sighting)) ??
-    earlier.find((other) => showsSameParts(other, sighting));
+    candidates.find(({ anomaly }) => nameAnomaly(anomaly) === sighting.follows) ??
+    candidates.find((candidate) => showsInSamePairs(candidate, sighting)) ??
+    candidates.find((candidate) => sharesStaleRead(candidate, sighting)) ??
+    candidates.find((candidate) => stopsSameRequestHalfway(candidate, sighting));
   return cause === undefined ? sighting : findCause(cause, sightings);
 }
 
-/** Different errors of the database have different fixes, and so has a leak, even if the same pairs show them. */
-function mayShareCause(...sightings: Sighting[]): boolean {
-  if (sightings.some(isLeak)) return false;
-  return new Set(sightings.flatMap(({ anomaly }) => anomaly.errorCode ?? [])).size < 2;
+/** The signs that a sighting is a consequence and not a cause, from the strongest sign to the weakest. */
+const SIGNS_OF_CONSEQUENCE: readonly ((sighting: Sighting) => boolean)[] = [
+  (sighting) => !isFailure(sighting),
+  ({ follows }) => follows !== undefined,
+  ({ anomaly }) => anomaly.isUnread === true,
+  // Wrong data tells more about a race than a wrong response does.
+  ({ anomaly }) => anomaly.kind === UNEXPLAINED_SUCCESS,
+];
+
+function compareMostTellingFirst(a: Sighting, b: Sighting): number {
+  const decidingSign = SIGNS_OF_CONSEQUENCE.find((hasSign) => hasSign(a) !== hasSign(b));
+  if (decidingSign === undefined) return 0;
+  return decidingSign(a) ? 1 : -1;
 }
 
-/** Wrong data tells more about a race than a response does, unless no request reads that data. */
-function rank(sighting: Sighting): number {
-  const { follows, anomaly } = sighting;
-  const weaknesses = [
-    !isFailure(sighting),
-    follows !== undefined,
-    anomaly.isUnread === true,
-    anomaly.kind === 'unexplained success',
-  ];
-  return weaknesses.reduce((total, isWeak) => 2 * total + Number(isWeak), 0);
+/** A leaked transaction needs its own fix, and so does each database error, even if the same pairs show them. */
+function mayShareCause(a: Sighting, b: Sighting): boolean {
+  if (isLeak(a) || isLeak(b)) return false;
+  const haveErrorCodes = a.anomaly.errorCode !== undefined && b.anomaly.errorCode !== undefined;
+  return !haveErrorCodes || a.anomaly.errorCode === b.anomaly.errorCode;
 }
 
-/** A race in a common table shows in the pairs of other races too, so a failure that leads needs all its pairs. */
+/** Whether every pair that shows the effect also shows the cause. */
 function showsInSamePairs(cause: Sighting, effect: Sighting): boolean {
-  if (cause.isOfFault !== effect.isOfFault) return false;
-  const leads = effect.follows === undefined && isFailure(effect);
-  if (leads && cause.pairs.size !== effect.pairs.size) return false;
+  // A request that mishandles a fault and also races with its own job has two bugs.
+  if (cause.isFromFault !== effect.isFromFault) return false;
+  // A race in a table that many requests use also shows in the pairs of unrelated races. So a failure that has been the
+  // likeliest cause in some run is only grouped with a cause that has exactly the same pairs.
+  const needsEqualPairs = effect.follows === undefined && isFailure(effect);
+  if (needsEqualPairs && cause.pairs.size !== effect.pairs.size) return false;
   return [...effect.pairs.keys()].every((pair) => cause.pairs.has(pair));
 }
 
-/** One missing lock spoils other data with each partner. Unrelated requests may share a query, but not a bug. */
+/**
+ * Whether both sightings blame the same outdated read. One missing lock can damage different data with each partner.
+ * The sightings must also have a request in common, because unrelated requests may send the same query.
+ */
 function sharesStaleRead(cause: Sighting, effect: Sighting): boolean {
-  const name = cause.anomaly.decidedBy?.name;
-  if (name === undefined || name !== effect.anomaly.decidedBy?.name) return false;
-  return !listRequests(cause).isDisjointFrom(listRequests(effect));
+  const statementName = cause.anomaly.decidedBy?.name;
+  if (statementName === undefined || statementName !== effect.anomaly.decidedBy?.name) return false;
+  return !collectRequests(cause).isDisjointFrom(collectRequests(effect));
 }
 
-/** A race has stopped a request halfway, as a broken connection does. */
-function showsSameParts(cause: Sighting, { anomaly }: Sighting): boolean {
-  return (
-    cause.anomaly.kind === 'partial commit' &&
-    anomaly.kind === 'commits in parts' &&
-    listRequests(cause).has(anomaly.origin)
-  );
+/** Whether a request leaves a part of its writes both in a race and after a fault. One transaction would fix both. */
+function stopsSameRequestHalfway(cause: Sighting, effect: Sighting): boolean {
+  if (cause.anomaly.kind !== 'partial commit' || effect.anomaly.kind !== 'commits in parts') return false;
+  // The origin of `commits in parts` is the name of the request.
+  return collectRequests(cause).has(effect.anomaly.origin);
+}
+
+function collectRequests({ pairs }: Sighting): Set<string> {
+  return new Set([...pairs.values()].flat());
 }

@@ -1,10 +1,17 @@
 /**
- * With jobs, there are more serial orders than "each request with its jobs, and then the other". A request may come
- * between another request and its job, as when an order is cancelled before it is shipped. And the jobs of one request
- * may run in any order. These runs cost polls, so they are only made where they can matter.
+ * Runs the additional serial orders of requests that have background *jobs*, which workers take from a queue. In a
+ * plain *serial order*, one request and all its jobs finish before the other request begins. But a correct application
+ * may also do the same steps in these orders, so their data must count as correct too:
+ *
+ * - The jobs of one request run in another order.
+ * - A request runs between another request and its job, as when an order is cancelled before it is shipped.
+ *
+ * Each such run has to wait for the workers to poll, so submit.ts asks for them only after a race has looked wrong.
+ * This file also plans the races that only the second kind of order makes possible.
  */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
 import type { TrialPlan } from '../execution/trial-runner.ts';
+import { otherPosition } from '../judge/evidence.ts';
 import { listStatements } from '../observation/observation.ts';
 import { type InTable, isInserted, listTables } from '../observation/state.ts';
 import {
@@ -19,98 +26,145 @@ import { listJobStarts } from '../planning/breakpoints.ts';
 import type { HoldPlanner } from '../planning/holds.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import type { SerialRuns } from './experiment.ts';
-import { repeat } from './repeat.ts';
+import { repeatSerialRun } from './repeat.ts';
 
-const listWithoutJobs = (run: Trial, position: number): ObservedStatement[] =>
-  listStatements(run, position).filter(({ isJob }) => !isJob);
-const anyWrites = (statements: readonly ObservedStatement[], table: InTable): boolean =>
-  statements.some((statement) => writes(statement, table));
-
+/**
+ * Returns the runs of the additional orders, without the runs that are not repeatable or that show a bug themselves.
+ */
 export async function runJobOrders(
   session: AppSession,
-  { orders, alone }: SerialRuns,
+  serialRuns: SerialRuns,
   precautions: Precautions,
 ): Promise<Trial[]> {
   const { profile } = session;
+  const { orders, alone } = serialRuns;
   const isPair = orders.length > 0;
   const haveJobs = alone.map(({ requests }) => profile.jobs.find(requests[0]) !== undefined);
-  const listPlans = (first: number): TrialPlan[] => {
-    const starts = listJobStarts(alone[first], profile);
-    if (!isPair) return starts.map((breakpoint) => ({ order: [0], breakpoint, serialRuns: alone }));
-    const order = [first, 1 - first];
-    // If both requests have jobs, a hold would let the later job overtake the earlier job.
-    const held = haveJobs[1 - first]
-      ? []
-      : starts.map((breakpoint) => ({ order, breakpoint, serialRuns: orders }));
-    return canDefer(orders[first], first, profile) ? [{ order, defersJobs: true }, ...held] : held;
-  };
   const runs: Trial[] = [];
-  for (const [first, plain] of (isPair ? orders : alone).entries())
-    for (const plan of listPlans(first)) {
-      const run = await session.run(plain.requests, plan, precautions);
-      if (plan.breakpoint !== undefined && countClaims(run) > countClaims(plain)) continue;
-      if (isPair && overwritesBlindly(run, plain, first, profile)) continue;
-      if ((await repeat(session, run, plan, precautions)).difference === undefined) runs.push(run);
+  // The index of a plain run is the position, in the pair, of the request that comes first in that run.
+  for (const [first, plainRun] of (isPair ? orders : alone).entries()) {
+    const plans = isPair ? planForPair(serialRuns, first, haveJobs, profile) : planForSingle(alone, profile);
+    for (const plan of plans) {
+      const run = await session.run(plainRun.requests, plan, precautions);
+      // If a second worker has taken the held job too, the run is a race and not a serial order.
+      if (plan.breakpoint !== undefined && countTakenJobs(run) > countTakenJobs(plainRun)) continue;
+      if (isPair && overwritesBlindly(run, plainRun, first, profile)) continue;
+      const { difference } = await repeatSerialRun(session, run, plan, precautions);
+      if (difference === undefined) runs.push(run);
     }
+  }
   return runs;
 }
 
+/** Holds each job before its first statement, so that the request's other jobs overtake it. */
+function planForSingle(alone: readonly Trial[], profile: AppProfile): TrialPlan[] {
+  return listJobStarts(alone[0], profile).map((breakpoint) => ({
+    order: [0],
+    breakpoint,
+    serialRuns: alone,
+  }));
+}
+
 /**
- * The schedules in which a request sees what the other request has written, and is then held while the job of that
- * request runs. Also returns the serial runs that they come from.
+ * Plans the orders in which the second request runs before a job of the first request: either before any worker has
+ * taken the job, or while the job is held before its first statement.
+ *
+ * @param haveJobs for each position in the pair: whether that request has jobs
  */
-export async function planBetween(
+function planForPair(
+  { orders, alone }: SerialRuns,
+  first: number,
+  haveJobs: readonly boolean[],
+  profile: AppProfile,
+): TrialPlan[] {
+  const second = otherPosition(first);
+  const order = [first, second];
+  // If both requests have jobs, a hold would let the later job overtake the earlier job, which is not an allowed order.
+  const jobStarts = haveJobs[second] ? [] : listJobStarts(alone[first], profile);
+  const holds = jobStarts.map((breakpoint) => ({ order, breakpoint, serialRuns: orders }));
+  return canDeferJobs(orders[first], first, profile) ? [{ order, defersJobs: true }, ...holds] : holds;
+}
+
+/**
+ * Whether the first request's job has updated a table that the second request writes too, without noticing that
+ * request. For example, a job sets `state = 'shipped'` on a cancelled order. The job cannot have checked the state if
+ * it got the same replies as in the plain order. Such a run shows a bug, and must not count as correct.
+ */
+function overwritesBlindly(run: Trial, plainRun: Trial, first: number, { queues }: AppProfile): boolean {
+  if (countTakenJobs(run) !== countTakenJobs(plainRun)) return false;
+  const jobStatements = listStatements(plainRun, first)
+    .filter(({ isJob, role }) => isJob && role === 'work')
+    .filter((statement) => touchesData(statement) && !queues.owns(statement));
+  const secondStatements = listStatementsWithoutJobs(run, otherPosition(first));
+  const isWrittenByBoth = (table: InTable): boolean =>
+    anyWrites(jobStatements, table) && anyWrites(secondStatements, table);
+  if (!run.changes.some((row) => !isInserted(row) && isWrittenByBoth(row))) return false;
+  return jobStatements.every((plain) =>
+    run.sent.some((statement) => statement.name === plain.name && hasSameReply(plain, statement)),
+  );
+}
+
+/**
+ * Plans the races between the second request of a pair and the job of the first request. For example, `cancel` reads
+ * that the order from `buy` is not shipped, and is then held while the job ships the order.
+ *
+ * @param orders the plain serial orders of the pair
+ * @returns the plans, and the serial runs with deferred jobs from which the plans were derived
+ */
+export async function planRacesWithDeferredJobs(
   session: AppSession,
   orders: readonly Trial[],
   precautions: Precautions,
   planner: HoldPlanner,
 ): Promise<{ runs: Trial[]; plans: TrialPlan[] }> {
   const { profile } = session;
-  const found = { runs: [] as Trial[], plans: [] as TrialPlan[] };
-  for (const [first, plain] of orders.entries()) {
-    if (!canDefer(plain, first, profile)) continue;
-    const ofFirst = listWithoutJobs(plain, first).filter((statement) => !profile.queues.owns(statement));
-    const ofSecond = listWithoutJobs(plain, 1 - first);
-    const updates = ofSecond.filter(({ traits }) => traits.verb !== 'insert');
-    const isSeen = (table: InTable): boolean =>
-      ofSecond.some((statement) => reads(statement, table)) || anyWrites(updates, table);
-    if (
-      !listTables(plain.changes)
-        .filter(isSeen)
-        .some((table) => anyWrites(ofFirst, table))
-    )
-      continue;
+  const runs: Trial[] = [];
+  const plans: TrialPlan[] = [];
+  for (const [first, plainRun] of orders.entries()) {
+    if (!canDeferJobs(plainRun, first, profile) || !secondSeesFirst(plainRun, first, profile)) continue;
+    const second = otherPosition(first);
     const run = await session.run(
-      plain.requests,
-      { order: [first, 1 - first], defersJobs: true },
+      plainRun.requests,
+      { order: [first, second], defersJobs: true },
       precautions,
     );
-    const plan = { order: [1 - first, first], serialRuns: [...orders, run], defersJobs: true };
-    const holds = planner.listHolds([run, plain], 1 - first).filter(({ isJob }) => !isJob);
-    found.runs.push(run);
-    found.plans.push(...holds.map((breakpoint) => ({ ...plan, breakpoint })));
+    // A plan's order begins with the held request. With `defersJobs`, the other request still runs before it.
+    const plan = { order: [second, first], serialRuns: [...orders, run], defersJobs: true };
+    const holds = planner.listHolds([run, plainRun], second).filter(({ isJob }) => !isJob);
+    runs.push(run);
+    plans.push(...holds.map((breakpoint) => ({ ...plan, breakpoint })));
   }
-  return found;
+  return { runs, plans };
 }
 
-function canDefer({ requests }: Trial, first: number, { jobs }: AppProfile): boolean {
-  return jobs.hasWorker(requests[first]) && jobs.mayGate(requests);
-}
-
-/** There are more if a second worker has taken the job that was held. */
-function countClaims({ sent }: Trial): number {
-  return sent.filter(isClaim).filter(({ poll }) => poll?.isBlocking === false).length;
-}
-
-/** Whether the job has written where the other request has, and nothing in its replies has told it of that request. */
-function overwritesBlindly(run: Trial, plain: Trial, first: number, { queues }: AppProfile): boolean {
-  if (countClaims(run) !== countClaims(plain)) return false;
-  const work = listStatements(plain, first).filter(({ isJob, role }) => isJob && role === 'work');
-  const job = work.filter(touchesData).filter((statement) => !queues.owns(statement));
-  const ofOther = listWithoutJobs(run, 1 - first);
-  const updated = run.changes.filter((row) => !isInserted(row));
-  if (!updated.some((row) => anyWrites(job, row) && anyWrites(ofOther, row))) return false;
-  return job.every((statement) =>
-    run.sent.some((other) => other.name === statement.name && hasSameReply(statement, other)),
+/** Whether the second request reads, updates or deletes from a table that the first request has changed itself. */
+function secondSeesFirst(plainRun: Trial, first: number, { queues }: AppProfile): boolean {
+  const firstStatements = listStatementsWithoutJobs(plainRun, first).filter(
+    (statement) => !queues.owns(statement),
   );
+  const secondStatements = listStatementsWithoutJobs(plainRun, otherPosition(first));
+  const secondNonInserts = secondStatements.filter(({ traits }) => traits.verb !== 'insert');
+  const isSeenBySecond = (table: InTable): boolean =>
+    secondStatements.some((statement) => reads(statement, table)) || anyWrites(secondNonInserts, table);
+  return listTables(plainRun.changes).some(
+    (table) => isSeenBySecond(table) && anyWrites(firstStatements, table),
+  );
+}
+
+/** Whether the search can delay the request's job by holding back the workers' polls. It cannot delay a timer. */
+function canDeferJobs({ requests }: Trial, position: number, { jobs }: AppProfile): boolean {
+  return jobs.hasWorker(requests[position]) && jobs.mayGate(requests);
+}
+
+/** Counts the polls that have found a job. Blocking commands are left out, because each idle worker may wake up. */
+function countTakenJobs({ sent }: Trial): number {
+  return sent.filter((statement) => isClaim(statement) && statement.poll?.isBlocking === false).length;
+}
+
+function listStatementsWithoutJobs(run: Trial, position: number): ObservedStatement[] {
+  return listStatements(run, position).filter(({ isJob }) => !isJob);
+}
+
+function anyWrites(statements: readonly ObservedStatement[], table: InTable): boolean {
+  return statements.some((statement) => writes(statement, table));
 }

@@ -1,6 +1,10 @@
 /**
- * Keeps a search going after a request has left a transaction open. Any trial can show that, even a serial run. The
- * leak becomes an anomaly, and its route gets no further trial, which would only use up the pool.
+ * Keeps a search going after a *leak*: a request has responded, but has left a database transaction open. Any run of a
+ * request can leak, and `AppSession.run` then throws LeakedTransaction. So callers ask `mayTry` before they run
+ * requests, and run them inside `catchLeak`.
+ *
+ * A leak is reported like any other anomaly. The search does not send requests of that route again, because each
+ * further leak would take another connection from the application's pool.
  */
 import { LeakedTransaction } from '../execution/app-session.ts';
 import { nameRoute } from '../observation/observation.ts';
@@ -8,32 +12,39 @@ import type { Selection } from '../planning/selection.ts';
 import type { StartingState } from '../planning/starting-state.ts';
 import type { StateContext } from './submit.ts';
 
+/** The pairs to race, and the requests to test alone under faults. */
+type SelectedRequests = Pick<Selection, 'pairs' | 'singles'>;
+
 export interface SelectionContext extends StateContext {
-  /** See `LiveExperiment.pair`. Default: that of the selection. */
+  /** The requests that a replay of a leak must select. By default, they follow from the run that has leaked. */
   readonly pair?: readonly string[];
-  readonly selection: Pick<Selection, 'pairs' | 'singles'> & {
-    readonly state: Pick<StartingState, 'recorded'>;
-  };
+  /** What the search tries from the current starting data. */
+  readonly selection: SelectedRequests & { readonly state: Pick<StartingState, 'recorded'> };
 }
 
-/** Whether these requests can still be tried in the session. If not, the tally gets the reason. */
+/** Returns whether the requests may still run. If not, marks their verdict as unknown in the tally. */
 export function mayTry(requests: readonly string[], { session, findings, tally }: StateContext): boolean {
   const leaking = requests.find((name) => findings.leakingRoutes.has(nameRoute(name)));
-  if (leaking !== undefined)
+  if (leaking !== undefined) {
     tally.markUnknown([leaking], `${leaking} was not raced any further, because it left a transaction open`);
-  else if (session.isSpoilt)
+    return false;
+  }
+  // An application inside the user's tests cannot be restarted, so a leak there ends the session for all requests.
+  if (session.isSpoilt) {
     tally.markUnknown(
       requests,
       `The races of ${requests.join(' and ')} were left out, because another request had left a transaction open`,
     );
-  return leaking === undefined && !session.isSpoilt;
+    return false;
+  }
+  return true;
 }
 
-/** What can still be tried of the selection. The tally gets the reasons for the rest. */
-export function dropLeaking<Chosen extends Pick<Selection, 'pairs' | 'singles'>>(
-  selection: Chosen,
+/** Returns the part of the selection that may still run, and marks the verdict of the other part as unknown. */
+export function dropLeaking<Selected extends SelectedRequests>(
+  selection: Selected,
   context: StateContext,
-): Chosen {
+): Selected {
   return {
     ...selection,
     pairs: selection.pairs.filter((pair) => mayTry(pair, context)),
@@ -41,26 +52,32 @@ export function dropLeaking<Chosen extends Pick<Selection, 'pairs' | 'singles'>>
   };
 }
 
-/** Resolves to undefined if a leak ends the work. */
+/** Returns the result of the work. If a leak ends the work, this records the leak and returns undefined. */
 export async function catchLeak<T>(work: Promise<T>, context: SelectionContext): Promise<T | undefined> {
   try {
     return await work;
   } catch (error) {
     if (!(error instanceof LeakedTransaction)) throw error;
     const { findings, selection } = context;
-    const { schedule, trial } = error.run;
-    const { requests, leaks = [] } = trial;
-    // A recorded request may leak only from the state of its partner, and only their pair leads back there.
-    const isSurvey = requests.length === 1 && schedule.breakpoint === undefined;
-    const pairs = isSurvey && selection.state.recorded !== undefined ? selection.pairs : [];
-    findings.add({
-      ...error.run,
-      orders: [],
-      alone: [],
-      pair: context.pair ?? pairs.find((pair) => pair.includes(requests[0])),
-    });
-    for (const { by } of leaks) findings.leakingRoutes.add(nameRoute(requests[by]));
+    const { requests, leaks = [] } = error.run.trial;
+    const pair = context.pair ?? findPairForReplay(error.run, selection);
+    findings.add({ ...error.run, orders: [], alone: [], pair });
+    for (const { by: position } of leaks) findings.leakingRoutes.add(nameRoute(requests[position]));
+    // This call is only made to mark the affected pairs as unknown.
     dropLeaking(selection, context);
     return undefined;
   }
+}
+
+/**
+ * Before a recorded pair is raced, each of its requests runs alone on the pair's starting data. A request may leak only
+ * on that data, which a replay reaches only if it selects the pair. Returns undefined for any other leak.
+ */
+function findPairForReplay(
+  { schedule, trial: { requests } }: LeakedTransaction['run'],
+  { state, pairs }: SelectionContext['selection'],
+): readonly string[] | undefined {
+  const hasRunAlone = requests.length === 1 && schedule.breakpoint === undefined;
+  const isRecording = state.recorded !== undefined;
+  return hasRunAlone && isRecording ? pairs.find((pair) => pair.includes(requests[0])) : undefined;
 }

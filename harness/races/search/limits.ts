@@ -1,23 +1,39 @@
-/** Says at the end of a search what it has not tested. Some of that keeps it from passing, and the rest is a note. */
+/**
+ * Tells the user what a search for races has not tested. Each source of requests (sources/) calls this at its end.
+ * A gap that makes a pass meaningless, such as that no request has written anything, makes the verdict unknown. A
+ * smaller gap becomes a note in the report. The search's tally collects both.
+ */
 import { formatList } from '../../base/words.ts';
+import type { RaceSettings } from '../../history/external/races.ts';
 import type { AppSession } from '../execution/app-session.ts';
 import { isNamed } from '../planning/selection.ts';
 import type { SearchContext } from './context.ts';
 import type { Tally } from './tally.ts';
 
 export async function noteLimits({ tally, options }: SearchContext, session: AppSession): Promise<void> {
-  const { system, log, isInTests, profile } = session;
-  const { needsRestart, ignoresInstance } = profile.data;
-  const { part, only = [] } = options.settings;
-  const isExplained = tally.isEmpty || (isInTests && tally.isUnknown);
-  if (tally.writers.size === 0 && !isExplained)
+  noteUntestedRequests(tally, session, options.settings);
+  noteInstanceLimits(tally, session);
+  noteUncomparedData(tally, session, options.settings);
+  await noteUntestedJobs(tally, session);
+}
+
+function noteUntestedRequests(tally: Tally, session: AppSession, { part, only = [] }: RaceSettings): void {
+  // The message would mislead if no request was selected, or if the user's tests have a more specific problem.
+  const hasOtherExplanation = tally.isEmpty || (session.isInTests && tally.isUnknown);
+  if (tally.writingRequests.size === 0 && !hasOtherExplanation)
     tally.markUnknown(
       [],
       'No request changed any data but bookkeeping, so nothing was tested. Race requests that write',
     );
-  for (const requests of part === undefined ? only : [])
+  // With `--shard`, a pair that `--only` names may belong to another shard.
+  if (part !== undefined) return;
+  for (const requests of only)
     if (!tally.planned.some((planned) => isNamed(planned, requests)))
       tally.markUnknown(requests, `The recording has no state from which to race ${requests.join(' and ')}`);
+}
+
+function noteInstanceLimits(tally: Tally, { system, isInTests, profile }: AppSession): void {
+  const { needsRestart, ignoresInstance } = profile.data;
   if (isInTests)
     tally.note('The tests run the application in one process, so a mutex inside it may hide a race.');
   else if (system.entries.length === 1)
@@ -30,31 +46,48 @@ export async function noteLimits({ tally, options }: SearchContext, session: App
     tally.note(
       `The instances remember ${formatList([...needsRestart])}, so they were restarted for each such trial.`,
     );
-  const unused = part === undefined && only.length === 0 ? profile.ignored.unused : [];
-  if (unused.length > 0)
-    tally.note(`No request changed ${formatList(unused)}, which the target ignores. Check the spelling.`);
-  if (log.unlogged.length > 0)
-    tally.note(`The data of ${formatList(log.unlogged)} was neither compared nor taken back.`);
-  await noteWorkers(tally, session);
 }
 
-async function noteWorkers(tally: Tally, { application, background, profile }: AppSession): Promise<void> {
+function noteUncomparedData(
+  tally: Tally,
+  { log, profile }: AppSession,
+  { part, only = [] }: RaceSettings,
+): void {
+  // Only a search of all requests can tell that an entry of the target's `ignore` matches nothing.
+  const isCompleteSearch = part === undefined && only.length === 0;
+  const unusedEntries = isCompleteSearch ? profile.ignored.unused : [];
+  if (unusedEntries.length > 0)
+    tally.note(
+      `No request changed ${formatList(unusedEntries)}, which the target ignores. Check the spelling.`,
+    );
+  if (log.unlogged.length > 0)
+    tally.note(`The data of ${formatList(log.unlogged)} was neither compared nor taken back.`);
+}
+
+/** Reports on the workers, which take background jobs from a queue by polling it. */
+async function noteUntestedJobs(
+  tally: Tally,
+  { application, background, profile }: AppSession,
+): Promise<void> {
   const { workers } = background;
   const { polls } = profile.jobs;
-  const callers = await application.listCallers();
-  for (const worker of workers.filter((node) => !callers.includes(node)))
+  const connectedNodes = await application.listCallers();
+  for (const worker of workers.filter((node) => !connectedNodes.includes(node)))
     tally.markUnknown(
       [],
       `The worker ${worker} never connected to a service, so no job of it was tested. ` +
         'Make it use the addresses that it is given, or remove it from the target',
     );
-  const withJobs = [...profile.data.workers, ...polls.flatMap(({ senders }) => [...senders])];
-  const idle = workers.filter((node) => callers.includes(node) && !withJobs.includes(node));
-  if (idle.length > 0) tally.note(`Untested: ${formatList(idle)}, because no request led to a job there.`);
+  // A node counts as tested if it has run a job, or if it polls a queue from which another node has taken a job.
+  const testedNodes = [...profile.data.workers, ...polls.flatMap(({ senders }) => [...senders])];
+  const idleWorkers = workers.filter((node) => connectedNodes.includes(node) && !testedNodes.includes(node));
+  if (idleWorkers.length > 0)
+    tally.note(`Untested: ${formatList(idleWorkers)}, because no request led to a job there.`);
   if (polls.some(({ senders }) => senders.size === 1))
     tally.note(
       'A queue has its workers in one process. Unless that runs jobs concurrently, no two of them were raced.',
     );
-  const { names } = profile.queues;
-  if (names.length > 0) tally.note(`Not compared, because it is a queue's own data: ${names.join(', ')}.`);
+  const queueTables = profile.queues.names;
+  if (queueTables.length > 0)
+    tally.note(`Not compared, because it is a queue's own data: ${queueTables.join(', ')}.`);
 }

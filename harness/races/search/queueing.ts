@@ -1,25 +1,27 @@
 /**
- * Tells a schedule in which the two requests have never overlapped. Equal copies often queue on one lock, such as that
- * of the paying account, while two different requests would not. A pass of such a pair says little.
+ * Recognises a race that has tested little, because a database lock kept the two requests apart. In a race, the search
+ * holds one request before a statement, and sends the second request meanwhile. Two copies of one request often just
+ * queue on a lock, such as that of the paying account, although two different requests might overlap. pair.ts marks a
+ * pair whose races all went like that, so that the report can say so.
  */
 import type { Trial } from '../execution/app-session.ts';
 import type { Schedule } from '../observation/observation.ts';
 import { type Step, listSteps, overlap } from '../planning/steps.ts';
 import type { AppProfile } from '../profile/profile.ts';
 
-/** Whether the second request has waited for a lock before it did anything that conflicts with the held request. */
-export function hasOnlyQueued(
-  { order: [held, second] }: Schedule,
-  trial: Trial,
-  profile: AppProfile,
-): boolean {
-  const steps = listSteps(trial, second, profile);
-  const waitAt = steps.findIndex(({ statement }) => trial.waited.includes(statement));
-  if (waitAt < 0) return false;
-  const heldSteps = listSteps(trial, held, profile);
+/**
+ * Whether the second request has waited for a lock before it sent any statement that conflicts with the held request.
+ * Two statements conflict if they touch the same table, and at least one of them writes.
+ */
+export function hasOnlyQueued(schedule: Schedule, trial: Trial, profile: AppProfile): boolean {
+  const [heldPosition, secondPosition] = schedule.order;
+  const secondSteps = listSteps(trial, secondPosition, profile);
+  const firstWaitIndex = secondSteps.findIndex(({ statement }) => trial.waited.includes(statement));
+  if (firstWaitIndex < 0) return false;
+  const heldSteps = listSteps(trial, heldPosition, profile);
   const heldWrites = heldSteps.flatMap(({ writes }) => writes);
   const heldReads = heldSteps.flatMap(({ reads }) => reads);
   const conflicts = ({ reads, writes }: Step): boolean =>
     overlap([...reads, ...writes], heldWrites) || overlap(writes, heldReads);
-  return !steps.slice(0, waitAt).some(conflicts);
+  return !secondSteps.slice(0, firstWaitIndex).some(conflicts);
 }

@@ -1,26 +1,37 @@
-/** The search over the target's own `requests`: one starting state, which a second cluster can make again. */
+/**
+ * The search over the requests that the user has written into the target's `requests`. That function creates some data,
+ * such as users and orders, and returns named requests. The data is the *starting state*, from which each request is
+ * raced with itself and with every other request (search/state-search.ts).
+ *
+ * What looks like a bug must be *confirmed*: it must occur again after a fresh start. For that, this file starts a
+ * second cluster, a copy of the application with its own databases, and calls `requests` there too.
+ */
 import assert from 'node:assert/strict';
 import { HarnessError, UsageError } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { CREDENTIALS } from '../../history/external/background.ts';
+import type { AppSession } from '../execution/app-session.ts';
+import { prepareRequests } from '../execution/send.ts';
+import { assertKnown, selectTrials } from '../planning/selection.ts';
+import type { Pair, StartingState } from '../planning/starting-state.ts';
 import type { SearchContext } from '../search/context.ts';
-import type { StartingState } from '../planning/starting-state.ts';
 import { noteLimits } from '../search/limits.ts';
 import { searchState } from '../search/state-search.ts';
-import { assertKnown, selectTrials } from '../planning/selection.ts';
-import { prepareRequests } from '../execution/send.ts';
-import type { AppSession } from '../execution/app-session.ts';
 
-/** The least time that `requests` gets. */
-const PREPARE_MS = 120_000;
-/** Fresh starts take at most one part of the time in this many, except for the first and the last start. */
-const CONFIRM_SHARE = 6;
+/** The target's `requests` may send many requests to create its data, so it gets more time than a single request. */
+const PREPARE_TIMEOUT_MIN_MS = 120_000;
+/**
+ * After a confirmation has begun, the next confirmation waits for this multiple of its duration. So fresh starts take
+ * at most a sixth of the search, apart from the first and the last start. A lower factor would report failures sooner.
+ */
+const CONFIRMATION_INTERVAL_FACTOR = 6;
 
 export class WrittenSearch {
   readonly #search: SearchContext;
-  #confirmAfterMs = 0;
-  /** Whether a second cluster can start beside the first. If not, a fresh start is a restart of the instances. */
-  #startsBeside = true;
+  /** The earliest time for the next confirmation in the middle of the search, by `performance.now()`. */
+  #nextConfirmationMs = 0;
+  /** False once a second cluster has failed to start. A fresh start then only restarts the instances. */
+  #canStartSecondCluster = true;
 
   constructor(search: SearchContext) {
     this.#search = search;
@@ -29,41 +40,38 @@ export class WrittenSearch {
   run(): Promise<void> {
     const search = this.#search;
     const { cluster, settings } = search.options;
-    return this.#withWritten(cluster, true, async (session, state) => {
+    search.showProgress('making the starting state');
+    return this.#withStartingState(cluster, async (session, state) => {
       assertKnown(Object.keys(state.requests), settings);
       const selection = selectTrials(state, settings);
       search.tally.plan(selection.pairs, selection.singles);
-      const repeat = (): Promise<void> => this.#confirm(session, state);
-      const afterStep = async (): Promise<void> => {
-        // A restart in the middle of the search could end the users' sessions that the starting state needs.
-        if (!this.#startsBeside) return;
-        const isDue = performance.now() > this.#confirmAfterMs;
-        if (isDue && search.findings.listUnconfirmed('failure').length > 0) await search.confirm(repeat);
-      };
+      const reproduce = (): Promise<void> => this.#reproduce(session, state);
+      const afterStep = (): Promise<void> => this.#confirmFailuresIfDue(reproduce);
       search.showProgress('running each request alone');
-      await search.confirmAfter(searchState(search, session, { ...selection, afterStep }), repeat);
+      await search.confirmAfter(searchState(search, session, { ...selection, afterStep }), reproduce);
       await noteLimits(search, session);
     });
   }
 
-  /** Runs the target's `requests` on a cluster that has just started. */
-  async #withWritten(
+  /** Calls the target's `requests` on a cluster that has just started, and then does the work on the resulting data. */
+  async #withStartingState(
     cluster: Cluster,
-    isFirst: boolean,
     work: (session: AppSession, state: StartingState) => Promise<void>,
   ): Promise<void> {
-    const { requests: prepare, timeoutMs } = this.#search.options;
-    assert(prepare !== undefined, 'the target has requests');
+    const { options } = this.#search;
+    assert(options.requests !== undefined, 'the target has requests');
     assert(cluster.system !== undefined, 'the target is an application');
-    if (isFirst) this.#search.showProgress('making the starting state');
-    const limitMs = Math.max(PREPARE_MS, timeoutMs);
-    const { requests, successes } = await prepareRequests(prepare, cluster.system, limitMs);
+    const timeoutMs = Math.max(PREPARE_TIMEOUT_MIN_MS, options.timeoutMs);
+    const { requests, successes } = await prepareRequests(options.requests, cluster.system, timeoutMs);
     await this.#search.withSession(cluster, async (session) => {
       const { background } = session;
-      await (isFirst ? background.watchIdle() : background.letStateAge().then(() => background.awaitCalm()));
-      const names = Object.keys(requests);
-      const pairs = names.flatMap((first, at) => names.slice(at).map((second) => [first, second] as const));
-      const state = { start: await session.log.mark(), requests, pairs };
+      // What the idle application sends is learned once. A second cluster only has to finish its startup work.
+      if (cluster === options.cluster) await background.watchIdle();
+      else {
+        await background.letStateAge();
+        await background.awaitCalm();
+      }
+      const state = { start: await session.log.mark(), requests, pairs: listAllPairs(Object.keys(requests)) };
       const violation = (await session.enter(state, successes)).at(0);
       if (violation !== undefined)
         throw new UsageError(
@@ -74,31 +82,50 @@ export class WrittenSearch {
     });
   }
 
-  async #confirm(session: AppSession, state: StartingState): Promise<void> {
+  /** Confirms failures in the middle of the search, so that the user need not wait for its end. */
+  async #confirmFailuresIfDue(reproduce: () => Promise<void>): Promise<void> {
+    // A restart of the first cluster could end the login sessions that the rest of the search needs.
+    if (!this.#canStartSecondCluster) return;
+    const search = this.#search;
+    const isDue = performance.now() > this.#nextConfirmationMs;
+    if (isDue && search.findings.listUnconfirmed('failure').length > 0)
+      await search.confirmPending(reproduce);
+  }
+
+  /** Tries to reproduce the unconfirmed anomalies after a fresh start. The parameters belong to the first cluster. */
+  async #reproduce(session: AppSession, state: StartingState): Promise<void> {
     const begunMs = performance.now();
-    if (this.#startsBeside) await this.#confirmBeside();
-    if (!this.#startsBeside) {
+    if (this.#canStartSecondCluster) await this.#reproduceOnSecondCluster();
+    // The attempt above may just have cleared the flag.
+    if (!this.#canStartSecondCluster) {
       await session.restart();
       await this.#search.findings.confirm(session, state);
     }
-    this.#confirmAfterMs = begunMs + CONFIRM_SHARE * (performance.now() - begunMs);
+    this.#nextConfirmationMs = begunMs + CONFIRMATION_INTERVAL_FACTOR * (performance.now() - begunMs);
   }
 
-  /** The second cluster may fail to start, as when the application has a fixed port. */
-  async #confirmBeside(): Promise<void> {
+  /** Clears `#canStartSecondCluster` if the cluster does not start, as when the application has a fixed port. */
+  async #reproduceOnSecondCluster(): Promise<void> {
     const { options, findings, tally } = this.#search;
-    this.#startsBeside = false;
-    const repeat = (cluster: Cluster): Promise<void> => {
-      this.#startsBeside = true;
-      cluster.system?.listen?.(({ f, value }) => {
-        if (f === CREDENTIALS) options.onCredentials((value as { secret: string[] }).secret);
+    // The flag is set again as soon as the cluster is up, which tells a failed start from any later error.
+    this.#canStartSecondCluster = false;
+    const confirmOn = (cluster: Cluster): Promise<void> => {
+      this.#canStartSecondCluster = true;
+      // Findings show this cluster's data, so the reports must hide its users' tokens and passwords too.
+      cluster.system?.listen?.(({ f: eventName, value }) => {
+        if (eventName === CREDENTIALS) options.onCredentials((value as { secret: string[] }).secret);
       });
-      return this.#withWritten(cluster, false, (fresh, state) => findings.confirm(fresh, state));
+      return this.#withStartingState(cluster, (session, state) => findings.confirm(session, state));
     };
-    await options.withFreshCluster(repeat).catch((error: unknown) => {
-      const isFailedStart = !this.#startsBeside && error instanceof HarnessError;
+    await options.withFreshCluster(confirmOn).catch((error: unknown) => {
+      const isFailedStart = !this.#canStartSecondCluster && error instanceof HarnessError;
       if (!isFailedStart || options.signal.aborted) throw error;
       tally.note(`Findings were repeated after a restart of the instances, because ${error.message}`);
     });
   }
+}
+
+/** Pairs each name with itself and with each later name. */
+function listAllPairs(names: readonly string[]): Pair[] {
+  return names.flatMap((first, index) => names.slice(index).map((second): Pair => [first, second]));
 }

@@ -1,12 +1,17 @@
-/** A request and its response, as the proxy of `--record` and the script inside tests take them down. */
+/**
+ * An *exchange* is one HTTP request to the application, with its response. Two places capture exchanges and pass them
+ * to recorder.ts: the proxy of `--record` (proxy.ts), and the hooks that splitbrain loads into the user's tests
+ * (in-tests/preload). The search later sends *copies* of the request to race it.
+ */
 import type { HttpResponse } from '../../../cluster/access.ts';
 
+/** Recorded bodies stay in memory, so their size is limited. A request with a larger body is served, but not raced. */
 export const BODY_MIB_MAX = 1;
 export const BODY_BYTES_MAX = BODY_MIB_MAX * 2 ** 20;
 
 export interface SentRequest {
   readonly method: string;
-  /** With the query. */
+  /** Includes the query string. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer;
@@ -14,37 +19,43 @@ export interface SentRequest {
 
 export interface Exchange {
   readonly request: SentRequest;
-  /** Absent if the turn ended first, or a body is too large. */
+  /** Undefined if a body was too large, or if the recording went on before the response had ended. */
   readonly response?: HttpResponse | undefined;
-  /** Sends a copy, or another request to the same application. Without it, copies go to an instance. */
-  readonly resend?: (other?: SentRequest) => Promise<HttpResponse>;
-  /** What its last copy has tried, and was not allowed to do. */
+  /**
+   * Only inside the user's tests: sends a copy of the request, or the given request instead, to the server that got the
+   * original. Without this function, copies go to an instance that splitbrain has started.
+   */
+  readonly resend?: (replacement?: SentRequest) => Promise<HttpResponse>;
+  /** Only inside the user's tests: says what the last copy was not allowed to do, or returns undefined if nothing. */
   readonly findObstacle?: () => string | undefined;
-  /** How long after the response its timers send statements, if that is known. */
+  /** For how long after the response the request's timers still send statements. Absent if that is not known. */
   readonly lateMs?: number;
 }
 
-/** Collects the chunks of a body, up to the limit. */
+/** Collects the chunks of a request's or a response's body, and stops keeping them at `BODY_BYTES_MAX`. */
 export class Body {
   readonly #chunks: Buffer[] = [];
-  #length = 0;
+  #byteCount = 0;
 
   get isTooLarge(): boolean {
-    return this.#length > BODY_BYTES_MAX;
+    return this.#byteCount > BODY_BYTES_MAX;
   }
 
+  /** The body so far. It is incomplete if `isTooLarge` is true. */
   get bytes(): Buffer {
     return Buffer.concat(this.#chunks);
   }
 
-  /** Takes the first argument of a stream's `push`, `write` or `end`, which need not be data. */
+  /** Takes the first argument of a stream's `push`, `write` or `end`, and ignores it if it is null or a callback. */
   add(chunk: unknown): void {
     if (typeof chunk !== 'string' && !ArrayBuffer.isView(chunk)) return;
     const bytes = Buffer.from(chunk as string);
-    this.#length += bytes.length;
+    this.#byteCount += bytes.length;
     if (!this.isTooLarge) this.#chunks.push(bytes);
   }
 }
 
-/** Such a response may never end, and its client waits for the first part. */
-export const isEventStream = (type: unknown): boolean => String(type).startsWith('text/event-stream');
+/** Whether a response consists of server-sent events. It may never end, so a recording must not wait for it. */
+export function isEventStream(contentType: unknown): boolean {
+  return String(contentType).startsWith('text/event-stream');
+}

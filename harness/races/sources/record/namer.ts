@@ -1,147 +1,171 @@
 /**
- * Names the requests of one test file. The name of a row, such as `oak` in `/rooms/oak/bookings`, looks like a word of
- * a route, so the statements must tell: the request looks up a row by that value, and is about that row. A permission
- * or a rate limit that is named like the route is looked up too, but the request is not about it.
+ * Gives the recorded requests of one test file their names, such as `POST /rooms/:id/bookings`. Findings and replays
+ * refer to requests by name, so a name must not contain test data.
+ *
+ * requests.ts has already replaced the obvious ids by `:id`. What is left are *row names*, such as `oak` in
+ * `/rooms/oak/bookings`, which look like fixed words of a route. A word is a row name if the request looks up a row by
+ * that word, and that row's table is the *subject* of the request. The second condition is needed because a permission
+ * or a rate limit may be looked up by the name of the route.
  */
 import { getOrInsert } from '../../../base/collections.ts';
 import type { Change } from '../../../databases/change.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { RouteNames } from '../../planning/route-names.ts';
 
-/** So many different words at one place of a path are data, and not routes. */
+/** If more different words than this appear at one place in a path, they are surely data and not routes. */
 const VARIANTS_MAX = 10;
-/** Such a column sorts rows into a few kinds, and each kind may have a route of its own, as in `/users/admin`. */
+/** Such a column sorts rows into a few kinds, and each kind may have its own route, as in `/users/admin`. */
 const KIND_COLUMN = /(?:state|status|stage|role|type|kind|action|scope|provider|method)$/;
-/** A shorter word is a part of too many names. */
-const STEM_MIN = 3;
-
-/** Equal for `categories` and `Category`. */
-const toStem = (word: string): string =>
-  word
-    .toLowerCase()
-    .replaceAll(/[^a-z]/g, '')
-    .replace(/(?:ie|e|y)?s?$/, '');
+/** A shorter word from a path would be the ending of too many table names. */
+const STEM_LENGTH_MIN = 3;
+/** Matches the endings by which a singular and its plural differ: `category` and `categories`, `box` and `boxes`. */
+const NUMBER_ENDING = /(?:ie|e|y)?s?$/;
+/** Matches `room_` in the column name `room_id`, and `room` in `roomId`. */
+const BEFORE_ID_SUFFIX = /^.+(?=id$)/i;
 
 export interface NamerOptions {
+  /** The names that all recordings of the search share. */
   readonly routes: RouteNames;
-  /** Whether the tests run again to send the requests of an earlier run. */
+  /** Whether the tests run again to send the requests of an earlier run. Requests then keep their earlier names. */
   readonly isRerun?: boolean;
 }
 
-interface Unnamed {
+interface UnnamedRequest {
   readonly method: string;
-  /** That of GraphQL. */
+  /** The name of the GraphQL operation. Undefined for other requests. */
   readonly operation: string | undefined;
-  /** The parts of the path, with `:id` for those that are known to be ids. */
-  readonly route: readonly string[];
-  /** The same parts, decoded and with their ids. */
-  readonly values: readonly string[];
+  /** The parts of the path between its slashes, with `:id` for the parts that are known to be ids. */
+  readonly routeParts: readonly string[];
+  /** The same parts as they were sent, without percent-encoding. */
+  readonly pathParts: readonly string[];
+  /** The parsed statements of the request. */
   readonly readings: readonly Reading[];
-  /** Empty unless it has succeeded. */
+  /** The rows that the request has changed. Empty unless the request has succeeded. */
   readonly writes: readonly Change[];
 }
 
 export interface RequestName {
   readonly name: string;
   /**
-   * Empty unless a word of the path was taken for the name of a row. That word may be a route after all, so each word
-   * is a variant that is raced by itself. Variants are numbered, because the next run may have other words.
+   * Empty unless a word of the path was taken for a row name. That guess may be wrong, so the requests with each such
+   * word form a *variant* that is raced separately. Variants are numbered, because the next run may have other words.
    */
   readonly variant: string;
 }
 
 export class RequestNamer {
   readonly #options: NamerOptions;
-  readonly #file: string;
-  /** The paths before the name of a row, each with its table. A refused request may not show what it is about. */
-  readonly #subjects = new Set<string>();
-  /** By name: the first different literal names. */
-  readonly #variants = new Map<string, string[]>();
-  /** How many requests have had each form. */
-  readonly #counts = new Map<string, number>();
+  readonly #testFile: string;
+  /** The subjects that successful requests have shown, by `identifySubject`. A refused request shows no writes. */
+  readonly #knownSubjects = new Set<string>();
+  /** Maps a name to the first literal names, such as `POST /rooms/oak/bookings`, for which it stands. */
+  readonly #variantsByName = new Map<string, string[]>();
+  /** How many requests have had each shape. See `#countOccurrence`. */
+  readonly #countsByShape = new Map<string, number>();
 
-  constructor(options: NamerOptions, file: string) {
+  constructor(options: NamerOptions, testFile: string) {
     this.#options = options;
-    this.#file = file;
+    this.#testFile = testFile;
   }
 
-  name(request: Unnamed): RequestName {
+  /** Call this once for each request, in the order of the requests. */
+  name(request: UnnamedRequest): RequestName {
     const { routes, isRerun = false } = this.#options;
-    const join = (route: readonly string[]): string =>
-      [request.method, route.join('/'), request.operation].filter(Boolean).join(' ');
-    const literal = join(request.route);
-    const name = routes.pick(join(this.#replaceRowNames(request)), literal);
-    const variant = name === literal ? '' : `${this.#file} ${this.#numberVariant(name, literal)}`;
-    const place = this.#place(request);
-    if (isRerun) return { name: routes.recall(name, place), variant };
-    routes.remember(name, place);
+    const formatName = (parts: readonly string[]): string =>
+      [request.method, parts.join('/'), request.operation].filter(Boolean).join(' ');
+    const literalName = formatName(request.routeParts);
+    const name = routes.pick(formatName(this.#replaceRowNames(request)), literalName);
+    const variant = name === literalName ? '' : `${this.#testFile} ${this.#numberVariant(name, literalName)}`;
+    const occurrence = this.#countOccurrence(request);
+    if (isRerun) return { name: routes.recall(name, occurrence), variant };
+    routes.remember(name, occurrence);
     return { name, variant };
   }
 
-  /** Such as the second POST of this file that has three parts in its path, and uses `room` and `booking`. */
-  #place({ method, operation, route, readings }: Unnamed): string {
-    const form = JSON.stringify([
-      method,
-      operation,
-      route.length,
-      [...new Set(readings.flatMap(listTables))].sort(),
-    ]);
-    const count = (this.#counts.get(form) ?? 0) + 1;
-    this.#counts.set(form, count);
-    return `${this.#file} ${form} ${count}`;
+  /**
+   * Returns a key by which a rerun recognises the request even if its path has a random word. The key means something
+   * like "the second POST in this file that has three parts in its path, and uses the tables `room` and `booking`".
+   */
+  #countOccurrence({ method, operation, routeParts, readings }: UnnamedRequest): string {
+    const tables = [...new Set(readings.flatMap(listTableStems))].sort();
+    const shape = JSON.stringify([method, operation, routeParts.length, tables]);
+    const count = (this.#countsByShape.get(shape) ?? 0) + 1;
+    this.#countsByShape.set(shape, count);
+    return `${this.#testFile} ${shape} ${count}`;
   }
 
-  /** All variants beyond the limit are -1. */
-  #numberVariant(name: string, literal: string): number {
-    const variants = getOrInsert(this.#variants, name, () => []);
-    if (!variants.includes(literal) && variants.length < VARIANTS_MAX) variants.push(literal);
-    return variants.indexOf(literal);
+  /** All literal names beyond `VARIANTS_MAX` share the number -1. */
+  #numberVariant(name: string, literalName: string): number {
+    const variants = getOrInsert(this.#variantsByName, name, () => []);
+    if (!variants.includes(literalName) && variants.length < VARIANTS_MAX) variants.push(literalName);
+    return variants.indexOf(literalName);
   }
 
-  #replaceRowNames({ route, values, readings, writes }: Unnamed): string[] {
-    const tables = new Set(readings.flatMap(listTables));
-    const parents = new Set(writes.flatMap(listParents).map(toStem));
-    const replaced = [...route];
-    for (const [at, value] of values.entries()) {
-      // After an id comes what is done with that row, as in `/orders/:id/paid`.
-      const isOpen = value !== '' && route[at] !== ':id' && replaced[at - 1] !== ':id';
-      if (!isOpen || tables.has(toStem(value))) continue;
-      const before = replaced.slice(0, at).join('/');
-      const collection = toStem(values[at - 1] ?? '');
-      const isSubject = (table: string): boolean =>
-        this.#subjects.has(`${before} ${table}`) ||
-        (tables.size === 1 && writes.length > 0) ||
-        parents.has(table) ||
-        (collection.length >= STEM_MIN && table.endsWith(collection));
-      const subject = listSearchedTables(readings, value).find(isSubject);
+  /** Returns the parts of the route with `:id` for each row name. All tables in here are stems (see `toStem`). */
+  #replaceRowNames({ routeParts, pathParts, readings, writes }: UnnamedRequest): string[] {
+    const usedTables = new Set(readings.flatMap(listTableStems));
+    const parentTables = new Set(writes.flatMap(listReferencedTables).map(toStem));
+    const writesItsOnlyTable = usedTables.size === 1 && writes.length > 0;
+    const parts = [...routeParts];
+    for (const [index, word] of pathParts.entries()) {
+      if (word === '' || routeParts[index] === ':id') continue;
+      // The word after an id says what is done with that row, as in `/orders/:id/paid`.
+      if (parts[index - 1] === ':id') continue;
+      // The name of a table is a collection, as in `/rooms`.
+      if (usedTables.has(toStem(word))) continue;
+
+      const pathPrefix = parts.slice(0, index).join('/');
+      const previousWord = toStem(pathParts[index - 1] ?? '');
+      const isSubject = (table: string): boolean => {
+        if (writesItsOnlyTable || parentTables.has(table)) return true;
+        if (this.#knownSubjects.has(identifySubject(pathPrefix, table))) return true;
+        // For example, `/rooms/oak` is about `meeting_room`.
+        return previousWord.length >= STEM_LENGTH_MIN && table.endsWith(previousWord);
+      };
+      const subject = listTablesSearchedFor(word, readings).find(isSubject);
       if (subject === undefined) continue;
-      if (parents.has(subject)) this.#subjects.add(`${before} ${subject}`);
-      replaced[at] = ':id';
+      if (parentTables.has(subject)) this.#knownSubjects.add(identifySubject(pathPrefix, subject));
+      parts[index] = ':id';
     }
-    return replaced;
+    return parts;
   }
 }
 
-function listTables({ tables = [] }: Reading): string[] {
+/** Returns a key for "the word after this beginning of a path names a row of this table". */
+function identifySubject(pathPrefix: string, table: string): string {
+  return `${pathPrefix} ${table}`;
+}
+
+/** Returns the same text for the spellings of one noun in paths, tables and columns: `categories` and `Category`. */
+function toStem(word: string): string {
+  return word
+    .toLowerCase()
+    .replaceAll(/[^a-z]/g, '')
+    .replace(NUMBER_ENDING, '');
+}
+
+function listTableStems({ tables = [] }: Reading): string[] {
   return tables.map(([, name]) => toStem(name));
 }
 
-/** The tables in which a statement has looked for the value. */
-function listSearchedTables(readings: readonly Reading[], value: string): string[] {
-  return readings
-    .filter(({ tables = [] }) => tables.every(([action]) => action !== 'insert'))
-    .filter(({ picks }) =>
-      Object.entries({ ...picks }).some(
-        ([column, picked]) => picked.includes(value) && !KIND_COLUMN.test(column),
-      ),
-    )
-    .flatMap(listTables);
+/** Whether the statement looks for existing rows. The values in an INSERT are new data, and select nothing. */
+export function isLookup({ tables = [] }: Reading): boolean {
+  return tables.every(([action]) => action !== 'insert');
 }
 
-/** The tables that the row refers to, by a foreign key or by a column such as `room_id`. */
-function listParents({ constraints, before, after }: Change): string[] {
-  const columns = Object.keys(after ?? before ?? {}).flatMap(
-    (column) => /^.+(?=id$)/i.exec(column)?.[0] ?? [],
-  );
-  return [...columns, ...Object.values(constraints?.parents ?? {}).flatMap((table) => table ?? [])];
+/** Returns the stems of the tables in statements such as `SELECT id FROM room WHERE short_name = 'oak'`. */
+function listTablesSearchedFor(word: string, readings: readonly Reading[]): string[] {
+  const picksRowByWord = ({ picks }: Reading): boolean =>
+    Object.entries({ ...picks }).some(
+      ([column, values]) => values.includes(word) && !KIND_COLUMN.test(column),
+    );
+  return readings.filter((reading) => isLookup(reading) && picksRowByWord(reading)).flatMap(listTableStems);
+}
+
+/** Returns the tables to which the row refers, by a column such as `room_id` or by a foreign key. */
+function listReferencedTables({ constraints, before, after }: Change): string[] {
+  const columns = Object.keys(after ?? before ?? {});
+  const byColumnName = columns.flatMap((column) => BEFORE_ID_SUFFIX.exec(column)?.[0] ?? []);
+  const byForeignKey = Object.values(constraints?.parents ?? {}).filter((table) => table !== undefined);
+  return [...byColumnName, ...byForeignKey];
 }

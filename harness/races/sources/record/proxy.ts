@@ -1,8 +1,13 @@
 /**
- * The proxy behind SPLITBRAIN_URL. A request has an exact place in the log of changes only if nothing else runs, so
- * requests take turns. The client gets its response after the turn, because a test may write to the database at once.
+ * The HTTP proxy of `--record`. The user's tests or browser send their requests to its address, SPLITBRAIN_URL, and the
+ * proxy forwards them to one instance of the application.
  *
- * A request that does not end, or that waits for another request, loses its turn and goes on beside the others.
+ * The recorder can attribute changes in the databases to a request only if nothing else runs. So requests take *turns*:
+ * one request is forwarded and recorded while the other requests wait. The client gets its response only after the turn
+ * has ended, because a test may write to the database as soon as it has the response.
+ *
+ * A request that does not end, or that waits for another request, would block all turns. So a slow request *loses* its
+ * turn: it goes on beside the other requests, and is recorded without a response.
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { type Socket, connect } from 'node:net';
@@ -13,155 +18,197 @@ import { type HttpResponse, hostAndPort } from '../../../cluster/access.ts';
 import { LOOPBACK, listenOnLoopback } from '../../../cluster/ports.ts';
 import { BODY_BYTES_MAX, Body, type Exchange, type SentRequest, isEventStream } from './exchange.ts';
 
-// An `import` would also load all of `fetch`.
+// An `import` of node:http would also load Node's implementation of `fetch`, which is not needed here.
 const http = process.getBuiltinModule('node:http');
 
-/** How long a request keeps others waiting. A slow GET is mostly a long poll, and a slow POST hashes a password. */
-const PATIENCE_MS = { get: 1000, other: 5000 };
+/**
+ * For how long a request keeps its turn once another request is waiting, or once its response has begun. A slow GET is
+ * usually a long poll. A slow POST may just be hashing a password, and is worth waiting for.
+ */
+const TURN_TIMEOUT_MS = { get: 1000, otherMethods: 5000 };
+/** A response waits here until its turn ends. The buffer exceeds the limit of a body, so it never stalls a turn. */
+const RESPONSE_BUFFER_BYTES = 2 * BODY_BYTES_MAX;
+const BAD_GATEWAY = 502;
+/** The headers that concern a single connection, and that a proxy must not forward. */
 const CONNECTION_HEADER = /^(?:connection|keep-alive|proxy-connection|expect|upgrade|http2-settings)$/;
 
 interface ProxyOptions {
-  /** `host:port` of the instance that gets all requests. */
+  /** The `host:port` of the instance that gets all requests. */
   readonly address: string;
-  /** The addresses by which the application may know itself. */
+  /** Each `host:port` that the application may use for itself in a redirect. */
   readonly aliases: readonly string[];
-  /** Called for one request at a time, and must not reject. */
-  readonly takeTurn: (send: () => Promise<Exchange>) => Promise<void>;
+  /** Performs one turn, in which it calls `forward`. The turn ends when the promise resolves. It must not reject. */
+  readonly takeTurn: (forward: () => Promise<Exchange>) => Promise<void>;
 }
 
 export class RecordingProxy {
-  webSockets = 0;
+  /** The number of upgraded connections, which are forwarded but not recorded. */
+  webSocketCount = 0;
   readonly #options: ProxyOptions;
   readonly #server = http.createServer({
+    // A request may wait long for its turn, so the server has no timeouts.
     requestTimeout: 0,
     keepAliveTimeout: 0,
-    // Java's client offers HTTP/2 with its ordinary requests.
+    // Java's client offers an upgrade to HTTP/2 with its ordinary requests, which must still be recorded.
     shouldUpgradeCallback: ({ headers }) => headers.upgrade !== 'h2c',
   });
   readonly #sockets = new Set<Socket>();
   readonly #enqueue = oneAtATime();
-  #waiting = 0;
-  #onWaiting: (() => void) | undefined;
+  #waitingCount = 0;
+  /** Starts the timeout of the request that has the turn. Undefined while no request is being forwarded. */
+  #startTurnTimeout: (() => void) | undefined;
   #isClosed = false;
 
   constructor(options: ProxyOptions) {
     this.#options = options;
     this.#server
       .on('connection', (socket) => this.#track(socket))
-      .on('request', (incoming, outgoing) => void this.#inTurn(() => this.#serve(incoming, outgoing)))
+      .on('request', (incoming, outgoing) => void this.#runInTurn(() => this.#serve(incoming, outgoing)))
       .on('upgrade', (incoming, socket, head) => this.#tunnel(incoming, socket as Socket, head));
   }
 
-  /** Returns the URL. */
+  /** Returns the proxy's URL. */
   async listen(): Promise<string> {
     return `http://${LOOPBACK}:${await listenOnLoopback(this.#server)}`;
   }
 
-  /** Lets the present turn end, and drops the requests that wait. */
+  /** Lets the current turn end, and drops the requests that are waiting. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#server.close();
-    await this.#inTurn(() => Promise.resolve());
+    await this.#runInTurn(() => Promise.resolve());
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    this.#waiting++;
-    this.#onWaiting?.();
+  #runInTurn(work: () => Promise<void>): Promise<void> {
+    this.#waitingCount++;
+    this.#startTurnTimeout?.();
     return this.#enqueue(async () => {
-      this.#waiting--;
+      this.#waitingCount--;
       if (!this.#isClosed) await work();
     });
   }
 
   async #serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
     if (incoming.destroyed) return;
-    const turn = Promise.withResolvers<undefined>();
-    await this.#options.takeTurn(() => this.#forward(incoming, outgoing, turn.promise));
-    turn.resolve(undefined);
+    const turnEnd = Promise.withResolvers<undefined>();
+    await this.#options.takeTurn(() => this.#forward(incoming, outgoing, turnEnd.promise));
+    turnEnd.resolve(undefined);
   }
 
-  /** Resolves when the response has ended, or the turn is lost. */
+  /** Resolves when the application's response has ended, or when the request loses its turn. */
   async #forward(
     incoming: IncomingMessage,
     outgoing: ServerResponse,
-    turn: Promise<void>,
+    turnEnd: Promise<void>,
   ): Promise<Exchange> {
     const { method = 'GET', url: path = '/' } = incoming;
-    // Without compression, the tokens and errors in a response can be read.
+    // The response must not be compressed, so that the recorder can read its tokens and errors.
     const { 'accept-encoding': _, ...headers } = omitConnectionHeaders(incoming.headers);
     const head = { method, path, headers: headers as SentRequest['headers'] };
     const upstream = http.request({ ...hostAndPort(this.#options.address), ...head, agent: false });
-    const ended = Promise.withResolvers<HttpResponse | undefined>();
-    const loseTurn = (): void => ended.resolve(undefined);
-    const sent = collect(incoming, loseTurn);
+    const recordedResponse = Promise.withResolvers<HttpResponse | undefined>();
+    const loseTurn = (): void => recordedResponse.resolve(undefined);
+    const requestBody = collectBody(incoming, loseTurn);
     incoming.pipe(upstream);
-    let stopTimer: (() => void) | undefined;
-    const losePatience = (): void => {
-      stopTimer ??= startTimer(method === 'GET' ? PATIENCE_MS.get : PATIENCE_MS.other, loseTurn);
+
+    const timeoutMs = method === 'GET' ? TURN_TIMEOUT_MS.get : TURN_TIMEOUT_MS.otherMethods;
+    let stopTimeout: (() => void) | undefined;
+    const startTimeout = (): void => {
+      stopTimeout ??= startTimer(timeoutMs, loseTurn);
     };
-    this.#onWaiting = losePatience;
-    if (this.#waiting > 0) losePatience();
+    this.#startTurnTimeout = startTimeout;
+    if (this.#waitingCount > 0) startTimeout();
+
     upstream.on('error', ({ message }) => {
       const text = `splitbrain: the application did not respond: ${message}\n`;
-      ended.resolve({ status: 502, headers: {}, text });
-      void turn.then(() => {
-        if (!outgoing.headersSent) outgoing.writeHead(502).end(text);
+      recordedResponse.resolve({ status: BAD_GATEWAY, headers: {}, text });
+      void turnEnd.then(() => {
+        if (!outgoing.headersSent) outgoing.writeHead(BAD_GATEWAY).end(text);
       });
     });
     upstream.on('response', (response) => {
-      const { statusCode: status = 0 } = response;
-      const received = collect(response, loseTurn);
-      response.on('close', () => {
-        const text = received.bytes.toString();
-        ended.resolve({ status: response.complete ? status : 502, headers: response.headers, text });
-      });
+      const responseBody = collectBody(response, loseTurn);
+      response.on('close', () => recordedResponse.resolve(toHttpResponse(response, responseBody)));
       if (isEventStream(response.headers['content-type'])) loseTurn();
-      else losePatience();
-      const held = response.pipe(new PassThrough({ highWaterMark: 2 * BODY_BYTES_MAX }));
-      response.on('error', (error) => held.on('error', () => undefined).destroy(error));
-      void turn.then(() => {
-        if (outgoing.headersSent || outgoing.destroyed) return;
-        outgoing.writeHead(status, this.#redirectToProxy(response.headers, headers['host'])).flushHeaders();
-        pipeline(held, outgoing, () => undefined);
-      });
+      else startTimeout();
+      this.#relayAfterTurn(response, outgoing, turnEnd, headers['host']);
     });
-    void turn.then(() => finished(outgoing, () => upstream.destroy()));
-    const response = await ended.promise;
-    this.#onWaiting = undefined;
-    stopTimer?.();
-    return { request: { ...head, body: sent.bytes }, response: incoming.complete ? response : undefined };
+    // A client that disconnects ends the application's request too, but only after the request has been recorded.
+    void turnEnd.then(() => finished(outgoing, () => upstream.destroy()));
+
+    const response = await recordedResponse.promise;
+    this.#startTurnTimeout = undefined;
+    stopTimeout?.();
+    return {
+      request: { ...head, body: requestBody.bytes },
+      response: incoming.complete ? response : undefined,
+    };
   }
 
-  #redirectToProxy(headers: IncomingHttpHeaders, host: string | undefined): IncomingHttpHeaders {
-    const kept = omitConnectionHeaders(headers);
-    const url = URL.parse(headers.location ?? '');
-    if (url === null || host === undefined) return kept;
-    const isToInstance = this.#options.aliases.includes(url.host.replace(/^localhost:/, `${LOOPBACK}:`));
-    return isToInstance ? { ...kept, location: `http://${host}${url.href.slice(url.origin.length)}` } : kept;
+  /**
+   * Buffers the application's response, and passes it to the client when the turn has ended.
+   *
+   * @param proxyHost the address by which the client knows the proxy, from its `Host` header
+   */
+  #relayAfterTurn(
+    response: IncomingMessage,
+    outgoing: ServerResponse,
+    turnEnd: Promise<void>,
+    proxyHost: string | undefined,
+  ): void {
+    const buffer = response.pipe(new PassThrough({ highWaterMark: RESPONSE_BUFFER_BYTES }));
+    // `pipe` does not pass errors on. The empty listener keeps an error from being thrown before the turn has ended.
+    response.on('error', (error) => buffer.on('error', () => undefined).destroy(error));
+    void turnEnd.then(() => {
+      if (outgoing.headersSent || outgoing.destroyed) return;
+      const headers = this.#redirectToProxy(omitConnectionHeaders(response.headers), proxyHost);
+      outgoing.writeHead(response.statusCode ?? 0, headers).flushHeaders();
+      pipeline(buffer, outgoing, () => undefined);
+    });
   }
 
+  /** Rewrites a redirect to one of the application's own addresses. Otherwise the client would bypass the proxy. */
+  #redirectToProxy(headers: IncomingHttpHeaders, proxyHost: string | undefined): IncomingHttpHeaders {
+    const target = URL.parse(headers.location ?? '');
+    if (target === null || proxyHost === undefined) return headers;
+    const isToInstance = this.#options.aliases.includes(target.host.replace(/^localhost:/, `${LOOPBACK}:`));
+    if (!isToInstance) return headers;
+    const afterOrigin = target.href.slice(target.origin.length);
+    return { ...headers, location: `http://${proxyHost}${afterOrigin}` };
+  }
+
+  /** Connects a WebSocket directly to the instance. `head` has the bytes that came after the request's headers. */
   #tunnel({ method, url, rawHeaders }: IncomingMessage, socket: Socket, head: Buffer): void {
-    this.webSockets++;
+    this.webSocketCount++;
     const upstream = this.#track(connect(hostAndPort(this.#options.address)));
-    const lines = rawHeaders.map((text, at) => text + (at % 2 === 0 ? ': ' : '\r\n')).join('');
-    upstream.write(Buffer.concat([Buffer.from(`${method} ${url} HTTP/1.1\r\n${lines}\r\n`, 'latin1'), head]));
+    // In `rawHeaders`, names and values alternate.
+    const headerLines = rawHeaders.map((text, index) => text + (index % 2 === 0 ? ': ' : '\r\n')).join('');
+    const request = Buffer.from(`${method} ${url} HTTP/1.1\r\n${headerLines}\r\n`, 'latin1');
+    upstream.write(Buffer.concat([request, head]));
     pipeline(socket, upstream, socket, () => undefined);
   }
 
+  /** Remembers the socket while it is open, so that `close` can destroy it. */
   #track(socket: Socket): Socket {
     this.#sockets.add(socket);
     return socket.on('close', () => this.#sockets.delete(socket));
   }
 }
 
-function collect(stream: Readable, onTooLarge: () => void): Body {
+/** Returns a body that fills as the stream's data arrives. */
+function collectBody(stream: Readable, onTooLarge: () => void): Body {
   const body = new Body();
   stream.on('data', (chunk) => {
     body.add(chunk);
     if (body.isTooLarge) onTooLarge();
   });
   return body;
+}
+
+/** A response that was cut off counts as a failure, whatever its status was. */
+function toHttpResponse({ complete, statusCode = 0, headers }: IncomingMessage, body: Body): HttpResponse {
+  return { status: complete ? statusCode : BAD_GATEWAY, headers, text: body.bytes.toString() };
 }
 
 function omitConnectionHeaders(headers: IncomingHttpHeaders): IncomingHttpHeaders {

@@ -1,4 +1,10 @@
-/** One run of the command of `--record`, or one session of a person with a browser, in front of the proxy. */
+/**
+ * Makes one recording for `--record`. It puts a proxy (proxy.ts) in front of the application, and then runs the user's
+ * command, or waits while a person uses the application. Each request that passes the proxy goes to the recorder
+ * (recorder.ts). search.ts races the recorded requests.
+ *
+ * The command runs behind the *barrier* (project/barrier), which keeps it from connecting to the user's own databases.
+ */
 import { randomUUID } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { UsageError } from '../../../base/errors.ts';
@@ -15,87 +21,95 @@ import { BODY_MIB_MAX, type Exchange } from './exchange.ts';
 import { RecordingProxy } from './proxy.ts';
 import type { Recorder } from './recorder.ts';
 import { isUnfinishedWrite } from './requests.ts';
-import { couldNotRun, describeExit, requirePerson, runSender, waitForPerson } from './senders.ts';
+import { assertInteractiveInput, couldNotRun, describeExit, runSender, waitForPerson } from './senders.ts';
 
-const NAMES_SHOWN_MAX = 5;
-const NO_REQUEST =
+/** The note about requests that could not be recorded names only so many examples, to stay short. */
+const EXAMPLE_NAMES_MAX = 5;
+const NO_REQUEST_MESSAGE =
   'No request was recorded. Send them to the address in SPLITBRAIN_URL; Vitest overwrites BASE_URL. If the tests ' +
   'run the application themselves, put their command after -- in place of --record.';
+const STOPPED_EARLY_MESSAGE = 'The recording was stopped early, so later requests are missing.';
 
 interface RecordOptions {
   /** A shell command, or `true` if a person sends the requests. */
   readonly command: string | true;
-  /** Gets the command's output. */
+  /** The path of the file that gets the command's output. */
   readonly file: string;
+  /** The running application. */
   readonly system: SystemAccess;
   readonly recorder: Recorder;
-  /** The client gets its response only after this. */
-  readonly afterRequest?: (command: Group | undefined) => Promise<void>;
+  /** Called after each request, before its client gets the response. `processes` is undefined without a command. */
+  readonly afterRequest?: (processes: Group | undefined) => Promise<void>;
+  /** Prints a line for the user. A `routine` line shows progress, and the next line replaces it. */
   readonly say: (line: string, kind?: 'routine') => void;
+  /** Stops the command, or the wait for the person. */
   readonly signal: AbortSignal;
 }
 
-interface Recording {
-  /** Why the recording is not enough for a pass, one sentence each. */
+/** What the user must know about a recording. The requests themselves are in the recorder. */
+interface RecordingResult {
+  /** The reasons for which a search of this recording cannot pass, as sentences. */
   readonly unknownReasons: readonly string[];
+  /** The limits of the recording that still allow a pass, as sentences. */
   readonly notes: readonly string[];
 }
 
-export async function recordRequests(options: RecordOptions): Promise<Recording> {
+export async function recordRequests(options: RecordOptions): Promise<RecordingResult> {
   const { system, recorder, afterRequest, say } = options;
-  if (options.command === true) requirePerson();
-  const unfinished = new Set<string>();
-  const broken = new AbortController();
-  const signal = AbortSignal.any([options.signal, broken.signal]);
-  let group: Group | undefined;
+  if (options.command === true) assertInteractiveInput();
+  const unfinishedNames = new Set<string>();
+  // The proxy cannot handle an error of the recorder. Such an error stops the sender, and is thrown afterwards.
+  const recorderFailure = new AbortController();
+  const signal = AbortSignal.any([options.signal, recorderFailure.signal]);
+  let processes: Group | undefined;
 
-  async function recordRequest(send: () => Promise<Exchange>): Promise<void> {
-    const request = await recorder.record(send);
-    if (isUnfinishedWrite(request) && unfinished.size < NAMES_SHOWN_MAX) unfinished.add(request.name);
+  async function recordRequest(forward: () => Promise<Exchange>): Promise<void> {
+    const request = await recorder.record(forward);
+    if (isUnfinishedWrite(request) && unfinishedNames.size < EXAMPLE_NAMES_MAX)
+      unfinishedNames.add(request.name);
     say(`recording: ${recorder.progress}`, 'routine');
-    await afterRequest?.(group);
+    await afterRequest?.(processes);
   }
 
   const instances = system.entries.map((node) => system.access(node, 0));
   const proxy = new RecordingProxy({
     address: instances[0].reach[INSTANCE_PORT],
     aliases: instances.flatMap(({ reach, advertised }) => [reach[INSTANCE_PORT], advertised[INSTANCE_PORT]]),
-    takeTurn: (send) => recordRequest(send).catch((error: unknown) => broken.abort(error)),
+    takeTurn: (forward) => recordRequest(forward).catch((error: unknown) => recorderFailure.abort(error)),
   });
-  const url = await proxy.listen();
-  const sending = sendRequests({ ...options, signal }, url, (started) => (group = started));
-  const unknownReasons = await sending.finally(() => proxy.close());
-  broken.signal.throwIfAborted();
+  const proxyUrl = await proxy.listen();
+  const sending = awaitSender({ ...options, signal }, proxyUrl, (group) => (processes = group));
+  const senderProblems = await sending.finally(() => proxy.close());
+  recorderFailure.signal.throwIfAborted();
   say(`recorded ${recorder.progress}`);
-  unknownReasons.push(...recorder.explainEmpty(NO_REQUEST));
-  return { unknownReasons, notes: listNotes(unfinished, proxy) };
+  return {
+    unknownReasons: [...senderProblems, ...recorder.explainEmpty(NO_REQUEST_MESSAGE)],
+    notes: listNotes(unfinishedNames, proxy.webSocketCount),
+  };
 }
 
-/** Returns the reasons for which the sender may have left requests out. */
-async function sendRequests(
+/** Waits until the command or the person is done. Returns the reasons for which requests may be missing. */
+async function awaitSender(
   options: RecordOptions,
-  url: string,
-  onStart: (group: Group) => void,
+  proxyUrl: string,
+  onStart: (processes: Group) => void,
 ): Promise<string[]> {
   const { command, file, system, recorder, say, signal } = options;
-  if (signal.aborted) return ['The recording was stopped before it began.'];
-  let exit: number | string = 0;
+  const isStopped = (): boolean => signal.aborted;
+  if (isStopped()) return ['The recording was stopped before it began.'];
   if (command === true) {
-    say(`recording at ${url}: use the application there, then press Enter`);
+    say(`recording at ${proxyUrl}: use the application there, then press Enter`);
     await waitForPerson(signal);
-  } else {
-    say(`recording with SPLITBRAIN_URL=${url}; the command's output goes to ${file}`);
-    const { env = {}, ports = [] } = system.describeInstance?.(new URL(url).host) ?? {};
-    // These three may be meant for a container.
-    const { PATH: _path, HOME: _home, NODE_OPTIONS: _options, ...shared } = env;
-    const variables = { ...shared, ...listServiceUrls(system), BASE_URL: url, SPLITBRAIN_URL: url };
-    const [ending, foreign] = await behindBarrier(system, [...ports, Number(new URL(url).port)], (enclose) =>
-      runSender(command, variables, file, signal, { onStart, enclose }),
-    );
-    if (foreign !== undefined) return [explainForeign(foreign, system)];
-    exit = ending;
+    return isStopped() ? [STOPPED_EARLY_MESSAGE] : [];
   }
-  if (options.signal.aborted) return ['The recording was stopped early, so later requests are missing.'];
+
+  say(`recording with SPLITBRAIN_URL=${proxyUrl}; the command's output goes to ${file}`);
+  const { variables, ports } = describeCommandEnvironment(system, proxyUrl);
+  const { exit, refusedConnection } = await runBehindBarrier(system, ports, (enclose) =>
+    runSender(command, variables, file, signal, { onStart, enclose }),
+  );
+  if (refusedConnection !== undefined) return [explainRefusedConnection(refusedConnection, system)];
+  if (isStopped()) return [STOPPED_EARLY_MESSAGE];
   if (couldNotRun(exit, recorder.requests))
     throw new UsageError(`--record: the shell cannot find or run the command; its message is in ${file}`);
   if (exit === 0) return [];
@@ -104,50 +118,83 @@ async function sendRequests(
   ];
 }
 
-/** The command gets the target's databases by their own addresses, so the barrier redirects nothing. */
-async function behindBarrier<T>(
+/** Returns the command's environment variables, which include the application's own, and the ports that they name. */
+function describeCommandEnvironment(
   system: SystemAccess,
-  ports: readonly number[],
-  run: (enclose: (start: ProcessStart) => ProcessStart) => Promise<T>,
-): Promise<[result: T, refused: Foreign | undefined]> {
+  proxyUrl: string,
+): { variables: Record<string, string>; ports: number[] } {
+  const { host, port } = new URL(proxyUrl);
+  const { env = {}, ports = [] } = system.describeInstance?.(host) ?? {};
+  // The application's values of these three variables may be meant for a container.
+  const { PATH: _path, HOME: _home, NODE_OPTIONS: _nodeOptions, ...applicationVariables } = env;
+  return {
+    variables: {
+      ...applicationVariables,
+      ...listServiceUrls(system),
+      BASE_URL: proxyUrl,
+      SPLITBRAIN_URL: proxyUrl,
+    },
+    ports: [...ports, Number(port)],
+  };
+}
+
+/**
+ * Runs the command behind the barrier, and also returns the first connection that the barrier has refused. The command
+ * gets the real addresses of the target's databases, so the barrier only has to allow them, and redirects nothing.
+ *
+ * @param allowedPorts the ports that the command may use besides those of the databases
+ * @param run starts the command. It must pass the start of its process through `enclose`.
+ */
+async function runBehindBarrier(
+  system: SystemAccess,
+  allowedPorts: readonly number[],
+  run: (enclose: (start: ProcessStart) => ProcessStart) => Promise<number | string>,
+): Promise<{ exit: number | string; refusedConnection: Foreign | undefined }> {
   const databases = (system.databases?.() ?? []).map(({ address }) => hostAndPort(address));
-  const hosts = await Promise.all(databases.map(({ host }) => lookup(host, { all: true })));
-  const ownHosts = hosts.flat().map(({ address }) => address);
-  const routes = { servers: {}, kinds: {}, ownPorts: [...ports, ...databases.map(({ port }) => port)] };
+  const resolvedHosts = await Promise.all(databases.map(({ host }) => lookup(host, { all: true })));
+  const ownHosts = resolvedHosts.flat().map(({ address }) => address);
+  const routes = {
+    servers: {},
+    kinds: {},
+    ownPorts: [...allowedPorts, ...databases.map(({ port }) => port)],
+  };
   const enclose = await prepareBarrier();
+  // The barrier writes its reports into a temporary directory, which `marks` creates and removes.
   const marks = new RunMarks(`record-${randomUUID()}`);
   try {
     const directory = marks.privateDirectory();
-    const result = await run((start) => enclose(start, { directory, routes, ownHosts }));
-    return [result, readReports(directory, 'foreign').at(0)];
+    const exit = await run((start) => enclose(start, { directory, routes, ownHosts }));
+    return { exit, refusedConnection: readReports(directory, 'foreign').at(0) };
   } finally {
     marks.remove();
   }
 }
 
-function explainForeign(foreign: Foreign, system: SystemAccess): string {
+function explainRefusedConnection(connection: Foreign, system: SystemAccess): string {
+  const variableNames = formatList(Object.keys(listServiceUrls(system)));
   return (
-    `The recorded command connects to ${describeForeign(foreign)}, which splitbrain has not started, so that ` +
-    `connection was refused. Let the command take its address from ${formatList(Object.keys(listServiceUrls(system)))}.`
+    `The recorded command connects to ${describeForeign(connection)}, which splitbrain has not started, so that ` +
+    `connection was refused. Let the command take its address from ${variableNames}.`
   );
 }
 
-/** For tests that fill or reset a database themselves: `SPLITBRAIN_DB_URL` for the service `db`. */
+/** Returns variables for tests that fill or reset a database themselves: `SPLITBRAIN_DB_URL` for the service `db`. */
 function listServiceUrls(system: SystemAccess): Record<string, string> {
-  const urls = (system.databases?.() ?? []).map(({ name, address, wire }) => {
+  const entries = (system.databases?.() ?? []).map(({ name, address, wire }) => {
     const variable = `SPLITBRAIN_${name.toUpperCase().replaceAll(/\W/g, '_')}_URL`;
     return [variable, describeService([address], wire).url] as const;
   });
-  return Object.fromEntries(urls);
+  return Object.fromEntries(entries);
 }
 
-function listNotes(unfinished: ReadonlySet<string>, { webSockets }: RecordingProxy): string[] {
+function listNotes(unfinishedNames: ReadonlySet<string>, webSocketCount: number): string[] {
   const notes: string[] = [];
-  if (unfinished.size > 0)
+  if (unfinishedNames.size > 0)
     notes.push(
       `Requests with a body above ${BODY_MIB_MAX} MiB, or that streamed or kept others waiting for seconds, were ` +
-        `not raced, such as ${formatList([...unfinished])}.`,
+        `not raced, such as ${formatList([...unfinishedNames])}.`,
     );
-  if (webSockets > 0) notes.push(`The messages of ${plural(webSockets, 'WebSocket')} were not raced.`);
+  if (webSocketCount > 0)
+    notes.push(`The messages of ${plural(webSocketCount, 'WebSocket')} were not raced.`);
   return notes;
 }

@@ -1,56 +1,69 @@
 /**
- * Notes where each request lies in the log of changes. Ids and tokens are valid again when the data is back there, so
- * the recorded bytes can be sent as they are. They hold credentials, so they stay in memory.
+ * Records requests so that they can be raced later, both for `--record` and inside the user's tests. For each request,
+ * it notes the position in the *change log*, which can undo all later writes to the databases. After such an undo, the
+ * request's ids and tokens are valid again, so its bytes can be sent unchanged. Those bytes hold credentials, so they
+ * are kept only in memory.
  *
- * No undo reaches back beyond a change of the schema. So a recording consists of *segments*, and each must be raced
- * before the next such change.
+ * The log cannot undo a change of the schema. So a recording consists of *segments*: runs of requests between which the
+ * log can move. A segment that is not raced before the next change of the schema is *lost*.
  */
 import { formatCount, plural } from '../../../base/words.ts';
 import type { ChangeLog, Position } from '../../../databases/change-log.ts';
+import type { Change } from '../../../databases/change.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { Exchange } from './exchange.ts';
 import { type ReaderOptions, type RecordedRequest, RequestReader } from './requests.ts';
 import { type RecordedState, StatePicker } from './states.ts';
 
-export interface Segment {
-  /** The latest starting state first, because the log only leads backwards. */
-  readonly states: readonly RecordedState[];
-  /** Empty unless the tests tell their files. */
+/** Identifies a segment, also in another run of the same tests. */
+export interface SegmentId {
+  /** The test file that has sent the requests. Empty if that is not known, as with `--record`. */
   readonly file: string;
-  /** Names its last request, also in another run of the same tests. */
+  /** An opaque key for the segment's last request that may write, such as "the third `POST /orders` of this file". */
   readonly end: string;
-  /** Whether it has more pairs than were kept. */
+}
+
+export interface Segment extends SegmentId {
+  /** The points from which pairs are to be raced. The latest comes first, because an undo only leads backwards. */
+  readonly states: readonly RecordedState[];
+  /** Whether pairs were left out, because the segment has more than `PAIRS_MAX`. */
   readonly isFull: boolean;
 }
 
 interface RecorderOptions extends ReaderOptions {
   readonly log: ChangeLog;
-  /** Resolves to the statements of a request, when its work has reached the services. */
+  /** Waits until the work of the last request has reached the databases, and returns its parsed statements. */
   readonly settle: () => Promise<readonly Reading[]>;
-  /** Gets a segment that can no longer be raced. */
+  /** Called with each segment that is lost. */
   readonly onLost: (segment: Segment, reason: string) => void;
-  /** Gets a request whose changes cannot be undone. */
+  /** Called with the name of each request whose own changes cannot be undone. */
   readonly onUnraced: (name: string, reason: string) => void;
 }
 
 export class Recorder {
+  /** The number of requests in all segments. */
   requests = 0;
+  /** The number of those requests that have succeeded and changed data. */
   writes = 0;
+  /** The `SegmentId.file` of the current segment. */
   file = '';
-  /** The `end` of the present segment. */
+  /** The `SegmentId.end` of the current segment so far. Empty while that segment has no request. */
   end = '';
-  /** The cookies, tokens and passwords that have passed. Reports must hide them. */
+  /** The cookies, tokens and passwords that the recorder has seen. Reports must hide them. */
   readonly secrets = new Set<string>();
   readonly #options: RecorderOptions;
-  readonly #counts = new Map<string, number>();
+  /** How many requests of each name the segments of the current test file have. */
+  readonly #countsByName = new Map<string, number>();
   readonly #reader: RequestReader;
+  /** Picks the pairs of the current segment. */
   #picker: StatePicker;
-  #start: Position | undefined;
-  #unsuccessful = 0;
+  /** The position of the log before the current segment. Undefined while that segment has no request. */
+  #segmentStart: Position | undefined;
+  #unsuccessfulCount = 0;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
-    this.#picker = new StatePicker(options.isCutByTests);
+    this.#picker = this.#createPicker();
     this.#reader = new RequestReader(options, this.secrets);
   }
 
@@ -58,84 +71,100 @@ export class Recorder {
     return `${plural(this.requests, 'request')}, of which ${formatCount(this.writes)} wrote`;
   }
 
-  /** Forgets the ids of other files, so that the requests get the same names when this file runs alone. */
+  /** Forgets the ids from other test files, so that the requests get the same names when this file runs alone. */
   enterFile(file: string): void {
     this.file = file;
-    this.#counts.clear();
+    this.#countsByName.clear();
     this.#reader.enterFile(file);
   }
 
   /**
-   * Call it for one request at a time.
+   * Sends one request and records it. Calls must not overlap.
    *
-   * @param isLogged false if the log would have to wait for a lock
+   * @param canUseLog false if the log would have to wait for a lock of an open transaction. The request is then named,
+   *   but its changes are not read, and it is not raced.
    */
-  async record(send: () => Promise<Exchange>, isLogged = true): Promise<RecordedRequest> {
-    const { log, settle, onUnraced } = this.#options;
-    const start = isLogged ? await this.#mark() : [];
+  async record(send: () => Promise<Exchange>, canUseLog = true): Promise<RecordedRequest> {
+    const { settle, onUnraced } = this.#options;
+    const start = canUseLog ? await this.#markLog() : [];
     const begunMs = Date.now();
     const exchange = await send();
     const readings = await settle();
-    let barrier: string | undefined;
-    const changes = await (isLogged ? log.read(start) : Promise.resolve([])).catch((error: unknown) => {
-      barrier = log.findBarrier(start);
-      if (barrier === undefined) throw error;
-      return [];
-    });
+    const { changes = [], irreversibleAction } = canUseLog ? await this.#readLog(start) : {};
     const recorded = this.#reader.read(exchange, start, changes, begunMs, readings);
     this.requests++;
-    if (recorded.outcome === 'refused' || recorded.outcome === 'failed') this.#unsuccessful++;
-    if (barrier !== undefined) onUnraced(recorded.name, `it ${barrier}, which cannot be undone`);
-    else if (isLogged && recorded.mayWrite) this.#add(recorded);
+    if (recorded.outcome === 'refused' || recorded.outcome === 'failed') this.#unsuccessfulCount++;
+    if (irreversibleAction !== undefined)
+      onUnraced(recorded.name, `it ${irreversibleAction}, which cannot be undone`);
+    else if (canUseLog && recorded.mayWrite) this.#addToSegment(recorded);
     return recorded;
   }
 
-  /** Says why there is nothing to race, unless a request has written. */
-  explainEmpty(withoutRequests: string): string[] {
-    if (this.requests === 0) return [withoutRequests];
+  /** Returns a sentence that says why there is nothing to race, or no sentence if some request has written. */
+  explainEmpty(noRequestMessage: string): string[] {
+    if (this.requests === 0) return [noRequestMessage];
     if (this.writes > 0) return [];
     return [
       `No recorded request succeeded and changed data (${plural(this.requests, 'request')}, ` +
-        `${formatCount(this.#unsuccessful)} refused or failed), so there is nothing to race. ` +
+        `${formatCount(this.#unsuccessfulCount)} refused or failed), so there is nothing to race. ` +
         'Record requests that write.',
     ];
   }
 
-  /** Ends the segment, whose states can be entered now. */
+  /** Ends the current segment, and returns it for racing. If it turns out to be lost, the result has no states. */
   async cut(): Promise<Segment> {
-    if (this.#start !== undefined) await this.#mark();
-    return this.#take();
+    if (this.#segmentStart !== undefined) await this.#markLog();
+    return this.#takeSegment();
   }
 
-  /** Ends the segment without racing it. */
+  /** Ends the current segment, and reports it as lost. */
   lose(reason: string): void {
-    this.#options.onLost(this.#take(), reason);
+    this.#options.onLost(this.#takeSegment(), reason);
   }
 
-  #add(request: RecordedRequest): void {
-    const count = (this.#counts.get(request.name) ?? 0) + 1;
-    this.#counts.set(request.name, count);
+  #addToSegment(request: RecordedRequest): void {
+    const count = (this.#countsByName.get(request.name) ?? 0) + 1;
+    this.#countsByName.set(request.name, count);
     this.end = JSON.stringify([this.file, request.name, count]);
-    this.#start ??= request.start;
+    this.#segmentStart ??= request.start;
     this.#picker.add(request);
     if (request.hasWritten) this.writes++;
   }
 
-  async #mark(): Promise<Position> {
+  /** Returns the log's present position. If the schema has changed since the segment began, the segment is lost. */
+  async #markLog(): Promise<Position> {
     const { log } = this.#options;
     const position = await log.mark();
-    if (this.#start === undefined) return position;
-    const barrier = log.findBarrier(this.#start);
-    if (barrier !== undefined) this.lose(`the tests then ${barrier}, which cannot be undone`);
+    if (this.#segmentStart === undefined) return position;
+    const irreversibleAction = log.findBarrier(this.#segmentStart);
+    if (irreversibleAction !== undefined)
+      this.lose(`the tests then ${irreversibleAction}, which cannot be undone`);
     return position;
   }
 
-  #take(): Segment {
-    const { file, end } = this;
-    const segment = { states: this.#picker.finish(), isFull: this.#picker.isFull, file, end };
-    this.#picker = new StatePicker(this.#options.isCutByTests);
-    this.#start = undefined;
+  /** Returns either the changes since the position, or what keeps the log from reading them: "ran DROP TABLE guest". */
+  async #readLog(start: Position): Promise<{ changes?: Change[]; irreversibleAction?: string }> {
+    const { log } = this.#options;
+    try {
+      return { changes: await log.read(start) };
+    } catch (error) {
+      const irreversibleAction = log.findBarrier(start);
+      if (irreversibleAction === undefined) throw error;
+      return { irreversibleAction };
+    }
+  }
+
+  /** Returns the current segment, and begins an empty segment. */
+  #takeSegment(): Segment {
+    const states = this.#picker.finish();
+    const segment = { states, isFull: this.#picker.isFull, file: this.file, end: this.end };
+    this.#picker = this.#createPicker();
+    this.#segmentStart = undefined;
     this.end = '';
     return segment;
+  }
+
+  #createPicker(): StatePicker {
+    return new StatePicker({ isSingleTest: this.#options.isCutByTests === true });
   }
 }

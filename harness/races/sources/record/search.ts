@@ -1,39 +1,50 @@
 /**
- * `--record`: races the requests that tests, or a person, send to the instances. The tests run undisturbed, and the
- * races follow. If the tests have changed the schema meanwhile, they run again on a fresh cluster, and are paused
- * before each such change. A test may then time out, but its requests have been sent.
+ * The search of `splitbrain races --record`. It records the requests that the user's tests, or a person, send to the
+ * application. Afterwards, it undoes the data step by step, and races each request from the data on which it was sent.
+ *
+ * An undo cannot go back beyond a change of the schema. So if the tests make such changes, the earlier *segments* of
+ * the recording are *lost*. The tests then run again on fresh databases, and are paused at the end of each lost segment
+ * while that segment is raced. A paused test may time out, which does no harm, because it has sent its requests.
  */
 import { join } from 'node:path';
 import { fromHere } from '../../../base/shell.ts';
+import type { AppSession } from '../../execution/app-session.ts';
 import { GAP_MS } from '../../execution/background.ts';
 import type { SearchContext } from '../../search/context.ts';
-import type { AppSession } from '../../execution/app-session.ts';
 import { noteLimits } from '../../search/limits.ts';
 import { Coverage, type RecordedSelection, withRedo } from './coverage.ts';
 import { recordRequests } from './record.ts';
 import { Recorder } from './recorder.ts';
 import { whilePaused } from './senders.ts';
 
-/** The silence after which the work of a request is over, without and with background work. */
-const QUIET_MS = { plain: 5, background: 250 };
+/**
+ * A recorded request counts as done when the application has sent no statement for this long. The wait follows every
+ * request, so it is long only if the application is known to work in the background.
+ */
+const QUIET_MS = { withoutBackground: 5, withBackground: 250 };
 
-interface Run {
+/** One run of the user's command on one start of the application. */
+interface RecordingRun {
   readonly search: SearchContext;
+  /** Knows which pairs have been raced. Both runs of the command share it. */
   readonly coverage: Coverage;
   readonly session: AppSession;
 }
 
+/** @param command a shell command, or `true` if a person sends the requests */
 export async function searchRecorded(search: SearchContext, command: string | true): Promise<void> {
   const { cluster, withFreshCluster } = search.options;
   const coverage = new Coverage(search);
   await search.withSession(cluster, async (session) => {
     try {
-      const lost = await recordAndRace({ search, coverage, session }, command);
-      const ends = new Set(coverage.reopen().flatMap(({ end }) => (lost.has(end) ? end : [])));
-      if (ends.size > 0 && command !== true) {
-        const rerun = (fresh: AppSession): Promise<void> =>
-          raceInPauses({ search, coverage, session: fresh }, command, ends);
-        await withFreshCluster((other) => search.withSession(other, rerun));
+      const lostEnds = await recordAndRace({ search, coverage, session }, command);
+      const openEnds = coverage.reopen().map(({ end }) => end);
+      const endsToRace = new Set(openEnds.filter((end) => lostEnds.has(end)));
+      // What a person has sent cannot be recorded again.
+      if (endsToRace.size > 0 && command !== true) {
+        const rerun = (freshSession: AppSession): Promise<void> =>
+          rerunWithPauses({ search, coverage, session: freshSession }, command, endsToRace);
+        await withFreshCluster((freshCluster) => search.withSession(freshCluster, rerun));
       }
     } finally {
       coverage.report();
@@ -42,81 +53,102 @@ export async function searchRecorded(search: SearchContext, command: string | tr
   });
 }
 
-/** Returns the ends of the segments that no undo has reached. */
-async function recordAndRace(run: Run, command: string | true): Promise<Set<string>> {
+/** Records without pauses, and then races the last segment. Returns the `SegmentId.end` of each lost segment. */
+async function recordAndRace(run: RecordingRun, command: string | true): Promise<Set<string>> {
   const { search, coverage, session } = run;
   const { directory, say, signal, onCredentials } = search.options;
+  const isManual = command === true;
   await session.background.watchIdle();
   const begunMs = performance.now();
-  const lost = new Set<string>();
-  const recorder = createRecorder(run, lost);
+  const lostEnds = new Set<string>();
+  const recorder = createRecorder(run, { isRerun: false, onLostEnd: (end) => lostEnds.add(end) });
   const { unknownReasons, notes } = await recordRequests({
     command,
     file: fromHere(join(directory, 'record.log')),
     system: session.system,
     recorder,
     say,
-    signal: command === true ? signal : search.limitTime(),
+    signal: isManual ? signal : search.limitTime(),
   });
   onCredentials([...recorder.secrets]);
-  if (command === true) search.deadlineMs += performance.now() - begunMs;
+  // The time that a person takes does not count against the budget.
+  if (isManual) search.deadlineMs += performance.now() - begunMs;
   for (const reason of unknownReasons) search.tally.markUnknown([], reason);
   for (const note of notes) search.tally.note(note);
   await session.background.settle(GAP_MS);
   const selections = coverage.plan(await recorder.cut());
   coverage.assertOnlyIsKnown();
   search.showProgress('running each request alone');
-  for (const selection of selections) await raceState(run, selection);
-  return lost;
+  for (const selection of selections) await raceAndConfirm(run, selection);
+  return lostEnds;
 }
 
-/** @param ends those of the segments that are raced before their last request gets its response */
-async function raceInPauses(run: Run, command: string, ends: Set<string>): Promise<void> {
+/**
+ * Runs the command again, and races each wanted segment before the segment's last request gets its response.
+ *
+ * @param remainingEnds the `SegmentId.end` of each wanted segment. Each is removed when the command reaches it.
+ */
+async function rerunWithPauses(
+  run: RecordingRun,
+  command: string,
+  remainingEnds: Set<string>,
+): Promise<void> {
   const { search, coverage, session } = run;
   const { directory, say, onCredentials } = search.options;
   say('running the tests again, to race their requests before they change the schema');
   await session.background.awaitCalm();
-  const recorder = createRecorder(run);
-  const done = new AbortController();
+  const recorder = createRecorder(run, { isRerun: true });
+  const allRaced = new AbortController();
   await recordRequests({
     command,
     file: fromHere(join(directory, 'record-2.log')),
     system: session.system,
     recorder,
     say: search.showProgress,
-    signal: AbortSignal.any([search.limitTime(), done.signal]),
-    async afterRequest(group) {
-      if (!ends.delete(recorder.end)) return;
+    signal: AbortSignal.any([search.limitTime(), allRaced.signal]),
+    async afterRequest(processes) {
+      const endsWantedSegment = remainingEnds.delete(recorder.end);
+      if (!endsWantedSegment) return;
       onCredentials([...recorder.secrets]);
-      await whilePaused(group, async () => {
+      await whilePaused(processes, async () => {
         await session.background.settle(GAP_MS);
         const selections = coverage.plan(await recorder.cut());
-        await withRedo(session, selections, (selection) => raceState(run, selection));
+        await withRedo(session, selections, (selection) => raceAndConfirm(run, selection));
       });
-      if (ends.size === 0) done.abort();
+      if (remainingEnds.size === 0) allRaced.abort();
     },
   });
-  if (ends.size > 0) search.checkTime();
+  // If the budget or an interruption has stopped the command, this throws, so that the report names that reason.
+  if (remainingEnds.size > 0) search.checkTime();
 }
 
-function createRecorder({ search, coverage, session }: Run, lost?: Set<string>): Recorder {
-  const quietMs = QUIET_MS[search.profile.data.hasBackground ? 'background' : 'plain'];
+function createRecorder(
+  { search, coverage, session }: RecordingRun,
+  { isRerun, onLostEnd }: { isRerun: boolean; onLostEnd?: (end: string) => void },
+): Recorder {
+  const quietMs = search.profile.data.hasBackground ? QUIET_MS.withBackground : QUIET_MS.withoutBackground;
   return new Recorder({
     log: session.log,
     noise: search.profile.noise,
     routes: search.routes,
-    isRerun: lost === undefined,
+    isRerun,
     settle: () => session.background.settle(quietMs),
     onLost(segment, reason) {
-      lost?.add(segment.end);
+      onLostEnd?.(segment.end);
       coverage.noteLost(segment, reason);
     },
     onUnraced: coverage.noteUnraced,
   });
 }
 
-/** A recording has other ids and tokens on a second cluster, so a fresh start is a restart of the instances. */
-function raceState({ search, coverage, session }: Run, selection: RecordedSelection): Promise<void> {
+/**
+ * Races the pairs of one starting state, and reproduces what looks wrong after a fresh start. That start only restarts
+ * the instances, because the recorded ids and tokens would not be valid on fresh databases.
+ */
+function raceAndConfirm(
+  { search, coverage, session }: RecordingRun,
+  selection: RecordedSelection,
+): Promise<void> {
   return search.confirmAfter(coverage.race(session, selection), async () => {
     await session.restart();
     await search.findings.confirm(session, selection.state);

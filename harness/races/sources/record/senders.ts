@@ -1,4 +1,8 @@
-/** Who sends the requests of a recording: a command, or a person. Each function resolves when its sender is done. */
+/**
+ * Runs the *sender* of a recording, which sends the requests that splitbrain records and later races. The sender is
+ * either a shell command of the user, such as `npm test`, or a person who uses the application and then presses Enter.
+ * record.ts uses both kinds, and in-tests/command.ts runs the user's tests in the same way.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, fstatSync, openSync } from 'node:fs';
@@ -14,96 +18,114 @@ import {
   killGroup,
   membersOf,
   newTag,
-  send,
+  send as sendSignal,
 } from '../../../platform/process/group.ts';
 
-/** Lets a test runner remove its temporary files. */
+/** The time between SIGTERM and the kill of a command, in which a test runner can remove its temporary files. */
 const GRACE_MS = 2000;
+const STDIN_DESCRIPTOR = 0;
 
-/** The exit codes of a shell whose command is not executable, or not found. */
-const CANNOT_RUN: readonly unknown[] = [126, 127];
+/** How a command has ended: its exit code, or the name of the signal that has ended it. */
+type Exit = number | string;
 
-/** A script may also end with such a code later, after it has sent requests. */
-export function couldNotRun(exit: number | string, requests: number): boolean {
-  return CANNOT_RUN.includes(exit) && requests === 0;
+/** The exit codes with which a shell says that a command is not executable, or was not found. */
+const CANNOT_RUN_CODES: readonly Exit[] = [126, 127];
+
+/** Whether the shell could not start the command. A script that has sent requests did start, whatever its exit code. */
+export function couldNotRun(exit: Exit, requestCount: number): boolean {
+  return CANNOT_RUN_CODES.includes(exit) && requestCount === 0;
 }
 
-export function describeExit(exit: number | string): string {
+export function describeExit(exit: Exit): string {
   return typeof exit === 'number' ? `failed with exit code ${exit}` : `was ended by ${exit}`;
 }
 
-/** A workspace may have installed the programs of its packages at its root. */
-export function listSearchPath(path = process.env['PATH']): string {
-  const [nearest, ...parents] = process
-    .cwd()
-    .split(sep)
-    .map((_, levels) => resolve('../'.repeat(levels), 'node_modules/.bin'));
-  return [nearest, path, ...parents].join(delimiter);
+/**
+ * Returns a value for PATH in which a command finds the project's tools, as an npm script does. The `node_modules/.bin`
+ * of each parent directory comes last, because a monorepo may install the tools of its packages at its root.
+ */
+export function listSearchPath(basePath = process.env['PATH']): string {
+  const depth = process.cwd().split(sep).length;
+  const [projectBin, ...parentBins] = Array.from({ length: depth }, (_, levelsUp) =>
+    resolve('../'.repeat(levelsUp), 'node_modules/.bin'),
+  );
+  return [projectBin, basePath, ...parentBins].join(delimiter);
 }
 
-/** Keeps all processes of a command from running during the work. */
+/** Suspends all processes of a command during the work. Without a group, as for a person, it only does the work. */
 export async function whilePaused(group: Group | undefined, work: () => Promise<void>): Promise<void> {
   const members = group === undefined ? [] : membersOf(group);
-  for (const { pid } of members) send(pid, 'SIGSTOP');
+  for (const { pid } of members) sendSignal(pid, 'SIGSTOP');
   try {
     await work();
   } finally {
-    for (const { pid } of members) send(pid, 'SIGCONT');
+    for (const { pid } of members) sendSignal(pid, 'SIGCONT');
   }
 }
 
 interface SenderHooks {
+  /** Gets the command's group of processes as soon as the shell has started. */
   readonly onStart?: (group: Group) => void;
-  /** Changes how the shell is started. */
+  /** Changes how the shell is started. Callers use it to keep the command away from the user's own databases. */
   readonly enclose?: ((start: ProcessStart) => ProcessStart) | undefined;
 }
 
-/** Returns the exit code, or the name of the signal. Nothing that the command has started outlives it. */
+/**
+ * Runs a shell command until it exits or the signal aborts. No process that the command has started outlives the call.
+ *
+ * @param variables the environment variables that the command gets in addition to those of this process
+ * @param outputFile gets the command's standard output and standard error
+ */
 export async function runSender(
   command: string,
   variables: Readonly<Record<string, string>>,
   outputFile: string,
   signal: AbortSignal,
   { onStart, enclose }: SenderHooks = {},
-): Promise<number | string> {
-  const output = openSync(outputFile, 'w');
-  // Playwright starts its browser in a process group of its own, which only the tag finds.
-  const { tag, descriptor } = newTag();
+): Promise<Exit> {
+  const outputDescriptor = openSync(outputFile, 'w');
+  // All descendants inherit the tag, as a variable and as a file descriptor. That finds even the processes that leave
+  // the process group, as Playwright's browser does.
+  const { tag, descriptor: tagDescriptor } = newTag();
   const env = { ...process.env, PATH: listSearchPath(), ...variables, [TAG_VARIABLE]: tag };
   const shell = { command: '/bin/sh', args: ['-c', command], env };
   const start = enclose?.(shell) ?? shell;
   const child = spawn(start.command, start.args, {
     detached: true,
     env: start.env,
-    stdio: ['ignore', output, output, descriptor],
+    stdio: ['ignore', outputDescriptor, outputDescriptor, tagDescriptor],
   });
-  closeSync(output);
-  closeSync(descriptor);
-  const exited = once(child, 'exit') as Promise<[number | null, string]>;
+  closeSync(outputDescriptor);
+  closeSync(tagDescriptor);
+  const exited = once(child, 'exit') as Promise<[code: number | null, signalName: string]>;
   const { pid } = child;
+  // Without a pid, the start has failed, and `exited` rejects with the error.
   if (pid !== undefined) {
-    const leader = markOf(pid);
-    onStart?.({ leader, tag });
+    const group = { leader: markOf(pid), tag };
+    onStart?.(group);
     await once(child, 'exit', { signal }).catch(() => {
-      send(-pid, 'SIGTERM');
+      // A negative pid addresses the whole process group.
+      sendSignal(-pid, 'SIGTERM');
       return settledWithin(exited, GRACE_MS);
     });
-    killGroup({ leader, tag });
+    killGroup(group);
   }
   const [code, signalName] = await exited;
   return code ?? signalName;
 }
 
-/** Waits for Enter, or the end of a pipe. Ctrl-C cannot end a recording, because it stops the whole run. */
+/** Waits for Enter, or for the end of piped input. Ctrl-C cannot end a recording, because it stops the whole run. */
 export async function waitForPerson(signal: AbortSignal): Promise<void> {
   const lines = createInterface({ input: process.stdin, terminal: false, signal });
   lines.once('line', () => lines.close());
   await once(lines, 'close');
+  // An open standard input would keep this process from exiting.
   process.stdin.unref();
 }
 
-export function requirePerson(): void {
-  const input = fstatSync(0);
+/** Throws a UsageError unless the standard input is a terminal or a pipe, from which an Enter can come. */
+export function assertInteractiveInput(): void {
+  const input = fstatSync(STDIN_DESCRIPTOR);
   const isPipe = input.isFIFO() || input.isSocket();
   if (process.stdin.isTTY || isPipe) return;
   throw new UsageError(

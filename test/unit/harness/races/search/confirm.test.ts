@@ -30,17 +30,26 @@ describe('toFinding', () => {
 
   it('should take the line of a leak from the statement that has begun the transaction', () => {
     const leaking = { ...trial, sent: trial.sent.toReversed(), leaks: [trial.sent[0]] };
-    const finding = toFinding({}, { schedule: { order: [0, 1] }, trial: leaking, places }, routes);
+    const finding = toFinding(
+      { origin: SEND },
+      { schedule: { order: [0, 1] }, trial: leaking, places },
+      routes,
+    );
     assert.equal(findPlace(finding).line, 12);
   });
 
   it('should take its line from the read that has decided, and otherwise from the hold', () => {
-    assert.equal(findPlace(confirm({ decidedBy: trial.sent[0] })).line, 11);
-    assert.equal(findPlace(confirm({})).line, 12);
+    assert.equal(findPlace(confirm({ origin: 'code', decidedBy: trial.sent[0] })).line, 11);
+    assert.equal(findPlace(confirm({ origin: 'code' })).line, 12);
   });
 
   it('should store no field that only the search needs', () => {
-    const finding = confirm({ kind: 'used twice', decidedBy: trial.sent[0], isUnread: false });
-    assert.deepEqual(Object.keys(finding), ['kind', 'requests', 'outcomes', 'statements']);
+    const finding = confirm({
+      kind: 'used twice',
+      origin: 'code',
+      decidedBy: trial.sent[0],
+      isUnread: false,
+    });
+    assert.deepEqual(Object.keys(finding), ['kind', 'origin', 'requests', 'outcomes', 'statements']);
   });
 });

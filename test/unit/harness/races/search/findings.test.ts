@@ -20,7 +20,7 @@ describe('a failure that was seen and not confirmed', () => {
       const alone = () => leave(`${request}:ok`, 1);
       findings.add(preparePair(leave(pair, 2), [() => leave(pair, 1)], alone, alone, profile)[0]);
       tally.plan([[request, request]], []);
-      tally.finish([request, request], 1);
+      tally.finishPair([request, request], 1);
     }
     findings.giveUp();
     return tally.toReport([], findings.unknownReasons);

@@ -39,7 +39,7 @@ describe('requests that only queue', () => {
       const tally = new Tally();
       for (const [schedules, hasQueued] of states) {
         tally.plan([['pay', 'pay']], []);
-        tally.finish(['pay', 'pay'], schedules, hasQueued);
+        tally.finishPair(['pay', 'pay'], schedules, hasQueued);
       }
       return tally.toReport().pairs[0].isQueued;
     };

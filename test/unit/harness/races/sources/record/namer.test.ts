@@ -75,7 +75,7 @@ describe('the name of a row in a path', () => {
 
   it('should leave a pair to each of the first ten names, in case they are routes', () => {
     const countPairs = (names) => {
-      const picker = new StatePicker(true);
+      const picker = new StatePicker({ isSingleTest: true });
       for (const request of read(names.map((name) => book(name)))) picker.add(request);
       return picker.finish().flatMap(({ pairs }) => pairs.filter(([a, b]) => a === b)).length;
     };

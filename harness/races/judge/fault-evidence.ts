@@ -1,0 +1,26 @@
+/**
+ * What the judge knows about one request that has met a fault: a broken connection, a lost reply or a killed process.
+ * fault.ts gathers this evidence, and passes it to lost-writes.ts and repeated-writes.ts.
+ */
+import type { Fault } from '../observation/observation.ts';
+import type { Mismatch, State } from '../observation/state.ts';
+import type { Evidence } from './evidence.ts';
+import { describeMismatch } from './show.ts';
+
+export interface FaultEvidence extends Evidence {
+  readonly fault: Fault;
+  /** The words with which each finding begins, such as "with a broken connection, pay". */
+  readonly sentenceStart: string;
+  /** Whether the fault was injected into a background job of the request, and not into the request itself. */
+  readonly isInJob: boolean;
+  /** The rows that the request changes when it runs without the fault. */
+  readonly expected: State;
+  /** The differences from `expected` that no rule has excused so far. */
+  readonly mismatches: readonly Mismatch[];
+}
+
+/** Returns a phrase such as "left no row in `payment`; without the fault, it leaves 1". */
+export function describeFaultEffect(mismatch: Mismatch, { trialState, expected }: FaultEvidence): string {
+  const { did, instead, verb } = describeMismatch(mismatch, trialState, expected);
+  return `${did}; without the fault, it ${verb}s ${instead}`;
+}

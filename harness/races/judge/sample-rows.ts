@@ -1,0 +1,23 @@
+/**
+ * Limits the rows that the judge examines when it looks for the cause of a race. To examine one row takes a pass over
+ * all rows, and a request may write 100,000 rows. Whether the data is wrong is always decided on all rows.
+ */
+import { getOrInsert } from '../../base/collections.ts';
+import type { InTable } from '../observation/state.ts';
+
+/** A higher limit could find a better name for a race in a bulk write, and would take more time. */
+const ROWS_PER_TABLE_MAX = 20;
+
+/** Caches the sample of each list, because loops over rows ask for the same sample many times. */
+const samplesByList = new WeakMap<readonly InTable[], InTable[]>();
+
+/** Returns the first rows of each table, in their original order. The caller must not change either list. */
+export function sampleRows<Item extends InTable>(rows: readonly Item[]): Item[] {
+  const countsByTable = new Map<string, number>();
+  const isWithinLimit = ({ table }: Item): boolean => {
+    const count = countsByTable.get(table) ?? 0;
+    countsByTable.set(table, count + 1);
+    return count < ROWS_PER_TABLE_MAX;
+  };
+  return getOrInsert(samplesByList, rows, () => rows.filter(isWithinLimit)) as Item[];
+}

@@ -1,0 +1,142 @@
+/**
+ * Judges a request that has reported success, although the data looks as if it had been refused. For example, two users
+ * book the last seat at once and both get status 201, but only one booking is stored. The data alone is right there,
+ * because it matches a *serial order*, in which the requests run one after the other.
+ *
+ * pair.ts calls this file if no result that matches the data also explains the responses. Two successes can still be
+ * harmless, as with two logouts. The list `doubleSuccess` in exemptions.ts has the rules for that.
+ */
+import type { Json } from '../../base/json.ts';
+import type { Anomaly } from '../../history/external/races.ts';
+import { type Observation, isOk, listStatements } from '../observation/observation.ts';
+import {
+  type Row,
+  type State,
+  filterTable,
+  isInserted,
+  isSameState,
+  toMismatch,
+} from '../observation/state.ts';
+import { type ObservedStatement, mayWrite, tookEffect } from '../observation/statement.ts';
+import { FRESH, UNKNOWN, isNumber, isTime, maskTimes } from '../observation/words.ts';
+import { type Cause, nameCause } from './cause.ts';
+import type { Evidence, JudgedAnomaly } from './evidence.ts';
+import type { RuleInputs } from './exemptions.ts';
+import { rankCauses } from './ranking.ts';
+import { describeMismatch, describePair } from './show.ts';
+import { findDecidingStatement } from './stale-read.ts';
+
+export const UNEXPLAINED_SUCCESS = 'unexplained success';
+
+/**
+ * Returns one failure, or nothing if the success is harmless or follows from a reported anomaly.
+ *
+ * @param succeededSerially for each request: whether it succeeds in the result that matches the data
+ * @param reported the anomalies that were already found in the data
+ */
+export function judgeUnexplainedSuccess(
+  fullEvidence: Evidence,
+  succeededSerially: readonly boolean[],
+  reported: readonly Anomaly[],
+): JudgedAnomaly[] {
+  const evidence = keepUnreportedData(fullEvidence, reported);
+  const { trial, trialState, aloneStates, excuses } = evidence;
+  const cause = rankCauses(evidence, []).at(0);
+  // The reported anomalies account for the success, unless both requests also use up a row in another table.
+  if (cause === undefined && reported.length > 0) return [];
+  const row = cause?.row ?? [...trialState, ...aloneStates.flat()].at(0);
+  if (row === undefined) return [];
+  const haveBothSucceeded = trial.outcomes.every(isOk);
+  if (haveBothSucceeded && excuses.tryExcuse(row.table, 'doubleSuccess', compareSuccesses(evidence, row)))
+    return [];
+
+  const trialRow = filterTable(trialState, row).find(({ id }) => id === row.id);
+  const mismatch = trialRow === undefined ? toMismatch(undefined, row) : toMismatch(trialRow);
+  const { did } = describeMismatch(mismatch, trialState, [], cause?.column);
+  return [
+    {
+      severity: 'failure',
+      kind: UNEXPLAINED_SUCCESS,
+      origin: cause === undefined ? row.table : nameCause(cause).origin,
+      sentence: describeSuccess(trial, succeededSerially, did),
+      remedy:
+        'If only one request may succeed, write with a condition (UPDATE … WHERE), and refuse if that changed no row.',
+      rows: [],
+      table: row.table,
+      formerNames: cause === undefined ? [] : listFormerNames(cause),
+      decidedBy: findDecidingStatement(evidence, row),
+    },
+  ];
+}
+
+/** Removes the tables that already have an anomaly, and bookkeeping such as access logs and rate limiters. */
+function keepUnreportedData(evidence: Evidence, reported: readonly Anomaly[]): Evidence {
+  const { trial, profile, trialState, aloneStates } = evidence;
+  const filterState = (state: State): State => {
+    const withoutBookkeeping = profile.bookkeeping.strip(state, trial.requests);
+    // If the requests write nothing else, the counter of a rate limiter is the data under test.
+    const rows = withoutBookkeeping.length > 0 ? withoutBookkeeping : state;
+    return rows.filter((row) => !reported.some(({ table }) => table === row.table));
+  };
+  return { ...evidence, trialState: filterState(trialState), aloneStates: aloneStates.map(filterState) };
+}
+
+/**
+ * @param contestedRow the row that decides which request may succeed. Only an amount in this row counts, because an
+ *   amount in another row, such as a count of comments, just follows from the decision.
+ */
+function compareSuccesses({ trial, aloneStates }: Evidence, contestedRow: Row): RuleInputs['doubleSuccess'] {
+  const [firstAlone, secondAlone] = aloneStates;
+  const [firstResponse, secondResponse] = trial.results.map(maskTimes);
+  const { cells, roles, before } = contestedRow;
+  const valueColumns = [...cells.keys()].filter((column) => roles?.[column] !== 'reference');
+  const tokenRows = firstAlone.filter((row) => !isInserted(row) && hasGeneratedValue(row));
+  return {
+    areAlike: firstResponse === secondResponse && isSameState(firstAlone, secondAlone),
+    takesAmount: valueColumns.some((column) => isAmount(before?.[column])),
+    setsToken: tokenRows.length > 0,
+    hasSecondCopyStopped: trial.requests[0] === trial.requests[1] && hasSkippedToken(trial, tokenRows),
+  };
+}
+
+function isAmount(value: Json | undefined): boolean {
+  if (typeof value === 'object') return false;
+  return isNumber(String(value)) && !isTime(String(value));
+}
+
+/** Whether a written value is masked because it differs in each run, as a token or a PIN does. */
+function hasGeneratedValue({ cells }: Row): boolean {
+  return [...cells.values()].some((value) => value.includes(FRESH) || value.includes(UNKNOWN));
+}
+
+/** Whether one request has sent fewer writes to the tables of the tokens, and none of these writes has taken effect. */
+function hasSkippedToken(trial: Observation, tokenRows: State): boolean {
+  const listTokenWrites = (position: number): ObservedStatement[] =>
+    listStatements(trial, position).filter((statement) => tokenRows.some((row) => mayWrite(statement, row)));
+  const [fewerWrites, moreWrites] = [listTokenWrites(0), listTokenWrites(1)].sort(
+    (a, b) => a.length - b.length,
+  );
+  return fewerWrites.length < moreWrites.length && !fewerWrites.some(tookEffect);
+}
+
+/** @param did what the requests have done to the data, such as "left `seat.owner` at "ann"" */
+function describeSuccess(trial: Observation, succeededSerially: readonly boolean[], did: string): string {
+  const { requests, outcomes } = trial;
+  const unexplained = requests.find(
+    (_, position) => isOk(outcomes[position]) && !succeededSerially[position],
+  );
+  const haveBothSucceeded = outcomes.every(isOk);
+  const successes = haveBothSucceeded ? 'both succeeded' : `let ${unexplained} succeed`;
+  const loser = haveBothSucceeded && requests[0] === requests[1] ? 'the second request' : unexplained;
+  return `${describePair(trial)} ${successes}, but ${did}, as if ${loser} had been turned away`;
+}
+
+/**
+ * Other interleavings of the same race leave wrong data, and earlier releases report only that data. So a known failure
+ * with the name of the cause must match this anomaly too.
+ */
+function listFormerNames(cause: Cause): NonNullable<Anomaly['formerNames']> {
+  const formerNames = (cause.formerCauses ?? []).map(nameCause);
+  const formerOrigins = formerNames.map(({ origin }) => ({ kind: UNEXPLAINED_SUCCESS, origin }));
+  return [nameCause(cause), ...formerNames, ...formerOrigins];
+}
