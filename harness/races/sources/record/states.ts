@@ -65,8 +65,8 @@ export function findOccurrence({ pairs, occurrences }: RecordedState, pair: Pair
 }
 
 /** Returns a key that separates pairs whose requests have the same names, but may be different routes (namer.ts). */
-export function nameVariants({ writer, other: neighbour }: Occurrence): string {
-  return namePair([writer.variant, neighbour.variant]);
+export function nameVariants(occurrence: Occurrence): string {
+  return namePair([occurrence.writer.variant, occurrence.other.variant]);
 }
 
 /** Returns the name for a neighbour that has the same name as the writer, such as `another POST /bookings`. */
@@ -118,7 +118,7 @@ export class StatePicker {
     });
 
     const candidates = this.#window
-      .map((neighbour, index) => ({
+      .map((neighbour, index): Occurrence & { distance: number } => ({
         writer,
         other: neighbour,
         score: this.#scoreNeighbour(writer, neighbour),
