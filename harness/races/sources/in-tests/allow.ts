@@ -1,14 +1,20 @@
 /**
- * `--allow`: the test services on loopback that copies may reach, such as a mail sink. It only opens the guard against
- * copies. Connections to PostgreSQL, MySQL and Redis are redirected before that guard, whatever their address. Other
- * databases are known only by their addresses, so those cannot be allowed.
+ * The option `--allow` of `splitbrain races -- <tests>`. A race sends *copies* of the tests' requests, and
+ * preload/guard.ts keeps those copies from reaching other programs. `--allow localhost:1025` makes an exception for a
+ * test service on loopback, such as a mail sink.
+ *
+ * A database must not be allowed, because copies would change its data for good. Connections to PostgreSQL, MySQL and
+ * Redis are safe in any case, since they are redirected before they reach the guard. Other databases can be recognised
+ * only by their addresses, so this file refuses those addresses.
+ *
+ * A `Destination` is a host with a port as its `endpoint`, or an empty host with the path of a Unix socket.
  */
 import { resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
 import { type Destination, formatDestination, isLocal } from '../../../project/destination.ts';
 
 const PORT_MAX = 65_535;
-const DATABASE_PORTS: Partial<Record<string, string>> = {
+const DATABASES_BY_PORT: Partial<Record<string, string>> = {
   1433: 'SQL Server',
   1521: 'Oracle',
   2379: 'etcd',
@@ -25,49 +31,79 @@ const DATABASE_PORTS: Partial<Record<string, string>> = {
   27017: 'MongoDB',
   33060: 'MySQL',
 };
+/** Such as `/tmp/.s.PGSQL.5432` or `/run/mysqld/mysqld.sock`. */
 const DATABASE_SOCKET = /(?:^|\/)(?:\.s\.PGSQL\.\d+|(?:mysql|mariadb|redis|valkey|mongodb)[\w-]*\.sock)$/;
+/** Such as `postgresql://…` or `mongodb+srv://…`. */
 const DATABASE_URL = /^(?:postgres|mysql|mariadb|redis|valkey|mongodb|mssql|sqlserver|clickhouse)[\w+]*:\/\//;
+/** Each port in a URL, such as both numbers in `mongodb://a:27018,b:27019/shop`. */
+const PORT_IN_URL = /(?<=:)\d+(?![^\s/?,;])/g;
+/** Captures the host and the port of `localhost:1025` or `[::1]:1025`. */
+const HOST_AND_PORT = /^\[?([\w.:-]*?)]?:(\d+)$/;
+/** A path that begins with `/`, `./` or `../`, and goes on after that. */
+const EXPLICIT_PATH = /^\.{0,2}\/./;
+const PATH_PREFIX = /^\.{0,2}\//;
 
-/** Throws a UsageError unless the address is a port on loopback or the path of a socket, and not that of a database. */
+/** Parses one value of `--allow`. Throws a UsageError unless it is a loopback port or a socket, and not a database. */
 export function parseAllowed(address: string): Destination {
-  const [, host = '', port = ''] = /^\[?([\w.:-]*?)]?:(\d+)$/.exec(address) ?? [];
-  const isPath = /^\.{0,2}\/./.test(address);
-  if (!isPath && (host === '' || Number(port) < 1 || Number(port) > PORT_MAX))
+  const [, host = '', port = ''] = HOST_AND_PORT.exec(address) ?? [];
+  const isPath = EXPLICIT_PATH.test(address);
+  const isValidPort = Number(port) >= 1 && Number(port) <= PORT_MAX;
+  const isHostAndPort = host !== '' && isValidPort;
+  if (!isPath && !isHostAndPort)
     throw new UsageError(
       '--allow: expected a port on loopback, such as localhost:1025, or the path of a socket, such as ./mail.sock, ' +
         `got "${address}"; repeat the option for more services`,
     );
-  const to = isPath ? { host: '', endpoint: address } : { host, endpoint: String(Number(port)) };
-  if (!isLocal(to))
+  const destination = isPath ? { host: '', endpoint: address } : { host, endpoint: String(Number(port)) };
+  if (!isLocal(destination))
     throw new UsageError(
       `--allow: ${address} is not on loopback, so it may be a real service; run a test service on localhost, ` +
         'or mock the call',
     );
-  if (isDatabase(to, {}))
+  if (isDatabase(destination, {})) {
+    const database = DATABASES_BY_PORT[destination.endpoint] ?? 'a database';
     throw new UsageError(
-      `--allow: ${address} is the usual address of ${DATABASE_PORTS[to.endpoint] ?? 'a database'}, and copies may ` +
+      `--allow: ${address} is the usual address of ${database}, and copies may ` +
         'reach only the databases that splitbrain starts; remove it',
     );
-  return to;
+  }
+  return destination;
 }
 
-/** The value of `--allow` that lets copies reach this destination, or undefined if none does. */
-export function suggestAllowed(to: Destination, env: NodeJS.ProcessEnv): string | undefined {
-  const isAbstractSocket = to.endpoint.startsWith('\0');
-  if (!isLocal(to) || isAbstractSocket || isDatabase(to, env)) return undefined;
-  if (to.host === '') return /^\.{0,2}\//.test(to.endpoint) ? to.endpoint : `./${to.endpoint}`;
-  return to.host.includes(':') ? `[${to.host}]:${to.endpoint}` : formatDestination(to);
+/** Returns the value of `--allow` that lets copies reach this destination, or undefined if none does. */
+export function suggestAllowed(destination: Destination, env: NodeJS.ProcessEnv): string | undefined {
+  if (!canBeAllowed(destination, env)) return undefined;
+  const { host, endpoint } = destination;
+  if (host === '') return PATH_PREFIX.test(endpoint) ? endpoint : `./${endpoint}`;
+  const isIpv6 = host.includes(':');
+  return isIpv6 ? `[${host}]:${endpoint}` : formatDestination(destination);
 }
 
-/** A port is allowed under each name of loopback, because `localhost` may resolve to any of them. */
-export function isAllowed(to: Destination, allowed: readonly Destination[], env: NodeJS.ProcessEnv): boolean {
-  const locate = ({ host, endpoint }: Destination): string => (host === '' ? resolve(endpoint) : endpoint);
-  return allowed.some((other) => locate(other) === locate(to)) && suggestAllowed(to, env) !== undefined;
+/** Hosts are not compared, because `localhost` may resolve to any loopback address. */
+export function isAllowed(
+  destination: Destination,
+  allowed: readonly Destination[],
+  env: NodeJS.ProcessEnv,
+): boolean {
+  const isListed = allowed.some((entry) => toPortOrAbsolutePath(entry) === toPortOrAbsolutePath(destination));
+  return isListed && canBeAllowed(destination, env);
 }
 
+function toPortOrAbsolutePath({ host, endpoint }: Destination): string {
+  return host === '' ? resolve(endpoint) : endpoint;
+}
+
+function canBeAllowed(destination: Destination, env: NodeJS.ProcessEnv): boolean {
+  // The name of an abstract socket begins with a NUL character, which no command line can contain.
+  const isAbstractSocket = destination.endpoint.startsWith('\0');
+  if (!isLocal(destination) || isAbstractSocket) return false;
+  return !isDatabase(destination, env);
+}
+
+/** Whether the address is usual for a database, or has the port of a database URL in the tests' environment `env`. */
 function isDatabase({ host, endpoint }: Destination, env: NodeJS.ProcessEnv): boolean {
   if (host === '') return DATABASE_SOCKET.test(endpoint);
   const urls = Object.values(env).filter((value = '') => DATABASE_URL.test(value));
-  const ports = urls.join(' ').match(/(?<=:)\d+(?![^\s/?,;])/g);
-  return endpoint in DATABASE_PORTS || ports?.includes(endpoint) === true;
+  const ports = urls.join(' ').match(PORT_IN_URL);
+  return endpoint in DATABASES_BY_PORT || ports?.includes(endpoint) === true;
 }

@@ -1,4 +1,12 @@
-/** Runs the user's test command with the preloaded script, and keeps the connections to its processes. */
+/**
+ * Starts the user's test command for run.ts, with the preload script (preload/) in each of its Node processes, and
+ * keeps the channels over which those processes and the harness call each other (protocol.ts).
+ *
+ * It also watches for *foreign* connections, and stops the command at the first one. A connection is foreign if it may
+ * lead to a database that splitbrain has not started, and cannot be redirected. A request that is sent again for a race
+ * (a *copy*) could then change the user's real data. There are three sources of such reports: the preload script, the
+ * barrier (which intercepts `connect` on Linux), and this file, which looks for the connections of native drivers.
+ */
 import { randomUUID } from 'node:crypto';
 import { realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { type Socket, createServer } from 'node:net';
@@ -19,108 +27,111 @@ import { writeWrappers } from '../../../project/wrappers.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
 import { listSearchPath, runSender } from '../record/senders.ts';
 import { PATIENT_MS } from '../../profile/profile.ts';
-import { UNCACHED } from './monorepo.ts';
+import { MONOREPO_VARIABLES } from './monorepo.ts';
 import {
-  type Caller,
   type HarnessCalls,
+  type PreloadSettings,
   type ProcessCalls,
   RACING_FILE,
-  type Settings,
+  type RemoteCaller,
   listEvents,
   openChannel,
 } from './protocol.ts';
 
-const MAIN = fileURLToPath(moduleBeside(import.meta.url, './preload/preload-main'));
-/** A process that waits for its child with `execSync` does not respond. */
-const RESPONSE_MS = 10_000;
+const PRELOAD_ENTRY = fileURLToPath(moduleBeside(import.meta.url, './preload/preload-main'));
+/** How long a broadcast waits for replies. A process that is blocked in `execSync` does not reply at all. */
+const BROADCAST_TIMEOUT_MS = 10_000;
+/** How often the reports of foreign connections are read. That only takes a look at two files. */
 const FOREIGN_POLL_MS = 100;
-/** Without /proc, each look starts a program. */
+/** How often the processes' sockets are listed. That is costly where /proc is missing, because it starts `lsof`. */
 const NATIVE_POLL_MS = 500;
 
-export type TestProcess = Caller<ProcessCalls>;
+/** Calls a function in one process of the tests. It also serves as the identity of that process. */
+export type TestProcess = RemoteCaller<ProcessCalls>;
 
+/** A connection that a process has open, although its JavaScript code has not opened it. */
 interface NativeConnection {
-  readonly from: TestProcess;
-  /** Of the server. */
-  readonly port: number;
+  readonly testProcess: TestProcess;
+  readonly serverPort: number;
 }
 
 interface CommandOptions
-  extends InstanceSettings, Pick<Settings, 'allowed' | 'files' | 'timeoutMsMin' | 'tracer'> {
+  extends InstanceSettings, Pick<PreloadSettings, 'allowed' | 'files' | 'timeoutMsMin' | 'tracer'> {
+  /** A command line for the shell. */
   readonly command: string;
   readonly outputFile: string;
+  /** Stops the command. */
   readonly signal: AbortSignal;
-  readonly createCalls: (from: TestProcess) => Omit<HarnessCalls, 'greet'>;
+  /** Returns the functions that a newly connected process may call. */
+  readonly createCalls: (testProcess: TestProcess) => Omit<HarnessCalls, 'greet'>;
 }
 
+/** Call `run` once, and `close` in any case. */
 export class TestCommand {
   readonly #marks = new RunMarks(`tests-${randomUUID()}`);
+  /** The directory that the harness shares with the tests' processes. */
   readonly #directory = realpathSync(this.#marks.privateDirectory());
   readonly #secret = randomUUID();
   readonly #server = createServer();
   readonly #sockets = new Set<Socket>();
-  /** Of the processes that have tests or a server. */
+  /** The process id of each connected process. A process connects if it runs tests or serves requests. */
   readonly #pids = new Map<TestProcess, number>();
-  /** Those that have served a request. */
-  readonly #serving = new Set<TestProcess>();
-  #ownPorts: readonly number[] = [];
-  #native: Foreign | undefined;
+  /** The connected processes that have received a test's request, and so may be asked for copies. */
+  readonly #servingProcesses = new Set<TestProcess>();
+  /** The loopback ports of the harness and of its services. */
+  #harnessPorts: readonly number[] = [];
+  #firstNativeConnection: Foreign | undefined;
 
-  /** Whether any process has loaded the script. */
+  /** Whether any process has loaded the preload script. */
   get wasLoaded(): boolean {
     return listEvents(this.#directory, 'loaded').length > 0;
   }
 
+  /** The tasks of Turborepo or Nx in which a process has loaded the preload script. */
   get loadedTasks(): string[] {
     return listEvents(this.#directory, 'task');
   }
 
-  /** Returns the exit code, or the name of the signal. */
+  /** Resolves to the command's exit code, or to the name of the signal that has ended it. */
   async run(options: CommandOptions): Promise<number | string> {
-    const { command, env, ports, files, timeoutMsMin, tracer, outputFile, signal } = options;
+    const { command, env, ports, allowed, files, timeoutMsMin, tracer, outputFile, signal } = options;
     this.#server.on('connection', (socket) => this.#accept(socket, options));
     const port = await listenOnLoopback(this.#server);
-    this.#ownPorts = [port, tracer?.port ?? port, ...ports];
+    this.#harnessPorts = [port, tracer?.port ?? port, ...ports];
     const routes = JSON.parse(env[ROUTES_VARIABLE]) as Routes;
-    const settings: Settings = {
+    const script = await this.#writePreloadScript({
       directory: this.#directory,
       port,
       secret: this.#secret,
-      ownPorts: this.#ownPorts,
+      harnessPorts: this.#harnessPorts,
       routes,
-      allowed: options.allowed,
+      allowed,
       lateMsMax: PATIENT_MS,
       files,
       timeoutMsMin,
       tracer,
-    };
-    const script = join(this.#directory, PRELOAD_FILE);
-    writeFileSync(script, `const SETTINGS = ${JSON.stringify(settings)};\n${await bundleRedirect(MAIN)}`);
-    const option = `--require ${JSON.stringify(script)}`;
-    const { NODE_OPTIONS: given = '', PATH: path } = { ...process.env, ...env };
-    const wrappers = join(this.#directory, 'bin');
-    writeWrappers(wrappers, listSearchPath(path), option, routes, env);
-    const PATH = [wrappers, listSearchPath(path)].join(delimiter);
-    const NODE_OPTIONS = `${option} ${given}`.trim();
-    const enclose = await prepareBarrier();
+    });
+    const variables = this.#prepareEnvironment(script, routes, env);
+    const encloseInBarrier = await prepareBarrier();
     const barrier = {
       directory: this.#directory,
-      routes: { ...routes, ownPorts: [...routes.ownPorts, ...this.#ownPorts] },
+      routes: { ...routes, ownPorts: [...routes.ownPorts, ...this.#harnessPorts] },
     };
-    // Drivers retry a refused connection for minutes.
+    // Refusing a foreign connection would not end the tests soon, because drivers retry for minutes.
     const stop = new AbortController();
-    const watch = setInterval(() => this.#foreign && stop.abort(), FOREIGN_POLL_MS);
-    const variables = { ...env, ...UNCACHED, PATH, NODE_OPTIONS };
+    const foreignPoll = setInterval(() => {
+      if (this.#reportedForeignConnection) stop.abort();
+    }, FOREIGN_POLL_MS);
     const running = runSender(
       redirectUrls(command, routes),
       variables,
       outputFile,
       AbortSignal.any([signal, stop.signal]),
-      { enclose: (start) => enclose(start, barrier) },
+      { enclose: (start) => encloseInBarrier(start, barrier) },
     );
-    void this.#watchNative(stop.signal);
+    void this.#watchNativeConnections(stop.signal);
     return running.finally(() => {
-      clearInterval(watch);
+      clearInterval(foreignPoll);
       stop.abort();
     });
   }
@@ -131,87 +142,131 @@ export class TestCommand {
     this.#marks.remove();
   }
 
-  /** After an error the guard stays, because a copy may still be at work. */
+  /**
+   * Does work that sends copies. Meanwhile, a flag makes every process refuse what copies must not do
+   * (preload/guard.ts). If the work throws, the flag stays on purpose, because a copy may still be running.
+   */
   async whileRacing(work: () => Promise<void>): Promise<void> {
     const flag = join(this.#directory, RACING_FILE);
     writeFileSync(flag, '');
-    await this.tellAll('beginRace');
+    await this.broadcast('beginRace');
     await work();
     rmSync(flag);
   }
 
-  tellAll(name: 'beginRace' | 'endSegment'): Promise<void> {
-    const responses = [...this.#serving].map((call) => call(name));
-    return settledWithin(Promise.allSettled(responses), RESPONSE_MS);
+  /** Calls a function in each process that has received a request. Errors and missing replies are ignored. */
+  broadcast(name: 'beginRace' | 'endSegment'): Promise<void> {
+    const replies = [...this.#servingProcesses].map((testProcess) => testProcess(name));
+    return settledWithin(Promise.allSettled(replies), BROADCAST_TIMEOUT_MS);
   }
 
-  async findForeign(): Promise<Foreign | undefined> {
-    for (const connection of await this.#listNative()) await this.#noteNative(connection);
-    return this.#foreign;
+  /** Checks the processes' sockets once more, and returns a foreign connection if there has been any. */
+  async findForeignConnection(): Promise<Foreign | undefined> {
+    for (const connection of await this.#listNativeConnections())
+      await this.#noteNativeConnection(connection);
+    return this.#reportedForeignConnection;
   }
 
-  /** A connection of Node may show a moment before its process has told of it, so only a lasting connection counts. */
-  async #watchNative(signal: AbortSignal): Promise<void> {
-    let earlier: NativeConnection[] = [];
+  /** Returns the path of the script. */
+  async #writePreloadScript(settings: PreloadSettings): Promise<string> {
+    const script = join(this.#directory, PRELOAD_FILE);
+    const bundle = await bundleRedirect(PRELOAD_ENTRY);
+    writeFileSync(script, `const SETTINGS = ${JSON.stringify(settings)};\n${bundle}`);
+    return script;
+  }
+
+  /**
+   * Returns the command's environment variables, in which NODE_OPTIONS loads the script. PATH begins with wrappers that
+   * redirect clients such as `psql`, and that give the option to `node` again if NODE_OPTIONS gets overwritten.
+   */
+  #prepareEnvironment(script: string, routes: Routes, env: InstanceSettings['env']): Record<string, string> {
+    const requireOption = `--require ${JSON.stringify(script)}`;
+    const { NODE_OPTIONS: userOptions = '', PATH: userPath } = { ...process.env, ...env };
+    const searchPath = listSearchPath(userPath);
+    const wrapperDirectory = join(this.#directory, 'bin');
+    writeWrappers(wrapperDirectory, searchPath, requireOption, routes, env);
+    return {
+      ...env,
+      ...MONOREPO_VARIABLES,
+      PATH: [wrapperDirectory, searchPath].join(delimiter),
+      NODE_OPTIONS: `${requireOption} ${userOptions}`.trim(),
+    };
+  }
+
+  /**
+   * A connection that JavaScript has opened may show in the system's list a moment before its process reports it. So a
+   * connection counts as native only if two successive polls see it.
+   */
+  async #watchNativeConnections(signal: AbortSignal): Promise<void> {
+    let previousPorts: number[] = [];
     while (!signal.aborted) {
-      const present = await this.#listNative().catch(() => []);
-      const lasting = present.find(({ port }) => earlier.some((connection) => connection.port === port));
-      if (lasting !== undefined) await this.#noteNative(lasting);
-      earlier = present;
+      const connections = await this.#listNativeConnections().catch(() => []);
+      const lasting = connections.find(({ serverPort }) => previousPorts.includes(serverPort));
+      if (lasting !== undefined) await this.#noteNativeConnection(lasting);
+      previousPorts = connections.map(({ serverPort }) => serverPort);
       await sleep(NATIVE_POLL_MS, signal);
     }
   }
 
-  /** A native driver, such as pg-native, connects past the guard. Only the system knows such connections. */
-  async #listNative(): Promise<NativeConnection[]> {
-    const sockets = await socketsOf([...this.#pids.values()], true);
-    const listening = new Set(listEvents(this.#directory, 'listens').map(Number));
-    const dialled = listEvents(this.#directory, 'dials').map(Number);
-    const known = new Set([...this.#ownPorts, ...listening, ...dialled]);
-    let serverPorts: ReadonlyMap<number, number> | undefined;
-    const unknown = sockets.flatMap(({ pid, port, peerPort }) => {
-      if (peerPort === undefined || listening.has(port) || known.has(peerPort)) return [];
-      serverPorts ??= new Map(readReports(this.#directory, 'relays'));
-      const serverPort = serverPorts.get(peerPort) ?? peerPort;
-      return known.has(serverPort) ? [] : { pid, port: serverPort };
+  /**
+   * A native driver, such as pg-native, connects without passing the preload script. So this asks the operating system
+   * for the processes' sockets, and leaves out each socket that the harness or the script can account for.
+   */
+  async #listNativeConnections(): Promise<NativeConnection[]> {
+    const includesRemoteHosts = true;
+    const sockets = await socketsOf([...this.#pids.values()], includesRemoteHosts);
+    const listeningPorts = new Set(listEvents(this.#directory, 'listens').map(Number));
+    const dialledPorts = listEvents(this.#directory, 'dials').map(Number);
+    const knownPorts = new Set([...this.#harnessPorts, ...listeningPorts, ...dialledPorts]);
+    let serverPortsByRelayPort: ReadonlyMap<number, number> | undefined;
+    const unknownSockets = sockets.flatMap(({ pid, port, peerPort }) => {
+      const isServerSide = peerPort === undefined || listeningPorts.has(port);
+      if (isServerSide || knownPorts.has(peerPort)) return [];
+      // Behind the barrier, the socket's peer is a relay in front of the real server.
+      serverPortsByRelayPort ??= new Map(readReports(this.#directory, 'relays'));
+      const serverPort = serverPortsByRelayPort.get(peerPort) ?? peerPort;
+      return knownPorts.has(serverPort) ? [] : { pid, serverPort };
     });
-    return [...this.#pids].flatMap(([from, pid]) =>
-      unknown.filter((socket) => socket.pid === pid).map(({ port }) => ({ from, port })),
+    return [...this.#pids].flatMap(([testProcess, pid]) =>
+      unknownSockets
+        .filter((socket) => socket.pid === pid)
+        .map(({ serverPort }) => ({ testProcess, serverPort })),
     );
   }
 
-  async #noteNative({ from, port }: NativeConnection): Promise<void> {
-    const variables = await from('findVariables', port).catch(() => []);
-    this.#native ??= { cause: 'native', port, variables };
+  async #noteNativeConnection({ testProcess, serverPort }: NativeConnection): Promise<void> {
+    const variables = await testProcess('findVariables', serverPort).catch(() => []);
+    this.#firstNativeConnection ??= { cause: 'native', port: serverPort, variables };
   }
 
-  get #foreign(): Foreign | undefined {
+  get #reportedForeignConnection(): Foreign | undefined {
     return (
       listEvents(this.#directory, 'foreign').at(0) ??
       readReports(this.#directory, 'foreign').at(0) ??
-      this.#native
+      this.#firstNativeConnection
     );
   }
 
+  /** A new channel offers only `greet`. The other functions are added once the process has sent the right secret. */
   #accept(socket: Socket, { createCalls }: CommandOptions): void {
-    const calls: Partial<HarnessCalls> = {
+    const offeredCalls: Partial<HarnessCalls> = {
       greet: (secret, pid) => {
         if (secret !== this.#secret) return void socket.destroy();
-        this.#pids.set(from, pid);
-        const allowed = createCalls(from);
-        Object.assign(calls, allowed);
-        calls.request = (...args) => {
-          this.#serving.add(from);
-          return allowed.request(...args);
+        this.#pids.set(testProcess, pid);
+        const calls = createCalls(testProcess);
+        Object.assign(offeredCalls, calls);
+        offeredCalls.announceRequest = (...args) => {
+          this.#servingProcesses.add(testProcess);
+          return calls.announceRequest(...args);
         };
       },
     };
-    const from = openChannel<ProcessCalls>(socket, calls);
+    const testProcess = openChannel<ProcessCalls>(socket, offeredCalls);
     this.#sockets.add(socket);
     socket.on('close', () => {
       this.#sockets.delete(socket);
-      this.#serving.delete(from);
-      this.#pids.delete(from);
+      this.#servingProcesses.delete(testProcess);
+      this.#pids.delete(testProcess);
     });
   }
 }

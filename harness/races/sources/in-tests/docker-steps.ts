@@ -1,61 +1,99 @@
 /**
- * Takes the steps that start containers out of a test command, such as the first half of `docker compose up -d &&
- * vitest`. It follows the scripts of package.json. The result is only suggested to the user, and never run.
+ * Removes the steps that manage containers from a test command, so that `docker compose up -d && vitest` becomes
+ * `vitest`. splitbrain starts the databases itself, so server-failures.ts suggests the shorter command if Docker is
+ * missing. A call of a package.json script, such as `npm test`, is replaced by the script's text if that has such
+ * steps.
+ *
+ * A *step* is a part of a command line between `&&`, `||`, `;` and newlines. Regular expressions approximate the
+ * shell's grammar. That is enough, because the result is only shown to the user, and never run.
  */
 import { quoted } from '../../../base/shell.ts';
 
+/** The `scripts` of a package.json. */
 type Scripts = Readonly<Partial<Record<string, string>>>;
 
-const QUOTED = String.raw`'[^']*'|"(?:[^"\\]|\\.)*"`;
+const QUOTED_TEXT = String.raw`'[^']*'|"(?:[^"\\]|\\.)*"`;
+/** A subshell, a loop or an `if`, which stays in one piece although it contains operators. */
 const BLOCK = String.raw`\([^()]*\)|\b(?:until|while|for)\s.*?;\s*done\b|\bif\s.*?;\s*fi\b`;
-/** The operator before a step, and the step. */
-const STEP = new RegExp(String.raw`(^|&&|\|\||[;\n])((?:${QUOTED}|${BLOCK}|(?!&&|\|\|)[^;\n])*)`, 'g');
-const DOCKER =
+/** Captures the operator before a step (empty for the first step), and the step. */
+const STEP = new RegExp(String.raw`(^|&&|\|\||[;\n])((?:${QUOTED_TEXT}|${BLOCK}|(?!&&|\|\|)[^;\n])*)`, 'g');
+/** Such as `docker compose up`, `docker-compose down` or `podman run`, but not `docker build`. */
+const CONTAINER_COMMAND =
   /(?:^|[\s(])(?:docker|podman)(?:-compose\s|\s+(?:compose|run|start|stop|rm|exec|container|pull)\s)/;
-/** These wait for the port of a container, which nothing would open. */
-const WAIT = /\b(?:wait-on|wait-port|wait-for(?:-it)?|pg_isready|mysqladmin|nc -z)\b(?!.*\bhttps?[:-])/;
-const CALL =
+/** Such as `wait-on tcp:5432`, which would wait forever without the container. A wait for an HTTP server is kept. */
+const WAIT_FOR_CONTAINER =
+  /\b(?:wait-on|wait-port|wait-for(?:-it)?|pg_isready|mysqladmin|nc -z)\b(?!.*\bhttps?[:-])/;
+/** For `CI=1 npm run e2e -- --bail`, it captures the prefix `CI=1 `, the name `e2e` and the arguments ` --bail`. */
+const SCRIPT_CALL =
   /^(.*?)\b(?:npm|pnpm|yarn|bun)\s+(?:(?:run(?:-script)?|-s|--silent)\s+)*(\S+)(?:\s+--(?!\S))?(.*)$/;
-const SEQUENCE = /^(?:run-s|npm-run-all(?: -s| --serial)?) ([\w:. -]+)$/;
+/** For `run-s up unit`, which runs several scripts in turn, it captures the names `up unit`. */
+const SCRIPT_SEQUENCE = /^(?:run-s|npm-run-all(?: -s| --serial)?) ([\w:. -]+)$/;
+/** Syntax that would also affect the neighbouring scripts if the script were simply joined to them with `&&`. */
+const NEEDS_SUBSHELL = /;|\|\||\bcd /;
 
-export interface Remainder {
+export interface CommandWithoutDocker {
+  /** The removed steps that call Docker or Podman. */
   readonly dockerSteps: readonly string[];
-  /** Empty if nothing else is left. */
+  /** What is left of the command. It is empty if every step was removed. */
   readonly command: string;
 }
 
-export function removeDockerSteps(command: string, scripts: Scripts): Remainder {
-  const dockerSteps: string[] = [];
+export function removeDockerSteps(command: string, scripts: Scripts): CommandWithoutDocker {
+  const rewriter = new CommandRewriter(scripts);
+  return { command: rewriter.rewriteCommand(command, []), dockerSteps: rewriter.dockerSteps };
+}
 
-  /** @param callers the scripts that are being read, because a script may call itself */
-  const rewrite = (text: string, callers: readonly string[]): string => {
-    const steps = [...text.matchAll(STEP)]
-      .map(([, operator, step]) => ({ operator, step: rewriteStep(step.trim(), callers) }))
-      .filter(({ step }) => step !== '');
-    const separate = (operator: string): string => (/[;\n]/.test(operator) ? '; ' : ` ${operator} `);
-    return steps.map(({ operator, step }, at) => (at === 0 ? step : separate(operator) + step)).join('');
-  };
+/** In each method, `callers` names the scripts that are being expanded, because a script may call itself. */
+class CommandRewriter {
+  readonly dockerSteps: string[] = [];
+  readonly #scripts: Scripts;
 
-  const rewriteStep = (step: string, callers: readonly string[]): string => {
-    const words = step.replaceAll(new RegExp(QUOTED, 'g'), '');
-    if (DOCKER.test(words)) dockerSteps.push(step);
-    if (DOCKER.test(words) || WAIT.test(words)) return '';
-    const sequence = SEQUENCE.exec(step)?.[1].split(/ +/);
-    if (sequence?.every((name) => Object.hasOwn(scripts, name)) === true)
-      return rewrite(sequence.map((name) => `npm run ${name}`).join(' && '), callers);
-    const [, prefix = '', name = '', rest = ''] = CALL.exec(step) ?? [];
+  constructor(scripts: Scripts) {
+    this.#scripts = scripts;
+  }
+
+  rewriteCommand(command: string, callers: readonly string[]): string {
+    let rewritten = '';
+    for (const [, operator, originalStep] of command.matchAll(STEP)) {
+      const step = this.#rewriteStep(originalStep.trim(), callers);
+      if (step === '') continue;
+      const separator = operator === ';' || operator === '\n' ? '; ' : ` ${operator} `;
+      rewritten += rewritten === '' ? step : separator + step;
+    }
+    return rewritten;
+  }
+
+  /** Returns an empty string if the step is removed. */
+  #rewriteStep(step: string, callers: readonly string[]): string {
+    // Quoted text may merely mention Docker, as in `jest -t 'docker compose up'`.
+    const unquotedText = step.replaceAll(new RegExp(QUOTED_TEXT, 'g'), '');
+    if (CONTAINER_COMMAND.test(unquotedText)) {
+      this.dockerSteps.push(step);
+      return '';
+    }
+    if (WAIT_FOR_CONTAINER.test(unquotedText)) return '';
+    const sequence = SCRIPT_SEQUENCE.exec(step)?.[1].split(/ +/);
+    if (sequence?.every((name) => Object.hasOwn(this.#scripts, name)) === true)
+      return this.rewriteCommand(sequence.map((name) => `npm run ${name}`).join(' && '), callers);
+    return this.#rewriteScriptCall(step, callers);
+  }
+
+  /** Returns the step unchanged unless it calls a script that changes, or whose `pre` or `post` script changes. */
+  #rewriteScriptCall(step: string, callers: readonly string[]): string {
+    const scripts = this.#scripts;
+    const [, prefix = '', name = '', args = ''] = SCRIPT_CALL.exec(step) ?? [];
     if (!Object.hasOwn(scripts, name) || callers.includes(name)) return step;
-    const parts = [scripts[`pre${name}`], `${scripts[name]}${rest}`, scripts[`post${name}`]].flatMap(
-      (part) => part?.trim() ?? [],
+    const originals = [scripts[`pre${name}`], `${scripts[name]}${args}`, scripts[`post${name}`]].flatMap(
+      (script) => script?.trim() ?? [],
     );
-    const rewritten = parts.map((part) => rewrite(part, [...callers, name]));
-    if (rewritten.every((part, at) => part === parts[at])) return step;
-    const kept = rewritten.filter((part) => part !== '');
-    // Each script has its own shell, which keeps its `cd`, `exit` and `||` to itself.
-    const isolate = (part: string): string => (/;|\|\||\bcd /.test(part) ? `(${part})` : part);
-    const joined = kept.map(isolate).join(' && ');
-    return prefix === '' || joined === '' ? joined : `${prefix}sh -c ${quoted(joined)}`;
-  };
-
-  return { command: rewrite(command, []), dockerSteps };
+    const rewritten = originals.map((script) => this.rewriteCommand(script, [...callers, name]));
+    if (rewritten.every((script, index) => script === originals[index])) return step;
+    const inlined = rewritten
+      .filter((script) => script !== '')
+      .map((script) => (NEEDS_SUBSHELL.test(script) ? `(${script})` : script))
+      .join(' && ');
+    if (prefix === '' || inlined === '') return inlined;
+    // A prefix such as `CI=1` must apply to all of the inlined steps.
+    return `${prefix}sh -c ${quoted(inlined)}`;
+  }
 }

@@ -1,6 +1,11 @@
 /**
- * Sends one copy of each request of a state. The application's memory and the test's mocks are as the test has left
- * them, so a copy may take another path than the test's own request. It would then pass without testing anything.
+ * Checks that a test's requests still work when they are sent again (as *copies*), before search.ts races them. The
+ * databases can be reset, but the application's memory and the test's mocks stay as the test has left them. So a copy
+ * may hit a cache or a rate limit, and take another path than the original request. Its races would then pass without
+ * testing anything.
+ *
+ * The races begin at a *starting state*: the data just before one request of the test, which is called the *writer*.
+ * The writer is paired with itself, and with *neighbours*, which are related requests of the same test.
  */
 import { ALONE } from '../../observation/observation.ts';
 import { type InTable, hasTable } from '../../observation/state.ts';
@@ -11,54 +16,71 @@ import { type RecordedSelection, describeUnraced } from '../record/coverage.ts';
 import { findOccurrence } from '../record/states.ts';
 import type { AppSession, Trial } from '../../execution/app-session.ts';
 
-/** Returns the pairs that can be raced. Any other pair is unknown, or is dropped if it has nothing to race. */
+/**
+ * Sends one copy of each selected request alone, and returns the selection with only the pairs that can be raced. The
+ * tally, which collects the results, is told why each other pair is left out. The session must be in the starting
+ * state.
+ */
 export async function sendFirstCopies(
   selection: RecordedSelection,
   session: AppSession,
   tally: Tally,
 ): Promise<StateTask> {
-  const { name, tables } = selection.state.writer;
-  const firstRuns: Trial[] = [];
+  const { writer } = selection.state;
+  const neighbourTrials: Trial[] = [];
 
+  /** Returns whether the neighbour can be raced with the writer. */
   async function tryNeighbour(neighbour: string, pair: Pair): Promise<boolean> {
-    const { other } = findOccurrence(selection.state, pair);
-    const run = await session.run([neighbour], ALONE);
-    firstRuns.push(run);
-    const lead = `${neighbour} was not raced with ${name}`;
-    const obstacle = other.findObstacle?.();
-    if (obstacle !== undefined) {
-      tally.markUnknown(pair, `${lead}: ${obstacle}`);
+    const { other: original } = findOccurrence(selection.state, pair);
+    const trial = await session.run([neighbour], ALONE);
+    neighbourTrials.push(trial);
+    const notRaced = `${neighbour} was not raced with ${writer.name}`;
+    const forbiddenAction = original.findObstacle?.();
+    if (forbiddenAction !== undefined) {
+      tally.markUnknown(pair, `${notRaced}: ${forbiddenAction}`);
       return false;
     }
-    if (other.tables.length > 0 || session.profile.noise.hasEffect(run)) return true;
-    // It writes in neither state, as a request with invalid input does.
+    const hasWrittenInTest = original.tables.length > 0;
+    if (hasWrittenInTest || session.profile.noise.hasEffect(trial)) return true;
+    // The neighbour writes neither in the test nor here, perhaps because its input is invalid. It cannot race.
     tally.drop(pair);
-    if (run.outcomes[0].type === 'failed') tally.note(`${lead}, because it fails if it comes first.`);
+    if (trial.outcomes[0].type === 'failed') tally.note(`${notRaced}, because it fails if it comes first.`);
     return false;
   }
 
   const pairs = [];
   for (const pair of selection.pairs) {
-    const neighbour = pair.find((other) => other !== name);
+    const neighbour = pair.find((name) => name !== writer.name);
     if (neighbour === undefined || (await tryNeighbour(neighbour, pair))) pairs.push(pair);
   }
-  if (pairs.length + selection.singles.length === 0) return { ...selection, pairs, firstRuns };
-  const copy = await session.run([name], ALONE, { isCareful: true });
-  const obstacle = findObstacle(copy, tables, session);
-  if (obstacle !== undefined) tally.markUnknown([name], describeUnraced(name, obstacle));
-  return { ...selection, pairs: obstacle === undefined ? pairs : [], firstRuns: [copy, ...firstRuns] };
+  const isNothingLeft = pairs.length === 0 && selection.singles.length === 0;
+  if (isNothingLeft) return { ...selection, pairs, firstRuns: neighbourTrials };
+
+  const writerTrial = await session.run([writer.name], ALONE, { isCareful: true });
+  const difference = describeDifference(writerTrial, writer.tables, session);
+  if (difference !== undefined) tally.markUnknown([writer.name], describeUnraced(writer.name, difference));
+  return {
+    ...selection,
+    pairs: difference === undefined ? pairs : [],
+    firstRuns: [writerTrial, ...neighbourTrials],
+  };
 }
 
-function findObstacle(
+/**
+ * Says how the writer's copy differs from the original, which succeeded and wrote to these tables. Undefined if not.
+ */
+function describeDifference(
   { outcomes, changes }: Trial,
-  tables: readonly InTable[],
+  originalTables: readonly InTable[],
   session: AppSession,
 ): string | undefined {
   const [{ type, message }] = outcomes;
   if (type === 'failed') return `its copy failed (${message})`;
   if (type === 'refused') return session.explainUnrepeated(`its copy was refused (${message})`);
-  // The test's own request may have been recorded while its job was still in the queue.
-  const lost = tables.find((table) => !hasTable(changes, table) && !session.profile.queues.has(table));
-  if (lost === undefined) return undefined;
-  return session.explainUnrepeated(`its copy did not write to \`${lost.table}\``);
+  // A job queue's table does not count: the original may have been recorded while its job was still in the queue.
+  const unwritten = originalTables.find(
+    (table) => !hasTable(changes, table) && !session.profile.queues.has(table),
+  );
+  if (unwritten === undefined) return undefined;
+  return session.explainUnrepeated(`its copy did not write to \`${unwritten.table}\``);
 }

@@ -1,16 +1,23 @@
 /**
- * Picks the first error from the output of tests. Applications log errors in tests that pass, so a runner's own report
- * of a failure comes before any line that only looks like an error.
+ * Picks the first error from the output of the user's tests, so that messages.ts can quote it in one line. Applications
+ * also log errors in tests that pass. So a failure that the test runner itself reports is preferred to any line that
+ * only looks like an error.
  */
 import { stripVTControlCharacters } from 'node:util';
 import { hidePasswords } from '../../../base/passwords.ts';
 
-const LINES_MAX = 7;
-const LENGTH_MAX = 350;
-/** Turborepo's `api:test: `. */
+/** The limits of a quote. It should hold a test's title and a short assertion, and still fit into a summary. */
+const QUOTE_MAX = { lines: 7, characters: 350 };
+/** How many lines are quoted from the end of an output that shows no error. */
+const LAST_LINES = 2;
+
+/** What Turborepo puts before each line of a task, such as `api:test: `. */
 const TASK_PREFIX = /^[\w@/.-]+:[\w:-]+:(?: |$)/;
-/** Where a runner begins to report its failures. Only a line with the group `title` is a part of the first failure. */
-const HEADINGS = [
+/**
+ * The lines at which test runners begin to report their failures. If the group `title` matches, the line itself names
+ * the first failure, and is quoted. Otherwise the quote begins with the next line.
+ */
+const FAILURE_HEADINGS = [
   /^(?<title>● (?!Console$|(?:Validation|Deprecation) Warning))/, // Jest
   /^⎯+ (?:Failed (?:Tests|Suites)|Startup Error|Unhandled (?:Rejection|Error\b)|Uncaught Exception)/, // Vitest
   /^\d+ failing$/, // Mocha
@@ -19,60 +26,69 @@ const HEADINGS = [
   /^(?<title>Uncaught exception in )|^─$/, // AVA
   /^Failures:$/, // Jasmine
 ];
-/** All that node:test says of a file that has crashed. The file's own output has the error. */
-const CRASHED = /'test failed'$/;
-const ERROR = /^(?:# )?(?:Uncaught )?[\w.]*(?:error|exception)\b[^:]{0,40}: /i;
-const STACK = /^(?:# +)?(?:at |❯ |› |stack:|Require stack:|⎯|\.\.\.$)/;
-/** Excerpts of code, and the fields of TAP that tell nothing. */
+/** node:test says no more than this about a file that has crashed. The error is in the file's own output. */
+const CRASHED_FILE = /'test failed'$/;
+/** Such as `TypeError: x is not a function` or `Error [ERR_MODULE_NOT_FOUND]: …`. TAP puts `# ` before such a line. */
+const ERROR_LINE = /^(?:# )?(?:Uncaught )?[\w.]*(?:error|exception)\b[^:]{0,40}: /i;
+/** A line that ends an error's message: a stack frame in the style of any runner, or a separator. */
+const END_OF_MESSAGE = /^(?:# +)?(?:at |❯ |› |stack:|Require stack:|⎯|\.\.\.$)/;
+/** Lines that are left out of a quote: excerpts of code, such as `> 12 | expect(…)`, and TAP's metadata. */
 const CLUTTER =
   /^(?:>? ?\d+ ?[|:]|[|^]|---$|test at |(?:duration_ms|type|location|failureType|exitCode|signal):)/;
+/** npm ends the output of a failed script with such lines, which say nothing about the cause. */
+const NPM_MESSAGE = /^npm (?:error|ERR!|notice)/;
 
-/** One line, without colours and secrets. Undefined if the output shows no error. */
+/** Returns the error as one line, without colours and passwords. Returns undefined if the output shows no error. */
 export function findFirstError(output: string): string | undefined {
-  const lines = listLines(output);
-  const reported = findReported(lines);
-  const isCrash = reported.some((line) => CRASHED.test(line));
-  if (reported.length > 0 && !isCrash) return join(reported);
-  const at = lines.findIndex((line) => ERROR.test(line));
-  if (at >= 0) return join(takeMessage(lines.slice(at)));
-  return isCrash ? join(reported) : undefined;
+  const lines = splitIntoPlainLines(output);
+  const runnerReport = findRunnerReport(lines);
+  const isCrash = runnerReport.some((line) => CRASHED_FILE.test(line));
+  if (runnerReport.length > 0 && !isCrash) return joinIntoQuote(runnerReport);
+  const errorIndex = lines.findIndex((line) => ERROR_LINE.test(line));
+  if (errorIndex >= 0) return joinIntoQuote(takeMessage(lines.slice(errorIndex)));
+  return isCrash ? joinIntoQuote(runnerReport) : undefined;
 }
 
-/** Empty if there is no output. */
+/** Returns the end of the output as one line, or an empty string if there is no output. */
 export function takeLastLines(output: string): string {
-  const isOfNpm = (line: string): boolean => /^npm (?:error|ERR!|notice)/.test(line);
-  const lines = listLines(output).filter((line) => !isOfNpm(line));
-  return join(lines.slice(-2));
+  const lines = splitIntoPlainLines(output).filter((line) => !NPM_MESSAGE.test(line));
+  return joinIntoQuote(lines.slice(-LAST_LINES));
 }
 
-function listLines(output: string): string[] {
+/** Returns the non-empty lines, without colours, prefixes and indentation. */
+function splitIntoPlainLines(output: string): string[] {
   const lines = stripVTControlCharacters(output).split('\n');
   return lines.map((line) => line.replace(TASK_PREFIX, '').trim()).filter(Boolean);
 }
 
-function findReported(lines: readonly string[]): string[] {
-  for (const [at, line] of lines.entries())
-    for (const heading of HEADINGS) {
+/** Returns the lines of the first failure that a test runner reports, or an empty list. */
+function findRunnerReport(lines: readonly string[]): string[] {
+  for (const [index, line] of lines.entries())
+    for (const heading of FAILURE_HEADINGS) {
       const match = heading.exec(line);
-      if (match !== null) return takeMessage(lines.slice(match.groups?.['title'] ? at : at + 1));
+      if (match === null) continue;
+      const firstIndex = match.groups?.['title'] ? index : index + 1;
+      return takeMessage(lines.slice(firstIndex));
     }
   return [];
 }
 
+/** Returns the first lines, up to the stack trace. */
 function takeMessage(lines: readonly string[]): string[] {
   const message = [];
   for (const line of lines) {
-    if (message.length === LINES_MAX || STACK.test(line)) break;
-    // Vitest lists all tests that have the same error above it.
-    const isRepeated = message.length > 0 && line.startsWith('FAIL ');
-    if (!isRepeated && !CLUTTER.test(line)) message.push(line);
+    if (message.length === QUOTE_MAX.lines || END_OF_MESSAGE.test(line)) break;
+    // If several tests have the same error, Vitest prints a FAIL line for each of them above that error.
+    const isFurtherTitle = message.length > 0 && line.startsWith('FAIL ');
+    if (!isFurtherTitle && !CLUTTER.test(line)) message.push(line);
   }
   return message;
 }
 
-/** Cuts only between words, because reports would not recognize a part of a secret. */
-function join(lines: readonly string[]): string {
+/** A long quote is cut between words. Reports hide known secrets, and would not recognise half of a secret. */
+function joinIntoQuote(lines: readonly string[]): string {
   const text = lines.map(hidePasswords).join(' | ').replaceAll(/\s+/g, ' ');
-  if (text.length <= LENGTH_MAX) return text;
-  return `${text.slice(0, text.lastIndexOf(' ', LENGTH_MAX) + 1)}…`;
+  if (text.length <= QUOTE_MAX.characters) return text;
+  const lastSpace = text.lastIndexOf(' ', QUOTE_MAX.characters);
+  return `${text.slice(0, lastSpace + 1)}…`;
 }

@@ -1,70 +1,88 @@
-/** Says why a run of the tests is not enough for a pass, and what to do about it. */
+/**
+ * Turns the result of one run of the user's tests (run.ts) into sentences for the report of `splitbrain races`. An
+ * *unknown reason* says why the run has tested too little, and what to do about it; it makes the verdict UNKNOWN. A
+ * *note* only informs the user, and does not change the verdict.
+ */
 import { tryReadFile } from '../../../base/attempt.ts';
 import { plural } from '../../../base/words.ts';
 import { describeForeign, suggestRemedy } from '../../../project/foreign.ts';
 import type { RaceSettings } from '../../../history/external/races.ts';
 import { describeExit } from '../record/senders.ts';
-import { SERVE_HANDLER } from './direct-calls.ts';
+import { DIRECT_CALL_REMEDY } from './direct-calls.ts';
 import { findFirstError, takeLastLines } from './first-error.ts';
 import { explainSkippedTasks } from './monorepo.ts';
 import type { RunResult } from './run.ts';
 
-const NO_RUNNER =
+const NO_KNOWN_RUNNER =
   'No hook into Jest, Vitest, Mocha, AVA, lab or node:test took effect. So the requests were raced in a second ' +
   'run, and findings name no test.';
-const NOT_LOADED =
+const SCRIPT_NOT_LOADED =
   "No Node process of the tests has loaded splitbrain's script. Let their command keep NODE_OPTIONS, or use " +
   '--record for tests in another language or in a container';
-const NO_REQUEST =
+const NO_REQUESTS =
   "No request reached a server of node:http, Hono's app.request, or the inject of Fastify or hapi in the tests";
-const WITHOUT_WRITES =
-  `${NO_REQUEST}. ` +
+const NO_REQUESTS_AND_NO_WRITES =
+  `${NO_REQUESTS}. ` +
   'Name a command that runs API tests, and keeps NODE_OPTIONS. For tests of a separate server, use --record';
-const WITH_WRITES =
-  `${NO_REQUEST}, but they changed data. Handlers that tests call directly are not supported; ` +
-  `${SERVE_HANDLER}. For tests of a separate server, use --record`;
+const NO_REQUESTS_BUT_WRITES =
+  `${NO_REQUESTS}, but they changed data. Handlers that tests call directly are not supported; ` +
+  `${DIRECT_CALL_REMEDY}. For tests of a separate server, use --record`;
 
-/** @param hasPairs whether any pair was raced. At a limit, even a request that the test had refused can be. */
-export function explainRun(
+/**
+ * Returns the reasons why this run is not enough for a pass, or an empty list.
+ *
+ * `hasPairs` says whether any pair of requests was raced. That can be so although no request of the tests has written,
+ * because derived/ races a refused request after making room for it.
+ */
+export function listUnknownReasons(
   result: RunResult,
-  { migrate, tests = '' }: RaceSettings,
-  hasPairs: boolean,
+  settings: RaceSettings,
+  { hasPairs }: { readonly hasPairs: boolean },
 ): string[] {
-  const { exit, outputFile, recorder, foreign, wasLoaded, hasRaced, missingTable } = result;
+  const { foreign } = result;
   if (foreign !== undefined)
     return [
       `The tests connect to ${describeForeign(foreign)}, which cannot be redirected, so they were stopped. ` +
-        suggestRemedy(foreign, result.variables, tests),
+        suggestRemedy(foreign, result.variables, settings.tests ?? ''),
     ];
-  const output = tryReadFile(outputFile);
-  if (exit !== 0) {
-    const when = hasRaced ? 'in every run' : 'with no copy sent';
-    const remedy = migrate === undefined ? "; create the tables with --migrate '<command>'" : '';
-    const lacksTables = missingTable !== undefined && recorder.writes === 0;
-    const hint = lacksTables ? `The database said: ${missingTable}${remedy}. ` : '';
-    return [
-      `The tests' command ${describeExit(exit)} ${when}, so requests may be missing. ` +
-        `${hint}${quoteOutput(output)}Its output is in ${outputFile}`,
-    ];
-  }
-  const skipped = explainSkippedTasks(output, result.loadedTasks);
-  if (skipped.length > 0 || hasPairs) return skipped;
-  if (!wasLoaded) return [NOT_LOADED];
-  return result.hasDirectCalls
-    ? []
-    : recorder.explainEmpty(result.hasOtherWrites ? WITH_WRITES : WITHOUT_WRITES);
+  const output = tryReadFile(result.outputFile);
+  if (result.exit !== 0) return [explainFailedCommand(result, settings, output)];
+  const skippedTaskReasons = explainSkippedTasks(output, result.loadedTasks);
+  if (skippedTaskReasons.length > 0) return skippedTaskReasons;
+  if (hasPairs) return [];
+  if (!result.wasLoaded) return [SCRIPT_NOT_LOADED];
+  // run.ts has already given a reason for each route whose handler a test calls directly.
+  if (result.hasDirectCalls) return [];
+  const noRequestsReason = result.hasOtherWrites ? NO_REQUESTS_BUT_WRITES : NO_REQUESTS_AND_NO_WRITES;
+  return result.recorder.explainEmpty(noRequestsReason);
 }
 
-/** A sentence with a space after it, or nothing if the tests have printed nothing. */
+function explainFailedCommand(result: RunResult, { migrate }: RaceSettings, output: string): string {
+  const { exit, outputFile, recorder, hasRaced, missingTable } = result;
+  const when = hasRaced ? 'in every run' : 'with no copy sent';
+  const remedy = migrate === undefined ? "; create the tables with --migrate '<command>'" : '';
+  const lacksTables = missingTable !== undefined && recorder.writes === 0;
+  const hint = lacksTables ? `The database said: ${missingTable}${remedy}. ` : '';
+  return (
+    `The tests' command ${describeExit(exit)} ${when}, so requests may be missing. ` +
+    `${hint}${quoteOutput(output)}Its output is in ${outputFile}`
+  );
+}
+
+/**
+ * Returns a sentence that quotes the first error in the tests' output, or else its last lines. The sentence ends in a
+ * space, so that another sentence can follow. Returns an empty string if the tests have printed nothing.
+ */
 export function quoteOutput(output: string): string {
   const error = findFirstError(output);
   if (error !== undefined) return `The first error is "${error}". `;
-  const last = takeLastLines(output);
-  return last && `The last lines are "${last}". `;
+  const lastLines = takeLastLines(output);
+  return lastLines === '' ? '' : `The last lines are "${lastLines}". `;
 }
 
-export function listNotes({ exit, recorder, hasEndedTest, failedTests }: RunResult): string[] {
-  if (recorder.writes > 0 && !hasEndedTest) return [NO_RUNNER];
+export function listRunNotes({ exit, recorder, hasEndedTest, failedTests }: RunResult): string[] {
+  if (recorder.writes > 0 && !hasEndedTest) return [NO_KNOWN_RUNNER];
+  // A failed command gets an unknown reason instead of a note.
   if (exit !== 0 || failedTests.length === 0) return [];
   return [
     `The command succeeded, but ${plural(failedTests.length, 'test')} failed, so requests may be missing. ` +

@@ -1,6 +1,11 @@
 /**
- * One run of the user's tests. Their requests are recorded one at a time. At the end of each test, its requests are
- * raced, and the data is brought back to where the test has left it.
+ * One run of the user's test command, as search.ts starts it. The application runs inside the tests' own processes,
+ * where a preloaded script holds back each HTTP request and calls the harness (protocol.ts).
+ *
+ * This class handles those calls one at a time. It lets the application serve a request, and records what the request
+ * has changed in the databases. When a test ends, its requests form a *segment*. The run races them as its plan says
+ * (run-plan.ts), by undoing their writes and sending *copies* of them. It then restores the data as the test has left
+ * it, and lets the next test begin.
  */
 import assert from 'node:assert/strict';
 import { relative } from 'node:path';
@@ -9,7 +14,6 @@ import { sleep } from '../../../base/time.ts';
 import { ProcessTracer } from '../../../external/origins/tracer.ts';
 import type { Foreign } from '../../../project/foreign.ts';
 import type { TestName } from '../../../history/external/races.ts';
-import type { StartingState } from '../../planning/starting-state.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { type Coverage, withRedo } from '../record/coverage.ts';
 import { BODY_MIB_MAX, type Exchange } from '../record/exchange.ts';
@@ -19,85 +23,77 @@ import type { AppSession } from '../../execution/app-session.ts';
 import { parseAllowed } from './allow.ts';
 import { TestCommand, type TestProcess } from './command.ts';
 import { type Sample, takeSample } from './derived/sample.ts';
-import { DIRECT_CALL, DirectCalls, nameRequest } from './direct-calls.ts';
+import { DIRECT_CALL_REASON, DirectCalls, formatRoute } from './direct-calls.ts';
 import { Pace } from './pace.ts';
-import type { HarnessCalls, Head, RequestLine } from './protocol.ts';
+import type { HarnessCalls, RequestHead, RequestLine } from './protocol.ts';
+import type { RunPlan } from './run-plan.ts';
 import { TestStatements } from './statements.ts';
 
-/** Recorded requests are slower, and in a pause a whole race takes place inside the test. */
-const TIMEOUT_MS = { recorded: 30_000, paused: 2 ** 30 };
-/** How long a request keeps others waiting. It may itself be waiting for another request. */
-const PATIENCE_MS = 1500;
-/** PostgreSQL gives other connections five seconds to leave a database that is dropped or copied. */
-const IDLE_POLL_MS = 25;
-const REASONS = {
+/**
+ * The tests' timeouts are raised to these values. Recording makes each request slower. During a pause, whole races take
+ * place inside a test, so that timeout is practically infinite (12 days), but still fits into Node's timers.
+ */
+const TEST_TIMEOUT_MS = { recorded: 30_000, paused: 2 ** 30 };
+/** How long a request may keep other calls waiting. A limit is needed, because it may be waiting for one of them. */
+const REQUEST_TURN_MS = 1500;
+/**
+ * How often the tests' own statements are read. If a test drops or copies a database, PostgreSQL gives other
+ * connections five seconds to leave it, and the harness must notice that in time.
+ */
+const STATEMENT_POLL_MS = 25;
+/** Each reason continues the sentence "POST /orders was not raced: …". */
+const UNRACED_REASONS = {
   transaction: 'its writes stay in an open transaction. Let the test commit, and clean up afterwards',
   unfinished: `it streamed, kept other requests waiting, or had a body above ${BODY_MIB_MAX} MiB`,
   outsideTest: 'no test ended after it, and another run of the tests did not send it again',
 };
 
-const formatLine = ({ method, path }: RequestLine): string => `${method} ${path}`;
+const formatRequestLine = ({ method, path }: RequestLine): string => `${method} ${path}`;
 
-export interface Race {
-  readonly state: Pick<StartingState, 'start'>;
-  work(): Promise<void>;
-}
-
-/** A test, or the part of it before a pause. */
-export interface EndedTest {
-  readonly test: TestName;
-  readonly segment: Segment;
-  /** Its requests. Empty if no undo can reach them. */
-  readonly samples: readonly Sample[];
-  readonly pace: Pace;
-}
-
-/** What a run does with the requests. */
-export interface Task {
-  /** Default: every file. */
-  readonly files?: readonly string[] | undefined;
-  /** The ends of the segments that are raced at once, before their test gets the response. */
-  readonly pauses?: ReadonlySet<string>;
-  readonly tracesOrigins?: boolean;
-  /** Rounds of races. Each round has its latest state first, and ends with the data as the test has left it. */
-  readonly plan: (ended: EndedTest, session: AppSession) => Iterable<readonly Race[]>;
-  /** Ends the command early. */
-  readonly isDone?: () => boolean;
-}
-
-interface RunOptions extends Task {
+interface RunOptions extends RunPlan {
   readonly search: SearchContext;
-  /** Absent if what this run cannot race is of no interest. */
+  /** Is told which requests could not be raced, and why. Undefined if the search does not want that from this run. */
   readonly coverage: Coverage | undefined;
   readonly command: string;
   readonly outputFile: string;
-  /** The titles of the tests in which segments have ended, by their `end`. All runs share them. */
-  readonly titles: Map<string, string>;
+  /**
+   * The title of the test to which each segment belongs, by `Segment.end`. All runs share this map, because a paused
+   * test has not reported its title yet.
+   */
+  readonly titlesBySegmentEnd: Map<string, string>;
   readonly onRequest: (sample: Sample) => void;
-  readonly onFileWrite: HarnessCalls['noteWrite'];
+  readonly onFileWrite: HarnessCalls['noteFileWrite'];
 }
 
 /** What a run notes while the tests go on. */
 interface Progress {
+  /** Whether a test runner has reported the end of any test. */
   hasEndedTest: boolean;
   hasRaced: boolean;
+  /** Whether a test has called a handler as a function (direct-calls.ts). */
   hasDirectCalls: boolean;
+  /** The titles of the tests that have failed. */
   readonly failedTests: string[];
 }
 
 export interface RunResult extends Readonly<Progress> {
+  /** The command's exit code, or the name of the signal that has ended it. */
   readonly exit: number | string;
   readonly outputFile: string;
   readonly recorder: Recorder;
+  /** The names of the environment variables in which splitbrain has told the tests about its servers. */
   readonly variables: readonly string[];
+  /** A connection to a database that could not be redirected to splitbrain's server. It stops the run. */
   readonly foreign: Foreign | undefined;
+  /** Whether any process has loaded the preload script. */
   readonly wasLoaded: boolean;
-  /** Whether the run was ended because a copy had left a transaction open. */
+  /** Whether the run was stopped because a copy had left a transaction open. */
   readonly hasLeaked: boolean;
+  /** The tasks of Turborepo or Nx in which a process has loaded the preload script. */
   readonly loadedTasks: readonly string[];
-  /** The first error of the database about a table that is missing. */
+  /** The database's first error message about a table that does not exist. */
   readonly missingTable: string | undefined;
-  /** Whether the tests have written outside the recorded requests. */
+  /** Whether the tests have written to a database outside the recorded requests. */
   readonly hasOtherWrites: boolean;
 }
 
@@ -106,10 +102,11 @@ export class TestRun {
   readonly #options: RunOptions;
   readonly #command = new TestCommand();
   readonly #recorder: Recorder;
-  readonly #enqueue = oneAtATime();
-  readonly #ended = new AbortController();
-  /** The ends of the segments of the present test. */
-  readonly #ends: string[] = [];
+  readonly #queue = oneAtATime();
+  /** Aborting it stops the command, and skips all work that is still queued. */
+  readonly #stop = new AbortController();
+  /** The `Segment.end` of each segment of the current test. A pause or a change of the schema splits a test. */
+  readonly #segmentEnds: string[] = [];
   readonly #progress: Progress = {
     hasEndedTest: false,
     hasRaced: false,
@@ -117,17 +114,21 @@ export class TestRun {
     failedTests: [],
   };
   readonly #statements: TestStatements;
-  /** The requests since the last race. */
+  /** The requests of the current segment. */
   readonly #samples: Sample[] = [];
   readonly #pace: Pace;
   readonly #directCalls = new DirectCalls();
-  /** The names of the recorded requests, by `formatLine`. */
-  readonly #names = new Map<string, string>();
+  /** The name that the recorder has given to each request, such as `POST /orders/:id`, by `formatRequestLine`. */
+  readonly #requestNames = new Map<string, string>();
+  /** What queued work has thrown. `run` throws it again. */
   #error: Error | undefined;
-  #waiting = 0;
-  #serving: TestProcess | undefined;
-  #requestsBefore = 0;
-  #secretsTold = 0;
+  /** How many calls wait in the queue, without the background polls. */
+  #waitingCalls = 0;
+  /** The process whose application is serving a test's request at this moment. */
+  #servingProcess: TestProcess | undefined;
+  #requestsAtLastRace = 0;
+  /** How many of the recorder's secrets `#reportSecrets` has passed on. */
+  #reportedSecrets = 0;
 
   constructor(session: AppSession, options: RunOptions) {
     const { search, coverage } = options;
@@ -141,24 +142,25 @@ export class TestRun {
       routes: search.routes,
       isRerun: options.pauses !== undefined,
       isCutByTests: true,
-      settle: () => this.#statements.settle(),
+      settle: () => this.#statements.finishRequest(),
       onLost: (segment, reason) => {
         this.#samples.length = 0;
-        this.#ends.push(segment.end);
+        this.#segmentEnds.push(segment.end);
         coverage?.noteLost(segment, reason);
       },
       onUnraced: (name, reason) => coverage?.noteUnraced(name, reason),
     });
   }
 
+  /** Call it once. It rejects if the search is interrupted, or runs out of time. */
   async run(): Promise<RunResult> {
     const { search, command, outputFile, files, pauses, tracesOrigins } = this.#options;
     const { system } = this.#session;
     const instance = system.describeInstance?.();
     assert(instance !== undefined, 'the cluster describes the instance that the tests replace');
     assert(system.tracer instanceof ProcessTracer, 'the tests run as processes');
-    const limit = search.limitTime();
-    const watching = this.#watch();
+    const timeLimit = search.limitTime();
+    const polling = this.#pollStatements();
     try {
       const exit = await this.#command.run({
         ...instance,
@@ -166,117 +168,127 @@ export class TestRun {
         outputFile,
         files,
         allowed: (search.options.settings.allow ?? []).map(parseAllowed),
-        timeoutMsMin: pauses?.size ? TIMEOUT_MS.paused : TIMEOUT_MS.recorded,
+        timeoutMsMin: pauses?.size ? TEST_TIMEOUT_MS.paused : TEST_TIMEOUT_MS.recorded,
         tracer: tracesOrigins ? system.tracer.settings : undefined,
-        signal: AbortSignal.any([limit, this.#ended.signal]),
-        createCalls: (from) => this.#createCalls(from),
+        signal: AbortSignal.any([timeLimit, this.#stop.signal]),
+        createCalls: (testProcess) => this.#createCalls(testProcess),
       });
-      await this.#inTurn(() => this.#noteDirectCalls());
+      await this.#enqueue(() => this.#noteDirectCalls());
       if (this.#error !== undefined) throw this.#error;
-      limit.throwIfAborted();
-      this.#recorder.lose(REASONS.outsideTest);
+      timeLimit.throwIfAborted();
+      this.#recorder.lose(UNRACED_REASONS.outsideTest);
       return {
         exit,
         outputFile,
         recorder: this.#recorder,
         variables: Object.keys(instance.env),
-        foreign: await this.#command.findForeign(),
+        foreign: await this.#command.findForeignConnection(),
         wasLoaded: this.#command.wasLoaded,
         hasLeaked: this.#session.isSpoilt,
         loadedTasks: this.#command.loadedTasks,
         ...this.#progress,
         missingTable: this.#statements.missingTable,
-        hasOtherWrites: this.#statements.wroteMs > 0,
+        hasOtherWrites: this.#statements.lastTestWriteAtMs > 0,
       };
     } finally {
-      this.#ended.abort();
-      await watching;
-      this.#tellSecrets();
+      this.#stop.abort();
+      await polling;
+      this.#reportSecrets();
       this.#command.close();
-      // The next run may need the same port.
+      // Closes the proxies in front of the databases, because the next run may need the same port.
       const { application } = this.#session;
       for (const database of application.databases) await application.setReachable(database, false);
     }
   }
 
-  #createCalls(from: TestProcess): Omit<HarnessCalls, 'greet'> {
+  #createCalls(testProcess: TestProcess): Omit<HarnessCalls, 'greet'> {
     return {
-      // While one process serves a request, a request to another process is a call of a stub.
-      request: async (id, head, file) => {
+      announceRequest: async (id, head, file) => {
         this.#directCalls.noteSent(head);
-        if ((this.#serving ?? from) !== from) return;
-        if (file) void this.#inTurn(() => this.#enterFile(file));
-        await this.#inTurn(() => this.#record(from, id, head));
+        // A request that reaches another process in the middle of a test's request is the application's call of a stub.
+        const isCallOfStub = this.#servingProcess !== undefined && this.#servingProcess !== testProcess;
+        if (isCallOfStub) return;
+        if (file) void this.#enqueue(() => this.#enterFile(file));
+        await this.#enqueue(() => this.#recordRequest(testProcess, id, head));
       },
-      enterFile: (file) => this.#inTurn(() => this.#enterFile(file)),
-      endTest: (...args) => this.#inTurn(() => this.#endTest(...args)),
-      buildRequest: (...args) => this.#directCalls.noteBuilt(...args),
-      sendRequest: (request) => this.#directCalls.noteSent(request),
-      noteWrite: this.#options.onFileWrite,
+      enterFile: (file) => this.#enqueue(() => this.#enterFile(file)),
+      endTest: (title, hasFailed) => this.#enqueue(() => this.#endTest(title, hasFailed)),
+      noteBuiltRequest: (request, atMs) => this.#directCalls.noteBuilt(request, atMs),
+      noteFetch: (request) => this.#directCalls.noteSent(request),
+      noteFileWrite: this.#options.onFileWrite,
     };
   }
 
-  /** An error ends the run. Work that `isAwaited` makes a slow request lose its turn. */
-  #inTurn(work: () => unknown, isAwaited = true): Promise<void> {
-    this.#waiting += Number(isAwaited);
-    return this.#enqueue(async () => {
-      this.#waiting -= Number(isAwaited);
+  /**
+   * Does the work after all work that was queued earlier. If the work throws, the run is stopped. Waiting work makes a
+   * slow request lose its turn (see `#serveRequest`), unless it is background work.
+   */
+  #enqueue(work: () => unknown, { isBackground = false } = {}): Promise<void> {
+    if (!isBackground) this.#waitingCalls++;
+    return this.#queue(async () => {
+      if (!isBackground) this.#waitingCalls--;
       try {
-        if (!this.#ended.signal.aborted) await work();
+        if (!this.#stop.signal.aborted) await work();
       } catch (error) {
         this.#error = error as Error;
-        this.#ended.abort();
+        this.#stop.abort();
       }
     });
   }
 
-  async #watch(): Promise<void> {
-    const { signal } = this.#ended;
+  async #pollStatements(): Promise<void> {
+    const { signal } = this.#stop;
     while (!signal.aborted) {
-      await this.#inTurn(() => this.#statements.take(), false);
-      await sleep(IDLE_POLL_MS, signal);
+      await this.#enqueue(() => this.#statements.drain(), { isBackground: true });
+      await sleep(STATEMENT_POLL_MS, signal);
     }
   }
 
-  async #record(from: TestProcess, id: number, head: Head): Promise<void> {
-    const { search, coverage, pauses, titles, onRequest } = this.#options;
+  async #recordRequest(testProcess: TestProcess, id: number, head: RequestHead): Promise<void> {
+    const { search, coverage, pauses, titlesBySegmentEnd, onRequest } = this.#options;
     const recorder = this.#recorder;
-    const isLogged = await this.#statements.isCommitted();
-    const request = await recorder.record(() => this.#serve(from, id, head), isLogged);
+    // While a transaction is open, reading the log of changes would wait for a lock.
+    const canReadLog = await this.#statements.waitForCommits();
+    const request = await recorder.record(() => this.#serveRequest(testProcess, id, head), canReadLog);
     const { name, outcome, mayWrite, tables } = request;
-    this.#names.set(formatLine(head), name);
-    const isUncommitted = isLogged ? this.#statements.hasOpenWrites && tables.length === 0 : mayWrite;
-    if (outcome === 'ok' && isUncommitted) coverage?.noteUnraced(name, REASONS.transaction);
-    if (isUnfinishedWrite(request)) coverage?.noteUnraced(name, REASONS.unfinished);
-    const sample = takeSample(request, recorder.file, this.#statements.ofRequest);
+    this.#requestNames.set(formatRequestLine(head), name);
+    const hasCommittedNothing = this.#statements.hasUncommittedWrites && tables.length === 0;
+    const isUncommitted = canReadLog ? hasCommittedNothing : mayWrite;
+    if (outcome === 'ok' && isUncommitted) coverage?.noteUnraced(name, UNRACED_REASONS.transaction);
+    if (isUnfinishedWrite(request)) coverage?.noteUnraced(name, UNRACED_REASONS.unfinished);
+    const sample = takeSample(request, recorder.file, this.#statements.lastRequestStatements);
     this.#samples.push(sample);
     onRequest(sample);
     search.options.say(`running the tests: ${recorder.progress}; ${search.tally.progress}`, 'routine');
-    if (pauses?.has(recorder.end) === true) await this.#race(titles.get(recorder.end) ?? '');
+    const mustPause = pauses?.has(recorder.end) === true;
+    if (mustPause) await this.#raceSegment(titlesBySegmentEnd.get(recorder.end) ?? '');
   }
 
-  async #serve(from: TestProcess, id: number, head: Head): Promise<Exchange> {
-    const over = new AbortController();
-    const losePatience = async (): Promise<undefined> => {
-      do await sleep(PATIENCE_MS, over.signal);
-      while (this.#waiting === 0 && !over.signal.aborted);
+  /** Lets the application serve a held request. The result has no response if the request loses its turn first. */
+  async #serveRequest(testProcess: TestProcess, id: number, head: RequestHead): Promise<Exchange> {
+    const finished = new AbortController();
+    const waitUntilTurnIsLost = async (): Promise<undefined> => {
+      do await sleep(REQUEST_TURN_MS, finished.signal);
+      while (this.#waitingCalls === 0 && !finished.signal.aborted);
     };
-    this.#serving = from;
-    const served = await Promise.race([from('serve', id).catch(() => undefined), losePatience()]);
-    this.#serving = undefined;
-    over.abort();
-    let obstacle: string | undefined;
+    this.#servingProcess = testProcess;
+    const serving = testProcess('serve', id).catch(() => undefined);
+    const served = await Promise.race([serving, waitUntilTurnIsLost()]);
+    this.#servingProcess = undefined;
+    finished.abort();
+    let lastObstacle: string | undefined;
     return {
       request: { ...head, body: Buffer.from(served?.body ?? '', 'base64') },
       response: served?.response,
-      lateMs: await this.#statements.awaitTimers(head, served?.lateMs ?? 0),
-      findObstacle: () => obstacle,
-      resend: async (other) => {
-        const route = this.#names.get(formatLine(other ?? head)) ?? nameRequest(other ?? head);
-        const encoded = other && { ...other, body: other.body.toString('base64') };
-        const copy = await from('copy', id, route, encoded);
-        obstacle = copy.obstacle;
-        if (obstacle !== undefined) throw new Error(obstacle);
+      lateMs: await this.#statements.waitForTimers(head, served?.lateMs ?? 0),
+      findObstacle: () => lastObstacle,
+      resend: async (replacement) => {
+        const line = replacement ?? head;
+        const route = this.#requestNames.get(formatRequestLine(line)) ?? formatRoute(line);
+        const encoded = replacement && { ...replacement, body: replacement.body.toString('base64') };
+        const copy = await testProcess('sendCopy', id, route, encoded);
+        lastObstacle = copy.obstacle;
+        if (lastObstacle !== undefined) throw new Error(lastObstacle);
         return copy.response;
       },
     };
@@ -285,9 +297,10 @@ export class TestRun {
   #enterFile(file: string): void {
     const recorder = this.#recorder;
     if (file === recorder.file) return;
-    // The requests of a global hook are raced with the first test.
-    if (recorder.file !== '') recorder.lose(REASONS.outsideTest);
-    this.#ends.length = 0;
+    // Requests before the first file come from a global hook. They are kept, and raced with the first test.
+    const isFirstFile = recorder.file === '';
+    if (!isFirstFile) recorder.lose(UNRACED_REASONS.outsideTest);
+    this.#segmentEnds.length = 0;
     recorder.enterFile(file);
   }
 
@@ -295,55 +308,64 @@ export class TestRun {
     if (hasFailed) this.#progress.failedTests.push(title);
     this.#progress.hasEndedTest = true;
     await this.#noteDirectCalls();
-    if (this.#recorder.requests > this.#requestsBefore) await this.#race(title);
-    for (const end of this.#ends.splice(0)) this.#options.titles.set(end, title);
+    if (this.#recorder.requests > this.#requestsAtLastRace) await this.#raceSegment(title);
+    for (const end of this.#segmentEnds.splice(0)) this.#options.titlesBySegmentEnd.set(end, title);
   }
 
   async #noteDirectCalls(): Promise<void> {
-    await this.#statements.take();
-    for (const route of this.#directCalls.takeRoutes(this.#statements.wroteMs)) {
+    await this.#statements.drain();
+    for (const route of this.#directCalls.takeRoutes(this.#statements.lastTestWriteAtMs)) {
       this.#progress.hasDirectCalls = true;
-      this.#options.coverage?.noteUnraced(route, DIRECT_CALL);
+      this.#options.coverage?.noteUnraced(route, DIRECT_CALL_REASON);
     }
   }
 
-  async #race(title: string): Promise<void> {
-    const { plan, isDone } = this.#options;
-    const recorder = this.#recorder;
-    this.#requestsBefore = recorder.requests;
-    if (!(await this.#statements.isCommitted())) recorder.lose(REASONS.transaction);
-    // Without a write, the recorder would not tell the log of a change of the schema since such a request.
-    else if (this.#samples.some(({ hasUnendedBegin }) => hasUnendedBegin)) await this.#session.log.mark();
-    const segment = await recorder.cut();
-    this.#ends.push(segment.end);
-    const { file } = segment;
-    const test = { file: file && relative('', file), title };
+  /** Ends the current segment, and runs the races that the plan has for it. */
+  async #raceSegment(title: string): Promise<void> {
+    const { planRounds, isDone } = this.#options;
+    const segment = await this.#cutSegment();
+    const test: TestName = { file: segment.file && relative('', segment.file), title };
+    // The id is the same in every run of the test, so a later run can return to the state of a finding.
     const states = segment.states.map((state) => {
-      const id = JSON.stringify([file, title, state.writer.name, state.pairs]);
+      const id = JSON.stringify([segment.file, title, state.writer.name, state.pairs]);
       return { ...state, source: { id, test } };
     });
-    const isSafe = (await this.#command.findForeign()) === undefined;
-    const ended = {
-      test,
-      segment: { ...segment, states },
-      samples: this.#samples.splice(0),
-      pace: this.#pace,
-    };
+    // Over a connection that was not redirected, a copy could reach the user's own database.
+    const maySendCopies = (await this.#command.findForeignConnection()) === undefined;
+    const samples = this.#samples.splice(0);
+    const ended = { test, segment: { ...segment, states }, samples, pace: this.#pace };
     await this.#pace.measure(async () => {
-      for (const races of isSafe ? plan(ended, this.#session) : []) {
-        if (races.length === 0) continue;
+      if (!maySendCopies) return;
+      for (const round of planRounds(ended, this.#session)) {
+        if (round.length === 0) continue;
         this.#progress.hasRaced = true;
-        this.#tellSecrets();
-        await this.#command.whileRacing(() => withRedo(this.#session, races, (race) => race.work()));
+        this.#reportSecrets();
+        await this.#command.whileRacing(() => withRedo(this.#session, round, (race) => race.run()));
       }
     });
-    await this.#command.tellAll('endSegment');
-    if (this.#session.isSpoilt || isDone?.() === true) this.#ended.abort();
+    await this.#command.broadcast('endSegment');
+    if (this.#session.isSpoilt || isDone?.() === true) this.#stop.abort();
   }
 
-  #tellSecrets(): void {
-    const fresh = [...this.#recorder.secrets].slice(this.#secretsTold);
-    this.#secretsTold += fresh.length;
-    if (fresh.length > 0) this.#options.search.options.onCredentials(fresh);
+  async #cutSegment(): Promise<Segment> {
+    const recorder = this.#recorder;
+    this.#requestsAtLastRace = recorder.requests;
+    const isCommitted = await this.#statements.waitForCommits();
+    if (!isCommitted) recorder.lose(UNRACED_REASONS.transaction);
+    else if (this.#samples.some(({ hasUnendedBegin }) => hasUnendedBegin)) {
+      // unended-transactions.ts asks the log whether the schema has changed since such a request. The log finds that
+      // out at a mark, and the recorder makes no mark for a segment whose requests only read.
+      await this.#session.log.mark();
+    }
+    const segment = await recorder.cut();
+    this.#segmentEnds.push(segment.end);
+    return segment;
+  }
+
+  /** Passes on the credentials that were recorded since the last call, so that the reports hide them. */
+  #reportSecrets(): void {
+    const newSecrets = [...this.#recorder.secrets].slice(this.#reportedSecrets);
+    this.#reportedSecrets += newSecrets.length;
+    if (newSecrets.length > 0) this.#options.search.options.onCredentials(newSecrets);
   }
 }

@@ -1,7 +1,13 @@
 /**
- * Explains failed tests by the servers that they got: another one than the project declares, or splitbrain's in place
- * of a container that the tests start themselves. Such tests work if Docker does, because their connections are
- * redirected.
+ * Explains a failed test command to the user, for search.ts, if the cause lies in the servers that the tests got.
+ * splitbrain redirects the tests' connections to database servers that it has started itself. That can fail tests in
+ * these ways, which this file recognises in the command's output:
+ *
+ * - The barrier, which intercepts the tests' connections on Linux, has kept one of their programs from working.
+ * - The tests try to start their own containers, but Docker or an image is missing.
+ * - splitbrain's server lacks a feature of the declared server, as when MariaDB stands in for MySQL 8.
+ *
+ * If the output shows none of these causes, the user gets hints about what else was different.
  */
 import { stripVTControlCharacters } from 'node:util';
 import { tryReadFile } from '../../../base/attempt.ts';
@@ -13,8 +19,8 @@ import { listDependencies, listFolders, tryReadManifest } from '../../../project
 import type { RaceSettings } from '../../../history/external/races.ts';
 import type { RunResult } from './run.ts';
 
-/** A server's words for what another product, version or image has. */
-const UNSUPPORTED = [
+/** The errors with which a database rejects a feature that another product, version or image has. */
+const MISSING_FEATURE_ERRORS = [
   /Unknown (?:collation|system variable):? '[\w.]+'/,
   /You have an error in your SQL syntax(?=.*MariaDB)/,
   /extension "[\w-]+" is not available|could not open extension control file/,
@@ -22,68 +28,83 @@ const UNSUPPORTED = [
   /ERR unknown command '[\w.]+'/,
 ];
 const START_DOCKER = 'Start Docker; on Debian and Ubuntu, `npx splitbrain doctor --fix` does that as root';
-/** The words of testcontainers, of a shell, and of Docker's command and daemon. Each has its remedy. */
+const INSTALL_COMPOSE = 'Install Docker Compose';
+/** The errors that testcontainers, a shell or Docker print if a container cannot start. The first match counts. */
 const DOCKER_ERRORS = [
-  [/Could not find a working container runtime strategy/, START_DOCKER],
-  [
-    /(?:docker|podman)(?:: (?:command )?not found| ENOENT)|\w+ (?:to )?connect to the docker (?:daemon|API)/i,
-    START_DOCKER,
-  ],
-  [/docker-compose(?:: (?:command )?not found| ENOENT)/, 'Install Docker Compose'],
-  [
-    /'compose' is not a docker command|unknown command: docker compose|unknown shorthand flag: '[dfp]'/,
-    'Install Docker Compose',
-  ],
-  [
-    /(?:Error response from daemon:|\(HTTP code \d+\) |Failed to pull image ).{0,200}/,
-    'If an image is missing, get it with `docker pull`',
-  ],
-] as const;
-const PREPARES = /\b(?:psql|pg_restore|mysql|mariadb)\b.*(?:<| -[cef] )/;
-
-type Failure = Pick<RunResult, 'exit' | 'outputFile' | 'hasRaced' | 'foreign'>;
+  { pattern: /Could not find a working container runtime strategy/, remedy: START_DOCKER },
+  {
+    pattern:
+      /(?:docker|podman)(?:: (?:command )?not found| ENOENT)|\w+ (?:to )?connect to the docker (?:daemon|API)/i,
+    remedy: START_DOCKER,
+  },
+  { pattern: /docker-compose(?:: (?:command )?not found| ENOENT)/, remedy: INSTALL_COMPOSE },
+  {
+    pattern:
+      /'compose' is not a docker command|unknown command: docker compose|unknown shorthand flag: '[dfp]'/,
+    remedy: INSTALL_COMPOSE,
+  },
+  {
+    pattern: /(?:Error response from daemon:|\(HTTP code \d+\) |Failed to pull image ).{0,200}/,
+    remedy: 'If an image is missing, get it with `docker pull`',
+  },
+];
+/** A shell command that feeds SQL to a database's client, such as `docker compose exec db psql -f schema.sql`. */
+const RUNS_SQL = /\b(?:psql|pg_restore|mysql|mariadb)\b.*(?:<| -[cef] )/;
+/** Matches `testcontainers` and `@testcontainers/postgresql`. */
+const TESTCONTAINERS_PACKAGE = /^@?testcontainers(?:\/|$)/;
 
 /**
- * Throws a UsageError if this machine cannot give the tests their servers, and nothing was raced.
+ * Returns sentences about why the command has failed, which become reasons for an unknown verdict. If the cause is
+ * certain and nothing was raced, this machine cannot run the tests at all, so it throws a UsageError instead.
  *
- * @param notes how the servers differ from the project's own
+ * @param serverNotes how splitbrain's servers differ from those that the project declares
+ * @param directory the project's directory, with its package.json
  */
-export function explainServers(
-  { exit, outputFile, hasRaced, foreign }: Failure,
+export function explainServerFailure(
+  { exit, outputFile, hasRaced, foreign }: Pick<RunResult, 'exit' | 'outputFile' | 'hasRaced' | 'foreign'>,
   settings: RaceSettings,
-  notes: readonly string[],
+  serverNotes: readonly string[],
   directory = process.cwd(),
 ): string[] {
   if (exit === 0) return [];
-  // splitbrain itself has ended the command, and says why.
+  // splitbrain itself has stopped the command, over a connection that it cannot redirect. messages.ts explains that.
   if (foreign !== undefined) return [];
   const log = stripVTControlCharacters(tryReadFile(outputFile));
-  const unsupported =
-    notes.length > 0 ? UNSUPPORTED.flatMap((error) => error.exec(log) ?? []).at(0) : undefined;
   const cause =
     explainBarrierFailure(log) ??
-    explainDocker(log, settings, directory) ??
-    (unsupported && `the tests need more than their server has (${unsupported}). ${notes.join(' ')}`);
-  if (cause === undefined) return [...notes, ...explainContainers(settings, directory)];
+    explainDockerError(log, settings, directory) ??
+    explainMissingFeature(log, serverNotes);
+  if (cause === undefined) return [...serverNotes, ...hintAtBypassedContainer(settings, directory)];
   if (!hasRaced) throw new UsageError(`${cause}\nThe tests' output is in ${outputFile}`);
   return [cause[0].toUpperCase() + cause.slice(1)];
 }
 
-function explainDocker(log: string, settings: RaceSettings, directory: string): string | undefined {
-  const found = DOCKER_ERRORS.find(([error]) => error.test(log));
-  if (found === undefined) return undefined;
-  const [error, remedy] = found;
-  const advice = suggestCommand(settings, directory) ?? `${remedy}. Then run this command again.`;
-  return `the tests cannot start their own containers (${error.exec(log)?.[0].trim()}). ${advice}`;
+function explainMissingFeature(log: string, serverNotes: readonly string[]): string | undefined {
+  // If the tests got the server that they declare, such an error is their own.
+  if (serverNotes.length === 0) return undefined;
+  const error = MISSING_FEATURE_ERRORS.flatMap((pattern) => pattern.exec(log) ?? []).at(0);
+  if (error === undefined) return undefined;
+  return `the tests need more than their server has (${error}). ${serverNotes.join(' ')}`;
 }
 
-/** Docker has worked, but the tests' connections have not reached the container. */
-function explainContainers(settings: RaceSettings, directory: string): string[] {
-  const hasLibrary = listFolders(directory)
+function explainDockerError(log: string, settings: RaceSettings, directory: string): string | undefined {
+  for (const { pattern, remedy } of DOCKER_ERRORS) {
+    const error = pattern.exec(log)?.[0];
+    if (error === undefined) continue;
+    const advice =
+      suggestCommandWithoutDocker(settings, directory) ?? `${remedy}. Then run this command again.`;
+    return `the tests cannot start their own containers (${error.trim()}). ${advice}`;
+  }
+  return undefined;
+}
+
+/** If the tests start a database in a container, their connections bypass it, and miss whatever was set up in there. */
+function hintAtBypassedContainer(settings: RaceSettings, directory: string): string[] {
+  const usesTestcontainers = listFolders(directory)
     .flatMap(listDependencies)
-    .some((name) => /^@?testcontainers(?:\/|$)/.test(name));
+    .some((name) => TESTCONTAINERS_PACKAGE.test(name));
   const { dockerSteps } = removeDockerSteps(settings.tests ?? '', tryReadManifest(directory).scripts);
-  const starter = hasLibrary ? 'testcontainers' : dockerSteps.at(0);
+  const starter = usesTestcontainers ? 'testcontainers' : dockerSteps.at(0);
   if (starter === undefined) return [];
   return [
     `If the tests start a database with \`${starter}\`, they get splitbrain's server in its place. That lacks ` +
@@ -92,19 +113,19 @@ function explainContainers(settings: RaceSettings, directory: string): string[] 
   ];
 }
 
-function suggestCommand(
+/** Returns undefined if the test command has no steps that call Docker, or has nothing but such steps. */
+function suggestCommandWithoutDocker(
   { tests = '', migrate, database }: RaceSettings,
   directory: string,
 ): string | undefined {
   const { dockerSteps, command } = removeDockerSteps(tests, tryReadManifest(directory).scripts);
   if (dockerSteps.length === 0 || command === '') return undefined;
-  const preparation = dockerSteps.find((step) => PREPARES.test(step));
-  const caveat = preparation === undefined ? '' : `, and give --migrate the work of \`${preparation}\``;
-  const flags = Object.entries({ migrate, database }).map(([name, value]) =>
-    value === undefined ? '' : `--${name} ${quoted(value)} `,
-  );
+  const sqlStep = dockerSteps.find((step) => RUNS_SQL.test(step));
+  const caveat = sqlStep === undefined ? '' : `, and give --migrate the work of \`${sqlStep}\``;
+  const migrateFlag = migrate === undefined ? '' : `--migrate ${quoted(migrate)} `;
+  const databaseFlag = database === undefined ? '' : `--database ${quoted(database)} `;
   return (
     `splitbrain starts the databases itself, so leave out \`${dockerSteps[0]}\`${caveat}:\n` +
-    `  npx splitbrain races ${flags.join('')}-- ${quoted(command)}`
+    `  npx splitbrain races ${migrateFlag}${databaseFlag}-- ${quoted(command)}`
   );
 }

@@ -1,70 +1,95 @@
-/** Follows the statements outside trials: those of the tests' requests, and those that the tests send themselves. */
+/**
+ * Follows the database statements while the user's tests run and no race takes place. The statements come from the
+ * session's `traffic`, which collects them from the proxies in front of the databases. run.ts lets the application
+ * serve one request at a time, so a statement belongs either to the request that is being recorded, or to the tests
+ * themselves, as when they insert fixtures.
+ */
 import { sleep } from '../../../base/time.ts';
 import { toRoute } from '../../../databases/route.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { type SentStatement, isWrite } from '../../observation/statement.ts';
-import type { Head } from './protocol.ts';
+import type { RequestHead } from './protocol.ts';
 
-/** The silence after which the work of a request is over. A test waits meanwhile, and its timeout runs. */
-const SETTLE = { quietMs: 3, afterTimerMs: 200, limitMs: 200 };
+// Longer waits would catch more of a request's late work. But the test waits meanwhile, and its timeout runs.
+/** A request's work counts as finished when no statement has come for this long after the response. */
+const QUIET_AFTER_RESPONSE_MS = 3;
+/** A timer's work counts as finished when no statement has come for this long after the timer's delay. */
+const QUIET_AFTER_TIMER_MS = 200;
+/** The longest wait for such a silence to begin, or for open transactions to end. */
+const WAIT_MS_MAX = 200;
 
 export class TestStatements {
-  /** Whether the last request has written, and a transaction is still open. */
-  hasOpenWrites = false;
+  /** Whether the last recorded request has sent a write, and a transaction was still uncommitted after it. */
+  hasUncommittedWrites = false;
+  /** The database's first error message about a table that does not exist. */
   missingTable: string | undefined;
-  /** Those of the last request. */
-  ofRequest: readonly SentStatement[] = [];
-  /** When the latest write came from outside the recorded requests. 0 if none has. */
-  wroteMs = 0;
+  lastRequestStatements: readonly SentStatement[] = [];
+  /** When the latest write outside the recorded requests came, in ms since 1970. It is 0 if there has been none. */
+  lastTestWriteAtMs = 0;
   readonly #session: AppSession;
-  readonly #idleTimers = new Set<string>();
+  /** The timers that have fired without sending a statement, each identified by its request's route and its delay. */
+  readonly #silentTimers = new Set<string>();
 
   constructor(session: AppSession) {
     this.#session = session;
   }
 
-  /** Takes the statements that the tests have sent themselves. */
-  async take(): Promise<void> {
+  /** Looks at the statements that have come so far, and discards them, so that the next request begins with none. */
+  async drain(): Promise<void> {
     const { traffic, log } = this.#session;
     await traffic.poll();
     for (const statement of traffic.statements) {
-      const { service, id, atMs, traits, text, isOpen, reply } = statement;
+      const { service, atMs, traits, text, isOpen, reply } = statement;
+      // A statement such as DROP DATABASE waits until the harness's own connections have left that database.
       if (isOpen && traits.changesDatabase === true) await log.sql.get(service)?.release?.(text);
       this.missingTable ??= reply.missingTable;
-      if (isWrite(statement) && !this.ofRequest.some((other) => other.id === id && other.service === service))
-        this.wroteMs = Math.max(this.wroteMs, atMs);
+      if (isWrite(statement) && !this.#belongsToLastRequest(statement))
+        this.lastTestWriteAtMs = Math.max(this.lastTestWriteAtMs, atMs);
     }
     traffic.clear();
   }
 
-  async isCommitted(): Promise<boolean> {
+  /** Waits briefly until no transaction has uncommitted work, and then drains. Returns false if the wait timed out. */
+  async waitForCommits(): Promise<boolean> {
     const { traffic } = this.#session;
-    const isCommitted = await traffic.until(() => !traffic.hasUncommitted, SETTLE.limitMs);
-    await this.take();
+    const isCommitted = await traffic.until(() => !traffic.hasUncommitted, WAIT_MS_MAX);
+    await this.drain();
     return isCommitted;
   }
 
-  async settle(): Promise<Reading[]> {
+  /** Call it after a request's response. It waits for late statements, and returns all of them in parsed form. */
+  async finishRequest(): Promise<Reading[]> {
     const { traffic } = this.#session;
-    await traffic.settle(SETTLE.quietMs, SETTLE.limitMs);
-    this.ofRequest = traffic.statements;
-    const readings = this.ofRequest.map(({ reading }) => reading);
-    this.hasOpenWrites = traffic.hasUncommitted && readings.some(({ kind }) => kind === 'write');
+    await traffic.settle(QUIET_AFTER_RESPONSE_MS, WAIT_MS_MAX);
+    this.lastRequestStatements = traffic.statements;
+    const readings = this.lastRequestStatements.map(({ reading }) => reading);
+    this.hasUncommittedWrites = traffic.hasUncommitted && readings.some(({ kind }) => kind === 'write');
     return readings;
   }
 
-  /** Returns the delay if the timers send statements, and otherwise 0. Most timers belong to a pool or to a timeout. */
-  async awaitTimers({ method, path }: Head, delayMs: number): Promise<number> {
+  /**
+   * Waits until the timers that a request has set have fired. Returns `delayMs` if they have sent statements, and
+   * otherwise 0. Most timers belong to a connection pool or to a timeout, so a silent timer is waited for only once.
+   *
+   * @param delayMs the longest delay among the timers, or 0 if there are no timers
+   */
+  async waitForTimers({ method, path }: RequestHead, delayMs: number): Promise<number> {
     const { traffic } = this.#session;
-    const key = `${method} ${toRoute(path)} ${delayMs}`;
-    if (delayMs === 0 || this.#idleTimers.has(key)) return 0;
+    const timerKey = `${method} ${toRoute(path)} ${delayMs}`;
+    if (delayMs === 0 || this.#silentTimers.has(timerKey)) return 0;
     await traffic.poll();
-    const count = traffic.statements.length;
+    const countBefore = traffic.statements.length;
     await sleep(delayMs);
-    await traffic.settle(SETTLE.afterTimerMs, SETTLE.limitMs);
-    if (traffic.statements.length > count) return delayMs;
-    this.#idleTimers.add(key);
+    await traffic.settle(QUIET_AFTER_TIMER_MS, WAIT_MS_MAX);
+    if (traffic.statements.length > countBefore) return delayMs;
+    this.#silentTimers.add(timerKey);
     return 0;
+  }
+
+  #belongsToLastRequest({ id, service }: SentStatement): boolean {
+    return this.lastRequestStatements.some(
+      (statement) => statement.id === id && statement.service === service,
+    );
   }
 }

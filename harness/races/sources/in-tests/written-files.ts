@@ -1,51 +1,73 @@
-/** Counts the writes of copies to files (preload/file-writes.ts), for a note. */
+/**
+ * Builds the report's notes about the files to which *copies* have written. A copy is a test's request that splitbrain
+ * sends again for a race. splitbrain undoes a copy's writes to databases, but not its writes to files, so the user must
+ * be told about those. preload/file-writes.ts detects the writes, and search.ts passes them on to this class.
+ */
 import { dirname } from 'node:path';
 import { getOrInsert } from '../../../base/collections.ts';
 import { fromHere } from '../../../base/shell.ts';
 import { formatList, plural } from '../../../base/words.ts';
 
-/** If more files of a directory were written only once, as uploads with random names are, the note counts them. */
-const NAMED_MAX = 3;
-/** The most files in the first note. The summary cuts a long note to one line, so other files go into a second note. */
-const BRIEF_MAX = 3;
+/**
+ * If a directory has more files than this that were written only once, such as uploads with random names, the note
+ * gives their number instead of their names.
+ */
+const NAMED_SINGLE_WRITES_MAX = 3;
+/** The summary cuts a long note to one line. So entries beyond this number go into a second note. */
+const FIRST_NOTE_ENTRIES_MAX = 3;
+
+interface NoteEntry {
+  readonly route: string;
+  /** Such as "`ledger.sqlite` (8 times)" or "4 files in `uploads` (once each)". */
+  readonly description: string;
+}
 
 export class WrittenFiles {
-  /** By route and file: how many copies have written. */
-  readonly #counts = new Map<string, Map<string, number>>();
+  /** For each route, and then for each file's path: how many of the route's copies have written to the file. */
+  readonly #writeCounts = new Map<string, Map<string, number>>();
 
+  /** Call it once for each copy and file. */
   add(route: string, file: string): void {
-    const counts = getOrInsert(this.#counts, route, () => new Map<string, number>());
-    counts.set(file, (counts.get(file) ?? 0) + 1);
+    const countsByFile = getOrInsert(this.#writeCounts, route, () => new Map<string, number>());
+    countsByFile.set(file, (countsByFile.get(file) ?? 0) + 1);
   }
 
   listNotes(): string[] {
-    const writes = [...this.#counts].flatMap(([route, counts]) =>
-      describeFiles(counts).map((file) => ({ route, file })),
+    const entries = [...this.#writeCounts].flatMap(([route, countsByFile]) =>
+      describeFiles(countsByFile).map((description) => ({ route, description })),
     );
-    if (writes.length === 0) return [];
-    const first = writes.slice(0, BRIEF_MAX);
-    const rest = writes.slice(BRIEF_MAX);
-    return [
-      `Copies wrote to files, which splitbrain neither undoes nor compares: ${formatWrites(first)}.`,
-      ...(rest.length === 0 ? [] : [`Copies made more such writes: ${formatWrites(rest)}.`]),
+    if (entries.length === 0) return [];
+    const firstEntries = entries.slice(0, FIRST_NOTE_ENTRIES_MAX);
+    const furtherEntries = entries.slice(FIRST_NOTE_ENTRIES_MAX);
+    const notes = [
+      `Copies wrote to files, which splitbrain neither undoes nor compares: ${formatEntries(firstEntries)}.`,
     ];
+    if (furtherEntries.length > 0)
+      notes.push(`Copies made more such writes: ${formatEntries(furtherEntries)}.`);
+    return notes;
   }
 }
 
-function formatWrites(writes: readonly { route: string; file: string }[]): string {
-  return [...Map.groupBy(writes, ({ route }) => route)]
-    .map(([route, ofRoute]) => `${route} to ${formatList(ofRoute.map(({ file }) => file))}`)
-    .join('; ');
+/** Returns a text such as "POST /pay to `a` (2 times) and `b` (1 time); PUT /name to `a` (1 time)". */
+function formatEntries(entries: readonly NoteEntry[]): string {
+  const phrases = [...Map.groupBy(entries, ({ route }) => route)].map(([route, routeEntries]) => {
+    const descriptions = routeEntries.map(({ description }) => description);
+    return `${route} to ${formatList(descriptions)}`;
+  });
+  return phrases.join('; ');
 }
 
-function describeFiles(counts: ReadonlyMap<string, number>): string[] {
-  return [...Map.groupBy(counts, ([file]) => dirname(file))].flatMap(([directory, files]) => {
-    const repeated = files.filter(([, count]) => count > 1);
-    const named = files.length - repeated.length > NAMED_MAX ? repeated : files;
-    const others = files.length - named.length;
-    return [
-      ...named.map(([file, count]) => `\`${fromHere(file)}\` (${plural(count, 'time')})`),
-      ...(others === 0 ? [] : [`${plural(others, 'file')} in \`${fromHere(directory)}\` (once each)`]),
-    ];
+function describeFiles(countsByFile: ReadonlyMap<string, number>): string[] {
+  const filesByDirectory = Map.groupBy(countsByFile, ([file]) => dirname(file));
+  return [...filesByDirectory].flatMap(([directory, files]) => {
+    const repeatedFiles = files.filter(([, count]) => count > 1);
+    const singleWrites = files.length - repeatedFiles.length;
+    if (singleWrites <= NAMED_SINGLE_WRITES_MAX) return files.map(describeFile);
+    const summary = `${plural(singleWrites, 'file')} in \`${fromHere(directory)}\` (once each)`;
+    return [...repeatedFiles.map(describeFile), summary];
   });
+}
+
+function describeFile([file, count]: readonly [file: string, count: number]): string {
+  return `\`${fromHere(file)}\` (${plural(count, 'time')})`;
 }

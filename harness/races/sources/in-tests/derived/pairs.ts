@@ -1,175 +1,264 @@
 /**
- * Lists the pairs that a test comes near, but does not send. A race needs a request that decides by data which the
- * other request changes. The more of that the recorded statements show, the more a pair promises.
+ * Lists the *derived pairs* of a test: two requests that are worth racing, although no test has sent them together.
+ * search.ts races them as time allows. "Derived pairs" in docs/reference/races-in-tests.md has an example of each kind.
+ *
+ * The first request of a pair, the *writer*, is a recorded request, and the race begins with the data as it was just
+ * before that request. The second request is made up later, when the data is in that state (variants.ts). Requests
+ * are given as *samples*, which tell the tables and ids that their statements have used (sample.ts).
+ *
+ * A race needs a request that bases a decision on data which the other request changes. The more of that the recorded
+ * statements show, the higher is the pair's priority.
  */
 import type { ChangeLog } from '../../../../databases/change-log.ts';
 import { nameTable } from '../../../observation/state.ts';
+import type { Pair } from '../../../planning/starting-state.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import { ID_FIELD } from '../../record/requests.ts';
 import { nameAnother } from '../../record/states.ts';
-import { type Memory, findUser, identifyRequest, keep } from './memory.ts';
-import { type Sample, dependsOn, sharesRow } from './sample.ts';
+import { type RequestMemory, isAnonymous, takeDistinct, toRequestKey } from './memory.ts';
+import { withNewNames } from './respell.ts';
+import { type Sample, canUndoTo, dependsOn, findPeers, sharesRow } from './sample.ts';
 import type { Slot } from './slots.ts';
-import { type Variants, listPeers, rename } from './variants.ts';
+import type { Variants } from './variants.ts';
 
 /**
- * A pair is tried only while all derived pairs together have taken less than this multiple of the tests' own time. So
- * the pairs that promise less leave time for those that promise more.
+ * A priority is also a time limit. A pair is tried only while all derived pairs together have taken less than this
+ * multiple of the tests' own time. So the pairs with a low priority stop early, and leave time for the better pairs.
  */
-const PROMISE = {
-  limit: 3,
-  refusal: 2.5,
+const PRIORITY = {
+  /** A test shows that a limit refuses a request. Two requests then compete for one freed place. */
+  lastPlace: 3,
+  /** A request was refused, and it depends on a row that an earlier test's request has changed. */
+  causeOfRefusal: 2.5,
+  /** As `sameTable`, and the requests are known to use the same row. */
   sameRow: 2,
+  /** Each request depends on what the other request writes, and both write the same table. */
   sameTable: 1.25,
-  cycle: 1,
-  variant: 0.75,
+  /** Each request depends on what the other request writes, as in write skew. */
+  mutualDependency: 1,
+  /** A variant of the writer, or two requests that write one table, of which only one depends on the other. */
+  plausible: 0.75,
+  /** One request inserts a row after it has read a table from which the other request deletes. */
   orphan: 0.5,
-  guess: 0.25,
+  /** A variant that replaces a value which may not be an id at all. */
+  doubtfulId: 0.25,
+  none: 0,
 };
-/** Of the earlier requests that have changed a row of the present request. */
-const EARLIER_MAX = 2;
-/** Further ids of one request are not varied. */
-const IDS_MAX = 3;
+
+// These limits trade the variety of pairs against the time that each test's races take.
+/** How many candidates for a pair's second request are tried (attempt.ts). */
+export const CANDIDATES_MAX = 6;
+/** With how many requests from earlier tests a request is paired because they share a row. */
+const EARLIER_WRITERS_MAX = 2;
+/** How many ids of one request are varied, each in its own pair. */
+const VARIED_IDS_MAX = 3;
+/** How many recorded requests of another route are adapted to the writer's data. */
+const ADAPTED_PER_ROUTE_MAX = 2;
+
+const SMALL_NUMBER = /^\d{1,2}$/;
+
+/**
+ * How to reach a state in which a limit, such as the size of a room, has exactly one place left. `remove`: the writer
+ * was refused, so counted rows are removed. `repeat`: the writer succeeded, so it is repeated until it is refused.
+ */
+export type WayToLimit = 'remove' | 'repeat';
 
 export interface DerivedPair {
-  /** The request before which the race begins. */
+  /** The first request. The race begins with the data as it was before this request. */
   readonly writer: Sample;
-  /** A request of the present test. Its application gets both requests, because an earlier one may be closed. */
+  /**
+   * The request of the current test whose application gets both requests. It is the writer's request, unless the writer
+   * comes from an earlier test, whose application may be closed.
+   */
   readonly host: Sample;
-  /** Of the second request, and of the recorded request from which that is made. */
-  readonly name: string;
-  readonly model: string;
-  /** Tells pairs with equal names apart, if each is worth a race. */
-  readonly kind?: string;
-  readonly promise: number;
-  /** Present if the race begins with one place left: how to get there from the writer's starting state. */
-  readonly toLimit?: 'remove' | 'repeat';
-  /** The candidates for the second request. */
-  readonly list: (variants: Variants) => Promise<SentRequest[]>;
+  /** The name of the second request in reports, such as `POST /redeem by another user`. */
+  readonly secondName: string;
+  /** The name of the recorded route from which the second request is made, such as `POST /redeem`. */
+  readonly secondRoute: string;
+  /** Pairs with the same names are raced only once, unless they differ in this value. */
+  readonly variation?: string;
+  /** A value of `PRIORITY`. */
+  readonly priority: number;
+  /** Present if the race begins with one place left. */
+  readonly wayToLimit?: WayToLimit;
+  /** Makes up the candidates for the second request, the likeliest first. */
+  readonly listCandidates: (variants: Variants) => Promise<SentRequest[]>;
 }
 
-/** The most promising pair comes first. */
-export function listDerivedPairs(samples: readonly Sample[], memory: Memory, log: ChangeLog): DerivedPair[] {
-  const isReachable = ({ recorded: { start } }: Sample): boolean =>
-    start.length > 0 && log.findBarrier(start) === undefined;
-  const earlier = memory.writers.filter((writer) => !samples.includes(writer) && isReachable(writer));
-  const pairs = samples.filter(isReachable).flatMap((sample) => {
+/** Returns the names of the two requests, in alphabetical order. */
+export const toRequestNames = ({ writer, secondName }: DerivedPair): Pair =>
+  [writer.recorded.name, secondName].sort() as [string, string];
+
+/** Lists the pairs for the requests of the current test, with the highest priority first. */
+export function listDerivedPairs(
+  samples: readonly Sample[],
+  memory: RequestMemory,
+  log: ChangeLog,
+): DerivedPair[] {
+  const earlierWriters = memory.recentWriters.filter(
+    (writer) => !samples.includes(writer) && canUndoTo(writer, log),
+  );
+  const listPairs = (sample: Sample): DerivedPair[] => {
     const { hasWritten, mayWrite, outcome } = sample.recorded;
-    const isRefused = mayWrite && outcome === 'refused';
-    if (isRefused) return [...listAtLimit(sample, memory, 'remove'), ...listWithEarlier(sample, earlier)];
+    if (mayWrite && outcome === 'refused')
+      return [...pairAtLimit(sample, memory, 'remove'), ...pairWithEarlierTests(sample, earlierWriters)];
     if (!hasWritten) return [];
     return [
-      ...listAtLimit(sample, memory, 'repeat'),
-      ...listVariants(sample, memory),
-      ...listWithOtherRoutes(sample, memory),
-      ...listWithEarlier(sample, earlier),
+      ...pairAtLimit(sample, memory, 'repeat'),
+      ...pairWithVariants(sample, memory),
+      ...pairWithOtherRoutes(sample, memory),
+      ...pairWithEarlierTests(sample, earlierWriters),
     ];
-  });
-  return pairs.sort((a, b) => b.promise - a.promise);
-}
-
-export function ratePair(a: Sample, b: Sample): number {
-  const directions = [dependsOn(a, b), dependsOn(b, a)].filter(Boolean).length;
-  const sharesOutput = !a.outputs.isDisjointFrom(b.outputs);
-  if (directions === 2) return sharesOutput ? PROMISE.sameTable : PROMISE.cycle;
-  if (directions === 1 && sharesOutput) return PROMISE.variant;
-  const mayOrphan = (child: Sample, parent: Sample): boolean =>
-    child.inserts.size > 0 && !child.inputs.isDisjointFrom(parent.deletes);
-  return mayOrphan(a, b) || mayOrphan(b, a) ? PROMISE.orphan : 0;
-}
-
-function rateOnSharedRow(a: Sample, b: Sample): number {
-  const promise = ratePair(a, b);
-  return promise === PROMISE.sameTable ? PROMISE.sameRow : promise;
-}
-
-function listOthersOfRoute(sample: Sample, { routes }: Memory): Sample[] {
-  const others = routes.get(sample.recorded.name)?.filter((other) => other !== sample) ?? [];
-  const isAlike = ({ recorded }: Sample): number => Number(recorded.effect === sample.recorded.effect);
-  // A request that writes other columns can overwrite those of the writer.
-  return others.sort((a, b) => isAlike(a) - isAlike(b));
-}
-
-function dropEquals({ recorded }: Sample, requests: readonly SentRequest[]): SentRequest[] {
-  return requests.filter((request) => identifyRequest(request) !== identifyRequest(recorded.request));
-}
-
-function listAtLimit(writer: Sample, memory: Memory, toLimit: 'remove' | 'repeat'): DerivedPair[] {
-  const { name, request } = writer.recorded;
-  const others = listOthersOfRoute(writer, memory);
-  // A refused request does not show what it would insert, unless another test does.
-  const inserters = toLimit === 'repeat' ? [writer] : others;
-  const isFilled = (table: string): boolean =>
-    inserters.length === 0 || inserters.some(({ inserts }) => inserts.has(table));
-  const counts = writer.counts.filter((count) => isFilled(nameTable(count)));
-  if (counts.length === 0) return [];
-  const list = async (variants: Variants): Promise<SentRequest[]> => {
-    const varied = [rename(writer), ...(await variants.adopt(others)), ...(await variants.changeUser())];
-    return [...dropEquals(writer, varied).slice(0, IDS_MAX + 2), request];
   };
-  const promise = toLimit === 'remove' ? PROMISE.limit : PROMISE.variant;
-  const names = { name: nameAnother(name), model: name, kind: toLimit };
-  return [{ ...names, writer: { ...writer, counts }, host: writer, promise, toLimit, list }];
+  const pairs = samples.filter((sample) => canUndoTo(sample, log)).flatMap(listPairs);
+  return pairs.sort((a, b) => b.priority - a.priority);
 }
 
-function listVariants(writer: Sample, memory: Memory): DerivedPair[] {
-  if (!dependsOn(writer, writer)) return [];
-  const { name: model, effect, request } = writer.recorded;
-  const toPair = (name: string, promise: number, list: DerivedPair['list'], kind = ''): DerivedPair => ({
-    writer,
-    host: writer,
-    name,
-    model,
-    kind,
-    promise,
-    list: async (variants) => dropEquals(writer, await list(variants)),
-  });
-  const others = listOthersOfRoute(writer, memory);
-  const listOthers: DerivedPair['list'] = async (variants) => [
-    ...(await variants.adopt(others)),
-    rename(writer),
+/** Returns the priority that two requests have by their tables alone. It is 0 if nothing suggests a race. */
+export function ratePair(a: Sample, b: Sample): number {
+  const isMutual = dependsOn(a, b) && dependsOn(b, a);
+  const hasDependency = dependsOn(a, b) || dependsOn(b, a);
+  const writeSameTable = !a.outputTables.isDisjointFrom(b.outputTables);
+  if (isMutual) return writeSameTable ? PRIORITY.sameTable : PRIORITY.mutualDependency;
+  if (hasDependency && writeSameTable) return PRIORITY.plausible;
+  return mayLeaveOrphan(a, b) || mayLeaveOrphan(b, a) ? PRIORITY.orphan : PRIORITY.none;
+}
+
+function mayLeaveOrphan(inserter: Sample, deleter: Sample): boolean {
+  return inserter.insertTables.size > 0 && !inserter.inputTables.isDisjointFrom(deleter.deleteTables);
+}
+
+/** Lets two requests compete for the last place, if the writer counts the rows of a table into which it inserts. */
+function pairAtLimit(writer: Sample, memory: RequestMemory, wayToLimit: WayToLimit): DerivedPair[] {
+  const { name, request } = writer.recorded;
+  const siblings = listSiblings(writer, memory);
+  // A refused request does not show where it would insert, but its siblings do. Without any, every count is considered.
+  const inserters = wayToLimit === 'repeat' ? [writer] : siblings;
+  const mayInsertInto = (table: string): boolean =>
+    inserters.length === 0 || inserters.some(({ insertTables }) => insertTables.has(table));
+  const countingAccesses = writer.countingAccesses.filter((access) => mayInsertInto(nameTable(access)));
+  if (countingAccesses.length === 0) return [];
+  const listCandidates = async (variants: Variants): Promise<SentRequest[]> => {
+    const varied = [
+      withNewNames(writer),
+      ...(await variants.adapt(siblings)),
+      ...(await variants.changeUser()),
+    ];
+    // The last candidate is the writer itself, because two equal copies can exceed a limit too.
+    return [...dropCopies(writer, varied).slice(0, CANDIDATES_MAX - 1), request];
+  };
+  return [
+    {
+      writer: { ...writer, countingAccesses },
+      host: writer,
+      secondName: nameAnother(name),
+      secondRoute: name,
+      variation: wayToLimit,
+      priority: wayToLimit === 'remove' ? PRIORITY.lastPlace : PRIORITY.plausible,
+      wayToLimit,
+      listCandidates,
+    },
   ];
-  const effects = String([effect, others.at(0)?.recorded.effect ?? effect].sort());
-  const pairs = [toPair(nameAnother(model), PROMISE.sameTable, listOthers, effects)];
-  if (writer.ids.some((slot) => listPeers(writer, slot).length > 0))
-    pairs.push(
-      toPair(`${model} with actor and object swapped`, PROMISE.cycle, (variants) => variants.swap()),
+}
+
+/** Pairs the writer with other requests to its own route, if it bases its decisions on a table that it writes. */
+function pairWithVariants(writer: Sample, memory: RequestMemory): DerivedPair[] {
+  if (!dependsOn(writer, writer)) return [];
+  const { name, effect, request } = writer.recorded;
+  const pairs: DerivedPair[] = [];
+  const addPair = (
+    secondName: string,
+    priority: number,
+    listVariants: DerivedPair['listCandidates'],
+    variation = '',
+  ): void => {
+    const listCandidates = async (variants: Variants): Promise<SentRequest[]> =>
+      dropCopies(writer, await listVariants(variants));
+    pairs.push({ writer, host: writer, secondName, secondRoute: name, variation, priority, listCandidates });
+  };
+
+  const siblings = listSiblings(writer, memory);
+  const listAnother = async (variants: Variants): Promise<SentRequest[]> => [
+    ...(await variants.adapt(siblings)),
+    withNewNames(writer),
+  ];
+  // An effect names the tables and columns that a request writes. Each combination of effects is worth its own race.
+  const siblingEffect = siblings.at(0)?.recorded.effect ?? effect;
+  addPair(nameAnother(name), PRIORITY.sameTable, listAnother, [effect, siblingEffect].sort().join());
+
+  if (writer.idSlots.some((slot) => findPeers(writer, slot).length > 0))
+    addPair(`${name} with actor and object swapped`, PRIORITY.mutualDependency, (variants) =>
+      variants.swapActorAndObject(),
     );
-  for (const slot of keep(writer.ids, IDS_MAX, ({ label }) => label))
-    pairs.push(
-      toPair(`${model} with another ${slot.label}`, rateId(slot), (variants) => variants.changeId(slot)),
+  for (const slot of takeDistinct(writer.idSlots, VARIED_IDS_MAX, ({ label }) => label))
+    addPair(`${name} with another ${slot.label}`, rateChangeOfId(slot), (variants) =>
+      variants.changeId(slot),
     );
-  if (Object.keys(findUser(request)).length > 0)
-    pairs.push(toPair(`${model} by another user`, PROMISE.variant, (variants) => variants.changeUser()));
+  if (!isAnonymous(request))
+    addPair(`${name} by another user`, PRIORITY.plausible, (variants) => variants.changeUser());
   return pairs;
 }
 
-/** A small number may be an amount that only happens to equal an id. */
-function rateId({ label, value }: Slot): number {
-  const mayBeAmount = /^\d{1,2}$/.test(value) && !ID_FIELD.test(label) && !label.endsWith(':id');
-  return mayBeAmount ? PROMISE.guess : PROMISE.variant;
+/** A small number in a field that is not named like an id may be an amount that only happens to equal an id. */
+function rateChangeOfId({ label, value }: Slot): number {
+  const isNamedLikeId = ID_FIELD.test(label) || label.endsWith(':id');
+  return SMALL_NUMBER.test(value) && !isNamedLikeId ? PRIORITY.doubtfulId : PRIORITY.plausible;
 }
 
-function listWithOtherRoutes(writer: Sample, { routes }: Memory): DerivedPair[] {
-  return [...routes].flatMap(([name, samples]) => {
-    const ranked = samples.toSorted((a, b) => ratePair(writer, b) - ratePair(writer, a));
-    const promise = name === writer.recorded.name ? 0 : ratePair(writer, ranked[0]);
-    const list: DerivedPair['list'] = (variants) => variants.adopt(ranked.slice(0, 2));
-    return promise === 0 ? [] : { writer, host: writer, name, model: name, promise, list };
+/** Pairs the writer with each other route whose tables suggest a race, by adapting that route's recorded requests. */
+function pairWithOtherRoutes(writer: Sample, { writersByRoute }: RequestMemory): DerivedPair[] {
+  return [...writersByRoute].flatMap(([route, samples]) => {
+    if (route === writer.recorded.name) return [];
+    const bestFirst = samples.toSorted((a, b) => ratePair(writer, b) - ratePair(writer, a));
+    const priority = ratePair(writer, bestFirst[0]);
+    if (priority === PRIORITY.none) return [];
+    const listCandidates = (variants: Variants): Promise<SentRequest[]> =>
+      variants.adapt(bestFirst.slice(0, ADAPTED_PER_ROUTE_MAX));
+    return { writer, host: writer, secondName: route, secondRoute: route, priority, listCandidates };
   });
 }
 
-/** Tests that share their rows have already sent the earlier request. So the race begins before that request. */
-function listWithEarlier(host: Sample, earlier: readonly Sample[]): DerivedPair[] {
-  const { name: model, outcome, request } = host.recorded;
-  const writers = earlier.filter((writer) => sharesRow(host, writer));
-  return keep(writers, EARLIER_MAX, ({ recorded }) => recorded.name).flatMap((writer) => {
-    const isCause = outcome === 'refused' && dependsOn(host, writer);
-    const promise = isCause ? PROMISE.refusal : rateOnSharedRow(host, writer);
-    if (promise === 0 || dropEquals(writer, [request]).length === 0) return [];
-    const name = model === writer.recorded.name ? nameAnother(model) : model;
-    // The tests may share some rows, and still have users of their own.
-    const list: DerivedPair['list'] = async (variants) => [request, ...(await variants.adopt([host]))];
-    return { writer, host, name, model, promise, list };
+/**
+ * Pairs a request with earlier tests' requests that have changed one of its rows. Those have had their effect already,
+ * so the earlier request is the writer, and the race begins before it.
+ */
+function pairWithEarlierTests(host: Sample, earlierWriters: readonly Sample[]): DerivedPair[] {
+  const { name: route, request } = host.recorded;
+  const related = earlierWriters.filter((writer) => sharesRow(host, writer));
+  return takeDistinct(related, EARLIER_WRITERS_MAX, ({ recorded }) => recorded.name).flatMap((writer) => {
+    const priority = rateSharedRow(host, writer);
+    if (priority === PRIORITY.none || isCopy(writer, request)) return [];
+    const secondName = route === writer.recorded.name ? nameAnother(route) : route;
+    // The request may need adapting, because tests that share some rows may still have their own users.
+    const listCandidates = async (variants: Variants): Promise<SentRequest[]> => [
+      request,
+      ...(await variants.adapt([host])),
+    ];
+    return { writer, host, secondName, secondRoute: route, priority, listCandidates };
   });
+}
+
+function rateSharedRow(later: Sample, earlier: Sample): number {
+  if (later.recorded.outcome === 'refused' && dependsOn(later, earlier)) return PRIORITY.causeOfRefusal;
+  const priority = ratePair(later, earlier);
+  return priority === PRIORITY.sameTable ? PRIORITY.sameRow : priority;
+}
+
+/**
+ * A request's *siblings* are the other remembered requests to its route. Siblings that write different columns come
+ * first, because such a request can overwrite the writer's columns with old values.
+ */
+function listSiblings(sample: Sample, { writersByRoute }: RequestMemory): Sample[] {
+  const siblings = writersByRoute.get(sample.recorded.name)?.filter((writer) => writer !== sample) ?? [];
+  const hasSameEffect = ({ recorded }: Sample): boolean => recorded.effect === sample.recorded.effect;
+  return siblings.sort((a, b) => Number(hasSameEffect(a)) - Number(hasSameEffect(b)));
+}
+
+function isCopy({ recorded }: Sample, request: SentRequest): boolean {
+  return toRequestKey(request) === toRequestKey(recorded.request);
+}
+
+/** Two equal copies of the writer need no derived pair, because ../search.ts races them anyway. */
+function dropCopies(writer: Sample, requests: readonly SentRequest[]): SentRequest[] {
+  return requests.filter((request) => !isCopy(writer, request));
 }

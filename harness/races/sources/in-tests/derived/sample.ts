@@ -1,7 +1,12 @@
 /**
- * What the statements of a test's request tell about it: which column each of its ids names, which tables it decides
- * by, and which rows it counts. The derived pairs are made from these facts.
+ * A *sample* is a request that a test has sent, together with what its database statements reveal about it: which
+ * column each of its ids refers to, which tables it bases its decisions on, and which rows it counts. ../run.ts takes a
+ * sample of every request. From those facts, pairs.ts and variants.ts make up races that no test has sent.
+ *
+ * For example, `DELETE /teams/2/members/22` runs `DELETE FROM member WHERE team_id = 2 AND user_id = 22`. That shows
+ * that the `22` in the path is a value of `member.user_id`, so another value of that column can take its place.
  */
+import type { ChangeLog } from '../../../../databases/change-log.ts';
 import type { Columns } from '../../../../history/external/statement.ts';
 import { hasUnendedBegin } from '../../../execution/leak-watch.ts';
 import { type InTable, hasTable, nameTable } from '../../../observation/state.ts';
@@ -15,132 +20,191 @@ import {
 import type { RecordedRequest } from '../../record/requests.ts';
 import { type Slot, listSlots } from './slots.ts';
 
-/** A statement's use of one table. */
-export interface Access extends InTable {
-  /** All that the statement has picked its rows by. */
+/** The name of a column that refers to another row, such as `team_id` or `teamid`, but not `id` itself. */
+const REFERENCE_COLUMN = /.id$/;
+
+/** One statement's use of one table. */
+export interface TableAccess extends InTable {
+  /** For each column, the values that the statement's conditions require, or that it inserts. */
   readonly picks: Columns;
 }
 
-/** A value by which a statement has found rows, or with which a new row refers to another row. */
-export interface Lookup extends Access {
+/** A value by which a statement has found rows, or with which a row refers to another row. */
+export interface Lookup extends TableAccess {
   readonly column: string;
   readonly value: string;
-  /** False if the application has the value from elsewhere, as it has the user's id from the session. */
-  readonly isSent: boolean;
+  /** Whether the request contains the value. It does not contain the id of the user, if that comes from a session. */
+  readonly isInRequest: boolean;
 }
 
+/** Each set of tables holds the results of `nameTable`. */
 export interface Sample {
   readonly recorded: RecordedRequest;
+  /** The test file that has sent the request. */
   readonly file: string;
-  /** The number of its statements. */
-  readonly size: number;
-  /** From its first statement to its last. */
-  readonly tookMs: number;
+  readonly statementCount: number;
+  /** The time from the request's first statement to its last statement. */
+  readonly durationMs: number;
+  /** Whether the request has begun a transaction, and has not ended it. */
   readonly hasUnendedBegin: boolean;
-  /** By service: the database of its connection. */
-  readonly databases: ReadonlyMap<string, string | undefined>;
-  /** The surest come first: the columns of a join may belong to any of its tables. */
+  /** For each SQL service: the database to which the request's connection belongs. */
+  readonly databasesByService: ReadonlyMap<string, string | undefined>;
+  /**
+   * The lookups of statements with fewer tables come first, because a join's columns may belong to any of its tables.
+   */
   readonly lookups: readonly Lookup[];
-  /** The slots whose values it has looked up. */
-  readonly ids: readonly Slot[];
-  /** The statements that have counted rows or listed several, the latest first. */
-  readonly counts: readonly Access[];
-  /** These four have the results of `nameTable`. It has used the `inputs` before its last write. */
-  readonly inputs: ReadonlySet<string>;
-  readonly outputs: ReadonlySet<string>;
-  readonly inserts: ReadonlySet<string>;
-  readonly deletes: ReadonlySet<string>;
+  /** The values in the request that a statement has looked up. They are taken for ids. */
+  readonly idSlots: readonly Slot[];
+  /**
+   * The accesses that have counted or listed rows before the last write, as a limit check does. The latest is first.
+   */
+  readonly countingAccesses: readonly TableAccess[];
+  /** The tables that the request has used before its last write, and on which that write may therefore depend. */
+  readonly inputTables: ReadonlySet<string>;
+  /** The tables that the request has changed. */
+  readonly outputTables: ReadonlySet<string>;
+  readonly insertTables: ReadonlySet<string>;
+  readonly deleteTables: ReadonlySet<string>;
 }
 
-const isInsert = ({ traits }: SentStatement): boolean => traits.verb === 'insert';
-
-export function takeSample(recorded: RecordedRequest, file: string, sent: readonly SentStatement[]): Sample {
+/** @param statements the request's statements, in the order in which they were sent */
+export function takeSample(
+  recorded: RecordedRequest,
+  file: string,
+  statements: readonly SentStatement[],
+): Sample {
   const slots = listSlots(recorded.request);
-  const values = new Set(slots.map(({ value }) => value));
-  const ofRows = sent.filter(({ dataKind }) => dataKind === 'row');
-  // A request that reads its new row back has not looked for an id.
-  const readsBack = (statement: SentStatement, at: number): boolean =>
-    ofRows
-      .slice(0, at)
-      .filter(isInsert)
-      .some((insert) => listUsedTables(statement).some((table) => writes(insert, table)));
-  const lookups = ofRows
-    .filter((statement, at) => isInsert(statement) || !readsBack(statement, at))
-    .toSorted((a, b) => listUsedTables(a).length - listUsedTables(b).length)
-    .flatMap((statement) => listLookups(statement, values));
-  const looked = new Set(lookups.map(({ value }) => value));
-  // A touch of the session is not among the request's tables.
-  const isOutput = (table: InTable): boolean => hasTable(recorded.tables, table);
-  const listWritten = ({ service, footprint }: SentStatement): InTable[] =>
-    footprint.writes.map((table) => ({ service, table })).filter(isOutput);
-  const listByVerb = (verb: string): Set<string> =>
-    toNames(sent.filter(({ traits }) => traits.verb === verb).flatMap(listWritten));
-  const last = sent.findLastIndex((statement) => hasWritten(statement) && listWritten(statement).length > 0);
-  const deciding = last < 0 ? sent : sent.slice(0, last + Number(sent[last].footprint.isConditional));
+  const sqlStatements = statements.filter(({ dataKind }) => dataKind === 'row');
+  const lookups = listRequestLookups(sqlStatements, new Set(slots.map(({ value }) => value)));
+  const lookedUpValues = new Set(lookups.map(({ value }) => value));
+  const decidingStatements = listDecidingStatements(statements, recorded);
+  const collectTablesWrittenBy = (verb: string): Set<string> => {
+    const withVerb = statements.filter(({ traits }) => traits.verb === verb);
+    return toTableNames(withVerb.flatMap((statement) => listOutputTables(statement, recorded)));
+  };
   return {
     recorded,
     file,
-    size: sent.length,
-    tookMs: sent.length === 0 ? 0 : sent[sent.length - 1].atMs - sent[0].atMs,
-    hasUnendedBegin: hasUnendedBegin(sent),
-    databases: new Map(ofRows.map(({ service, database }) => [service, database])),
+    statementCount: statements.length,
+    durationMs: statements.length === 0 ? 0 : statements[statements.length - 1].atMs - statements[0].atMs,
+    hasUnendedBegin: hasUnendedBegin(statements),
+    databasesByService: new Map(sqlStatements.map(({ service, database }) => [service, database])),
     lookups,
-    ids: slots.filter(({ value }) => looked.has(value)),
-    counts: deciding.filter(isCount).toReversed().flatMap(listAccesses),
-    inputs: toNames(deciding.flatMap(listInputs)),
-    outputs: toNames(recorded.tables),
-    inserts: listByVerb('insert'),
-    deletes: listByVerb('delete'),
+    idSlots: slots.filter(({ value }) => lookedUpValues.has(value)),
+    countingAccesses: decidingStatements.filter(countsRows).toReversed().flatMap(listAccesses),
+    inputTables: toTableNames(decidingStatements.flatMap(listInputTables)),
+    outputTables: toTableNames(recorded.tables),
+    insertTables: collectTablesWrittenBy('insert'),
+    deleteTables: collectTablesWrittenBy('delete'),
   };
 }
 
-const toNames = (tables: readonly InTable[]): Set<string> => new Set(tables.map(nameTable));
+const isInsert = ({ traits }: SentStatement): boolean => traits.verb === 'insert';
+const toTableNames = (tables: readonly InTable[]): Set<string> => new Set(tables.map(nameTable));
 
-function listInputs(statement: SentStatement): InTable[] {
+/** Leaves out the writes that the recording does not count as the request's effect, such as the touch of a session. */
+function listOutputTables({ service, footprint }: SentStatement, recorded: RecordedRequest): InTable[] {
+  return footprint.writes
+    .map((table) => ({ service, table }))
+    .filter((table) => hasTable(recorded.tables, table));
+}
+
+/** An insert does not depend on the rows of its own table, unless it also reads that table. */
+function listInputTables(statement: SentStatement): InTable[] {
+  if (!isInsert(statement)) return listUsedTables(statement);
   const { service, footprint } = statement;
-  return isInsert(statement)
-    ? footprint.reads.map((table) => ({ service, table }))
-    : listUsedTables(statement);
+  return footprint.reads.map((table) => ({ service, table }));
 }
 
-function isCount(statement: SentStatement): boolean {
+/** Returns the statements whose replies can have influenced what the request writes. Without a write, that is all. */
+function listDecidingStatements(
+  statements: readonly SentStatement[],
+  recorded: RecordedRequest,
+): readonly SentStatement[] {
+  const lastWriteIndex = statements.findLastIndex(
+    (statement) => hasWritten(statement) && listOutputTables(statement, recorded).length > 0,
+  );
+  if (lastWriteIndex < 0) return statements;
+  // A write such as `INSERT … SELECT` makes a decision of its own.
+  const { isConditional } = statements[lastWriteIndex].footprint;
+  return statements.slice(0, isConditional ? lastWriteIndex + 1 : lastWriteIndex);
+}
+
+/** An application can count rows with `count(*)`, or by reading several rows. */
+function countsRows(statement: SentStatement): boolean {
   const { traits, reply } = statement;
-  return traits.aggregates === true || Number(isRead(statement) && reply.rows) > 1;
+  const hasListedRows = isRead(statement) && (reply.rows ?? 0) > 1;
+  return traits.aggregates === true || hasListedRows;
 }
 
-function listAccesses(statement: SentStatement): Access[] {
+function listAccesses(statement: SentStatement): TableAccess[] {
   return listUsedTables(statement).map((table) => ({ ...table, picks: statement.reading.picks ?? {} }));
 }
 
-/** A value that has found no row, such as a new address, must not be replaced by a value that exists. */
-function listLookups(statement: SentStatement, sent: ReadonlySet<string>): Lookup[] {
+function listRequestLookups(
+  statements: readonly SentStatement[],
+  requestValues: ReadonlySet<string>,
+): Lookup[] {
+  // A request that reads its new row back finds it by a new value, and has not looked up an existing id.
+  const followsInsertIntoItsTable = (statement: SentStatement, index: number): boolean => {
+    const earlierInserts = statements.slice(0, index).filter(isInsert);
+    return earlierInserts.some((insert) => listUsedTables(statement).some((table) => writes(insert, table)));
+  };
+  return statements
+    .filter((statement, index) => isInsert(statement) || !followsInsertIntoItsTable(statement, index))
+    .toSorted((a, b) => listUsedTables(a).length - listUsedTables(b).length)
+    .flatMap((statement) => listStatementLookups(statement, requestValues));
+}
+
+/**
+ * A value counts if its column is a reference, or if the statement has found a row by it. A value that has found no
+ * row, such as a new email address, is not an id, and must not be replaced by a value that exists.
+ */
+function listStatementLookups(statement: SentStatement, requestValues: ReadonlySet<string>): Lookup[] {
   const { traits, reply } = statement;
-  const hasFound = traits.aggregates === true ? reply.values?.at(0) !== '0' : reply.rows !== 0;
+  const isEmpty = traits.aggregates === true ? reply.values?.at(0) === '0' : reply.rows === 0;
+  const hasFoundRows = !isEmpty && !isInsert(statement);
   return listAccesses(statement).flatMap((access) =>
     Object.entries(access.picks).flatMap(([column, values]) => {
-      const isReference = /.id$/.test(column);
-      const isId = isReference || (hasFound && !isInsert(statement));
-      if (!isId) return [];
-      return values.map((value) => ({ ...access, column, value, isSent: sent.has(value) }));
+      if (!hasFoundRows && !REFERENCE_COLUMN.test(column)) return [];
+      return values.map((value) => ({ ...access, column, value, isInRequest: requestValues.has(value) }));
     }),
   );
 }
 
-export const nameColumn = (lookup: Lookup): string => `${nameTable(lookup)}\n${lookup.column}`;
+/** Returns a key that is equal for lookups in the same column of the same table. */
+export const toColumnKey = (lookup: Lookup): string => `${nameTable(lookup)}\n${lookup.column}`;
 
+/** Returns the lookups of the slot's value, which tell the columns that the slot refers to. */
 export function findLookups({ lookups }: Sample, slot: Slot): Lookup[] {
   return lookups.filter(({ value }) => value === slot.value);
 }
 
-/** Whether the request decides by a table that the other request changes. */
-export const dependsOn = (sample: Sample, other: Sample): boolean =>
-  !sample.inputs.isDisjointFrom(other.outputs);
+/**
+ * Returns the lookups of other values in the columns that the slot refers to. In a transfer between two accounts, the
+ * target account is a peer of the source account. When an owner removes a member, the owner is a peer of the member.
+ */
+export function findPeers(sample: Sample, slot: Slot): Lookup[] {
+  const columns = new Set(findLookups(sample, slot).map(toColumnKey));
+  return sample.lookups.filter((lookup) => lookup.value !== slot.value && columns.has(toColumnKey(lookup)));
+}
 
-/** Whether the request has looked up a row that the earlier request has changed. */
-export function sharesRow(sample: Sample, earlier: Sample): boolean {
-  const identify = (lookup: Lookup): string => `${nameColumn(lookup)}\n${lookup.value}`;
-  const changed = new Set(
-    earlier.lookups.filter((lookup) => earlier.outputs.has(nameTable(lookup))).map(identify),
-  );
-  return sample.lookups.some((lookup) => changed.has(identify(lookup)));
+/** Whether the first request bases its decisions on a table that the second request changes. */
+export const dependsOn = (reader: Sample, writer: Sample): boolean =>
+  !reader.inputTables.isDisjointFrom(writer.outputTables);
+
+/** Whether the later request has looked up a row by which the earlier request has made a change. */
+export function sharesRow(later: Sample, earlier: Sample): boolean {
+  const toRowKey = (lookup: Lookup): string => `${toColumnKey(lookup)}\n${lookup.value}`;
+  const changedLookups = earlier.lookups.filter((lookup) => earlier.outputTables.has(nameTable(lookup)));
+  const changedRows = new Set(changedLookups.map(toRowKey));
+  return later.lookups.some((lookup) => changedRows.has(toRowKey(lookup)));
+}
+
+/**
+ * Whether undoing writes can bring the data back to where it was before the request. That fails if the request has no
+ * position in the log of changes, or if something irreversible, such as DROP TABLE, has happened since.
+ */
+export function canUndoTo({ recorded: { start } }: Sample, log: ChangeLog): boolean {
+  return start.length > 0 && log.findBarrier(start) === undefined;
 }

@@ -1,7 +1,11 @@
 /**
- * Races the derived pairs of each test, after the pairs that the test has sent itself. There are far more than a
- * search has time for, so they get a share of the tests' own time, and only their likeliest schedules. They can add
- * findings, but a pair that was left out does not keep the search from passing; the report lists it.
+ * Races the *derived pairs* of each test: pairs of requests that no test has sent together, and that pairs.ts makes up
+ * from the recorded statements. ../search.ts calls this class after it has raced the pairs that the test did send, and
+ * ../run-plan.ts explains the rounds that it yields. attempt.ts finds out whether a pair works at all.
+ *
+ * There are far more derived pairs than a search has time for. So their time is limited to a multiple of the tests' own
+ * time, and each pair gets only its likeliest interleavings. They can add findings, but a pair that was left out does
+ * not keep the search from passing. The report only mentions it.
  */
 import { plural } from '../../../../base/words.ts';
 import type { AppSession } from '../../../execution/app-session.ts';
@@ -11,158 +15,200 @@ import type { SearchContext } from '../../../search/context.ts';
 import { catchLeak, mayTry } from '../../../search/leaks.ts';
 import { type StateTask, searchState } from '../../../search/state-search.ts';
 import { Tally } from '../../../search/tally.ts';
-import type { EndedTest, Race } from '../run.ts';
-import { Attempt, toNames } from './attempt.ts';
-import { Memory } from './memory.ts';
-import { type DerivedPair, listDerivedPairs } from './pairs.ts';
-import { noteUnpaired } from './unpaired.ts';
+import type { EndedTest, Race } from '../run-plan.ts';
+import { PairAttempt } from './attempt.ts';
+import { RequestMemory } from './memory.ts';
+import { type DerivedPair, listDerivedPairs, toRequestNames } from './pairs.ts';
+import { reportUnpairedRoutes } from './unpaired.ts';
 
-/** In how many tests a pair is tried, until its requests succeed together. */
-const TRIES = 3;
+/** A pair that does not work with one test's data may work with the next test's. It gets this many attempts. */
+const ATTEMPTS_MAX = 3;
 /**
- * The first attempts of each promise do not depend on the clock, so that a small suite always has the same result. An
- * attempt counts with the statements of its writer, and is never free if a request is slow.
+ * The first attempts of each priority are exempt from the time limit, so that a small test suite has the same result on
+ * every machine. The exemption ends when the first requests of those attempts add up to this many statements. It never
+ * applies to a pair with a request that takes `requestMs`.
  */
-const FREE = { statements: 60, requestMs: 1000 };
-/** A larger budget raises the shares of the time in proportion. */
-const USUAL_BUDGET_MS = 600_000;
+const EXEMPT_MAX = { statements: 60, requestMs: 1000 };
+/** The default of `--budget`. A larger budget raises the time limit in proportion. */
+const DEFAULT_BUDGET_MS = 600_000;
+/** This last part of the budget is kept for the tests' own pairs, without which the search cannot pass. */
+const RESERVED_BUDGET_SHARE = 0.5;
+/** An estimate of how many requests the attempt and the race of one pair send. It predicts the pair's duration. */
 const REQUESTS_PER_PAIR = 30;
 
+interface AttemptResult {
+  /** The race to run. Undefined if the pair does not work with this test's data. */
+  readonly task: StateTask | undefined;
+  readonly hasAppResponded: boolean;
+}
+
 export class DerivedSearch {
-  readonly memory = new Memory();
+  readonly memory = new RequestMemory();
   readonly #search: SearchContext;
-  /** By `identifyPair`. A pair that has been raced has Infinity. */
-  readonly #tries = new Map<string, number>();
-  /** By promise. */
-  readonly #statements = new Map<number, number>();
-  readonly #skipped = new Set<string>();
-  readonly #onPlanned: (names: readonly string[]) => void;
+  /** How many attempts each pair has used, by `toPairKey`. A pair that has been raced has Infinity. */
+  readonly #attemptCounts = new Map<string, number>();
+  /** For each priority: the statements of its attempts so far, as `EXEMPT_MAX` counts them. */
+  readonly #statementsByPriority = new Map<number, number>();
+  /** The pairs that were skipped in some test for lack of time, by `toPairKey`. */
+  readonly #skippedPairs = new Set<string>();
+  readonly #onPairListed: (requestNames: readonly string[]) => void;
+  /** The total time that derived pairs have taken. */
   #spentMs = 0;
 
-  constructor(search: SearchContext, onPlanned: (names: readonly string[]) => void) {
+  /** @param onPairListed gets the names of each pair's requests, so that `--only` accepts those names */
+  constructor(search: SearchContext, onPairListed: (requestNames: readonly string[]) => void) {
     this.#search = search;
-    this.#onPlanned = onPlanned;
+    this.#onPairListed = onPairListed;
   }
 
-  /** Take the next race only when the race before it is done. */
-  *plan(ended: EndedTest, session: AppSession): Generator<Race[]> {
-    const { tally, options } = this.#search;
-    const planned = new Set(tally.planned.map(namePair));
-    for (const pair of this.#list(ended, session)) {
-      const key = identifyPair(pair);
-      // The tests' own requests of one route may differ in nothing that matters.
-      const isRaced = pair.name === pair.model && planned.has(namePair(toNames(pair)));
-      const isOpen = !isRaced && (this.#tries.get(key) ?? 0) < TRIES;
-      // A replay does not know in which test its pair has failed, so it tries each test.
-      if (options.settings.only !== undefined || (isOpen && this.#hasTime(pair, ended)))
-        yield [{ state: pair.writer.recorded, work: () => this.#race(pair, ended, session) }];
-      else if (isOpen) this.#skipped.add(key);
+  /** Yields one round for each pair. Run each round before taking the next, because the time it takes counts. */
+  *planRounds(ended: EndedTest, session: AppSession): Generator<Race[]> {
+    const plannedPairs = new Set(this.#search.tally.planned.map(namePair));
+    for (const pair of this.#listPairs(ended, session)) {
+      const key = toPairKey(pair);
+      // An earlier race of the same two routes covers this pair. A race with "another POST /x" does not, because the
+      // test's two requests to that route may have differed in nothing that matters.
+      const isPlainRoute = pair.secondName === pair.secondRoute;
+      const isCovered = isPlainRoute && plannedPairs.has(namePair(toRequestNames(pair)));
+      const isOpen = !isCovered && (this.#attemptCounts.get(key) ?? 0) < ATTEMPTS_MAX;
+      // A replay does not know in which test its pair has failed, so it tries the pair in every test.
+      const shouldTry = this.#hasSelectedPairs || (isOpen && this.#hasTimeFor(pair, ended));
+      if (shouldTry) yield [{ state: pair.writer.recorded, run: () => this.#tryPair(pair, ended, session) }];
+      else if (isOpen) this.#skippedPairs.add(key);
     }
   }
 
-  /** The same for a fresh run, which repeats what the first run has found. */
+  /**
+   * Yields the rounds that reproduce, in a new run of the tests, the wrong results that `planRounds` has found.
+   *
+   * @param isPending whether the starting state with this id has a result that still needs to be reproduced
+   */
   *planConfirmation(
     ended: EndedTest,
     session: AppSession,
-    isPending: (id: string) => boolean,
+    isPending: (sourceId: string) => boolean,
   ): Generator<Race[]> {
     const confirm = async (pair: DerivedPair): Promise<void> => {
+      // After a leaked transaction, this run of the tests can send no more requests.
       if (session.isSpoilt) return;
       const { findings } = this.#search;
-      const attempt = await findings.confirmDuring(session, () => this.#attempt(pair, ended, session));
-      if (attempt?.task !== undefined) await findings.confirm(session, attempt.task.state);
+      const result = await findings.confirmDuring(session, () => this.#attempt(pair, ended, session));
+      if (result?.task !== undefined) await findings.confirm(session, result.task.state);
     };
-    for (const pair of this.#list(ended, session))
-      if (isPending(identifySource(pair, ended)))
-        yield [{ state: pair.writer.recorded, work: () => confirm(pair) }];
+    for (const pair of this.#listPairs(ended, session))
+      if (isPending(toSourceId(pair, ended)))
+        yield [{ state: pair.writer.recorded, run: () => confirm(pair) }];
   }
 
-  /** Says how far the search has got. */
-  report(): void {
-    const { tally, options } = this.#search;
-    if (options.settings.only !== undefined) return;
-    noteUnpaired(this.memory, this.#search);
-    const left = [...this.#skipped].filter((key) => !this.#tries.has(key)).length;
-    if (left > 0)
-      tally.note(
-        `To save time, ${plural(left, 'derived pair')} got no try. A larger --budget gives them more time.`,
+  /** Adds notes to the report about the pairs that the search has left out. */
+  reportUntriedPairs(): void {
+    if (this.#hasSelectedPairs) return;
+    reportUnpairedRoutes(this.memory, this.#search);
+    const untriedCount = [...this.#skippedPairs].filter((key) => !this.#attemptCounts.has(key)).length;
+    if (untriedCount > 0)
+      this.#search.tally.note(
+        `To save time, ${plural(untriedCount, 'derived pair')} got no try. A larger --budget gives them more time.`,
       );
   }
 
-  #list({ samples }: EndedTest, session: AppSession): DerivedPair[] {
+  /** Whether `--only` or a replay has named the pairs to race. Such pairs are raced in full, without a time limit. */
+  get #hasSelectedPairs(): boolean {
+    return this.#search.options.settings.only !== undefined;
+  }
+
+  #listPairs({ samples }: EndedTest, session: AppSession): DerivedPair[] {
     const { options, profile } = this.#search;
-    return listDerivedPairs(samples, this.memory, session.log).filter((pair) => {
-      this.#onPlanned(toNames(pair));
-      const isIgnored = [pair.writer.recorded.name, pair.model].some((name) =>
-        profile.ignored.hasTable(name),
-      );
-      return !isIgnored && isSelected(toNames(pair), options.settings);
+    const pairs = listDerivedPairs(samples, this.memory, session.log);
+    for (const pair of pairs) this.#onPairListed(toRequestNames(pair));
+    return pairs.filter((pair) => {
+      // The target's `ignore` list holds routes as well as tables.
+      const routes = [pair.writer.recorded.name, pair.secondRoute];
+      const isIgnored = routes.some((route) => profile.ignored.hasTable(route));
+      return !isIgnored && isSelected(toRequestNames(pair), options.settings);
     });
   }
 
-  #hasTime({ promise, writer, model }: DerivedPair, { pace }: EndedTest): boolean {
-    const { deadlineMs, options, profile } = this.#search;
+  #hasTimeFor(pair: DerivedPair, { pace }: EndedTest): boolean {
+    const { deadlineMs, options } = this.#search;
     const { budgetMs } = options.settings;
-    // The second half of the budget belongs to the pairs without which the search cannot pass.
-    if (deadlineMs - performance.now() < budgetMs / 2 || pace.isTestOverdue) return false;
-    const second = this.memory.routes.get(model)?.at(0) ?? writer;
-    const requestMs = Math.max(writer.tookMs, second.tookMs) + profile.findLag([writer.recorded.name, model]);
-    const isFree = (this.#statements.get(promise) ?? 0) + writer.size <= FREE.statements;
-    if (isFree && requestMs < FREE.requestMs) return true;
-    const costMs = REQUESTS_PER_PAIR * requestMs;
-    return this.#spentMs + costMs < pace.testsMs * promise * Math.max(1, budgetMs / USUAL_BUDGET_MS);
+    const remainingMs = deadlineMs - performance.now();
+    if (remainingMs < budgetMs * RESERVED_BUDGET_SHARE || pace.isTestOverdue) return false;
+    const requestMs = this.#estimateRequestMs(pair);
+    const statements = (this.#statementsByPriority.get(pair.priority) ?? 0) + pair.writer.statementCount;
+    if (statements <= EXEMPT_MAX.statements && requestMs < EXEMPT_MAX.requestMs) return true;
+    const limitMs = pace.testsMs * pair.priority * Math.max(1, budgetMs / DEFAULT_BUDGET_MS);
+    return this.#spentMs + REQUESTS_PER_PAIR * requestMs < limitMs;
   }
 
-  async #attempt(
-    pair: DerivedPair,
-    ended: EndedTest,
-    session: AppSession,
-  ): Promise<{ task: StateTask | undefined; hasBegun: boolean }> {
-    const { profile, options } = this.#search;
+  /** Estimates how long the slower request of the pair takes, including any work after its response. */
+  #estimateRequestMs({ writer, secondRoute }: DerivedPair): number {
+    const second = this.memory.writersByRoute.get(secondRoute)?.at(0) ?? writer;
+    const lagMs = this.#search.profile.findLag([writer.recorded.name, secondRoute]);
+    return Math.max(writer.durationMs, second.durationMs) + lagMs;
+  }
+
+  async #tryPair(pair: DerivedPair, ended: EndedTest, session: AppSession): Promise<void> {
+    const begunAtMs = performance.now();
+    const names = toRequestNames(pair);
+    const selection = { state: { recorded: pair.writer.recorded.name }, pairs: [names], singles: [] };
+    // The tally is discarded, so a derived pair that cannot be tried does not make the verdict unknown.
+    const context = { session, findings: this.#search.findings, tally: new Tally(), selection };
+    if (!mayTry(names, context)) return;
+    const result = await catchLeak(this.#attempt(pair, ended, session), context);
+    // If the test has closed its application, the pair has not had a real chance.
+    if (result?.hasAppResponded === true) this.#countAttempt(pair);
+    if (result?.task !== undefined) await this.#race(pair, result.task, session);
+    this.#spentMs += performance.now() - begunAtMs;
+  }
+
+  async #attempt(pair: DerivedPair, ended: EndedTest, session: AppSession): Promise<AttemptResult> {
+    const { profile } = this.#search;
+    // The second request works as long after its response as the route from which it is made.
     const { lags } = profile.data;
-    const lagMs = lags.get(pair.model);
-    if (lagMs !== undefined) lags.set(pair.name, lagMs);
+    const lagMs = lags.get(pair.secondRoute);
+    if (lagMs !== undefined) lags.set(pair.secondName, lagMs);
+    // The attempt has a new starting state, so what was learned about the previous state's ids does not apply.
     profile.noise.forgetWords();
-    const source = { id: identifySource(pair, ended), test: ended.test };
-    const attempt = new Attempt(pair, source, session, this.memory);
-    const task = await attempt.run(options.settings.only !== undefined);
-    return { task, hasBegun: attempt.hasBegun };
+    const source = { id: toSourceId(pair, ended), test: ended.test };
+    const attempt = new PairAttempt(pair, source, session, this.memory);
+    const task = await attempt.run({ acceptsIndependent: this.#hasSelectedPairs });
+    return { task, hasAppResponded: attempt.hasAppResponded };
   }
 
-  async #race(pair: DerivedPair, ended: EndedTest, session: AppSession): Promise<void> {
+  #countAttempt(pair: DerivedPair): void {
+    const key = toPairKey(pair);
+    // Repeating a request up to its limit takes many requests, so it uses up all of the pair's attempts.
+    const usedAttempts = pair.wayToLimit === 'repeat' ? ATTEMPTS_MAX : 1;
+    this.#attemptCounts.set(key, (this.#attemptCounts.get(key) ?? 0) + usedAttempts);
+    const earlierStatements = this.#statementsByPriority.get(pair.priority) ?? 0;
+    this.#statementsByPriority.set(pair.priority, earlierStatements + pair.writer.statementCount);
+  }
+
+  async #race(pair: DerivedPair, task: StateTask, session: AppSession): Promise<void> {
     const search = this.#search;
-    const key = identifyPair(pair);
-    const begunMs = performance.now();
-    const selection = { state: { recorded: pair.writer.recorded.name }, pairs: [toNames(pair)], singles: [] };
-    const context = { session, findings: search.findings, tally: new Tally(), selection };
-    if (!mayTry(toNames(pair), context)) return;
-    const { task, hasBegun = false } = (await catchLeak(this.#attempt(pair, ended, session), context)) ?? {};
-    if (hasBegun) {
-      const cost = pair.toLimit === 'repeat' ? TRIES : 1;
-      this.#tries.set(key, (this.#tries.get(key) ?? 0) + cost);
-      this.#statements.set(pair.promise, (this.#statements.get(pair.promise) ?? 0) + pair.writer.size);
-    }
-    if (task !== undefined) {
-      const tally = new Tally();
-      tally.plan(task.pairs, []);
-      await searchState(search, session, {
-        ...task,
-        tally,
-        isQuick: search.options.settings.only === undefined,
-      });
-      if (search.tally.addFinished(tally)) this.#tries.set(key, Infinity);
-      search.findings.postpone();
-      search.announce();
-    }
-    this.#spentMs += performance.now() - begunMs;
+    // The race has its own tally of results, which joins the search's tally only if the pair has got a verdict.
+    const tally = new Tally();
+    tally.plan(task.pairs, []);
+    await searchState(search, session, { ...task, tally, isQuick: !this.#hasSelectedPairs });
+    const hasVerdict = search.tally.addFinished(tally);
+    if (hasVerdict) this.#attemptCounts.set(toPairKey(pair), Infinity);
+    search.findings.postpone();
+    search.announce();
   }
 }
 
-const identifyPair = (pair: DerivedPair): string => JSON.stringify([toNames(pair), pair.kind]);
+/** Returns a key that is equal for the same pair in different tests. */
+const toPairKey = (pair: DerivedPair): string => JSON.stringify([toRequestNames(pair), pair.variation]);
 
-/** The same in each run of the test's file. */
-function identifySource(pair: DerivedPair, { test, samples }: EndedTest): string {
-  const { writer, host } = pair;
-  const isEarlier = writer.recorded !== host.recorded;
-  return JSON.stringify([test, samples.indexOf(host), toNames(pair), pair.toLimit, isEarlier]);
+/** Returns an id for the pair's starting state in this test. It is the same in every run of the test's file. */
+function toSourceId(pair: DerivedPair, { test, samples }: EndedTest): string {
+  const { writer, host, wayToLimit } = pair;
+  const isWriterFromEarlierTest = writer.recorded !== host.recorded;
+  return JSON.stringify([
+    test,
+    samples.indexOf(host),
+    toRequestNames(pair),
+    wayToLimit,
+    isWriterFromEarlierTest,
+  ]);
 }

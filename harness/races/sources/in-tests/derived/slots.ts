@@ -1,93 +1,139 @@
-/** The values that a request sends, and copies of it with other values. All other bytes stay as they are. */
+/**
+ * Finds the values in a recorded HTTP request, and builds requests in which some of those values are replaced.
+ * variants.ts uses this to make up requests that no test has sent, such as the same request for another order.
+ *
+ * A *slot* is one value with the place where it stands. `POST /teams/7/members` with the body `{"role":"admin"}` has,
+ * among others, the slots `teams/:id` = `7` and `role` = `admin`. Slots are found in the path, the query, custom `x-`
+ * headers, and bodies with JSON or a form. A body is edited as text and never parsed and printed again, so all other
+ * bytes stay as they are, and large ids are not rounded.
+ */
 import { attempt } from '../../../../base/attempt.ts';
 import { namesSecretHeader } from '../../../../base/passwords.ts';
 import { toRoute } from '../../../../databases/route.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 
-/** A string, with a colon if it is a key, or a number. Parsing would round large ids. */
+/** A string or a number in JSON. It captures a string with its quotes, and the colon that follows if it is a key. */
 const JSON_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|-?\d[\d.e+-]*/gi;
-const INTEGER = /^-?(?:0|[1-9]\d*)$/;
-/** A longer value means the same wherever it stands. A short value, such as 1, may be an id and also an amount. */
-const UNIQUE_LENGTH_MIN = 8;
+const JSON_INTEGER = /^-?(?:0|[1-9]\d*)$/;
+/** Captures `/a/1` and `?to=2` in `/a/1?to=2`. */
+const PATH_AND_QUERY = /^([^?]*)(\?.*)?$/s;
+/** Captures the name and the value of each field in `?a=1&b=2`. */
+const FORM_FIELD = /([^?&=]+)=([^&]*)/g;
+/** A value of this length is taken to mean the same wherever it stands. A short `1` may be an id and also an amount. */
+const UNIQUE_VALUE_LENGTH_MIN = 8;
 
 export interface Slot {
-  /** A field, a header, or a part of the path such as `members/:id`. It is a part of names, so it has no ids. */
+  /**
+   * The name of the field or header, or for a part of the path, the part before it followed by `/:id`. Labels appear in
+   * the names of findings, which must be the same in every run, so ids within a label are replaced by `:id`.
+   */
   readonly label: string;
+  /** The decoded value. */
   readonly value: string;
 }
 
-type Rewrite = (slot: Slot) => string;
+/** Returns the new value for the field with this name, which may be the old value. */
+type RewriteField = (name: string, value: string) => string;
 
+/** Returns each distinct slot of the request once. */
 export function listSlots(request: SentRequest): Slot[] {
-  const slots = new Map<string, Slot>();
+  const slotsByLabelAndValue = new Map<string, Slot>();
   rewriteSlots(request, (slot) => {
-    slots.set(`${slot.label}\n${slot.value}`, slot);
+    slotsByLabelAndValue.set(`${slot.label}\n${slot.value}`, slot);
     return slot.value;
   });
-  return [...slots.values()];
+  return [...slotsByLabelAndValue.values()];
 }
 
-export function replaceSlots(request: SentRequest, values: ReadonlyMap<Slot, string>): SentRequest {
+/** Gives slots their new values. A long value is replaced wherever it occurs, and a short one only under its label. */
+export function replaceSlots(request: SentRequest, newValues: ReadonlyMap<Slot, string>): SentRequest {
   return rewriteSlots(request, ({ label, value }) => {
-    const equals = [...values].filter(([slot]) => slot.value === value);
-    const found = equals.find(([slot]) => slot.label === label || value.length >= UNIQUE_LENGTH_MIN);
-    return found?.[1] ?? value;
+    for (const [slot, newValue] of newValues) {
+      const isSamePlace = slot.label === label || value.length >= UNIQUE_VALUE_LENGTH_MIN;
+      if (slot.value === value && isSamePlace) return newValue;
+    }
+    return value;
   });
 }
 
-export function rewriteSlots({ method, path, headers, body }: SentRequest, rewrite: Rewrite): SentRequest {
-  const map = (name: string, value: string): string => rewrite({ label: toRoute(name), value });
-  const [, route, query = ''] = /^([^?]*)(\?.*)?$/s.exec(path) ?? [];
-  const segments = route.split('/').map((segment, at, list) => {
-    if (segment === '') return segment;
-    return rewriteEncoded(segment, (value) => map(`${list[at - 1] ?? ''}/:id`, value));
-  });
-  const isOwnHeader = (name: string): boolean => name.startsWith('x-') && !namesSecretHeader(name);
-  const entries = Object.entries(headers).map(
-    ([name, value]) => [name, isOwnHeader(name) ? map(name, value) : value] as const,
-  );
+/** Calls `rewrite` for each slot of the request, and returns a request with the values that it has returned. */
+export function rewriteSlots(
+  { method, path, headers, body }: SentRequest,
+  rewrite: (slot: Slot) => string,
+): SentRequest {
+  const rewriteField: RewriteField = (name, value) => rewrite({ label: toRoute(name), value });
+  const [, pathname, query = ''] = PATH_AND_QUERY.exec(path) ?? [];
+  const newPathname = rewritePathname(pathname, rewriteField);
+  const newHeaders = rewriteHeaders(headers, rewriteField);
   return {
     method,
-    path: segments.join('/') + rewriteForm(query, map),
-    headers: Object.fromEntries(entries),
-    body: rewriteBody(body, headers, map),
+    path: newPathname + rewriteForm(query, rewriteField),
+    headers: newHeaders,
+    body: rewriteBody(body, headers, rewriteField),
   };
 }
 
-type MapValue = (name: string, value: string) => string;
+function rewritePathname(pathname: string, rewriteField: RewriteField): string {
+  const segments = pathname.split('/');
+  const newSegments = segments.map((segment, index) => {
+    if (segment === '') return segment;
+    const previousSegment = segments[index - 1] ?? '';
+    return rewriteUrlEncoded(segment, (value) => rewriteField(`${previousSegment}/:id`, value));
+  });
+  return newSegments.join('/');
+}
 
-function rewriteBody(body: Buffer, headers: SentRequest['headers'], map: MapValue): Buffer {
+/**
+ * Only custom headers, such as `x-team`, have slots. Credentials are exchanged as a whole, by `sendAs` in memory.ts.
+ */
+function rewriteHeaders(headers: SentRequest['headers'], rewriteField: RewriteField): SentRequest['headers'] {
+  const entries = Object.entries(headers).map(([name, value]) => {
+    const hasSlot = name.startsWith('x-') && !namesSecretHeader(name);
+    return [name, hasSlot ? rewriteField(name, value) : value] as const;
+  });
+  return Object.fromEntries(entries);
+}
+
+/** A body that is compressed, or is neither a form nor JSON, has no slots. */
+function rewriteBody(body: Buffer, headers: SentRequest['headers'], rewriteField: RewriteField): Buffer {
   const { 'content-type': type = '', 'content-encoding': encoding = '' } = headers;
   if (encoding !== '') return body;
   const text = String(body);
-  if (type.includes('urlencoded')) return Buffer.from(rewriteForm(text, map));
-  // A client need not declare its JSON.
-  return attempt(() => JSON.parse(text) as unknown) === undefined
-    ? body
-    : Buffer.from(rewriteJson(text, map));
+  if (type.includes('urlencoded')) return Buffer.from(rewriteForm(text, rewriteField));
+  // The content decides, because a client may send JSON without declaring it.
+  const isJson = attempt(() => JSON.parse(text) as unknown) !== undefined;
+  return isJson ? Buffer.from(rewriteJson(text, rewriteField)) : body;
 }
 
-function rewriteJson(text: string, map: MapValue): string {
-  let key = '';
+/** Each value is named after the last key before it, so the items of an array share the array's key. */
+function rewriteJson(text: string, rewriteField: RewriteField): string {
+  let lastKey = '';
   return text.replaceAll(JSON_TOKEN, (token, quoted: string | undefined, colon: string | undefined) => {
     const value = quoted === undefined ? token : (JSON.parse(quoted) as string);
-    if (colon !== undefined) key = value;
-    const mapped = colon === undefined ? map(key, value) : value;
-    if (mapped === value) return token;
-    return quoted === undefined && INTEGER.test(mapped) ? mapped : JSON.stringify(mapped);
+    if (colon !== undefined) {
+      lastKey = value;
+      return token;
+    }
+    const newValue = rewriteField(lastKey, value);
+    if (newValue === value) return token;
+    const staysNumber = quoted === undefined && JSON_INTEGER.test(newValue);
+    return staysNumber ? newValue : JSON.stringify(newValue);
   });
 }
 
-function rewriteForm(text: string, map: MapValue): string {
-  return text.replaceAll(
-    /([^?&=]+)=([^&]*)/g,
-    (_, name: string, encoded: string) =>
-      `${name}=${rewriteEncoded(encoded.replaceAll('+', '%20'), (value) => map(name, value))}`,
-  );
+/** Rewrites a query, or the body of a form. In both, `+` stands for a space. */
+function rewriteForm(text: string, rewriteField: RewriteField): string {
+  return text.replaceAll(FORM_FIELD, (_, name: string, encoded: string) => {
+    const newEncoded = rewriteUrlEncoded(encoded.replaceAll('+', '%20'), (value) =>
+      rewriteField(name, value),
+    );
+    return `${name}=${newEncoded}`;
+  });
 }
 
-function rewriteEncoded(encoded: string, map: (value: string) => string): string {
+/** An unchanged value keeps its original encoding. */
+function rewriteUrlEncoded(encoded: string, rewriteValue: (value: string) => string): string {
   const value = attempt(() => decodeURIComponent(encoded)) ?? encoded;
-  const mapped = map(value);
-  return mapped === value ? encoded : encodeURIComponent(mapped);
+  const newValue = rewriteValue(value);
+  return newValue === value ? encoded : encodeURIComponent(newValue);
 }

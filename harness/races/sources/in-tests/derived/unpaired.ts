@@ -1,39 +1,78 @@
-/** A pass says how far it has got: which routes write the same table, and were never raced with each other. */
+/**
+ * Reports the routes that write the same table, but were never raced with each other. A search inside the user's tests
+ * can pass without having tried every combination of routes, so the report must say what that pass does not cover.
+ * search.ts calls this at the end, with the requests that memory.ts has kept of each route.
+ */
 import { plural } from '../../../../base/words.ts';
-import { hasTable } from '../../../observation/state.ts';
+import { type InTable, hasTable } from '../../../observation/state.ts';
 import { isSelected } from '../../../planning/selection.ts';
 import { namePair } from '../../../planning/starting-state.ts';
 import type { SearchContext } from '../../../search/context.ts';
-import type { Memory } from './memory.ts';
+import type { RequestMemory } from './memory.ts';
 import { ratePair } from './pairs.ts';
+import type { Sample } from './sample.ts';
 
-/** The report's page has the rest. */
-const LISTED_MAX = 4;
+/** How many pairs the note in the summary names. The report's page lists all of them. */
+const PAIRS_IN_NOTE_MAX = 4;
 
-export function noteUnpaired(memory: Memory, { tally, options, profile }: SearchContext): void {
-  const planned = new Set(tally.planned.map(namePair));
-  const routes = [...memory.routes]
+interface Route {
+  /** Such as `POST /orders`. */
+  readonly name: string;
+  readonly latestRequest: Sample;
+  readonly writtenTables: readonly InTable[];
+}
+
+interface RoutePair {
+  /** The names of the two routes, in alphabetical order. */
+  readonly requests: [string, string];
+  /** A table that both routes write. */
+  readonly table: string;
+  /** Higher if the routes' statements make a race more likely. */
+  readonly priority: number;
+}
+
+/** Stores the pairs in the search's tally of results, the likeliest race first, and adds a note about them. */
+export function reportUnpairedRoutes(
+  memory: RequestMemory,
+  { tally, options, profile }: SearchContext,
+): void {
+  const routes = [...memory.writersByRoute]
+    // The target's `ignore` list holds routes as well as tables.
     .filter(([name]) => !profile.ignored.hasTable(name))
     .map(([name, samples]) => ({
       name,
-      latest: samples[0],
-      tables: samples.flatMap(({ recorded }) => recorded.tables),
+      latestRequest: samples[0],
+      writtenTables: samples.flatMap(({ recorded }) => recorded.tables),
     }));
-  const rated = routes.flatMap((route, at) =>
-    routes.slice(at + 1).flatMap((other) => {
-      const requests = [route.name, other.name].sort() as [string, string];
-      const shared = route.tables.find((table) => hasTable(other.tables, table));
-      if (shared === undefined || planned.has(namePair(requests))) return [];
-      return { requests, table: shared.table, promise: ratePair(route.latest, other.latest) };
-    }),
-  );
-  tally.unpaired = rated
-    .filter(({ requests }) => isSelected(requests, options.settings))
-    .sort((a, b) => b.promise - a.promise)
-    .map(({ requests, table }) => ({ requests, table }));
-  const listed = tally.unpaired.map(({ requests, table }) => `${requests.join(' and ')} (\`${table}\`)`);
-  if (listed.length > LISTED_MAX)
-    listed.splice(LISTED_MAX, Infinity, `and ${plural(listed.length - LISTED_MAX, 'more pair')}`);
-  if (listed.length > 0)
-    tally.note(`Never paired, although they write the same table: ${listed.join('; ')}.`);
+  const racedPairs = new Set(tally.planned.map(namePair));
+  const unpaired = listPairsWithSharedTable(routes)
+    .filter(({ requests }) => !racedPairs.has(namePair(requests)) && isSelected(requests, options.settings))
+    .sort((a, b) => b.priority - a.priority);
+  tally.unpaired = unpaired.map(({ requests, table }) => ({ requests, table }));
+  if (unpaired.length > 0)
+    tally.note(`Never paired, although they write the same table: ${formatPairs(unpaired)}.`);
+}
+
+function listPairsWithSharedTable(routes: readonly Route[]): RoutePair[] {
+  const pairs: RoutePair[] = [];
+  for (const [index, first] of routes.entries())
+    for (const second of routes.slice(index + 1)) {
+      const shared = first.writtenTables.find((table) => hasTable(second.writtenTables, table));
+      if (shared === undefined) continue;
+      pairs.push({
+        requests: [first.name, second.name].sort() as [string, string],
+        table: shared.table,
+        priority: ratePair(first.latestRequest, second.latestRequest),
+      });
+    }
+  return pairs;
+}
+
+function formatPairs(pairs: readonly RoutePair[]): string {
+  const phrases = pairs
+    .slice(0, PAIRS_IN_NOTE_MAX)
+    .map(({ requests, table }) => `${requests.join(' and ')} (\`${table}\`)`);
+  const omittedCount = pairs.length - phrases.length;
+  if (omittedCount > 0) phrases.push(`and ${plural(omittedCount, 'more pair')}`);
+  return phrases.join('; ');
 }

@@ -1,229 +1,266 @@
 /**
- * Makes requests that no test has sent, from the values in the data and in other requests. Each list has the likeliest
- * request first. They are only guesses: a request counts once it has succeeded alone (search.ts).
+ * Makes up requests that no test has sent, to race them against a request that a test did send (the *writer*). They are
+ * built from recorded requests, with ids from the database's rows and with the credentials of other users. pairs.ts
+ * decides which kind of variant a race needs.
+ *
+ * For example, the writer is `DELETE /teams/2/members/22`, sent by user 21. `swapActorAndObject` then gives
+ * `DELETE /teams/2/members/21`, sent by user 22, so that two owners remove each other.
+ *
+ * A *slot* is a value in a request (slots.ts), and a *lookup* is a statement's use of a value in a column (sample.ts).
+ * Every variant is only a guess, which attempt.ts tries out first. So each list has the likeliest request first.
  */
 import { getOrInsert } from '../../../../base/collections.ts';
 import type { SqlLog, StoredRow } from '../../../../databases/change.ts';
-import { findIdempotencyKey } from '../../../../databases/http/log.ts';
 import { listCredentials } from '../../../../base/passwords.ts';
 import { type InTable, nameTable } from '../../../observation/state.ts';
 import type { SentRequest } from '../../record/exchange.ts';
-import { ID_FIELD } from '../../record/requests.ts';
-import { type Memory, type User, findUser, keep, sendAs } from './memory.ts';
-import { type Access, type Lookup, type Sample, findLookups, nameColumn } from './sample.ts';
-import { type Slot, listSlots, replaceSlots, rewriteSlots } from './slots.ts';
+import {
+  type RequestMemory,
+  type UserHeaders,
+  findUser,
+  isAnonymous,
+  sendAs,
+  takeDistinct,
+} from './memory.ts';
+import { type Lookup, type Sample, type TableAccess, findLookups, findPeers, toColumnKey } from './sample.ts';
+import { type Slot, replaceSlots } from './slots.ts';
 
-/** Of each slot, and of the other users. */
+/**
+ * How many values are considered for one id, and how many other users. Only the first few variants get tried anyway.
+ */
 const CHOICES_MAX = 3;
-/** Above the number of times that a request is repeated. */
-const SPARE_COUNT = 97;
-/** A digit stays a digit, no number begins with 0, and hexadecimal stays hexadecimal. */
-const ALPHABETS = ['123456789', '0', 'abcdef', 'ABCDEF', 'ghijklmnopqrstuvwxyz', 'GHIJKLMNOPQRSTUVWXYZ'];
 
-/** For the starting state of one request, the *writer*. Use it only while the data is in that state. */
+/** It caches the rows that it reads, so create a new instance whenever the data has changed. */
 export class Variants {
   readonly #writer: Sample;
-  readonly #memory: Memory;
-  readonly #logs: ReadonlyMap<string, SqlLog>;
-  readonly #rows = new Map<string, Promise<StoredRow[]>>();
+  readonly #memory: RequestMemory;
+  /** Gives access to the rows of each SQL service. */
+  readonly #logsByService: ReadonlyMap<string, SqlLog>;
+  /** By `nameTable`: the table's most recently written rows, the latest first. */
+  readonly #rowsByTable = new Map<string, Promise<StoredRow[]>>();
 
-  constructor(writer: Sample, memory: Memory, logs: ReadonlyMap<string, SqlLog>) {
+  constructor(writer: Sample, memory: RequestMemory, logsByService: ReadonlyMap<string, SqlLog>) {
     this.#writer = writer;
     this.#memory = memory;
-    this.#logs = logs;
+    this.#logsByService = logsByService;
   }
 
-  /** The writer with another id of the same table. */
+  /** Returns the writer with other ids from the same column in this slot. */
   async changeId(slot: Slot): Promise<SentRequest[]> {
     const values = await this.#listOtherValues(slot);
-    return values.map((value) => replaceSlots(this.#writer.recorded.request, new Map([[slot, value]])));
+    return values.map((value) => this.#replaceInWriter(slot, value));
   }
 
+  /** Returns the writer as other users would send it. */
   async changeUser(): Promise<SentRequest[]> {
-    return (await this.#listOtherUsers()).map((user) => sendAs(this.#writer.recorded.request, user));
-  }
-
-  /** Two ids of one table trade places, or another user does to the writer's user what the writer does. */
-  async swap(): Promise<SentRequest[]> {
-    const { ids, recorded } = this.#writer;
     const users = await this.#listOtherUsers();
-    const swapped: SentRequest[] = [];
-    for (const slot of ids) {
-      const peers = listPeers(this.#writer, slot);
+    return users.map((user) => sendAs(this.#writer.recorded.request, user));
+  }
+
+  /** Returns the writer in the opposite direction: a transfer from B to A, or a removal of the user who removes. */
+  async swapActorAndObject(): Promise<SentRequest[]> {
+    const { idSlots, recorded } = this.#writer;
+    const otherUsers = await this.#listOtherUsers();
+    const requests: SentRequest[] = [];
+    for (const slot of idSlots) {
+      const peers = findPeers(this.#writer, slot);
       if (peers.length === 0) continue;
-      for (const peer of ids.filter(({ value }) => peers.some((lookup) => lookup.value === value))) {
-        const values = new Map([slot, peer].map((side, at) => [side, [peer, slot][at].value]));
-        swapped.push(replaceSlots(recorded.request, values));
+      // If the request contains both ids, they trade places.
+      const peerSlots = idSlots.filter(({ value }) => peers.some((peer) => peer.value === value));
+      for (const peerSlot of peerSlots) {
+        const swapped = new Map([
+          [slot, peerSlot.value],
+          [peerSlot, slot.value],
+        ]);
+        requests.push(replaceSlots(recorded.request, swapped));
       }
-      const actors = peers.flatMap(({ isSent, value }) => (isSent ? [] : value));
-      for (const value of new Set([...actors, ...(await this.#listOtherValues(slot))]))
-        for (const user of users)
-          swapped.push(sendAs(replaceSlots(recorded.request, new Map([[slot, value]])), user));
+      // If the session supplies one of the ids, that id moves into the slot, and another user sends the request.
+      const objects = new Set([...listActorIds(peers), ...(await this.#listOtherValues(slot))]);
+      for (const object of objects)
+        for (const user of otherUsers) requests.push(sendAs(this.#replaceInWriter(slot, object), user));
     }
-    return swapped;
+    return requests;
   }
 
-  /** Requests of other tests, with the ids and the user of the present data in place of those of their fixtures. */
-  async adopt(samples: readonly Sample[]): Promise<SentRequest[]> {
-    const ranked: [rank: number, request: SentRequest][] = [];
-    for (const [place, sample] of samples.entries()) {
+  /**
+   * Adapts requests from other tests to the writer's data, by replacing the ids and the user of their own fixtures.
+   *
+   * @param samples the requests, the most promising first
+   */
+  async adapt(samples: readonly Sample[]): Promise<SentRequest[]> {
+    const writerUser = findUser(this.#writer.recorded.request);
+    const ranked: { rank: number; request: SentRequest }[] = [];
+    for (const [sampleRank, sample] of samples.entries()) {
       const { request } = sample.recorded;
-      const sender = findUser(request);
-      const isAnonymous = Object.keys(sender).length === 0;
-      const present = findUser(this.#writer.recorded.request);
-      const users = isAnonymous ? [sender] : [present, sender, ...(await this.#listOtherUsers())];
-      for (const [distance, values] of (await this.#mapIds(sample)).entries())
-        for (const [at, user] of users.entries())
-          ranked.push([place + distance + at, sendAs(replaceSlots(request, values), user)]);
+      const originalUser = findUser(request);
+      const users = isAnonymous(request)
+        ? [originalUser]
+        : [writerUser, originalUser, ...(await this.#listOtherUsers())];
+      const idMappings = await this.#listIdMappings(sample);
+      // Adding the ranks lets the first few variants differ in all three respects.
+      for (const [mappingRank, ids] of idMappings.entries())
+        for (const [userRank, user] of users.entries())
+          ranked.push({
+            rank: sampleRank + mappingRank + userRank,
+            request: sendAs(replaceSlots(request, ids), user),
+          });
     }
-    return ranked.sort(([a], [b]) => a - b).map(([, request]) => request);
+    return ranked.sort((a, b) => a.rank - b.rank).map(({ request }) => request);
   }
 
-  /** The latest rows that the statement may have seen. */
-  async listCounted(access: Access): Promise<StoredRow[]> {
-    return (await this.#listRows(access)).filter((row) => countMisses(row, access) === 0);
+  /** Returns the rows that meet the conditions of a statement, the most recently written row first. */
+  async listMatchingRows(access: TableAccess): Promise<StoredRow[]> {
+    const rows = await this.#listRows(access);
+    return rows.filter((row) => countFailedConditions(row, access) === 0);
   }
 
-  /** The best value for each id, and then the same with the next values for one id. */
-  async #mapIds(sample: Sample): Promise<Map<Slot, string>[]> {
-    const best = new Map<Slot, string>();
-    const further: [rank: number, slot: Slot, value: string][] = [];
-    for (const slot of sample.ids) {
-      const peers = new Set(listPeers(sample, slot).map(({ value }) => value));
+  #replaceInWriter(slot: Slot, value: string): SentRequest {
+    return replaceSlots(this.#writer.recorded.request, new Map([[slot, value]]));
+  }
+
+  /** The first mapping has the best new value for each id of the sample. Each further mapping differs in one id. */
+  async #listIdMappings(sample: Sample): Promise<Map<Slot, string>[]> {
+    const bestValues = new Map<Slot, string>();
+    const alternatives: { rank: number; slot: Slot; value: string }[] = [];
+    for (const slot of sample.idSlots) {
       // A transfer from one account to another must not become a transfer to the same account.
-      const taken = [...best].flatMap(([other, value]) => (peers.has(other.value) ? value : []));
-      const values = (await this.#listCounterparts(sample, slot)).filter((value) => !taken.includes(value));
-      best.set(slot, values.at(0) ?? slot.value);
-      for (const [rank, value] of values.slice(1, CHOICES_MAX).entries()) further.push([rank, slot, value]);
+      const peerValues = new Set(findPeers(sample, slot).map(({ value }) => value));
+      const takenByPeers = [...bestValues]
+        .filter(([mappedSlot]) => peerValues.has(mappedSlot.value))
+        .map(([, value]) => value);
+      const replacements = await this.#listReplacements(sample, slot);
+      const values = replacements.filter((value) => !takenByPeers.includes(value));
+      bestValues.set(slot, values.at(0) ?? slot.value);
+      for (const [rank, value] of values.slice(1, CHOICES_MAX).entries())
+        alternatives.push({ rank, slot, value });
     }
-    further.sort(([a], [b]) => a - b);
-    return [best, ...further.map(([, slot, value]) => new Map([...best, [slot, value]]))];
+    alternatives.sort((a, b) => a.rank - b.rank);
+    return [bestValues, ...alternatives.map(({ slot, value }) => new Map([...bestValues, [slot, value]]))];
   }
 
-  /** What the writer has used in the same column, then the id itself if it still exists, and then other rows. */
-  async #listCounterparts(sample: Sample, slot: Slot): Promise<string[]> {
+  /**
+   * Lists the values that can replace an id in another test's request. The values that the writer has used in the same
+   * column come first, then the id itself if its row still exists, and then the values of other rows.
+   */
+  async #listReplacements(sample: Sample, slot: Slot): Promise<string[]> {
     const lookups = findLookups(sample, slot);
-    const ofWriter = lookups.flatMap((lookup) => {
-      const isOwnKey = lookup.column === 'id';
-      return this.#writer.lookups.filter((other) =>
-        isOwnKey ? nameColumn(other) === nameColumn(lookup) : other.column === lookup.column,
-      );
-    });
-    const stored = await this.#listValues([...ofWriter, ...lookups]);
-    const values = [...ofWriter.map(({ value }) => value), ...stored.filter((value) => value === slot.value)];
-    // "Remove that other member" must not become "remove myself".
-    const meansAnother = listPeers(sample, slot).some(({ isSent }) => !isSent);
-    const actors = meansAnother ? ofWriter.flatMap(({ isSent, value }) => (isSent ? [] : value)) : [];
-    return [...new Set([...values, ...stored])].sort((a, b) => +actors.includes(a) - +actors.includes(b));
+    const writerLookups = lookups.flatMap((lookup) =>
+      this.#writer.lookups.filter((writerLookup) => holdsSameKindOfId(lookup, writerLookup)),
+    );
+    const storedValues = await this.#listStoredValues([...writerLookups, ...lookups]);
+    const ranked = new Set([
+      ...writerLookups.map(({ value }) => value),
+      ...storedValues.filter((value) => value === slot.value),
+      ...storedValues,
+    ]);
+    // "Remove that other member" must not become "remove myself", so the id of the writer's user then comes last.
+    const targetsAnotherUser = listActorIds(findPeers(sample, slot)).length > 0;
+    const lastValues = targetsAnotherUser ? listActorIds(writerLookups) : [];
+    return [...ranked].sort((a, b) => Number(lastValues.includes(a)) - Number(lastValues.includes(b)));
   }
 
+  /** Lists other values for one of the writer's ids, from the columns that really contain that id. */
   async #listOtherValues(slot: Slot): Promise<string[]> {
-    const owners: Lookup[] = [];
-    for (const lookup of findLookups(this.#writer, slot))
-      if ((await this.#listValues([lookup])).includes(slot.value)) owners.push(lookup);
-    return (await this.#listValues(owners)).filter((value) => value !== slot.value).slice(0, CHOICES_MAX);
+    const confirmedLookups: Lookup[] = [];
+    for (const lookup of findLookups(this.#writer, slot)) {
+      const columnValues = await this.#listStoredValues([lookup]);
+      if (columnValues.includes(slot.value)) confirmedLookups.push(lookup);
+    }
+    const values = await this.#listStoredValues(confirmedLookups);
+    return values.filter((value) => value !== slot.value).slice(0, CHOICES_MAX);
   }
 
-  /** The values in these columns. Rows that fit the statement's other conditions come first, as members of a team. */
-  async #listValues(lookups: readonly Lookup[]): Promise<string[]> {
+  /**
+   * Lists the distinct values in the columns of these lookups. Rows that meet the statement's other conditions come
+   * first. For `team_id = 2 AND user_id = 22`, the members of team 2 come before all other users.
+   */
+  async #listStoredValues(lookups: readonly Lookup[]): Promise<string[]> {
     const values: string[] = [];
-    for (const lookup of keep(lookups, Infinity, nameColumn)) {
+    for (const lookup of takeDistinct(lookups, Infinity, toColumnKey)) {
       const rows = await this.#listRows(lookup);
-      const misses = (row: StoredRow): number => countMisses(row, lookup, lookup.column);
-      for (const row of rows.toSorted((a, b) => misses(a) - misses(b)))
+      const countFailures = (row: StoredRow): number => countFailedConditions(row, lookup, lookup.column);
+      for (const row of rows.toSorted((a, b) => countFailures(a) - countFailures(b)))
         values.push(...readCell(row, lookup.column));
     }
     return [...new Set(values)];
   }
 
-  /** The users of other requests, and the writer's headers with other tokens from the same field or column. */
-  async #listOtherUsers(): Promise<User[]> {
-    const user = findUser(this.#writer.recorded.request);
-    const headers = Object.entries(user);
-    const replace = (token: string, other: string): User =>
-      Object.fromEntries(headers.map(([name, value]) => [name, value.replaceAll(token, () => other)]));
-    const { grants, users } = this.#memory;
-    const sources = [...Map.groupBy(grants, ([name]) => name).values()].map((fields) =>
-      fields.map(([, value]) => value),
-    );
-    for (const table of keep(this.#writer.lookups, Infinity, nameTable)) {
+  /** Lists credentials of users other than the writer's: those of other requests, and guessed ones. */
+  async #listOtherUsers(): Promise<UserHeaders[]> {
+    const writerUser = findUser(this.#writer.recorded.request);
+    const guessedUsers = guessUsers(writerUser, await this.#listTokenGroups());
+    // The two sources alternate, because a guess may be wrong, and a known user may belong to an earlier test's data.
+    const users = interleave(this.#memory.users, guessedUsers);
+    // The writer's user goes first, so that its duplicates are dropped, and is then dropped too.
+    return takeDistinct([writerUser, ...users], CHOICES_MAX + 1, JSON.stringify).slice(1);
+  }
+
+  /** Lists the values that may be tokens, grouped by origin: a field of responses, or a column that the writer uses. */
+  async #listTokenGroups(): Promise<string[][]> {
+    const fieldsByName = Map.groupBy(this.#memory.issuedTokens, ([name]) => name);
+    const groups = [...fieldsByName.values()].map((fields) => fields.map(([, value]) => value));
+    for (const table of takeDistinct(this.#writer.lookups, Infinity, nameTable)) {
       const rows = await this.#listRows(table);
-      for (const column of Object.keys({ ...rows.at(0)?.values }))
-        sources.push(rows.flatMap((row) => readCell(row, column.toLowerCase())));
+      for (const column of Object.keys(rows.at(0)?.values ?? {}))
+        groups.push(rows.flatMap((row) => readCell(row, column.toLowerCase())));
     }
-    const words = new Set([...headers.flatMap(listCredentials), ...Object.values(user)]);
-    const guessed = sources.flatMap((tokens) => {
-      const token = tokens.find((value) => words.has(value));
-      return token === undefined ? [] : tokens.map((other) => replace(token, other));
-    });
-    // A guess comes from the present data, and the user of another request may be that of an earlier fixture.
-    const distinct = keep([user, ...interleave(users, guessed)], CHOICES_MAX + 1, JSON.stringify);
-    return distinct.slice(1);
+    return groups;
   }
 
   #listRows(place: InTable): Promise<StoredRow[]> {
     const { service, table } = place;
+    const database = this.#writer.databasesByService.get(service);
     const read = async (): Promise<StoredRow[]> =>
-      (await this.#logs.get(service)?.listRows(table, this.#writer.databases.get(service))) ?? [];
-    return getOrInsert(this.#rows, nameTable(place), read);
+      (await this.#logsByService.get(service)?.listRows(table, database)) ?? [];
+    return getOrInsert(this.#rowsByTable, nameTable(place), read);
   }
 }
 
-/** The other values that the request has looked up in the slot's columns. */
-export function listPeers(sample: Sample, slot: Slot): Lookup[] {
-  const columns = new Set(findLookups(sample, slot).map(nameColumn));
-  return sample.lookups.filter((lookup) => lookup.value !== slot.value && columns.has(nameColumn(lookup)));
+/** A value that was looked up, but is not in the request, is taken for the id of the user who sends the request. */
+function listActorIds(lookups: readonly Lookup[]): string[] {
+  return lookups.filter(({ isInRequest }) => !isInRequest).map(({ value }) => value);
 }
 
-/** The request with other new names, so that no unique column refuses it. Each `count` gives other names. */
-export function rename({ recorded, ids }: Sample, count = SPARE_COUNT): SentRequest {
-  const looked = new Set(ids.map(({ value }) => value));
-  const isName = ({ label, value }: Slot): boolean => ID_FIELD.test(label) && !looked.has(value);
-  const names = new Set(
-    listSlots(recorded.request)
-      .filter(isName)
-      .map(({ value }) => value),
-  );
-  const request = rewriteSlots(recorded.request, ({ value }) =>
-    names.has(value) ? respell(value, count) : value,
-  );
-  return renewKey(request, count);
+/** A column such as `team_id` means the same in every table, but `id` does not. */
+function holdsSameKindOfId(a: Lookup, b: Lookup): boolean {
+  return a.column === 'id' ? toColumnKey(a) === toColumnKey(b) : a.column === b.column;
 }
 
-/** With the same idempotency key, two requests would be one operation. */
-export function renewKey(request: SentRequest, count = SPARE_COUNT): SentRequest {
-  const key = findIdempotencyKey(request.headers);
-  const headers = Object.entries(request.headers).map(
-    ([name, value]) => [name, value === key ? respell(value, count) : value] as const,
-  );
-  return { ...request, headers: Object.fromEntries(headers) };
-}
-
-/** Keeps the length and the kind of each character, so that an address or a UUID stays valid. */
-function respell(text: string, count: number): string {
-  let rest = count;
-  return text.replaceAll(/[a-zA-Z\d]/g, (character) => {
-    const alphabet = ALPHABETS.find((letters) => letters.includes(character)) as string;
-    const shifted = alphabet[(alphabet.indexOf(character) + rest) % alphabet.length];
-    rest = Math.floor(rest / alphabet.length);
-    return shifted;
+/** If a group contains the user's token, as `session.token` may, its other values are probably other users' tokens. */
+function guessUsers(user: UserHeaders, tokenGroups: readonly string[][]): UserHeaders[] {
+  const headers = Object.entries(user);
+  const credentials = new Set([...headers.flatMap(listCredentials), ...Object.values(user)]);
+  return tokenGroups.flatMap((tokens) => {
+    const userToken = tokens.find((token) => credentials.has(token));
+    if (userToken === undefined) return [];
+    // A replacer function keeps a `$` in the token from being read as a pattern.
+    return tokens.map((token) =>
+      Object.fromEntries(headers.map(([name, value]) => [name, value.replaceAll(userToken, () => token)])),
+    );
   });
 }
 
+/** Takes items from the two lists in turn, and then the remaining items of the longer list. */
 function interleave<Item>(first: readonly Item[], second: readonly Item[]): Item[] {
-  const ranked = [first, second].flatMap((items) => [...items.entries()]);
-  return ranked.sort(([a], [b]) => a - b).map(([, item]) => item);
+  const entries = [...first.entries(), ...second.entries()];
+  return entries.sort(([indexA], [indexB]) => indexA - indexB).map(([, item]) => item);
 }
 
-/** Statements have their columns in lower case. */
+/**
+ * Returns a list with the cell's value as text. It is empty if the row lacks the column, or the value is null or JSON.
+ *
+ * @param column in lower case, as parsed statements have it
+ */
 function readCell({ values }: StoredRow, column: string): string[] {
   const cells = Object.entries(values).filter(([name]) => name.toLowerCase() === column);
   return cells.flatMap(([, value]) => (typeof value === 'object' ? [] : String(value)));
 }
 
-/** The conditions of the statement that the row fails. Those on another table of a join do not count. */
-function countMisses(row: StoredRow, { picks }: Access, skipped?: string): number {
-  const conditions = Object.entries(picks).filter(([column]) => column !== skipped);
-  return conditions.filter(([column, values]) => readCell(row, column).some((cell) => !values.includes(cell)))
-    .length;
+/** A condition on a column that the row lacks belongs to another table of a join, and does not count as failed. */
+function countFailedConditions(row: StoredRow, { picks }: TableAccess, ignoredColumn?: string): number {
+  const failed = Object.entries(picks).filter(([column, values]) => {
+    if (column === ignoredColumn) return false;
+    return readCell(row, column).some((cell) => !values.includes(cell));
+  });
+  return failed.length;
 }

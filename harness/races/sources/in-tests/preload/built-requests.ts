@@ -1,53 +1,65 @@
 /**
- * Tells the harness of each `Request` that the project's code builds outside a request (../direct-calls.ts). Packages
- * do not count, because HTTP clients and mocks build such objects for their own use.
+ * Tells the harness about each `Request` that a test builds, and about each request that `fetch` then sends. From the
+ * difference, ../direct-calls.ts finds the tests that call a handler directly, as in `POST(new Request(…))`, which
+ * splitbrain cannot race.
+ *
+ * The global class `Request` is replaced by a proxy for that. Only the project's own code counts, as the stack trace
+ * shows it, because HTTP clients and mocks build such objects for their own use.
  */
 import { channel } from 'node:diagnostics_channel';
 import { attempt } from '../../../../base/attempt.ts';
 import { PRELOAD_FILE, captureStack } from '../../../../external/origins/frames.ts';
 import { tests } from '../../../../project/foreign.ts';
-import type { HarnessCalls } from '../protocol.ts';
+import type { HarnessCalls, RequestLine } from '../protocol.ts';
 import type { Servers } from './servers.ts';
 
-// Tests may fake it.
+// Saved at load time, because the tests may fake the clock.
 const { now } = Date;
-/** Node drops a channel, with its subscribers, unless a variable refers to it. */
-const FETCHES = channel('undici:request:create');
+/** `fetch` publishes each request here. Node drops a channel, with its subscribers, unless a variable refers to it. */
+const FETCH_CHANNEL = channel('undici:request:create');
+/** A line of a stack trace such as `at new NextRequest (…)`. */
+const CONSTRUCTOR_FRAME = /^\s*at new /;
+/** A line of a stack trace that lies in a package or in Node itself. */
+const LIBRARY_FRAME = /\/node_modules\/|[ (]node:/;
 
-/** Returns a function to call before each test file. Node loads the class lazily, so other processes are spared. */
+/**
+ * Returns the function that patches `Request`. Call it before each test file, because Jest gives each file its own
+ * globals. The patch is not made at once, because Node loads the class at its first use, which processes without tests
+ * should not pay for.
+ */
 export function watchBuiltRequests(
   servers: Servers,
-  harness: Pick<HarnessCalls, 'buildRequest' | 'sendRequest'>,
+  harness: Pick<HarnessCalls, 'noteBuiltRequest' | 'noteFetch'>,
 ): () => void {
-  const watched = new WeakSet<object>();
-  let hasBuilt = false;
-  function construct(target: typeof Request, args: unknown[], subclass: typeof Request): Request {
-    const request = Reflect.construct(target, args, subclass) as Request;
-    // A subclass may not be ready to respond to its own getters.
+  const proxies = new WeakSet<object>();
+  let hasReportedRequest = false;
+  function construct(target: typeof Request, args: unknown[], newTarget: typeof Request): Request {
+    const request = Reflect.construct(target, args, newTarget) as Request;
+    // This uses the getters of `Request` itself. A subclass's getters may fail before its constructor has finished.
     const read = (name: string): string => String(Reflect.get(target.prototype, name, request));
-    if (!servers.isInternal && isCalledByProject())
+    if (!servers.isCalledByApplication && isCalledByProject())
       attempt(() => {
-        harness.buildRequest({ method: read('method'), path: new URL(read('url')).pathname }, now());
-        hasBuilt = true;
+        harness.noteBuiltRequest({ method: read('method'), path: new URL(read('url')).pathname }, now());
+        hasReportedRequest = true;
       });
     return request;
   }
-  FETCHES.subscribe((message) => {
-    const { method, path } = (message as { request: { method: string; path: string } }).request;
-    if (hasBuilt) harness.sendRequest({ method, path });
+  FETCH_CHANNEL.subscribe((message) => {
+    const { method, path } = (message as { request: RequestLine }).request;
+    if (hasReportedRequest) harness.noteFetch({ method, path });
   });
   return () => {
-    const original = tests.global.Request as typeof Request | undefined;
-    if (original === undefined || watched.has(original)) return;
-    const proxy = new Proxy(original, { construct });
-    watched.add(proxy);
+    const requestClass = tests.global.Request as typeof Request | undefined;
+    if (requestClass === undefined || proxies.has(requestClass)) return;
+    const proxy = new Proxy(requestClass, { construct });
+    proxies.add(proxy);
     Reflect.set(tests.global, 'Request', proxy);
   };
 }
 
-/** Skips the constructors of subclasses, such as NextRequest. */
+/** Looks at the first frame outside this script and outside the constructors of subclasses, such as NextRequest. */
 function isCalledByProject(): boolean {
-  const frames = String(captureStack().stack).split('\n').slice(1);
-  const caller = frames.find((frame) => !frame.includes(PRELOAD_FILE) && !/^\s*at new /.test(frame));
-  return caller !== undefined && !/\/node_modules\/|[ (]node:/.test(caller);
+  const [_message, ...frames] = String(captureStack().stack).split('\n');
+  const caller = frames.find((frame) => !frame.includes(PRELOAD_FILE) && !CONSTRUCTOR_FRAME.test(frame));
+  return caller !== undefined && !LIBRARY_FRAME.test(caller);
 }

@@ -1,39 +1,59 @@
-/** Tells whether the running code serves a test's own request, a copy, or neither. */
+/**
+ * Lets the hooks of the preload script (preload-main.ts) find out on whose behalf the running code works. There are
+ * three cases: an *original* request, which a test has sent and the harness records; a *copy* of such a request, which
+ * the harness sends for a race; or neither, as in the test's own code.
+ *
+ * servers.ts and copies.ts start each request in an AsyncLocalStorage. The context therefore follows the request
+ * through its promises and timers, also after its response.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { OutgoingHttpHeaders } from 'node:http';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 
 export interface Copy {
+  /** The name of the copied request, such as `POST /orders`. */
   readonly route: string;
-  /** The first thing that the guard has refused it, with a remedy. */
+  /** The first forbidden thing that the copy has tried (guard.ts), as a phrase for the user with a remedy. */
   obstacle?: string;
-  /** Ends the copy with an error that the application has not caught. */
+  /** Ends the copy with the status 500, because of an error that the application has not caught. */
   readonly fail: (error: unknown) => void;
 }
 
-/** What a request has sent to a mock over HTTP, with the response. */
-export interface Call {
+/** An outgoing HTTP call of an original request to which a mock has responded, with that response (mocked-calls.ts). */
+export interface MockedCall {
+  /** `host:port`, or the path of a socket. */
   readonly address: string;
+  /** Such as `POST /charges/:id`. */
   readonly route: string;
   readonly status: number;
   readonly headers: OutgoingHttpHeaders;
+  /** The body of the response. */
   readonly chunks: readonly Buffer[];
 }
 
-export interface Context {
-  readonly calls: Call[];
+export interface RequestContext {
+  /** An original request collects its calls here. A copy starts with the original's list, and replays the responses. */
+  readonly mockedCalls: MockedCall[];
+  /** Present only for a copy. */
   readonly copy?: Copy;
-  /** For a test's own request: the timers that it has set. */
+  /** Present only for an original request: the timers that it has set. */
   readonly timers?: NodeJS.Timeout[];
 }
 
-export const context = new AsyncLocalStorage<Context>();
-export const findCopy = (): Copy | undefined => context.getStore()?.copy;
-/** Undefined unless the running code serves a test's own request. */
-export const findOriginal = (): Context | undefined => (findCopy() ? undefined : context.getStore());
+export const requestContexts = new AsyncLocalStorage<RequestContext>();
 
-/** The events of a request's body come from its socket, and would leave the context. */
-export function runInContext(incoming: object, store: Context, handle: () => unknown): void {
-  wrapMethod(incoming, 'emit', (_, _args, emit) => context.run(store, emit));
-  context.run(store, handle);
+/** Returns undefined unless the running code serves a copy. */
+export const findCopy = (): Copy | undefined => requestContexts.getStore()?.copy;
+
+/** Returns undefined unless the running code serves an original request. */
+export const findOriginal = (): RequestContext | undefined =>
+  findCopy() ? undefined : requestContexts.getStore();
+
+/**
+ * Calls `handle` in the context. The `data` and `end` events of the incoming request come from its socket, which is
+ * outside that context. So `emit` is wrapped too, or else all code after a body parser would lose the context.
+ */
+export function runInContext(incoming: object, context: RequestContext, handle: () => unknown): void {
+  wrapMethod(incoming, 'emit', (_, _args, emit) => requestContexts.run(context, emit));
+  requestContexts.run(context, handle);
 }

@@ -1,103 +1,129 @@
 /**
- * Sends copies of requests to the application that has served them. Its server may be closed by then, as supertest's is
- * after each request, or may never have listened. So each copy comes through a server of ours.
+ * Sends *copies* inside a process of the user's tests. A copy is a request that a test has sent (the *original*), and
+ * that the harness has this process send again for a race. servers.ts stores each original here.
+ *
+ * The application's own server may be closed by then, as supertest's is after each request, or may never have listened,
+ * as with Fastify's `inject`. So each copy goes to a temporary private server, which passes it to the function that has
+ * handled the original. The application thus gets a real request on a real socket.
  */
 import { once } from 'node:events';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
 import type { HttpResponse } from '../../../../cluster/access.ts';
 import type { SentRequest } from '../../record/exchange.ts';
-import type { ProcessCalls } from '../protocol.ts';
+import type { CopyResult, RequestHead } from '../protocol.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
-import { type Call, type Copy, findCopy, runInContext } from './context.ts';
+import { type Copy, type MockedCall, findCopy, runInContext } from './context.ts';
 import type { FileWrites } from './file-writes.ts';
 import { MockedCalls } from './mocked-calls.ts';
-import { connectTo, createOwnServer, request } from './own-network.ts';
+import { connectToPrivateServer, startPrivateServer, unpatchedRequest } from './private-network.ts';
 
-const LEFT_OUT =
+/**
+ * A copy leaves out the headers about the original's connection and framing. It also leaves out `accept-encoding`,
+ * because its response is read as plain text.
+ */
+const OMITTED_HEADER =
   /^(?:connection|keep-alive|expect|upgrade|transfer-encoding|content-length|accept-encoding)$/;
 
-/** The requests that have passed a hook already, and the copies. */
-export const seen = new WeakSet<IncomingMessage>();
+/** The requests that servers.ts must let pass: copies, and requests that have passed one of its hooks already. */
+export const passedRequests = new WeakSet<IncomingMessage>();
 
 interface Original {
-  readonly sent: SentRequest;
+  readonly request: SentRequest;
+  /** Passes a request to the application that has served the original. */
   readonly handle: RequestListener;
-  readonly calls: readonly Call[];
+  readonly mockedCalls: readonly MockedCall[];
 }
 
 export class Copies {
-  readonly mocks = new MockedCalls();
+  readonly mockedCalls = new MockedCalls();
+  /** The originals since the last `endSegment`, by the id under which servers.ts has announced them. */
   readonly #originals = new Map<number, Original>();
-  readonly #running = new Set<Copy>();
-  readonly #stops: (() => void)[] = [];
-  readonly #files: FileWrites;
+  readonly #runningCopies = new Set<Copy>();
+  /** The functions that remove the patches of `beginRace`. The list is empty outside races. */
+  readonly #removePatches: (() => void)[] = [];
+  readonly #fileWrites: FileWrites;
 
-  constructor(files: FileWrites) {
-    this.#files = files;
+  constructor(fileWrites: FileWrites) {
+    this.#fileWrites = fileWrites;
   }
 
-  keep(id: number, original: Original): void {
+  keepOriginal(id: number, original: Original): void {
     this.#originals.set(id, original);
   }
 
-  async begin(): Promise<void> {
-    if (this.#stops.length > 0) return;
-    this.#files.begin();
-    // An error that a race causes must neither end the process, nor fail a test.
-    const stopCatching = wrapMethod(process, 'emit', (_, [event, error], emit) => {
-      if (event !== 'uncaughtException' && event !== 'unhandledRejection') return emit();
-      const thrower = findCopy();
-      for (const copy of thrower === undefined ? this.#running : [thrower]) copy.fail(error);
-      return true;
-    });
-    this.#stops.push(stopCatching, this.mocks.watch());
-    await this.mocks.listen();
+  /** Installs the patches that copies need, unless they are installed already. */
+  async beginRace(): Promise<void> {
+    if (this.#removePatches.length > 0) return;
+    this.#fileWrites.beginRace();
+    this.#removePatches.push(this.#catchUncaughtErrors(), this.mockedCalls.watch());
+    await this.mockedCalls.startReplayServer();
   }
 
-  release(): Promise<void> {
+  /** Forgets the originals and removes the patches, before the tests go on. */
+  endSegment(): Promise<void> {
     this.#originals.clear();
-    for (const stop of this.#stops.splice(0)) stop();
-    return this.#files.end();
+    for (const removePatch of this.#removePatches.splice(0)) removePatch();
+    return this.#fileWrites.endRace();
   }
 
-  async send(...[id, route, other]: Parameters<ProcessCalls['copy']>): ReturnType<ProcessCalls['copy']> {
+  /** Implements `ProcessCalls.sendCopy`, which explains the parameters. */
+  async send(id: number, route: string, replacement?: RequestHead & { body: string }): Promise<CopyResult> {
     const original = this.#originals.get(id);
     if (original === undefined) throw new Error('the request was not kept');
-    const { handle, calls } = original;
-    const sent = other ? { ...other, body: Buffer.from(other.body, 'base64') } : original.sent;
-    let end: (response: HttpResponse) => void;
-    const ended = new Promise<HttpResponse>((resolve) => (end = resolve));
+    const { handle, mockedCalls } = original;
+    const request = replacement
+      ? { ...replacement, body: Buffer.from(replacement.body, 'base64') }
+      : original.request;
+    let resolveFailure: (response: HttpResponse) => void;
+    const failure = new Promise<HttpResponse>((resolve) => (resolveFailure = resolve));
     const copy: Copy = {
       route,
-      fail: (error) => end({ status: 500, headers: {}, text: `uncaught ${String(error)}` }),
+      fail: (error) => resolveFailure({ status: 500, headers: {}, text: `uncaught ${String(error)}` }),
     };
-    const server = createOwnServer((incoming, outgoing) => {
-      seen.add(incoming);
-      runInContext(incoming, { copy, calls: [...calls] }, () => handle(incoming, outgoing));
+    const server = startPrivateServer((incoming, outgoing) => {
+      passedRequests.add(incoming);
+      runInContext(incoming, { copy, mockedCalls: [...mockedCalls] }, () => handle(incoming, outgoing));
     });
     await once(server, 'listening');
-    const socket = connectTo(server);
-    this.#running.add(copy);
-    this.#files.enter(copy);
+    const socket = connectToPrivateServer(server);
+    this.#runningCopies.add(copy);
+    this.#fileWrites.beginCopy(copy);
     try {
-      const response = await Promise.race([ended, exchange(sent, socket)]);
+      const response = await Promise.race([failure, sendOverSocket(request, socket)]);
       return { response, obstacle: copy.obstacle };
     } finally {
-      this.#running.delete(copy);
+      this.#runningCopies.delete(copy);
       socket.destroy();
       server.close();
-      await this.#files.leave(copy);
+      await this.#fileWrites.endCopy(copy);
     }
+  }
+
+  /**
+   * An error that a race causes must neither end the process nor fail a test. Test runners listen for uncaught errors
+   * too, so a further listener would not do: `process.emit` is patched to hide the event from them. The error then
+   * fails the copy that has thrown it, or all running copies if that is unknown. Returns a function that removes the
+   * patch.
+   */
+  #catchUncaughtErrors(): () => void {
+    return wrapMethod(process, 'emit', (_, [event, error], emit) => {
+      if (event !== 'uncaughtException' && event !== 'unhandledRejection') return emit();
+      const culprit = findCopy();
+      for (const copy of culprit === undefined ? this.#runningCopies : [culprit]) copy.fail(error);
+      // This tells Node that a listener has handled the error.
+      return true;
+    });
   }
 }
 
-function exchange(sent: SentRequest, socket: Socket): Promise<HttpResponse> {
-  const { method, path, body } = sent;
-  const headers = Object.fromEntries(Object.entries(sent.headers).filter(([name]) => !LEFT_OUT.test(name)));
+function sendOverSocket(request: SentRequest, socket: Socket): Promise<HttpResponse> {
+  const { method, path, body } = request;
+  const keptHeaders = Object.entries(request.headers).filter(([name]) => !OMITTED_HEADER.test(name));
+  const headers = Object.fromEntries(keptHeaders);
   if (body.length > 0) headers['content-length'] = String(body.length);
   return new Promise((resolve, reject) => {
-    request({ method, path, headers, createConnection: () => socket }, (incoming) => {
+    unpatchedRequest({ method, path, headers, createConnection: () => socket }, (incoming) => {
       let text = '';
       incoming
         .setEncoding('utf8')

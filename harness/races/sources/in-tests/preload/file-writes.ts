@@ -1,9 +1,13 @@
 /**
- * Finds the files to which copies write. No undo takes those writes back, so the user must hear of them.
+ * Finds the files to which *copies* write. A copy is a test's request that the harness sends again for a race
+ * (copies.ts). splitbrain cannot undo writes to files, so the report must tell the user about them
+ * (../written-files.ts).
  *
- * A call of `fs` that names a path has the context of its copy. All other writes go through a descriptor, and native
- * code such as SQLite makes them past `fs`. So the process also looks at the files that it holds open, whenever a copy
- * begins or ends.
+ * Writes are found in two ways:
+ * - The functions of `node:fs` that take a path are patched. The asynchronous context tells which copy has called.
+ * - All other writes go through a file descriptor, and native code such as SQLite makes them without `node:fs`. So
+ *   whenever a copy begins or ends, the process's open files are *scanned* for a new size or time of modification.
+ *   A scan cannot tell who wrote, so it blames the copies that were running.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -14,12 +18,12 @@ import { getOrInsert } from '../../../../base/collections.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 import { type Copy, findCopy } from './context.ts';
 
-// Tests may replace these later.
+// Saved at load time, because the tests may mock `fs` and the clock later.
 const { existsSync, fstatSync, lstatSync, readdirSync, readlinkSync } = fs;
 const { now } = Date;
 
-/** The functions of `fs` that write, and which of their arguments name what they change. */
-const WRITERS = {
+/** For each function of `fs` that writes: the indexes of the arguments that name the paths which it changes. */
+const CHANGED_PATH_INDEXES = {
   appendFile: [0],
   copyFile: [1],
   cp: [1],
@@ -34,172 +38,218 @@ const WRITERS = {
   unlink: [0],
   writeFile: [0],
 };
-/** Devices, the caches of compilers, and the index that even readers of an SQLite file change. */
-const NOT_DATA = /^\/(?:dev(?!\/shm\/)|proc)\/|\/(?:node_modules|jest_\w+|tsx-\d+)\/|-shm$/;
-const SQLITE_JOURNAL = /-(?:wal|journal)$/;
+const REMOVING_FUNCTIONS = ['rm', 'rmdir', 'unlink'];
+/** The paths that hold none of the application's data. */
+const IGNORED_PATHS = [
+  // Devices and /proc. But /dev/shm is a directory of ordinary files.
+  /^\/(?:dev(?!\/shm\/)|proc)\//,
+  // The caches of compilers.
+  /\/(?:node_modules|jest_\w+|tsx-\d+)\//,
+  // SQLite's shared index, which even a reader changes.
+  /-shm$/,
+];
+/** A write to `app.db-wal` or `app.db-journal` is reported as a write to `app.db`. */
+const SQLITE_JOURNAL_SUFFIX = /-(?:wal|journal)$/;
+/** The descriptors up to this one are standard input, output and error. */
+const STDERR_DESCRIPTOR = 2;
 
+/** Creating an instance installs the patches, so a process has only one. */
 export class FileWrites {
-  readonly #ownDirectory: string;
+  readonly #harnessDirectory: string;
   readonly #onWrite: (route: string, file: string) => Promise<void>;
-  readonly #running = new Set<Copy>();
-  /** It may still write after its response. */
-  #lastEnded: Copy | undefined;
-  #begunMs: number | undefined;
-  /** For each open file: its size and time at the last look. */
-  readonly #stamps = new Map<string, string>();
-  /** Whether each named path existed before the first copy named it. */
-  readonly #existed = new Map<string, boolean>();
-  /** The writes that are not reported yet. */
-  readonly #pending = new Map<string, Set<Copy>>();
-  readonly #filesOfCopies = new WeakMap<Copy, Set<string>>();
-  readonly #routesOfFiles = new Map<string, Set<string>>();
-  #watchesSqlite = false;
+  readonly #runningCopies = new Set<Copy>();
+  /** While no copy runs, a scan blames this copy, which may still be writing after its response. */
+  #lastEndedCopy: Copy | undefined;
+  /** When the current races began, in ms since 1970. Undefined outside races. */
+  #raceBegunAtMs: number | undefined;
+  /** For each open file's path: its size and time of modification at the last scan. */
+  readonly #stampsByPath = new Map<string, string>();
+  /** For each path that a copy has passed to `fs`: whether it existed before the first such call. */
+  readonly #existedByPath = new Map<string, boolean>();
+  /** For each path: the copies whose writes to it have not been reported yet. */
+  readonly #unreportedCopiesByPath = new Map<string, Set<Copy>>();
+  /** The paths that each copy is known to have written, so that each is reported once. */
+  readonly #pathsByCopy = new WeakMap<Copy, Set<string>>();
+  /** For each path: the routes whose copies have ever written to it. */
+  readonly #routesByPath = new Map<string, Set<string>>();
+  #hasPatchedNodeSqlite = false;
 
-  /** @param onWrite is called once for each copy and file */
-  constructor(ownDirectory: string, onWrite: (route: string, file: string) => Promise<void>) {
-    this.#ownDirectory = ownDirectory;
+  /**
+   * @param harnessDirectory the directory in which this script writes its own files, which are not reported
+   * @param onWrite is called once for each copy and file
+   */
+  constructor(harnessDirectory: string, onWrite: (route: string, file: string) => Promise<void>) {
+    this.#harnessDirectory = harnessDirectory;
     this.#onWrite = onWrite;
-    for (const [name, places] of Object.entries(WRITERS))
-      for (const [owner, method] of [
-        [fs, name],
-        [fs, `${name}Sync`],
-        [fs.promises, name],
-      ] as const)
-        wrapMethod(owner, method, (_, args, write) => {
-          const copy = findCopy();
-          // `fs` itself rejects bad arguments.
-          if (copy !== undefined) attempt(() => this.#noteCall(copy, name, args, places));
-          return write();
-        });
+    for (const [name, pathIndexes] of Object.entries(CHANGED_PATH_INDEXES)) {
+      const noteAndCall = (_: object, args: unknown[], call: () => unknown): unknown => {
+        const copy = findCopy();
+        // Errors are ignored here, so that `fs` itself rejects bad arguments.
+        if (copy !== undefined) attempt(() => this.#noteFsCall(copy, name, args, pathIndexes));
+        return call();
+      };
+      wrapMethod(fs, name, noteAndCall);
+      wrapMethod(fs, `${name}Sync`, noteAndCall);
+      wrapMethod(fs.promises, name, noteAndCall);
+    }
+    // Makes named imports from `node:fs` see the patches.
     syncBuiltinESMExports();
+    // Node loads each native add-on, such as better-sqlite3, through `process.dlopen`.
     wrapMethod(process, 'dlopen', (_, [addOn], load) => {
       load();
-      attempt(() => this.#lookBeforeClose((addOn as { exports: object }).exports));
+      attempt(() => this.#scanBeforeClose((addOn as { exports: object }).exports));
     });
   }
 
-  /** Call before copies are sent. */
-  begin(): void {
-    this.#begunMs = now();
-    this.#look();
-    // Loading the module would print a warning.
-    const loaded = Reflect.get(process, 'moduleLoadList') as string[] | undefined;
-    if (this.#watchesSqlite || loaded?.includes('NativeModule sqlite') !== true) return;
-    this.#watchesSqlite = true;
-    this.#lookBeforeClose(process.getBuiltinModule('node:sqlite'));
+  /** Call it before the first copy of a test is sent. */
+  beginRace(): void {
+    this.#raceBegunAtMs = now();
+    this.#scanOpenFiles();
+    // Loading `node:sqlite` prints a warning, so it is patched only if Node's undocumented list shows it as loaded.
+    const loadedModules = Reflect.get(process, 'moduleLoadList') as string[] | undefined;
+    if (this.#hasPatchedNodeSqlite || loadedModules?.includes('NativeModule sqlite') !== true) return;
+    this.#hasPatchedNodeSqlite = true;
+    this.#scanBeforeClose(process.getBuiltinModule('node:sqlite'));
   }
 
-  enter(copy: Copy): void {
-    this.#look();
-    this.#running.add(copy);
+  beginCopy(copy: Copy): void {
+    this.#scanOpenFiles();
+    this.#runningCopies.add(copy);
   }
 
-  async leave(copy: Copy): Promise<void> {
-    this.#look();
-    this.#running.delete(copy);
-    this.#lastEnded = copy;
-    if (this.#running.size === 0) await this.#report();
+  async endCopy(copy: Copy): Promise<void> {
+    this.#scanOpenFiles();
+    this.#runningCopies.delete(copy);
+    this.#lastEndedCopy = copy;
+    if (this.#runningCopies.size === 0) await this.#reportWrites();
   }
 
-  /** Call before the tests go on. */
-  async end(): Promise<void> {
-    this.#look();
-    const reported = this.#report();
-    this.#begunMs = undefined;
-    this.#lastEnded = undefined;
-    for (const part of [this.#running, this.#stamps, this.#existed, this.#pending]) part.clear();
-    await reported;
+  /** Call it before the tests go on. */
+  async endRace(): Promise<void> {
+    this.#scanOpenFiles();
+    const reporting = this.#reportWrites();
+    this.#raceBegunAtMs = undefined;
+    this.#lastEndedCopy = undefined;
+    this.#runningCopies.clear();
+    this.#stampsByPath.clear();
+    this.#existedByPath.clear();
+    this.#unreportedCopiesByPath.clear();
+    await reporting;
   }
 
-  #noteCall(copy: Copy, name: string, args: unknown[], places: readonly number[]): void {
-    if (name === 'open' && !opensForWriting(args[1])) return;
-    for (const given of places.map((place) => args[place])) {
-      const path = toPath(given);
+  #noteFsCall(copy: Copy, functionName: string, args: unknown[], pathIndexes: readonly number[]): void {
+    if (functionName === 'open') {
+      const [_path, flags] = args;
+      if (!opensForWriting(flags)) return;
+    }
+    for (const index of pathIndexes) {
+      const path = toAbsolutePath(args[index]);
       if (path === undefined) continue;
       const exists = existsSync(path);
-      const changesNothing = exists ? name === 'mkdir' : ['rm', 'rmdir', 'unlink'].includes(name);
+      const changesNothing = exists ? functionName === 'mkdir' : REMOVING_FUNCTIONS.includes(functionName);
       if (changesNothing) continue;
-      getOrInsert(this.#existed, path, () => exists);
-      this.#add(copy, path);
+      getOrInsert(this.#existedByPath, path, () => exists);
+      this.#noteWrite(copy, path);
     }
   }
 
-  /** A request may open and close its own SQLite connection. */
-  #lookBeforeClose(exports: object): void {
-    for (const value of Object.values(exports)) {
-      const { prototype } = Object(value) as { prototype?: object };
+  /**
+   * A request may open and close its own SQLite connection between two scans. So each class among a module's exports
+   * that has a method `close` gets a scan before that method.
+   */
+  #scanBeforeClose(exports: object): void {
+    for (const exported of Object.values(exports)) {
+      const { prototype } = Object(exported) as { prototype?: object };
       if (prototype === undefined || !Object.hasOwn(prototype, 'close')) continue;
       wrapMethod(prototype, 'close', (_, _args, close) => {
-        this.#look();
+        this.#scanOpenFiles();
         return close();
       });
     }
   }
 
-  #look(): void {
-    if (this.#begunMs === undefined) return;
-    const suspects = this.#running.size > 0 ? [...this.#running] : [this.#lastEnded ?? []].flat();
-    const files = listOpenFiles();
-    for (const [path, stats] of files) {
+  #scanOpenFiles(): void {
+    const raceBegunAtMs = this.#raceBegunAtMs;
+    if (raceBegunAtMs === undefined) return;
+    const openFiles = listFilesOpenForWriting();
+    for (const [path, stats] of openFiles) {
       const stamp = `${stats.size} ${stats.mtimeMs}`;
-      const earlier = this.#stamps.get(path);
-      this.#stamps.set(path, stamp);
-      const hasChanged = earlier === undefined ? stats.mtimeMs >= this.#begunMs : earlier !== stamp;
-      // A reader of SQLite may create an empty log, and move earlier writes from the log to the database.
-      if (!hasChanged || stats.size === 0 || files.has(`${path}-wal`)) continue;
-      const file = path.replace(SQLITE_JOURNAL, '');
-      // Each request runs alone before it overlaps with another, and has then shown whether it writes here.
-      const known = suspects.filter(({ route }) => this.#routesOfFiles.get(file)?.has(route) === true);
-      for (const copy of known.length > 0 ? known : suspects) this.#add(copy, file);
+      const previousStamp = this.#stampsByPath.get(path);
+      this.#stampsByPath.set(path, stamp);
+      const hasChanged =
+        previousStamp === undefined ? stats.mtimeMs >= raceBegunAtMs : previousStamp !== stamp;
+      // Even a reader of SQLite may create an empty log, or move earlier writes from the log into the database.
+      const mayBeFromReader = stats.size === 0 || openFiles.has(`${path}-wal`);
+      if (!hasChanged || mayBeFromReader) continue;
+      const file = path.replace(SQLITE_JOURNAL_SUFFIX, '');
+      for (const copy of this.#listSuspects(file)) this.#noteWrite(copy, file);
     }
   }
 
-  #add(copy: Copy, file: string): void {
-    const files = getOrInsert(this.#filesOfCopies, copy, () => new Set());
-    if (files.has(file) || NOT_DATA.test(file) || file.startsWith(this.#ownDirectory)) return;
-    files.add(file);
-    getOrInsert(this.#routesOfFiles, file, () => new Set()).add(copy.route);
-    getOrInsert(this.#pending, file, () => new Set()).add(copy);
+  /** Returns the copies that get the blame for a change that a scan has found. */
+  #listSuspects(file: string): Copy[] {
+    const suspects = [...this.#runningCopies];
+    if (suspects.length === 0 && this.#lastEndedCopy !== undefined) suspects.push(this.#lastEndedCopy);
+    // Each request runs alone before it overlaps with another request, and has then shown whether it writes this file.
+    const knownWriters = suspects.filter(({ route }) => this.#routesByPath.get(file)?.has(route) === true);
+    return knownWriters.length > 0 ? knownWriters : suspects;
   }
 
-  /** A temporary file leaves nothing behind. It stays pending, because a write may also be on its way. */
-  async #report(): Promise<void> {
-    const lasting = [...this.#pending].filter(
-      ([file]) => this.#existed.get(file) !== false || existsSync(file),
-    );
-    for (const [file] of lasting) this.#pending.delete(file);
+  #noteWrite(copy: Copy, path: string): void {
+    const paths = getOrInsert(this.#pathsByCopy, copy, () => new Set());
+    const isIgnored =
+      path.startsWith(this.#harnessDirectory) || IGNORED_PATHS.some((pattern) => pattern.test(path));
+    if (paths.has(path) || isIgnored) return;
+    paths.add(path);
+    getOrInsert(this.#routesByPath, path, () => new Set()).add(copy.route);
+    getOrInsert(this.#unreportedCopiesByPath, path, () => new Set()).add(copy);
+  }
+
+  /**
+   * A path that neither existed before nor exists now was a temporary file, and is not reported. It stays in the list
+   * until the race ends, because the write that creates it may also be still on its way.
+   */
+  async #reportWrites(): Promise<void> {
+    const isAbsentThroughout = (path: string): boolean =>
+      this.#existedByPath.get(path) === false && !existsSync(path);
+    const writes = [...this.#unreportedCopiesByPath].filter(([path]) => !isAbsentThroughout(path));
+    for (const [path] of writes) this.#unreportedCopiesByPath.delete(path);
     await Promise.all(
-      lasting.flatMap(([file, copies]) => [...copies].map(({ route }) => this.#onWrite(route, file))),
+      writes.flatMap(([path, copies]) => [...copies].map(({ route }) => this.#onWrite(route, path))),
     );
   }
 }
 
+/** @param flags the second argument of `fs.open`: a bit mask, or a string such as `r`, `r+`, `w` or `a` */
 function opensForWriting(flags: unknown): boolean {
   const { O_WRONLY, O_RDWR } = fs.constants;
   if (typeof flags === 'number') return (flags & (O_WRONLY | O_RDWR)) !== 0;
   return typeof flags === 'string' && /[wa+]/.test(flags);
 }
 
-/** Undefined for a descriptor or a FileHandle. */
-function toPath(given: unknown): string | undefined {
-  if (typeof given === 'string' || Buffer.isBuffer(given)) return resolve(String(given));
-  return 'href' in Object(given) ? fileURLToPath(given as URL) : undefined;
+/** Takes a string, a Buffer or a URL. Returns undefined for a descriptor or a FileHandle. */
+function toAbsolutePath(argument: unknown): string | undefined {
+  if (typeof argument === 'string' || Buffer.isBuffer(argument)) return resolve(String(argument));
+  return 'href' in Object(argument) ? fileURLToPath(argument as URL) : undefined;
 }
 
-/** By path: the regular files that this process holds open for writing, but not its own output or deleted files. */
-function listOpenFiles(): Map<string, fs.Stats> {
+/**
+ * Returns this process's regular files that are open for writing, by path, without deleted files and its own output.
+ */
+function listFilesOpenForWriting(): Map<string, fs.Stats> {
   const files = new Map<string, fs.Stats>();
-  const outputs: string[] = [];
+  const standardStreamPaths: string[] = [];
   for (const descriptor of attempt(() => readdirSync('/dev/fd').map(Number)) ?? []) {
     const stats = attempt(() => fstatSync(descriptor));
     if (stats?.isFile() !== true || stats.nlink === 0) continue;
-    const link = `/dev/fd/${descriptor}`;
-    const mode = attempt(() => lstatSync(link).mode) ?? 0;
+    // The permissions of this entry show how the file was opened. On Linux it is a link to the file, but not on macOS.
+    const entry = `/dev/fd/${descriptor}`;
+    const mode = attempt(() => lstatSync(entry).mode) ?? 0;
     if ((mode & fs.constants.S_IWUSR) === 0) continue;
-    const path = attempt(() => readlinkSync(link)) ?? `file descriptor ${descriptor}`;
+    const path = attempt(() => readlinkSync(entry)) ?? `file descriptor ${descriptor}`;
     files.set(path, stats);
-    if (descriptor <= 2) outputs.push(path);
+    if (descriptor <= STDERR_DESCRIPTOR) standardStreamPaths.push(path);
   }
-  for (const path of outputs) files.delete(path);
+  for (const path of standardStreamPaths) files.delete(path);
   return files;
 }

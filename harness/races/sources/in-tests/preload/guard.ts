@@ -1,8 +1,14 @@
 /**
- * Keeps copies of requests from reaching anything but splitbrain's services, the servers that the tests have started
- * themselves, and those that the user allows. Another port on loopback may be a tunnel or a real mail server. The guard
- * holds in all processes during a race, and afterwards for whatever a copy has left to do. It lies below all clients,
- * so mocks such as nock still work.
+ * The *guard* keeps copies from having effects in the outside world. A *copy* is a test's request that the harness
+ * sends again for a race, and it must not send a real email or charge a real card. So a copy may reach only
+ * splitbrain's services, the servers that the tests' Node processes have started, and the addresses of `--allow`. Any
+ * other port is refused, even on loopback, where it may be a tunnel or a real mail server.
+ *
+ * During a race, the guard applies to all code in all processes of the tests, because a copy may hand its work to a
+ * queue or to another process. After the race, it still applies to asynchronous work that a copy has started.
+ *
+ * The guard patches Node's lowest layers: sockets, HTTP/2 sessions, UDP and child processes. So it covers every client
+ * library, while mocks such as nock, which respond above those layers, keep working.
  */
 import childProcess from 'node:child_process';
 import dgram from 'node:dgram';
@@ -13,7 +19,7 @@ import { constants } from 'node:os';
 import { attempt } from '../../../../base/attempt.ts';
 import { quoted } from '../../../../base/shell.ts';
 import { isAllowed, suggestAllowed } from '../allow.ts';
-import { type Settings, addEvent, isRacing, listEvents } from '../protocol.ts';
+import { type PreloadSettings, addEvent, isRacing, listEvents } from '../protocol.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 import {
   type Destination,
@@ -26,35 +32,57 @@ import { tests } from '../../../../project/foreign.ts';
 import { refuseConnection } from '../../../../project/redirect.ts';
 import type { IsOwn } from '../../../../project/routes.ts';
 import { findCopy } from './context.ts';
-import { connectPlainly } from './own-network.ts';
+import { connectUnpatched } from './private-network.ts';
 
-// Tests may fake their timers.
+// Saved at load time, because the tests may fake their timers.
 const { setImmediate } = globalThis;
 
-/** Gets each connection that is allowed. */
-type OnDial = (to: Destination) => void;
-type Refuse<What> = (what: What) => Error | undefined;
+/** Is called for each real connection that the guard lets through. */
+type OnDial = (destination: Destination) => void;
+/** Returns the error with which to refuse the destination, or undefined if the running code may reach it. */
+type CheckDestination = (destination: Destination) => Error | undefined;
 
-/** Returns a function that tells the servers which splitbrain or the tests have started. */
-export function installGuard({ directory, ownPorts, allowed }: Settings, onDial: OnDial): IsOwn {
-  const isActive = (): boolean => findCopy() !== undefined || isRacing(directory);
-  const refuseUnlessAllowed = (to: Destination, action: string): Error | undefined => {
+/** Returns a function that tells whether splitbrain or the tests have started the server at an address. */
+export function installGuard({ directory, harnessPorts, allowed }: PreloadSettings, onDial: OnDial): IsOwn {
+  const isGuardActive = (): boolean => findCopy() !== undefined || isRacing(directory);
+  /** @param verb completes the sentence "it … localhost:25" */
+  const refuseUnlessAllowed = (destination: Destination, verb: string): Error | undefined => {
     const { env } = tests.global.process;
-    if (!isActive() || isAllowed(to, allowed, env)) return undefined;
-    return stopCopy(`${action} ${formatDestination(to)}`, suggestAllowed(to, env));
+    if (!isGuardActive() || isAllowed(destination, allowed, env)) return undefined;
+    return refuseAction(`${verb} ${formatDestination(destination)}`, suggestAllowed(destination, env));
   };
-  const listening = new Set<string>();
-  const isServerOfTests = (to: Destination): boolean => {
-    if (!isLocal(to)) return false;
-    if (!listening.has(to.endpoint))
-      for (const endpoint of listEvents(directory, 'listens')) listening.add(endpoint);
-    return listening.has(to.endpoint);
+  // A cache of the ports and socket paths at which any process of the tests has ever listened.
+  const testEndpoints = new Set<string>();
+  const isServerOfTests = (destination: Destination): boolean => {
+    if (!isLocal(destination)) return false;
+    if (!testEndpoints.has(destination.endpoint))
+      for (const endpoint of listEvents(directory, 'listens')) testEndpoints.add(endpoint);
+    return testEndpoints.has(destination.endpoint);
   };
-  const refuse = (to: Destination): Error | undefined => {
-    const isFree = isAmong(to, ownPorts) || !isActive() || isServerOfTests(to);
-    return isFree ? undefined : refuseUnlessAllowed(to, 'calls');
+  const checkConnection: CheckDestination = (destination) => {
+    if (isAmong(destination, harnessPorts) || !isGuardActive()) return undefined;
+    return isServerOfTests(destination) ? undefined : refuseUnlessAllowed(destination, 'calls');
   };
 
+  announceServers(directory);
+  guardSockets(checkConnection, onDial);
+  guardHttp2(checkConnection);
+  guardDatagrams((destination) => refuseUnlessAllowed(destination, 'sends a UDP datagram to'));
+  guardChildProcesses();
+  // Makes named imports, such as `import { execSync } from 'node:child_process'`, see the patches.
+  syncBuiltinESMExports();
+  return (destination) => isAmong(destination, harnessPorts) || isStillListening(destination, directory);
+}
+
+/** A closed server does not count. A script may have listened only to find a free port for a database's container. */
+function isStillListening(destination: Destination, directory: string): boolean {
+  const countEvents = (name: 'listens' | 'closes'): number =>
+    listEvents(directory, name).filter((endpoint) => endpoint === destination.endpoint).length;
+  return isLocal(destination) && countEvents('listens') > countEvents('closes');
+}
+
+/** Tells all processes of the tests about each server that this process opens or closes. */
+function announceServers(directory: string): void {
   const endpoints = new WeakMap<Server, string>();
   wrapMethod(Server.prototype, 'close', (server, _, close) => {
     const endpoint = endpoints.get(server);
@@ -63,126 +91,164 @@ export function installGuard({ directory, ownPorts, allowed }: Settings, onDial:
     return close();
   });
   wrapMethod(Server.prototype, 'listen', (server, _, listen) => {
-    const note = (): void => {
+    const announceOnce = (): void => {
       const address = server.address();
       if (address === null || endpoints.has(server)) return;
       const endpoint = typeof address === 'string' ? address : String(address.port);
       addEvent(directory, 'listens', endpoint);
       endpoints.set(server, endpoint);
     };
-    server.prependOnceListener('listening', note);
+    server.prependOnceListener('listening', announceOnce);
     const result = listen();
-    // supertest connects without waiting for the event.
-    note();
+    // The address is often known at once, and supertest connects to it without waiting for the event.
+    announceOnce();
     return result;
   });
-  guardSockets(refuse, onDial);
-  guardOtherWays(refuse, (to) => refuseUnlessAllowed(to, 'sends a UDP datagram to'));
-  // A script may have listened only to find a free port, for a database in a container.
-  const count = (name: 'listens' | 'closes', { endpoint }: Destination): number =>
-    listEvents(directory, name).filter((other) => other === endpoint).length;
-  return (to) => isAmong(to, ownPorts) || (isLocal(to) && count('listens', to) > count('closes', to));
 }
 
-/** @param address the value of `--allow` that would permit the action */
-function stopCopy(action: string, address?: string): Error {
+/**
+ * Notes the forbidden action as the reason why the running copy cannot be raced. Returns the error for the application.
+ *
+ * @param allowValue the value of `--allow` that would permit the action, if there is one
+ */
+function refuseAction(action: string, allowValue?: string): Error {
   const copy = findCopy();
   const orAllow =
-    address === undefined ? '' : `, or add --allow ${quoted(address)} if that is a test service`;
+    allowValue === undefined ? '' : `, or add --allow ${quoted(allowValue)} if that is a test service`;
   if (copy !== undefined)
     copy.obstacle ??= `it ${action}, which copies may not do; mock that in the test${orAllow}`;
   const error = new Error(`splitbrain has stopped a copy of a request that ${action}`);
   return Object.assign(error, { code: 'ECONNREFUSED' });
 }
 
-function guardSockets(refuse: Refuse<Destination>, onDial: OnDial): void {
+/** Checks new connections, and also writes, because a copy may reuse a connection that the original has left open. */
+function guardSockets(check: CheckDestination, onDial: OnDial): void {
   const destinations = new WeakMap<object, Destination>();
-  let reached: ReadonlySet<string> | undefined;
+  // Undefined until a socket needs `guardTcpHandles`, and if this version of Node does not allow that patch.
+  let connectedPeers: ReadonlySet<string> | undefined;
   wrapMethod(Socket.prototype, 'connect', (socket, args, connect) => {
-    const to = readDestination(args);
+    const destination = readDestination(args);
+    // The mocks of nock and MSW call `connect` too, with their own DNS `lookup`, and then only pretend to connect. They
+    // must not be refused. So for a socket with a `lookup`, the check moves down to the system call.
     const { lookup } = Object(args.flat()[0]) as { lookup?: unknown };
-    // The mocks of nock and MSW come this far too, with a lookup of their own, and only pretend to connect.
-    const mayPretend = lookup !== undefined && to.host !== '';
-    if (mayPretend && (reached ??= guardHandles(refuse)) !== undefined) {
+    const mayBeMock = lookup !== undefined && destination.host !== '';
+    if (mayBeMock) connectedPeers ??= guardTcpHandles(check);
+    if (mayBeMock && connectedPeers !== undefined) {
       socket.prependOnceListener('connect', () => {
-        if (reached?.has(`${socket.remoteAddress} ${socket.remotePort}`) !== true) return;
-        destinations.set(socket, to);
-        onDial(to);
+        const isReal = connectedPeers?.has(toPeerKey(socket.remoteAddress, socket.remotePort)) === true;
+        if (!isReal) return;
+        destinations.set(socket, destination);
+        onDial(destination);
       });
       return connect();
     }
-    destinations.set(socket, to);
-    const error = refuse(to);
+    destinations.set(socket, destination);
+    const error = check(destination);
     if (error !== undefined) return refuseConnection(socket, error);
-    onDial(to);
+    onDial(destination);
     return connect();
   });
-  // A test's own request may have left a connection open, with TLS on top of it or not.
-  const refuseWrite = (socket: object | null | undefined): Error | undefined => {
+
+  const checkWrite = (socket: object | null | undefined): Error | undefined => {
     if (!socket) return undefined;
-    const to = destinations.get(socket);
-    return to === undefined ? refuseWrite(Reflect.get(socket, '_parent') as object | null) : refuse(to);
+    const destination = destinations.get(socket);
+    if (destination !== undefined) return check(destination);
+    // A TLS socket on top of an existing connection has that connection in Node's private field `_parent`.
+    return checkWrite(Reflect.get(socket, '_parent') as object | null);
   };
+  // Every write of a stream ends in one of these two methods, whose last argument is a callback.
   for (const name of ['_write', '_writev'])
     wrapMethod(Socket.prototype, name, (socket, args, write) => {
-      const error = socket.connecting ? undefined : refuseWrite(socket);
-      return error === undefined ? write() : (args.at(-1) as (failure: Error) => unknown)(error);
+      const error = socket.connecting ? undefined : checkWrite(socket);
+      if (error === undefined) return write();
+      const callback = args.at(-1) as (failure: Error) => unknown;
+      return callback(error);
     });
 }
 
-/** Guards the system call itself. Returns the addresses that it is made for, or undefined if this Node hides it. */
-function guardHandles(refuse: Refuse<Destination>): ReadonlySet<string> | undefined {
-  // A lookup that never ends leaves a handle that is not connected.
-  const probe = connectPlainly({ port: 1, host: 'localhost', lookup: () => undefined });
-  const handles = Object.getPrototypeOf(Object(Reflect.get(probe, '_handle'))) as object;
+const toPeerKey = (address: unknown, port: unknown): string => `${String(address)} ${String(port)}`;
+
+/**
+ * Guards the methods of Node's internal TCP handle that make the system call `connect`. Returns a set, which grows with
+ * each peer that is really dialled (as `toPeerKey`). Returns undefined if this version of Node protects those methods.
+ */
+function guardTcpHandles(check: CheckDestination): ReadonlySet<string> | undefined {
+  // Node does not export the handle's class. A socket whose DNS lookup never ends has a handle, but connects nowhere.
+  const probe = connectUnpatched({ port: 1, host: 'localhost', lookup: () => undefined });
+  const handlePrototype = Object.getPrototypeOf(Object(Reflect.get(probe, '_handle'))) as object;
   probe.destroy();
-  const names = ['connect', 'connect6'];
-  if (!names.every((name) => Object.getOwnPropertyDescriptor(handles, name)?.writable)) return undefined;
-  const reached = new Set<string>();
-  for (const name of names)
-    wrapMethod(handles, name, (_, args, connect) => {
-      const [host, endpoint] = args.slice(1).map(String);
-      if (refuse({ host, endpoint }) !== undefined) return -constants.errno.ECONNREFUSED;
-      reached.add(`${host} ${endpoint}`);
+  const methods = ['connect', 'connect6'];
+  const isPatchable = methods.every(
+    (name) => Object.getOwnPropertyDescriptor(handlePrototype, name)?.writable,
+  );
+  if (!isPatchable) return undefined;
+  const connectedPeers = new Set<string>();
+  for (const name of methods)
+    wrapMethod(handlePrototype, name, (_, [_connectRequest, address, port], connect) => {
+      const error = check({ host: String(address), endpoint: String(port) });
+      // A handle reports a failure as a negative error number.
+      if (error !== undefined) return -constants.errno.ECONNREFUSED;
+      connectedPeers.add(toPeerKey(address, port));
       return connect();
     });
-  return reached;
+  return connectedPeers;
 }
 
-function guardOtherWays(refuse: Refuse<Destination>, refuseDatagram: Refuse<Destination>): void {
-  const guard = (owner: object, name: string, check: Refuse<unknown[]>): unknown =>
-    wrapMethod(owner, name, (_, args, proceed) => {
-      const error = check(args);
-      if (error !== undefined) throw error;
-      return proceed();
-    });
-  // A session of HTTP/2 writes past its socket.
+/** An HTTP/2 session writes in native code, past its socket's `_write`. So its requests and streams are checked. */
+function guardHttp2(check: CheckDestination): void {
   wrapMethod(http2, 'connect', (_, [authority], connect) => {
     const session = connect() as http2.ClientHttp2Session;
     const url = typeof authority === 'string' ? new URL(authority) : (authority as URL);
-    const to = { host: url.hostname, endpoint: url.port || (url.protocol === 'http:' ? '80' : '443') };
-    const check = (): Error | undefined => refuse(to);
-    guard(session, 'request', check);
+    const defaultPort = url.protocol === 'http:' ? '80' : '443';
+    const destination = { host: url.hostname, endpoint: url.port || defaultPort };
+    const checkSession = (): Error | undefined => check(destination);
+    throwIfRefused(session, 'request', checkSession);
     wrapMethod(session, 'request', (_session, _args, request) => {
       const stream = request() as object;
-      guard(stream, 'write', check);
+      throwIfRefused(stream, 'write', checkSession);
       return stream;
     });
     return session;
   });
+}
+
+/** A refused datagram is dropped, and the callback of `send` gets the error, if there is a callback. */
+function guardDatagrams(check: CheckDestination): void {
   wrapMethod(dgram.Socket.prototype, 'send', (socket, args, send) => {
-    const peer = attempt(() => socket.remoteAddress());
-    // An offset and a length may come before the port.
-    const place = peer ? [peer.port, peer.address] : args.slice(typeof args[2] === 'number' ? 3 : 1);
-    const error = refuseDatagram(readDestination(place));
+    const error = check(readDatagramDestination(socket, args));
     if (error === undefined) return send();
-    const done = args.at(-1);
-    if (typeof done === 'function') setImmediate(done as (failure: Error) => void, error);
+    const callback = args.at(-1);
+    if (typeof callback === 'function') setImmediate(callback as (failure: Error) => void, error);
     return undefined;
   });
-  // Another program, such as curl, has no guard. But the test runner may start its next worker during a race.
-  const refuseProgram = (): Error | undefined => findCopy() && stopCopy('starts another program');
-  guard(childProcess.ChildProcess.prototype, 'spawn', refuseProgram);
-  for (const name of ['spawnSync', 'execSync', 'execFileSync']) guard(childProcess, name, refuseProgram);
-  syncBuiltinESMExports();
+}
+
+/** The arguments are `(message, port, address)` or `(message, offset, length, port, address)`. */
+function readDatagramDestination(socket: dgram.Socket, [_message, ...args]: unknown[]): Destination {
+  // `remoteAddress` throws unless the socket is connected, in which case `send` names no destination.
+  const peer = attempt(() => socket.remoteAddress());
+  if (peer) return readDestination([peer.port, peer.address]);
+  const [_offset, length, ...afterLength] = args;
+  return readDestination(typeof length === 'number' ? afterLength : args);
+}
+
+/**
+ * Another program, such as curl, would run without a guard. Only a copy's own code is refused here, because the test
+ * runner may start its next worker during a race.
+ */
+function guardChildProcesses(): void {
+  const checkCaller = (): Error | undefined => findCopy() && refuseAction('starts another program');
+  // All asynchronous functions of `child_process` end in this method.
+  throwIfRefused(childProcess.ChildProcess.prototype, 'spawn', checkCaller);
+  for (const name of ['spawnSync', 'execSync', 'execFileSync'])
+    throwIfRefused(childProcess, name, checkCaller);
+}
+
+/** Patches a method so that it first calls `check`, and throws the error that `check` returns. */
+function throwIfRefused(owner: object, method: string, check: () => Error | undefined): void {
+  wrapMethod(owner, method, (_, _args, proceed) => {
+    const error = check();
+    if (error !== undefined) throw error;
+    return proceed();
+  });
 }

@@ -1,7 +1,11 @@
 /**
- * A mock such as nock's responds once, and the test's own request has used it up. So copies get the responses that the
- * request has got. That holds only for hosts to which this process has never connected: what a real server responds may
- * depend on the race.
+ * Replays the responses of HTTP mocks. A mock such as nock's responds only once, and the test's own request (the
+ * *original*) uses it up. When the harness sends that request again for a race (as a *copy*), the application's call
+ * would fail. So this file records the responses that an original gets from `http.request` and `fetch`, and gives the
+ * same responses to its copies. context.ts tells which request the running code serves.
+ *
+ * A response is taken to come from a mock if this process has never really connected to its address. Responses of real
+ * servers are not replayed, because they may depend on the race.
  */
 import { once } from 'node:events';
 import http, { type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http';
@@ -11,124 +15,173 @@ import { attempt } from '../../../../base/attempt.ts';
 import { toRoute } from '../../../../databases/route.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 import { tests } from '../../../../project/foreign.ts';
-import { type Call, context, findOriginal } from './context.ts';
-import { connectTo, createOwnServer, request } from './own-network.ts';
+import { type MockedCall, findOriginal, requestContexts } from './context.ts';
+import { connectToPrivateServer, startPrivateServer, unpatchedRequest } from './private-network.ts';
 
-type Target = Pick<Call, 'address' | 'route'>;
+/** A copy's call gets a recorded response if it has the same target as the original's call. */
+type CallTarget = Pick<MockedCall, 'address' | 'route'>;
+
+/** Tells which of the functions `http.request`, `http.get`, `https.request` and `https.get` was called. */
+interface ClientFunction {
+  readonly isHttps: boolean;
+  /** `get` ends its request itself. */
+  readonly isGet: boolean;
+}
 
 export class MockedCalls {
-  /** As `host:port`. */
-  readonly dialled = new Set<string>();
-  readonly #pending = new Map<string | undefined, Call>();
-  #server: http.Server | undefined;
-  #count = 0;
-  #watchers = 0;
-  #restores: (() => void)[] = [];
+  /** The addresses to which this process has really connected, as `host:port`. preload-main.ts adds them. */
+  readonly dialledAddresses = new Set<string>();
+  /**
+   * The responses that the replay server is about to be asked for, each under a path that is used once, such as `/7`.
+   */
+  readonly #pendingReplays = new Map<string | undefined, MockedCall>();
+  /** `http.request` must return a real `ClientRequest`, so its replays come from this private server. */
+  #replayServer: http.Server | undefined;
+  #replayCount = 0;
+  /** How many calls of `watch` have not been ended yet. */
+  #watcherCount = 0;
+  #removePatches: (() => void)[] = [];
 
-  /** Call before copies are sent. */
-  async listen(): Promise<void> {
-    if (this.#server !== undefined) return;
-    this.#server = createOwnServer((incoming, outgoing) => {
-      const { status = 404, headers, chunks = [] } = this.#pending.get(incoming.url) ?? {};
-      this.#pending.delete(incoming.url);
+  /** Call it before copies are sent. */
+  async startReplayServer(): Promise<void> {
+    if (this.#replayServer !== undefined) return;
+    this.#replayServer = startPrivateServer((incoming, outgoing) => {
+      const { status = 404, headers, chunks = [] } = this.#pendingReplays.get(incoming.url) ?? {};
+      this.#pendingReplays.delete(incoming.url);
       incoming.resume().on('end', () => outgoing.writeHead(status, headers).end(Buffer.concat(chunks)));
     });
-    await once(this.#server, 'listening');
+    await once(this.#replayServer, 'listening');
   }
 
-  /** Lies above the mocks, until the returned function is called. The test itself must see its own mocks again. */
+  /**
+   * Patches the HTTP clients until the returned function is called. The patches are made anew for each request or race,
+   * because they must wrap the test's current mocks, and because the test must find its own mocks in place afterwards.
+   */
   watch(): () => void {
-    if (this.#watchers++ === 0) {
-      this.#restores = [http, https].flatMap((module) =>
-        ['request', 'get'].map((name) =>
-          wrapMethod(module, name, (_, args, send) =>
-            this.#request(args, send as () => ClientRequest, module === https, name === 'get'),
-          ),
-        ),
-      );
-      if (Reflect.getOwnPropertyDescriptor(tests.global, 'fetch')?.writable === true)
-        this.#restores.push(wrapMethod(tests.global, 'fetch', (_, args, send) => this.#fetch(args, send)));
-    }
+    if (this.#watcherCount++ === 0) this.#removePatches = this.#patchClients();
     return () => {
-      if (--this.#watchers === 0) for (const restore of this.#restores) restore();
+      if (--this.#watcherCount === 0) for (const removePatch of this.#removePatches) removePatch();
     };
   }
 
-  /** The responses come in the order of the request's own calls, and the last response stays. */
-  #findCall(target: Target): Call | undefined {
-    const { copy, calls = [] } = context.getStore() ?? {};
-    if (copy === undefined || this.dialled.has(target.address)) return undefined;
-    const alike = calls.filter(({ address, route }) => address === target.address && route === target.route);
-    if (alike.length > 1) calls.splice(calls.indexOf(alike[0]), 1);
-    return alike.at(0);
+  #patchClients(): (() => void)[] {
+    const removePatches = [];
+    for (const module of [http, https])
+      for (const name of ['request', 'get']) {
+        const called = { isHttps: module === https, isGet: name === 'get' };
+        removePatches.push(
+          wrapMethod(module, name, (_, args, send) =>
+            this.#request(args, send as () => ClientRequest, called),
+          ),
+        );
+      }
+    if (Reflect.getOwnPropertyDescriptor(tests.global, 'fetch')?.writable === true)
+      removePatches.push(wrapMethod(tests.global, 'fetch', (_, args, send) => this.#fetch(args, send)));
+    return removePatches;
   }
 
-  #request(args: unknown[], send: () => ClientRequest, isSecure: boolean, ends: boolean): ClientRequest {
-    const target = attempt(() => readTarget(args, isSecure));
+  /**
+   * Returns the response to replay, or undefined if the caller is not a copy or the call was not recorded. Several
+   * responses for one target are used up in their order, but the last one stays for any further calls.
+   */
+  #takeRecordedCall(target: CallTarget): MockedCall | undefined {
+    const { copy, mockedCalls = [] } = requestContexts.getStore() ?? {};
+    if (copy === undefined || this.dialledAddresses.has(target.address)) return undefined;
+    const matches = mockedCalls.filter(
+      ({ address, route }) => address === target.address && route === target.route,
+    );
+    if (matches.length > 1) mockedCalls.splice(mockedCalls.indexOf(matches[0]), 1);
+    return matches.at(0);
+  }
+
+  /** Stands in for `http.request` and its siblings. `send` makes the call as the application has asked for it. */
+  #request(args: unknown[], send: () => ClientRequest, called: ClientFunction): ClientRequest {
+    const target = attempt(() => readTarget(args, called));
     if (target === undefined) return send();
-    const call = this.#findCall(target);
-    if (call !== undefined) {
-      const path = `/${++this.#count}`;
-      this.#pending.set(path, call);
-      const socket = connectTo(this.#server as http.Server);
-      // Some clients write only after this event.
-      if (isSecure) socket.once('connect', () => socket.emit('secureConnect'));
-      const onResponse = args.find((argument) => typeof argument === 'function') as (() => void) | undefined;
-      const replayed = request({ method: 'POST', path, createConnection: () => socket }, onResponse);
-      return ends ? replayed.end() : replayed;
-    }
-    const calls = findOriginal()?.calls;
-    if (calls === undefined) return send();
-    const sent = send();
-    // Listeners would change how the streams flow.
-    wrapMethod(sent, 'emit', (_, [event, first], emit) => {
-      if (event !== 'response' || this.dialled.has(target.address)) return emit();
-      const incoming = first as IncomingMessage;
+    const recordedCall = this.#takeRecordedCall(target);
+    if (recordedCall !== undefined) return this.#replayRequest(recordedCall, args, called);
+    const mockedCalls = findOriginal()?.mockedCalls;
+    if (mockedCalls === undefined) return send();
+    const request = send();
+    this.#recordResponse(request, target, mockedCalls);
+    return request;
+  }
+
+  #replayRequest(call: MockedCall, args: unknown[], { isHttps, isGet }: ClientFunction): ClientRequest {
+    const path = `/${++this.#replayCount}`;
+    this.#pendingReplays.set(path, call);
+    const socket = connectToPrivateServer(this.#replayServer as http.Server);
+    // The socket has no TLS, but some HTTPS clients write only after this event.
+    if (isHttps) socket.once('connect', () => socket.emit('secureConnect'));
+    const onResponse = args.find((argument) => typeof argument === 'function') as (() => void) | undefined;
+    const request = unpatchedRequest({ method: 'POST', path, createConnection: () => socket }, onResponse);
+    return isGet ? request.end() : request;
+  }
+
+  /** Patches `emit`, because listeners for `response` and `data` would change how Node lets the response flow. */
+  #recordResponse(request: ClientRequest, target: CallTarget, mockedCalls: MockedCall[]): void {
+    wrapMethod(request, 'emit', (_, [event, argument], emit) => {
+      if (event !== 'response' || this.dialledAddresses.has(target.address)) return emit();
+      const response = argument as IncomingMessage;
       const chunks: Buffer[] = [];
-      calls.push({ ...target, status: incoming.statusCode ?? 200, headers: { ...incoming.headers }, chunks });
-      wrapMethod(incoming, 'emit', (_incoming, [name, chunk], pass) => {
-        if (name === 'data') chunks.push(Buffer.from(chunk as string));
-        return pass();
+      mockedCalls.push({
+        ...target,
+        status: response.statusCode ?? 200,
+        headers: { ...response.headers },
+        chunks,
+      });
+      wrapMethod(response, 'emit', (_response, [responseEvent, chunk], emitOnResponse) => {
+        if (responseEvent === 'data') chunks.push(Buffer.from(chunk as string));
+        return emitOnResponse();
       });
       return emit();
     });
-    return sent;
   }
 
+  /** Stands in for `fetch`, whose first argument is a string, a URL or a `Request`. */
   #fetch([input, init]: unknown[], send: () => unknown): unknown {
     const { url = String(input), method } = Object(input) as Partial<Request>;
     const options = { method: (init as RequestInit | undefined)?.method ?? method };
-    const target = attempt(() => readTarget([url, options], url.startsWith('https:')));
+    const target = attempt(() => readTarget([url, options], { isHttps: url.startsWith('https:') }));
     if (target === undefined) return send();
-    const call = this.#findCall(target);
-    if (call !== undefined) {
-      const body = Buffer.concat(call.chunks);
-      const headers = call.headers as Record<string, string>;
-      return Promise.resolve(new Response(body.length === 0 ? null : body, { status: call.status, headers }));
-    }
-    const calls = findOriginal()?.calls;
-    if (calls === undefined) return send();
+    const recordedCall = this.#takeRecordedCall(target);
+    if (recordedCall !== undefined) return Promise.resolve(toResponse(recordedCall));
+    const mockedCalls = findOriginal()?.mockedCalls;
+    if (mockedCalls === undefined) return send();
+    // A test's mock of `fetch` may return anything, and need not return a promise.
     return Promise.resolve(send()).then((response) => {
       const isReadable = response instanceof Response && !response.bodyUsed;
-      if (!isReadable || this.dialled.has(target.address)) return response;
+      if (!isReadable || this.dialledAddresses.has(target.address)) return response;
       const head = { ...target, status: response.status, headers: Object.fromEntries(response.headers) };
-      const keep = (bytes: ArrayBuffer): unknown => calls.push({ ...head, chunks: [Buffer.from(bytes)] });
+      const record = (bytes: ArrayBuffer): unknown =>
+        mockedCalls.push({ ...head, chunks: [Buffer.from(bytes)] });
+      // The application does not wait for this clone, whose body may never end.
       const body = response.clone().arrayBuffer();
-      body.then(keep, () => undefined);
+      body.then(record, () => undefined);
       return response;
     });
   }
 }
 
-/** Takes all forms of the arguments of `http.request`. */
-function readTarget([first, second]: unknown[], isSecure: boolean): Target {
-  const isUrl = typeof first === 'string' || first instanceof URL;
+function toResponse({ status, headers, chunks }: MockedCall): Response {
+  const body = Buffer.concat(chunks);
+  // A status such as 204 allows no body, not even an empty one.
+  return new Response(body.length === 0 ? null : body, {
+    status,
+    headers: headers as Record<string, string>,
+  });
+}
+
+/** Reads the arguments of `http.request`, which are `(url, options?)` or `(options)`. Throws if they are invalid. */
+function readTarget([urlOrOptions, extraOptions]: unknown[], { isHttps }: { isHttps: boolean }): CallTarget {
+  const isUrl = typeof urlOrOptions === 'string' || urlOrOptions instanceof URL;
   const options = (
-    isUrl ? { ...urlToHttpOptions(new URL(first)), ...(second as object) } : first
+    isUrl ? { ...urlToHttpOptions(new URL(urlOrOptions)), ...(extraOptions as object) } : urlOrOptions
   ) as RequestOptions;
   const { socketPath, hostname, host, port, method = 'GET', path } = options;
+  const defaultPort = isHttps ? 443 : 80;
   return {
-    address: socketPath ?? `${hostname ?? host ?? 'localhost'}:${port || (isSecure ? 443 : 80)}`,
+    address: socketPath ?? `${hostname ?? host ?? 'localhost'}:${port || defaultPort}`,
     route: `${method.toUpperCase()} ${toRoute(path ?? '/')}`,
   };
 }

@@ -1,27 +1,44 @@
-/** Patches the exports of a CommonJS package when the tests load it, wherever it is installed. */
+/**
+ * Lets the preload script patch a CommonJS module of the user's project, such as Mocha's runner, at the moment when it
+ * is loaded. The script cannot import such a module itself: it does not know where, or whether, the package is
+ * installed. So it wraps `Module._load`, the private function behind every `require`, and looks at the required name.
+ */
 import Module from 'node:module';
 import { addTo } from '../../../../base/collections.ts';
 import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
 
-const patches = new Map<string, ((exports: object) => void)[]>();
-const patched = new WeakSet<object>();
+type Patch = (exports: object) => void;
 
-/** @param name as other packages require it. Many packages have one relative name, so its patch must look first. */
-export function patchPackage(name: string, patch: (exports: object) => void): void {
-  if (patches.size === 0) wrapMethod(Module, '_load', (_, [request], load) => applyPatch(request, load()));
-  addTo(patches, name, patch);
+const patchesBySpecifier = new Map<string, Patch[]>();
+/**
+ * The exports that have been patched. `require` returns the same object each time, and it must be patched only once.
+ */
+const patchedExports = new WeakSet<object>();
+
+/**
+ * Calls `patch` with the exports of each module that is required under this name.
+ *
+ * @param specifier the argument of `require`, such as `jest-config` or `./runner`. Many packages have a module with the
+ *   same relative name, so the patch must then check that it has got the right exports.
+ */
+export function patchOnRequire(specifier: string, patch: Patch): void {
+  const isFirstPatch = patchesBySpecifier.size === 0;
+  if (isFirstPatch) wrapMethod(Module, '_load', (_, [required], load) => applyPatches(required, load()));
+  addTo(patchesBySpecifier, specifier, patch);
 }
 
-/** Jest loads the modules of each test file by itself. */
-export function watchJestModules(runtime: object): void {
-  wrapMethod(runtime, 'requireModuleOrMock', (_, [, request], load) => applyPatch(request, load()));
+/** Applies the patches inside a Jest test file too. Jest loads its modules with a `Runtime`, and not with Node. */
+export function patchJestRequire(runtime: object): void {
+  wrapMethod(runtime, 'requireModuleOrMock', (_, [_from, required], load) => applyPatches(required, load()));
 }
 
-function applyPatch(request: unknown, loaded: unknown): unknown {
-  const ofName = patches.get(request as string);
+/** Returns `loaded`, which the patches change in place. */
+function applyPatches(specifier: unknown, loaded: unknown): unknown {
+  const patches = patchesBySpecifier.get(specifier as string);
+  // A module may also export a primitive value, which a WeakSet cannot hold.
   const exports = Object(loaded) as object;
-  if (ofName === undefined || patched.has(exports)) return loaded;
-  patched.add(exports);
-  for (const patch of ofName) patch(exports);
+  if (patches === undefined || patchedExports.has(exports)) return loaded;
+  patchedExports.add(exports);
+  for (const patch of patches) patch(exports);
   return loaded;
 }

@@ -1,70 +1,94 @@
 /**
- * Hooks into the test runners, between the end of a test and its `afterEach`. The test has made its assertions by then
- * and its timeout has stopped, but its application, its mocks and its data are still there. Files run one at a time,
- * because an undo takes back the writes of every process.
+ * Installs the hooks into the test runners. preload-main.ts calls it in every Node process and thread of the user's
+ * test command, so it must first find out whether this process is a runner, and which one.
  *
- * Jest gets documented settings, and Vitest gets documented options. The other runners are patched.
+ * Each hook reports the end of a test between the test's function and its `afterEach`, and waits there while the
+ * harness races the test's requests. The test has made its assertions by then, but its application, its mocks and its
+ * data are still there. The hooks also make the files run one at a time, because after a race the harness undoes the
+ * database writes of every process (see turns.ts).
+ *
+ * Jest and Vitest are extended through their documented settings. The other runners have none that fit, and are
+ * patched.
  */
 import { createRequire } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
-import type { HarnessCalls, Settings } from '../../protocol.ts';
+import type { HarnessCalls, PreloadSettings } from '../../protocol.ts';
 import { patchAvaWorker, prepareAva } from './ava.ts';
 import { createJestRunner, patchJestConfig } from './jest.ts';
 import { patchLab } from './lab.ts';
-import { patchMocha } from './mocha.ts';
+import { patchMocha, prepareMocha } from './mocha.ts';
 import { hookMonorepo } from './monorepo.ts';
 import { patchNodeTest } from './node-test.ts';
-import { replaceOptions } from './options.ts';
-import { HOOKS, KEY, type Runner, isWanted, writeModule } from './runner.ts';
-import { type Turns, findMain } from './turns.ts';
-import { createVitestReporter, createVitestRunner } from './vitest.ts';
+import { FACTORIES_SYMBOL_NAME, type Harness, shouldRunFile } from './runner.ts';
+import { type Turns, findMainScript } from './turns.ts';
+import { createVitestReporter, createVitestRunner, isSupportedVitest, prepareVitest } from './vitest.ts';
+
+/** AVA's command, such as `…/ava/entrypoints/cli.mjs` or `…/ava/cli.js`. It captures the directory of the package. */
+const AVA_SCRIPT = /^(.*\/ava)\/(?:entrypoints\/)?cli\.m?js$/;
+/** Mocha's command, such as `…/mocha/bin/mocha.js` or `…/mocha/bin/_mocha`. */
+const MOCHA_SCRIPT = /\/mocha\/bin\/_?mocha(?:\.js)?$/;
 
 export function hookRunners(
-  settings: Settings,
+  settings: PreloadSettings,
   turns: Turns,
   calls: Pick<HarnessCalls, 'enterFile' | 'endTest'>,
 ): void {
   const enterFile = (file: string): Promise<void> => {
-    // A script that uses node:test turns out to be a runner only now.
-    turns.takeForRunner();
+    // A plain script that uses node:test turns out to be a runner only at this point.
+    turns.takeTurnAsRunner();
     return calls.enterFile(file);
   };
-  const runner = { ...settings, ...calls, enterFile };
-  Reflect.set(process, Symbol.for(KEY), {
-    jest: createJestRunner.bind(undefined, runner),
-    vitestReporter: createVitestReporter.bind(undefined, runner),
-    vitestRunner: createVitestRunner.bind(undefined, runner),
+  const harness = { ...settings, ...calls, enterFile };
+  // The modules that jest.ts and vitest.ts generate call these functions by name.
+  Reflect.set(process, Symbol.for(FACTORIES_SYMBOL_NAME), {
+    jest: createJestRunner.bind(undefined, harness),
+    vitestReporter: createVitestReporter.bind(undefined, harness),
+    vitestRunner: createVitestRunner.bind(undefined, harness),
   });
-  patchAvaWorker(runner);
+  // AVA's workers may be threads. All other patches concern processes.
+  patchAvaWorker(harness);
   if (!isMainThread) return;
-  const main = findMain();
-  patchMocha(runner);
-  patchLab(runner);
-  hookMonorepo(settings.directory, main);
-  // The wait for a test slows promises down, so npm and the other runners are spared.
-  if (!main.includes('/node_modules/')) patchNodeTest(runner, main);
-  if (turns.isBelowRunner) return;
-  patchJestConfig(runner, () => turns.takeForRunner());
+
+  const mainScript = findMainScript();
+  patchMocha(harness);
+  patchLab(harness);
+  hookMonorepo(settings.directory, mainScript);
+  // This patch slows down every promise until it has seen a test, so programs such as npm and other runners are spared.
+  if (!mainScript.includes('/node_modules/')) patchNodeTest(harness, mainScript);
+  // A process that a runner has started shares that runner's turn, and its command line must stay as it is.
+  if (turns.isChildOfRunner) return;
+
+  patchJestConfig(harness, () => turns.takeTurnAsRunner());
+  // `node --test` starts one process for each test file, and sets this variable for it.
   if ('NODE_TEST_CONTEXT' in process.env) {
-    if (!isWanted(runner, main)) process.exit(0);
-    void runner.enterFile(main);
-  } else if (addOptions(runner, main)) turns.takeForRunner();
+    if (!shouldRunFile(harness, mainScript)) process.exit(0);
+    void harness.enterFile(mainScript);
+    return;
+  }
+  const isRunner = adjustCommandLine(harness, mainScript);
+  if (isRunner) turns.takeTurnAsRunner();
 }
 
-/** Returns whether this process is a runner that has such options. */
-function addOptions(runner: Runner, main: string): boolean {
-  const avaRoot = /^(.*\/ava)\/(?:entrypoints\/)?cli\.m?js$/.exec(main)?.[1];
-  if (avaRoot !== undefined) replaceOptions(/^(?:-s|--(?:no-)?serial)$/, prepareAva(runner, avaRoot));
-  else if (main.endsWith('/vitest/vitest.mjs')) {
-    const { version } = createRequire(main)('./package.json') as { version: string };
-    if (/^(?:0|1\.0)\./.test(version)) return false;
-    const file = writeModule(runner, 'reporter.mjs', `export default ${HOOKS}.vitestReporter('${version}');`);
-    const added = ['--reporter=default', `--reporter=${file}`, '--no-file-parallelism', '--run'];
-    replaceOptions(/^--(?:no-)?file-?parallelism/i, added);
-  } else if (/\/mocha\/bin\/_?mocha(?:\.js)?$/.test(main)) {
-    const { version } = createRequire(main)('../package.json') as { version: string };
-    // Without workers, nothing else would end the timers that the tests leave. Old versions have no workers.
-    if (parseInt(version) >= 8) replaceOptions(/^(?:-p|--parallel)$/, ['--no-parallel', '--exit']);
-  } else return false;
-  return true;
+/**
+ * If this process is the command of AVA, Vitest or Mocha, it adds the options that the hook needs, and returns true.
+ */
+function adjustCommandLine(harness: Harness, mainScript: string): boolean {
+  const readVersion = (manifestPath: string): string =>
+    (createRequire(mainScript)(manifestPath) as { version: string }).version;
+  const avaDirectory = AVA_SCRIPT.exec(mainScript)?.[1];
+  if (avaDirectory !== undefined) {
+    prepareAva(harness, avaDirectory);
+    return true;
+  }
+  if (mainScript.endsWith('/vitest/vitest.mjs')) {
+    const version = readVersion('./package.json');
+    if (!isSupportedVitest(version)) return false;
+    prepareVitest(harness, version);
+    return true;
+  }
+  if (MOCHA_SCRIPT.test(mainScript)) {
+    prepareMocha(readVersion('../package.json'));
+    return true;
+  }
+  return false;
 }

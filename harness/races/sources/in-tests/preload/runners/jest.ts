@@ -1,85 +1,124 @@
 /**
- * Jest's `testRunner`: jest-circus, with a `handleTestEvent` on whichever environment the tests have. It is set where
- * Jest reads its configuration, so it also holds for `runCLI`, for wrappers such as react-scripts, and in workers.
+ * The hook into Jest, which tells the harness when a test file begins and when a test ends (see hook.ts).
+ *
+ * Jest's setting `testRunner` names the module that runs each test file, which by default is jest-circus. The hook sets
+ * it to a wrapper around jest-circus. That wrapper adds a `handleTestEvent` to whichever test environment the project
+ * uses, and jest-circus awaits that function at each step of a test.
+ *
+ * The setting is changed in the result of `readConfigs` in the package jest-config, and not on the command line. So it
+ * also applies to `runCLI`, to wrappers such as react-scripts, and in Jest's workers.
  */
 import { renameSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
 import { tests } from '../../../../../project/foreign.ts';
-import { patchPackage, watchJestModules } from '../packages.ts';
-import { HOOKS, type Named, type Runner, isWanted, listTitles, writeModule } from './runner.ts';
+import { patchJestRequire, patchOnRequire } from '../packages.ts';
+import {
+  FACTORIES_EXPRESSION,
+  type Harness,
+  type TestNode,
+  formatTitle,
+  shouldRunFile,
+  writeModule,
+} from './runner.ts';
 
-interface JestEvent {
+/** An event of jest-circus. Only events about a test have `test`, and only events about a hook have `hook`. */
+interface CircusEvent {
   readonly name: string;
-  readonly test: Named & { timeout?: number };
+  readonly test: TestNode & { timeout?: number };
   readonly hook: { timeout?: number };
 }
 
 interface JestEnvironment {
+  /** The global object of the test file. */
   readonly global: typeof globalThis;
-  handleTestEvent?: (event: JestEvent, state: { readonly testTimeout: number }) => unknown;
+  handleTestEvent?: (event: CircusEvent, state: { readonly testTimeout: number }) => unknown;
 }
 
+/** The result of `readConfigs`, with one entry in `configs` for each of Jest's projects. */
 interface JestConfigs {
   readonly globalConfig: object;
   readonly configs: readonly { readonly testRunner: string }[];
 }
 
+/** The function that a `testRunner` module exports. `circus` is this hook's own field, with the path of jest-circus. */
 type JestRunner = (
-  ...args: [unknown, { circus: string }, JestEnvironment, object, string]
+  ...args: [
+    globalConfig: unknown,
+    projectConfig: { circus: string },
+    environment: JestEnvironment,
+    runtime: object,
+    file: string,
+  ]
 ) => Promise<unknown>;
 
-/** With one worker, Jest runs the files itself, unless they have a limit of memory. Nothing then ends an open pool. */
-const SERIAL = { maxWorkers: 1, maxConcurrency: 1, forceExit: true, watch: false, watchAll: false };
+/**
+ * These settings run one test at a time, and only once. With one worker, Jest usually runs the files in its own
+ * process. It then has no worker to kill at the end, so without `forceExit` an open connection pool would keep it
+ * alive.
+ */
+const SERIAL_CONFIG = { maxWorkers: 1, maxConcurrency: 1, forceExit: true, watch: false, watchAll: false };
 
-export function patchJestConfig(runner: Runner, takeTurn: () => void): void {
-  function addHook(read: JestConfigs): JestConfigs {
+/** @param takeTurn is called once this process turns out to be Jest. It blocks while another runner is at work. */
+export function patchJestConfig(harness: Harness, takeTurn: () => void): void {
+  function adjustConfigs(original: JestConfigs): JestConfigs {
     takeTurn();
-    // The path is a part of the keys in Jest's cache, so all runs share it.
-    const testRunner = join(dirname(runner.directory), 'jest-runner.cjs');
-    renameSync(writeModule(runner, 'jest.cjs', `module.exports = ${HOOKS}.jest();`), testRunner);
-    const configs = read.configs.map((config) =>
+    // The path is part of the keys in Jest's cache, so all runs use one path, which the rename replaces atomically.
+    const testRunner = join(dirname(harness.directory), 'jest-runner.cjs');
+    const source = `module.exports = ${FACTORIES_EXPRESSION}.jest();`;
+    renameSync(writeModule(harness, 'jest.cjs', source), testRunner);
+    const configs = original.configs.map((config) =>
       config.testRunner.includes('jest-circus')
         ? { ...config, testRunner, circus: config.testRunner }
         : config,
     );
-    return { ...read, globalConfig: { ...read.globalConfig, ...SERIAL }, configs };
+    return { ...original, globalConfig: { ...original.globalConfig, ...SERIAL_CONFIG }, configs };
   }
-  patchPackage('jest-config', (exports) =>
-    wrapMethod(exports, 'readConfigs', (_, _args, read) => {
-      const configs = read();
-      return configs instanceof Promise ? configs.then(addHook) : configs;
+  patchOnRequire('jest-config', (exports) =>
+    wrapMethod(exports, 'readConfigs', (_, _args, readConfigs) => {
+      const configs = readConfigs();
+      // Each supported version of Jest (27 or later) returns a promise. Any other result is left alone.
+      return configs instanceof Promise ? configs.then(adjustConfigs) : configs;
     }),
   );
 }
 
-export function createJestRunner(runner: Runner): JestRunner {
+/** Returns the wrapper around jest-circus, which the generated `testRunner` module exports. */
+export function createJestRunner(harness: Harness): JestRunner {
   return async (...args) => {
-    const [, { circus }, environment, runtime, file] = args;
-    const load = createRequire(circus);
-    const loaded = load(circus) as JestRunner & { default?: JestRunner };
-    if (!isWanted(runner, file)) {
-      const results = load('@jest/test-result') as { createEmptyTestResult(): object };
-      const skipped = { title: '', ancestorTitles: [], failureMessages: [], status: 'pending' };
-      return { ...results.createEmptyTestResult(), numPendingTests: 1, testResults: [skipped] };
-    }
+    const [_globalConfig, { circus: circusPath }, environment, runtime, file] = args;
+    const requireFromCircus = createRequire(circusPath);
+    const circus = requireFromCircus(circusPath) as JestRunner & { default?: JestRunner };
+    if (!shouldRunFile(harness, file)) return createSkippedResult(requireFromCircus);
+    // From here on, the script's other hooks read the test file's own globals, such as `fetch` and `process.env`.
     tests.global = environment.global;
-    watchJestModules(runtime);
-    const handleEvent = environment.handleTestEvent?.bind(environment);
-    environment.handleTestEvent = async (event, state) => {
-      const { name, test, hook } = event;
-      const raiseTimeout = (timed: JestEvent['hook']): void => {
-        timed.timeout = Math.max(timed.timeout ?? state.testTimeout, runner.timeoutMsMin);
-      };
-      if (name === 'hook_start') raiseTimeout(hook);
-      if (name === 'test_start') raiseTimeout(test);
-      const hasFailed = name === 'test_fn_failure';
-      if (hasFailed || name === 'test_fn_success')
-        await runner.endTest(listTitles(test).join(' > '), hasFailed);
-      await handleEvent?.(event, state);
+    patchJestRequire(runtime);
+    addEventHandler(environment, harness);
+    await harness.enterFile(file);
+    return (circus.default ?? circus)(...args);
+  };
+}
+
+/** The result has one skipped test, because Jest fails a file that has no tests at all. */
+function createSkippedResult(requireFromCircus: NodeJS.Require): object {
+  const results = requireFromCircus('@jest/test-result') as { createEmptyTestResult(): object };
+  const skippedTest = { title: '', ancestorTitles: [], failureMessages: [], status: 'pending' };
+  return { ...results.createEmptyTestResult(), numPendingTests: 1, testResults: [skippedTest] };
+}
+
+/** Raises the timeouts, and reports the end of each test's function. The environment's own handler still runs. */
+function addEventHandler(environment: JestEnvironment, harness: Harness): void {
+  const originalHandler = environment.handleTestEvent?.bind(environment);
+  environment.handleTestEvent = async (event, state) => {
+    const { name, test, hook } = event;
+    const raiseTimeout = (testOrHook: { timeout?: number }): void => {
+      testOrHook.timeout = Math.max(testOrHook.timeout ?? state.testTimeout, harness.timeoutMsMin);
     };
-    await runner.enterFile(file);
-    return (loaded.default ?? loaded)(...args);
+    if (name === 'hook_start') raiseTimeout(hook);
+    if (name === 'test_start') raiseTimeout(test);
+    const hasFailed = name === 'test_fn_failure';
+    if (hasFailed || name === 'test_fn_success') await harness.endTest(formatTitle(test), hasFailed);
+    await originalHandler?.(event, state);
   };
 }

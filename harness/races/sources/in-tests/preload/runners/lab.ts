@@ -1,37 +1,49 @@
-/** lab, the runner of hapi, has no hook before the user's `afterEach`. So the function of each test is wrapped. */
+/**
+ * The hook into lab, the test runner of hapi. It tells the harness when a test ends, so that the harness can race the
+ * test's requests before the user's `afterEach` cleans up (see hook.ts).
+ *
+ * lab has no hook at that point. So this file patches `execute` in lab's internal module lib/runner.js, which gets the
+ * loaded test files, and wraps the function of each test before any test runs.
+ */
 import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
-import { patchPackage } from '../packages.ts';
-import type { Runner } from './runner.ts';
+import { patchOnRequire } from '../packages.ts';
+import type { Harness } from './runner.ts';
 
 interface LabTest {
   readonly title: string;
+  /** Absent for a test that is only planned. */
   fn?: (...args: unknown[]) => unknown;
   options: object;
 }
 
+/** lab calls a suite an *experiment*. */
 interface Experiment {
   readonly experiments: readonly Experiment[];
   readonly tests: readonly LabTest[];
 }
 
-export function patchLab(runner: Runner): void {
-  patchPackage('./runner', (exports) => {
-    if (!('report' in exports && 'execute' in exports)) return;
-    wrapMethod(exports, 'execute', (_, [scripts], execute) => {
-      // Its tests do not know their files.
-      void runner.enterFile('');
-      for (const script of [scripts].flat())
-        wrapTests(Reflect.get(Object(script), '_root') as Experiment, runner);
+export function patchLab(harness: Harness): void {
+  patchOnRequire('./runner', (exports) => {
+    // Other packages, such as Mocha, have a module of the same name.
+    const isLab = 'report' in exports && 'execute' in exports;
+    if (!isLab) return;
+    wrapMethod(exports, 'execute', (_, [scriptOrScripts], execute) => {
+      // lab's tests do not know their files. An empty name tells the harness that the file is unknown.
+      void harness.enterFile('');
+      // A script is lab's object for one test file. Its private field `_root` holds the outermost experiment.
+      for (const script of [scriptOrScripts].flat())
+        wrapTests(Reflect.get(Object(script), '_root') as Experiment, harness);
       return execute();
     });
   });
 }
 
-export function wrapTests(experiment: Experiment | undefined, runner: Runner): void {
+/** Makes each test in the experiment, and in its nested experiments, report its end and wait for the races. */
+export function wrapTests(experiment: Experiment | undefined, harness: Harness): void {
   for (const test of experiment?.tests ?? []) {
     const { fn } = test;
     if (fn === undefined) continue;
-    // The races are now a part of the test.
+    // lab counts the races as part of the test's time, so its timeout is switched off.
     test.options = { ...test.options, timeout: 0 };
     test.fn = async (...args) => {
       let hasFailed = true;
@@ -39,9 +51,9 @@ export function wrapTests(experiment: Experiment | undefined, runner: Runner): v
         await fn(...args);
         hasFailed = false;
       } finally {
-        await runner.endTest(test.title, hasFailed);
+        await harness.endTest(test.title, hasFailed);
       }
     };
   }
-  for (const inner of experiment?.experiments ?? []) wrapTests(inner, runner);
+  for (const nested of experiment?.experiments ?? []) wrapTests(nested, harness);
 }

@@ -1,73 +1,109 @@
 /**
- * Patches Mocha's class that runs the tests, because root hooks came only with version 8, and a script that uses
- * Mocha's API has no command line. A root's `afterEach` would come after the user's, so each suite gets a first hook.
+ * The hook into Mocha, which tells the harness when a test file begins and when a test ends (see hook.ts).
+ *
+ * Mocha's root hook plugins would not do. They came only with version 8, a script that uses Mocha's API has no command
+ * line to add them to, and a root's `afterEach` runs after the user's own cleanup. So this file patches `run` of
+ * Mocha's class `Runner` (lib/runner.js), and gives each suite an `afterEach` that runs before the user's hooks.
  */
 import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
-import { patchPackage } from '../packages.ts';
-import { type Runner, isWanted, raiseTimeout } from './runner.ts';
+import { patchOnRequire } from '../packages.ts';
+import { replaceOptions } from './options.ts';
+import { type Harness, raiseTimeout, shouldRunFile } from './runner.ts';
 
+const FIRST_VERSION_WITH_WORKERS = 8;
+const PARALLEL_OPTION = /^(?:-p|--parallel)$/;
 const HOOK_NAMES = ['beforeAll', 'beforeEach', 'afterEach', 'afterAll'] as const;
 type HookName = (typeof HOOK_NAMES)[number];
 
 interface MochaNode {
   readonly title: string;
   readonly file: string;
+  /** Absent only for the root suite. */
   readonly parent?: MochaSuite;
 }
 
-interface MochaTest extends MochaNode {
+/** A test or a hook. */
+interface MochaRunnable extends MochaNode {
   readonly state?: string;
+  /** Sets the timeout, or without an argument returns it. 0 means no limit. */
   timeout(ms?: number): number;
 }
 
-type MochaHook = (this: { readonly currentTest: MochaTest }) => unknown;
+type HookFunction = (this: { readonly currentTest: MochaRunnable }) => unknown;
 
+/** A suite has methods such as `afterEach`, which append a hook to a private list such as `_afterEach`. */
 interface MochaSuite
-  extends MochaNode, Record<HookName, (hook: MochaHook) => unknown>, Record<`_${HookName}`, MochaTest[]> {
+  extends
+    MochaNode,
+    Record<HookName, (hook: HookFunction) => unknown>,
+    Record<`_${HookName}`, MochaRunnable[]> {
   suites: MochaSuite[];
-  tests: MochaTest[];
+  tests: MochaRunnable[];
 }
 
-export function patchMocha(runner: Runner): void {
+/** Call it in the process of Mocha's command, before Mocha reads its command line. */
+export function prepareMocha(version: string): void {
+  if (parseInt(version) >= FIRST_VERSION_WITH_WORKERS)
+    // Mocha kills its workers at the end. Without workers, only `--exit` ends the timers that the tests leave behind.
+    replaceOptions(PARALLEL_OPTION, ['--no-parallel', '--exit']);
+}
+
+export function patchMocha(harness: Harness): void {
   const patch = (exports: object): void => {
-    const { prototype } = Object(Reflect.get(exports, 'Runner') ?? exports) as {
+    // Depending on the version, the module exports the class itself or under the name `Runner`.
+    const runnerClass = Object(Reflect.get(exports, 'Runner') ?? exports) as {
       prototype?: { suite: MochaSuite };
     };
-    if (prototype === undefined || !('runSuite' in prototype && 'hookUp' in prototype)) return;
-    wrapMethod(prototype, 'run', ({ suite }, _, run) => {
-      prepend(suite, 'beforeAll', () => addHooks(suite, runner));
+    const { prototype } = runnerClass;
+    if (prototype === undefined) return;
+    // Other packages have a module of the same name.
+    const isMocha = 'runSuite' in prototype && 'hookUp' in prototype;
+    if (!isMocha) return;
+    wrapMethod(prototype, 'run', ({ suite: root }, _, run) => {
+      // With `--delay`, the tests do not exist yet. They do when the root's first hook runs.
+      prependHook(root, 'beforeAll', () => prepareRootSuite(root, harness));
       return run();
     });
   };
-  for (const name of ['./runner', './runner.js']) patchPackage(name, patch);
+  for (const specifier of ['./runner', './runner.js']) patchOnRequire(specifier, patch);
 }
 
-function prepend(suite: MochaSuite, name: HookName, hook: MochaHook): void {
+/** Adds a hook without a timeout, which runs before the suite's other hooks of that name. */
+function prependHook(suite: MochaSuite, name: HookName, hook: HookFunction): void {
   suite[name](hook);
+  // Mocha has appended the hook, so the last entry moves to the front.
   const hooks = suite[`_${name}`];
   hooks.unshift(...hooks.splice(-1));
   hooks.at(0)?.timeout(0);
 }
 
-const listTitles = ({ title, parent }: MochaNode): string[] => (parent ? [...listTitles(parent), title] : []);
-
-/** With `--delay`, the tests exist only when the root's first hook runs. */
-function addHooks(root: MochaSuite, runner: Runner): void {
-  function visit(suite: MochaSuite): void {
-    const hooks = HOOK_NAMES.flatMap((name) => suite[`_${name}`]);
-    for (const timed of [...suite.tests, ...hooks]) timed.timeout(raiseTimeout(runner, timed.timeout()));
-    prepend(suite, 'afterEach', async function () {
-      const test = this.currentTest;
-      if (test.parent === suite) await runner.endTest(listTitles(test).join(' > '), test.state === 'failed');
-    });
-    for (const inner of suite.suites) visit(inner);
-  }
-  root.suites = root.suites.filter(({ file }) => isWanted(runner, file));
-  root.tests = root.tests.filter(({ file }) => isWanted(runner, file));
-  // A wait would let what the files have begun overtake their own `before`. The calls keep their order anyway.
-  for (const suite of root.suites) prepend(suite, 'beforeAll', () => void runner.enterFile(suite.file));
-  prepend(root, 'beforeEach', function () {
-    void runner.enterFile(this.currentTest.file);
+/** Drops the files that the harness does not want, and adds the hooks that report files and tests. */
+function prepareRootSuite(root: MochaSuite, harness: Harness): void {
+  root.suites = root.suites.filter(({ file }) => shouldRunFile(harness, file));
+  root.tests = root.tests.filter(({ file }) => shouldRunFile(harness, file));
+  // These calls are not awaited. A wait would let work that a file has started while loading overtake the file's own
+  // `before` hook. The harness gets all calls in their order anyway.
+  for (const suite of root.suites) prependHook(suite, 'beforeAll', () => void harness.enterFile(suite.file));
+  prependHook(root, 'beforeEach', function () {
+    void harness.enterFile(this.currentTest.file);
   });
-  visit(root);
+  prepareSuite(root, harness);
+}
+
+/** Raises the timeouts in the suite and in its nested suites, and makes each of their tests report its end. */
+function prepareSuite(suite: MochaSuite, harness: Harness): void {
+  const hooks = HOOK_NAMES.flatMap((name) => suite[`_${name}`]);
+  for (const runnable of [...suite.tests, ...hooks])
+    runnable.timeout(raiseTimeout(harness, runnable.timeout()));
+  prependHook(suite, 'afterEach', async function () {
+    const test = this.currentTest;
+    // The hook also runs for the tests of nested suites, which have reported their end already.
+    if (test.parent === suite) await harness.endTest(listTitles(test).join(' > '), test.state === 'failed');
+  });
+  for (const nested of suite.suites) prepareSuite(nested, harness);
+}
+
+/** Returns the titles from the outermost suite down to the test, without the root. */
+function listTitles({ title, parent }: MochaNode): string[] {
+  return parent ? [...listTitles(parent), title] : [];
 }

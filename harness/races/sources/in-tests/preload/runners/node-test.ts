@@ -1,49 +1,62 @@
-/** node:test has no hook that comes before the user's `afterEach`, so its class of tests is patched. */
+/**
+ * The hook into node:test, which tells the harness when a test file begins and when a test ends (see hook.ts).
+ *
+ * node:test has no hook that runs before the user's `afterEach`. So this file patches Node's internal class `Test`
+ * (lib/internal/test_runner/test.js), and relies on three of its methods:
+ * - `runInAsyncScope` calls a test's function, with the test's context `t` as its second argument.
+ * - `runHook` runs the hooks of one kind, such as `afterEach`, and gets the same context as `ctx`.
+ * - `createHook` adds a hook to a test.
+ */
 import { createHook } from 'node:async_hooks';
 import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
-import { type Named, type Runner, listTitles } from './runner.ts';
+import { type Harness, type TestNode, formatTitle } from './runner.ts';
 
-interface NodeTest extends Named {
+interface NodeTest extends TestNode {
+  /** Set if the test has failed. */
   readonly error?: unknown;
   createHook(name: string, hook: () => void, options: object): unknown;
 }
 
-/** Node does not export the class, but each test is an asynchronous resource. */
-export function patchNodeTest(runner: Runner, main: string): void {
-  const hook = createHook({
+/** Node does not export the class. But each test is an asynchronous resource, so an async hook sees the first one. */
+export function patchNodeTest(harness: Harness, testFile: string): void {
+  const asyncHook = createHook({
     init(_id, type, _trigger, resource) {
       if (type !== 'Test') return;
-      hook.disable();
-      if ('createHook' in resource && 'runHook' in resource)
-        patch(Object.getPrototypeOf(resource) as NodeTest, runner, main);
+      asyncHook.disable();
+      const hasKnownInternals = 'createHook' in resource && 'runHook' in resource;
+      if (hasKnownInternals) patchTestClass(Object.getPrototypeOf(resource) as NodeTest, harness, testFile);
     },
   }).enable();
 }
 
-/** A test's function and its hooks get the same context. */
-function patch(tests: NodeTest, runner: Runner, main: string): void {
-  const running = new Map<unknown, NodeTest>();
-  wrapMethod(tests, 'runInAsyncScope', (test, [, ctx], run) => {
-    // Suites and hooks have subclasses.
-    if (Object.getPrototypeOf(test) !== tests || !test.parent) return run();
-    running.set(ctx, test);
-    // Without any hook, `runHook` would not be called.
+function patchTestClass(prototype: NodeTest, harness: Harness, testFile: string): void {
+  // The tests that have begun and not ended. The key is the context `t`, which links a test's function to its hooks.
+  const runningTests = new Map<unknown, NodeTest>();
+  wrapMethod(prototype, 'runInAsyncScope', (test, [_testFunction, testContext], run) => {
+    // Suites and hooks are instances of subclasses, and the root of all tests has no parent.
+    const isUserTest = Object.getPrototypeOf(test) === prototype && Boolean(test.parent);
+    if (!isUserTest) return run();
+    runningTests.set(testContext, test);
+    // Node calls `runHook` only for a test that has hooks, so each test gets an empty hook.
     test.createHook('after', () => undefined, { hookType: 'after', parent: test });
-    void runner.enterFile(main);
+    void harness.enterFile(testFile);
     return run();
   });
-  wrapMethod(tests, 'runHook', (_, [name, args], runHook) => {
-    const { ctx } = Object(args) as { ctx?: unknown };
-    const ended = name === 'after' || name === 'afterEach' ? running.get(ctx) : undefined;
-    if (ended === undefined) return runHook();
-    running.delete(ctx);
-    // The last of several concurrent tests races the requests of the whole group.
-    if (![...running.values()].every((other) => isAbove(other, ended))) return runHook();
-    return runner.endTest(listTitles(ended).join(' > '), Boolean(ended.error)).then(runHook);
+  wrapMethod(prototype, 'runHook', (_, [hookName, hookArguments], runHook) => {
+    const { ctx: testContext } = Object(hookArguments) as { ctx?: unknown };
+    const isAfterTest = hookName === 'after' || hookName === 'afterEach';
+    const endedTest = isAfterTest ? runningTests.get(testContext) : undefined;
+    if (endedTest === undefined) return runHook();
+    runningTests.delete(testContext);
+    // No race may run beside a concurrent test. The last of such tests to end has the requests of all of them raced.
+    const hasConcurrentTest = [...runningTests.values()].some((test) => !isAncestor(test, endedTest));
+    if (hasConcurrentTest) return runHook();
+    return harness.endTest(formatTitle(endedTest), Boolean(endedTest.error)).then(runHook);
   });
 }
 
-function isAbove(other: Named, { parent }: Named): boolean {
+/** Whether the second test is a subtest of the first test, at any depth. */
+function isAncestor(ancestor: TestNode, { parent }: TestNode): boolean {
   if (!parent) return false;
-  return parent === other || isAbove(other, parent);
+  return parent === ancestor || isAncestor(ancestor, parent);
 }

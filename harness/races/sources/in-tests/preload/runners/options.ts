@@ -1,18 +1,35 @@
-/** Changes the command line of this process, before its program reads it. */
+/**
+ * Edits the command line of the current process. The preload script runs before a program such as Mocha or Turborepo
+ * reads `process.argv`. So it can make that program run its tests one at a time, however deep in the project's scripts
+ * the program is called.
+ */
 
-const VALUE = /^(?:\d+%?|true|false)$/;
+/** In `process.argv`, the paths of Node and of the script come before the program's arguments. */
+export const FIRST_ARGUMENT_INDEX = 2;
+/** Such as `4`, `50%` or `true`. */
+const NUMBER_OR_BOOLEAN = /^(?:\d+%?|true|false)$/;
 
 /**
- * The words after `--` are for another program, and stay.
+ * Removes some options from `process.argv`, and appends others. The words after `--` are meant for another program, and
+ * stay as they are. For example, `--parallel 4 a.js -- x` may become `a.js --serial -- x`.
  *
- * @param value tells the value of an old option from the next argument
+ * @param removedOption matches each option to remove
+ * @param addedWords the words to append. If the command line has such a word already, it is not repeated.
+ * @param optionValue matches a word after a removed option if it is that option's value, which is then removed too
  */
-export function replaceOptions(old: RegExp, added: readonly string[], value = VALUE): void {
+export function replaceOptions(
+  removedOption: RegExp,
+  addedWords: readonly string[],
+  optionValue = NUMBER_OR_BOOLEAN,
+): void {
   const { argv } = process;
-  const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
-  const words = argv.slice(2, end);
-  const isValue = (at: number): boolean => value.test(words[at]) && old.test(words[at - 1]);
-  const isOld = (at: number): boolean => old.test(words[at]) || isValue(at);
-  const kept = words.filter((word, at) => !isOld(at) && !added.includes(word));
-  argv.splice(2, words.length, ...kept, ...added);
+  const endIndex = argv.includes('--') ? argv.indexOf('--') : argv.length;
+  const words = argv.slice(FIRST_ARGUMENT_INDEX, endIndex);
+  const keptWords = words.filter((word, index) => {
+    const followsRemovedOption = index > 0 && removedOption.test(words[index - 1]);
+    const isRemovedValue = followsRemovedOption && optionValue.test(word);
+    const isRemoved = removedOption.test(word) || isRemovedValue;
+    return !isRemoved && !addedWords.includes(word);
+  });
+  argv.splice(FIRST_ARGUMENT_INDEX, words.length, ...keptWords, ...addedWords);
 }

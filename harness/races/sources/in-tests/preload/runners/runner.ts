@@ -1,33 +1,47 @@
-/** What the hooks of all test runners share. */
+/**
+ * What the hooks into the test runners share. Each hook in this folder tells the harness when a test file begins and
+ * when a test ends, because the harness races a test's requests at its end. hook.ts installs the hooks.
+ *
+ * Jest and Vitest load their extensions from files. The hooks for them write a tiny module (`writeModule`), which only
+ * calls back into the preload script through a global symbol (`FACTORIES_EXPRESSION`).
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { HarnessCalls, Settings } from '../../protocol.ts';
+import type { HarnessCalls, PreloadSettings } from '../../protocol.ts';
 
-/** The modules that the runners load find this script by it. */
-export const KEY = 'splitbrain.runners';
-export const HOOKS = `process[Symbol.for('${KEY}')]`;
+/** The name of the symbol under which hook.ts stores, on `process`, the functions that generated modules call. */
+export const FACTORIES_SYMBOL_NAME = 'splitbrain.runners';
+/** The source code with which a generated module gets those functions. */
+export const FACTORIES_EXPRESSION = `process[Symbol.for('${FACTORIES_SYMBOL_NAME}')]`;
 
-export type Runner = Settings & Pick<HarnessCalls, 'enterFile' | 'endTest'>;
+/** What each hook gets: the settings of this run of the tests, and the calls with which it reports to the harness. */
+export type Harness = PreloadSettings & Pick<HarnessCalls, 'enterFile' | 'endTest'>;
 
-export const isWanted = ({ files }: Runner, file: string): boolean => files?.includes(file) !== false;
+/** The harness may want only some test files, as when it reproduces a finding. */
+export const shouldRunFile = ({ files }: Harness, file: string): boolean =>
+  files === undefined || files.includes(file);
 
-/** A timeout of 0 stays, because Mocha and Vitest take it for no limit. */
-export function raiseTimeout({ timeoutMsMin }: Runner, ms: number): number {
-  return ms && Math.max(ms, timeoutMsMin);
+/** Recording makes tests slower, so their timeouts are raised. A timeout of 0 stays, because it means no limit. */
+export function raiseTimeout({ timeoutMsMin }: Harness, timeoutMs: number): number {
+  return timeoutMs && Math.max(timeoutMs, timeoutMsMin);
 }
 
-export function writeModule({ directory }: Runner, name: string, text: string): string {
+/** Writes a module into the harness's temporary directory, under a name unique to this process. Returns its path. */
+export function writeModule({ directory }: Harness, name: string, source: string): string {
   const file = join(directory, `${process.pid}-${name}`);
-  writeFileSync(file, text);
+  writeFileSync(file, source);
   return file;
 }
 
-export interface Named {
+/** A test or a suite, as Jest and node:test represent it. Only the unnamed root suite has no parent. */
+export interface TestNode {
   readonly name: string;
-  readonly parent?: Named | null;
+  readonly parent?: TestNode | null;
 }
 
-/** Without the root. */
-export function listTitles({ name, parent }: Named): string[] {
-  return parent ? [...listTitles(parent), name] : [];
+/** Returns a title such as `cart > checkout > charges once`, with the names of the test's suites but not the root. */
+export const formatTitle = (test: TestNode): string => listNames(test).join(' > ');
+
+function listNames({ name, parent }: TestNode): string[] {
+  return parent ? [...listNames(parent), name] : [];
 }

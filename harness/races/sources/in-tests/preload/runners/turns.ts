@@ -1,109 +1,148 @@
 /**
- * Processes with tests take turns, because an undo takes back the writes of every process. A runner with a hook has the
- * turn for all its children until it exits. Without a hook, each process or thread counts as a test file from the time
- * when it first uses a database or serves a request. The waits block, so that nothing else runs beside a race.
+ * Makes the processes of the user's test command take *turns*, so that only one of them uses the databases at a time.
+ * After a race, the harness undoes all database writes, and it would also undo those of a test in another process.
+ *
+ * There are two queues, each a list of events in the directory that all processes share (../../protocol.ts):
+ * - A *known runner*, for which hook.ts has a hook, takes the turn for itself and for its children until it exits.
+ * - Under an unknown runner, each process or thread counts as one test file. It queues when it first connects to a
+ *   database or serves a request.
+ *
+ * Waiting blocks the whole thread, so that none of its timers or callbacks can run beside another process's race.
  */
 import fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 import { attempt } from '../../../../../base/attempt.ts';
 import { addEvent, isRacing, listEvents } from '../../protocol.ts';
+import { FIRST_ARGUMENT_INDEX } from './options.ts';
 
-// Tests may replace these later.
+// Saved at load time, because the tests may mock these later.
 const { readlinkSync, realpathSync, statSync, writeFileSync } = fs;
 const { now } = Date;
 const kill = process.kill.bind(process);
 
-/** Set for the runner whose turn it is, and for its children. */
-const HAS_TURN = 'SPLITBRAIN_HAS_TURN';
-const ANCESTORS = 'SPLITBRAIN_ANCESTORS';
+/** A known runner sets this environment variable once it has the turn, and its children inherit it. */
+const HAS_TURN_VARIABLE = 'SPLITBRAIN_HAS_TURN';
+/** This environment variable lists the ids of the processes and threads above the current one, separated by spaces. */
+const ANCESTORS_VARIABLE = 'SPLITBRAIN_ANCESTORS';
+/** How often a waiting process checks whether it is its turn. */
 const POLL_MS = 20;
-/** A process that is idle for longer may be a server that waits for the next process, so it loses its turn. */
-const IDLE_MS = 10_000;
+/** A test file that is idle for longer loses its turn, because it may be a server that waits for the next process. */
+const IDLE_MS_MAX = 10_000;
+/** Such as `a.js`, `a.mts` or `a.tsx`. */
+const SCRIPT_EXTENSION = /\.[cm]?[jt]sx?$/;
 
+/** The signal 0 only checks whether the process exists. */
 const isAlive = (id: number): boolean => attempt(() => kill(id, 0)) === true;
-const pause = (): unknown => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
 
-export const findMain = (): string => attempt(() => realpathSync(process.argv[1])) ?? '';
+/** Sleeps synchronously, by waiting for a notification that never comes. */
+function blockUntilNextPoll(): void {
+  const cell = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  Atomics.wait(cell, 0, 0, POLL_MS);
+}
 
-/** One worker of Vitest may run several files. */
+/** Returns the real path of the script that this process runs, or an empty string if it has none. */
+export const findMainScript = (): string => attempt(() => realpathSync(process.argv[1])) ?? '';
+
+/** On Linux, a thread has its own id, which `kill` accepts. Elsewhere, a thread counts as its process. */
+function findProcessOrThreadId(): number {
+  if (isMainThread) return process.pid;
+  const threadDirectory = attempt(() => readlinkSync('/proc/thread-self'));
+  return threadDirectory === undefined ? process.pid : Number(basename(threadDirectory));
+}
+
+/** One worker of a Vitest without a hook may run several files. Vitest keeps the current one in a private global. */
 function findVitestFile(): string | undefined {
   return (Object(Reflect.get(globalThis, '__vitest_worker__')) as { filepath?: string }).filepath;
 }
 
-/** The order of parallel processes differs from run to run, so the name must come from the process itself. */
-function findTestFile(): string {
-  const main = findMain();
-  if (!main.includes('/node_modules/')) return main;
-  const script = process.argv.slice(2).findLast((word) => /\.[cm]?[jt]sx?$/.test(word));
-  return attempt(() => realpathSync(script ?? main)) ?? main;
+/**
+ * Guesses this process's test file: its main script, or if that belongs to a package, the last script among its
+ * arguments. A counter would not do as a name, because parallel processes start in another order in each run.
+ */
+function guessTestFile(): string {
+  const mainScript = findMainScript();
+  if (!mainScript.includes('/node_modules/')) return mainScript;
+  const script = process.argv.slice(FIRST_ARGUMENT_INDEX).findLast((word) => SCRIPT_EXTENSION.test(word));
+  return attempt(() => realpathSync(script ?? mainScript)) ?? mainScript;
 }
 
 export class Turns {
-  readonly isBelowRunner = HAS_TURN in process.env;
+  /** Whether a known runner that has the turn has started this process, directly or not. */
+  readonly isChildOfRunner = HAS_TURN_VARIABLE in process.env;
   readonly #directory: string;
-  readonly #ancestors = (process.env[ANCESTORS] ?? '').split(' ').map(Number);
-  /** On Linux, a thread has an id that `kill` accepts. Elsewhere, threads count as their process. */
-  readonly #id = isMainThread
-    ? process.pid
-    : Number(basename(attempt(() => readlinkSync('/proc/thread-self')) ?? String(process.pid)));
-  #hasRunner = this.isBelowRunner;
-  #file: string | undefined;
+  readonly #ancestorIds = (process.env[ANCESTORS_VARIABLE] ?? '').split(' ').map(Number);
+  readonly #id = findProcessOrThreadId();
+  /** Whether this process is a known runner, or the child of one. */
+  #belongsToRunner = this.isChildOfRunner;
+  /** The name under which this process counts as a test file. Undefined until it has waited for its turn as one. */
+  #fileName: string | undefined;
 
+  /** @param directory the directory that all processes of the tests share */
   constructor(directory: string) {
     this.#directory = directory;
-    process.env[ANCESTORS] = [...this.#ancestors, this.#id].join(' ');
+    process.env[ANCESTORS_VARIABLE] = [...this.#ancestorIds, this.#id].join(' ');
   }
 
-  takeForRunner(): void {
-    if (this.#hasRunner) return;
-    this.#hasRunner = true;
+  /** Blocks until all runners that have queued earlier have exited. Further calls return at once. */
+  takeTurnAsRunner(): void {
+    if (this.#belongsToRunner) return;
+    this.#belongsToRunner = true;
     addEvent(this.#directory, 'runner', this.#id);
-    const runners = listEvents(this.#directory, 'runner');
-    for (const id of runners.slice(0, runners.indexOf(this.#id))) while (isAlive(id)) pause();
-    process.env[HAS_TURN] = '1';
+    const runnerIds = listEvents(this.#directory, 'runner');
+    const earlierIds = runnerIds.slice(0, runnerIds.indexOf(this.#id));
+    for (const id of earlierIds) while (isAlive(id)) blockUntilNextPoll();
+    process.env[HAS_TURN_VARIABLE] = '1';
   }
 
-  /** Call at each use of a database or server. Returns the name of this test file, unless a hook tells the files. */
-  takeForFile(): string | undefined {
-    if (this.#hasRunner) return undefined;
+  /**
+   * Call it at each connection to a database, and at each request to a server. The first call blocks until it is this
+   * test file's turn. Returns the file's name, or undefined if a known runner is at work, whose hook names the files.
+   */
+  takeTurnAsFile(): string | undefined {
+    if (this.#belongsToRunner) return undefined;
     if (listEvents(this.#directory, 'runner').some(isAlive)) return undefined;
-    this.#showActivity();
-    this.#file ??= this.#queue();
-    return findVitestFile() ?? this.#file;
+    this.#markActive();
+    this.#fileName ??= this.#queueAsFile();
+    return findVitestFile() ?? this.#fileName;
   }
 
-  #queue(): string {
-    const main = findTestFile();
-    addEvent(this.#directory, 'file', { id: this.#id, ancestors: this.#ancestors, main });
-    const files = listEvents(this.#directory, 'file');
-    const place = files.findLastIndex(({ id }) => id === this.#id);
-    const earlier = files.slice(0, place);
-    // A parent waits for its child, and a test for the server that it has started.
-    const strangers = earlier
-      .filter(({ id }) => ![...this.#ancestors, this.#id].includes(id))
-      .filter(({ ancestors }) => !ancestors.includes(this.#id));
-    for (const { id } of strangers) this.#awaitEnd(id);
-    const namesakes = earlier.filter((file) => file.main === main).length;
-    return namesakes === 0 ? main : `${main} (${namesakes + 1})`;
+  /** Blocks until the earlier files are done. Returns this file's name, with a number if that name is taken. */
+  #queueAsFile(): string {
+    const testFile = guessTestFile();
+    addEvent(this.#directory, 'file', { id: this.#id, ancestors: this.#ancestorIds, main: testFile });
+    const queue = listEvents(this.#directory, 'file');
+    const ownIndex = queue.findLastIndex(({ id }) => id === this.#id);
+    const earlierFiles = queue.slice(0, ownIndex);
+    for (const { id, ancestors } of earlierFiles) {
+      // Waiting for a relative would deadlock: a parent waits for its child, and a test for the server it has started.
+      const isSelfOrAncestor = id === this.#id || this.#ancestorIds.includes(id);
+      const isDescendant = ancestors.includes(this.#id);
+      if (!isSelfOrAncestor && !isDescendant) this.#waitUntilGoneOrIdle(id);
+    }
+    const sameNameCount = earlierFiles.filter(({ main }) => main === testFile).length;
+    return sameNameCount === 0 ? testFile : `${testFile} (${sameNameCount + 1})`;
   }
 
-  #awaitEnd(id: number): void {
-    let racedMs = 0;
+  #waitUntilGoneOrIdle(id: number): void {
+    let lastRaceAtMs = 0;
     while (isAlive(id)) {
-      if (isRacing(this.#directory)) racedMs = now();
-      const activeMs = Math.max(racedMs, statSync(this.#nameActivityFile(id)).mtimeMs);
-      if (now() - activeMs > IDLE_MS) return;
-      this.#showActivity();
-      pause();
+      // A race counts as activity, because the process is then waiting for the harness.
+      if (isRacing(this.#directory)) lastRaceAtMs = now();
+      const lastActiveAtMs = Math.max(lastRaceAtMs, statSync(this.#toActivityPath(id)).mtimeMs);
+      if (now() - lastActiveAtMs > IDLE_MS_MAX) return;
+      // The files further back in the queue must not take this waiting process for idle.
+      this.#markActive();
+      blockUntilNextPoll();
     }
   }
 
-  #showActivity(): void {
-    writeFileSync(this.#nameActivityFile(this.#id), '.');
+  /** Other processes read the time of modification of this file. */
+  #markActive(): void {
+    writeFileSync(this.#toActivityPath(this.#id), '.');
   }
 
-  #nameActivityFile(id: number): string {
+  #toActivityPath(id: number): string {
     return join(this.#directory, `${id}-active`);
   }
 }

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { Memory } from '../../../../../../harness/races/sources/in-tests/derived/memory.ts';
+import { RequestMemory } from '../../../../../../harness/races/sources/in-tests/derived/memory.ts';
 import { listDerivedPairs } from '../../../../../../harness/races/sources/in-tests/derived/pairs.ts';
+import { withNewNames } from '../../../../../../harness/races/sources/in-tests/derived/respell.ts';
 import { takeSample } from '../../../../../../harness/races/sources/in-tests/derived/sample.ts';
 import { listSlots, replaceSlots } from '../../../../../../harness/races/sources/in-tests/derived/slots.ts';
-import { Variants, rename } from '../../../../../../harness/races/sources/in-tests/derived/variants.ts';
+import { Variants } from '../../../../../../harness/races/sources/in-tests/derived/variants.ts';
 import { toStatement } from '../../runs.ts';
 
 const toRequest = (path, body = '', headers = {}) => ({
@@ -39,7 +40,7 @@ function sample(name, request, texts, more = {}) {
 }
 
 function remember(...samples) {
-  const memory = new Memory();
+  const memory = new RequestMemory();
   for (const earlier of samples) memory.add(earlier);
   return memory;
 }
@@ -92,7 +93,7 @@ describe('the slots of a request', () => {
 describe('the variants of a request', () => {
   it("should take another id from the rows that fit the statement's other conditions", async () => {
     const writer = removeMember(2, 21, 22);
-    const requests = await vary(writer, { member: MEMBERS }).changeId(writer.ids[1]);
+    const requests = await vary(writer, { member: MEMBERS }).changeId(writer.idSlots[1]);
     assert.deepEqual(
       requests.map(({ path }) => path),
       ['/teams/2/members/21', '/teams/2/members/91'],
@@ -104,19 +105,23 @@ describe('the variants of a request', () => {
     const logins = [21, 22].map((id) =>
       sample('login', toRequest('/'), [], { grants: [['token', `token-of-${id}`]] }),
     );
-    const [request] = await vary(writer, { member: MEMBERS }, remember(...logins, writer)).swap();
+    const [request] = await vary(
+      writer,
+      { member: MEMBERS },
+      remember(...logins, writer),
+    ).swapActorAndObject();
     assert.equal(describeRequest(request), '/teams/2/members/21 Bearer token-of-22');
   });
 
   it('should map the removal of another member to the other member of the present fixture', async () => {
     const leave = removeMember(2, 21, 21, '/teams/2/leave');
-    const [request] = await vary(leave, { member: MEMBERS }).adopt([removeMember(1, 11, 12)]);
+    const [request] = await vary(leave, { member: MEMBERS }).adapt([removeMember(1, 11, 12)]);
     assert.equal(describeRequest(request), '/teams/2/members/22 Bearer token-of-21');
   });
 
   it('should map the removal of the user to the present user', async () => {
     const leave = removeMember(2, 21, 21, '/teams/2/leave');
-    const [request] = await vary(leave, { member: MEMBERS }).adopt([removeMember(1, 11, 11)]);
+    const [request] = await vary(leave, { member: MEMBERS }).adapt([removeMember(1, 11, 11)]);
     assert.equal(request.path, '/teams/2/members/21');
   });
 
@@ -128,7 +133,7 @@ describe('the variants of a request', () => {
       "INSERT INTO invite (email) VALUES ('ann@example.org')",
       "SELECT * FROM invite WHERE email = 'ann@example.org'",
     ]);
-    const { body, headers } = rename(invite, 1);
+    const { body, headers } = withNewNames(invite, 1);
     assert.deepEqual(JSON.parse(body), { email: 'bnn@example.org', teamId: 7 });
     assert.equal(headers['idempotency-key'], 'b1');
   });
@@ -146,8 +151,10 @@ describe('the derived pairs of a test', () => {
     listDerivedPairs([present], remember(...earlier, present), {
       findBarrier: ([at]) => (at === 0 ? barrier : undefined),
     })
-      .filter(({ name, model, toLimit }) => name === model || toLimit)
-      .map(({ writer, name, toLimit = '' }) => `${writer.recorded.name}, ${name} ${toLimit}`.trim());
+      .filter(({ secondName, secondRoute, wayToLimit }) => secondName === secondRoute || wayToLimit)
+      .map(({ writer, secondName, wayToLimit = '' }) =>
+        `${writer.recorded.name}, ${secondName} ${wayToLimit}`.trim(),
+      );
 
   it('should go back to an earlier test only if that has changed the same row, and an undo reaches it', () => {
     const earlier = [save('ship', 1, { start: [0] })];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { explainServers } from '../../../../../../harness/races/sources/in-tests/server-failures.ts';
+import { explainServerFailure } from '../../../../../../harness/races/sources/in-tests/server-failures.ts';
 import { temporaryDirectory } from '../../../../../support/e2e/cli.ts';
 
 const NOTE = 'The tests get MariaDB.';
@@ -16,7 +16,7 @@ describe('tests that fail because of their servers', () => {
     const outputFile = join(project.path, 'tests.log');
     writeFileSync(outputFile, log);
     writeFileSync(join(project.path, 'package.json'), JSON.stringify(manifest));
-    return explainServers(
+    return explainServerFailure(
       { exit, outputFile, hasRaced },
       { tests: 'npm test', migrate },
       notes,

@@ -1,0 +1,49 @@
+/**
+ * The contract between a run of the user's tests (run.ts), which records their requests, and the searches that decide
+ * which of those requests are raced (search.ts, derived/search.ts and unended-transactions.ts).
+ *
+ * A *segment* is a sequence of recorded requests that are raced in one go, usually all requests of one test. A race
+ * begins at a *starting state*: the data as it was just before one of those requests. The harness gets there by undoing
+ * the writes in its log of database changes. That log leads only backwards, so races come in *rounds*: a round visits
+ * its starting states from the latest to the earliest, and then restores the data as the test has left it.
+ */
+import type { TestName } from '../../../history/external/races.ts';
+import type { AppSession } from '../../execution/app-session.ts';
+import type { StartingState } from '../../planning/starting-state.ts';
+import type { Segment } from '../record/recorder.ts';
+import type { Sample } from './derived/sample.ts';
+import type { Pace } from './pace.ts';
+
+/** The work to do from one starting state. */
+export interface Race {
+  readonly state: Pick<StartingState, 'start'>;
+  /** Enters the starting state, and sends the requests. */
+  run(): Promise<void>;
+}
+
+/** A test that has finished, or the part of a test up to a pause (see `RunPlan.pauses`). */
+export interface EndedTest {
+  readonly test: TestName;
+  readonly segment: Segment;
+  /** The segment's requests, in the order in which the test sent them. Empty if their writes cannot be undone. */
+  readonly samples: readonly Sample[];
+  readonly pace: Pace;
+}
+
+/** What one run of the tests should do. */
+export interface RunPlan {
+  /** The absolute paths of the test files to run. Undefined means every file. */
+  readonly files?: readonly string[] | undefined;
+  /**
+   * The requests at which the test is paused, each named by the `Segment.end` of an earlier run. The segment is then
+   * raced before the test gets that response, and so before the test can close its application or drop a table.
+   * It is undefined in a run that looks for new pairs, and a set (perhaps empty) in a run that returns to known pairs.
+   */
+  readonly pauses?: ReadonlySet<string>;
+  /** Whether to trace the source line behind each database statement, which the report of a finding shows. */
+  readonly tracesOrigins?: boolean;
+  /** Gives the rounds of races for one test. The run takes the next round only when the previous round is over. */
+  readonly planRounds: (ended: EndedTest, session: AppSession) => Iterable<readonly Race[]>;
+  /** Called after the races of each test. If it returns true, the test command is stopped. */
+  readonly isDone?: () => boolean;
+}

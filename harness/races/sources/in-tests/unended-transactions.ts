@@ -1,0 +1,92 @@
+/**
+ * Looks for leaked transactions among the requests of the user's tests. A typical case is a handler that sends BEGIN,
+ * finds no row, and responds with 404 without a ROLLBACK. Such a request writes nothing, so no race would include it.
+ *
+ * The recording alone cannot prove a leak, because the COMMIT may only have come late. So a request that was recorded
+ * with an unended BEGIN is sent once more, alone, from the data as it was before that request (its *starting state*).
+ * execution/leak-watch.ts then decides. search.ts calls this class after each test; run-plan.ts explains the rounds.
+ */
+import type { AppSession } from '../../execution/app-session.ts';
+import { ALONE } from '../../observation/observation.ts';
+import { isSelected } from '../../planning/selection.ts';
+import type { StartingState } from '../../planning/starting-state.ts';
+import type { SearchContext } from '../../search/context.ts';
+import { catchLeak, mayTry } from '../../search/leaks.ts';
+import { Tally } from '../../search/tally.ts';
+import { toRaceRequest } from '../record/states.ts';
+import { canUndoTo } from './derived/sample.ts';
+import type { EndedTest, Race } from './run-plan.ts';
+
+/** A recorded request that has begun a transaction, and has not ended it. */
+interface Suspect {
+  /** The request's route, such as `POST /orders`. */
+  readonly name: string;
+  /** How the request ended in the test, such as `refused`. */
+  readonly outcome: string;
+  readonly state: StartingState;
+}
+
+export class UnendedTransactionSearch {
+  readonly #search: SearchContext;
+  /** Each route is tried once per outcome, because a success and a refusal take different paths through the code. */
+  readonly #triedRoutesAndOutcomes = new Set<string>();
+
+  constructor(search: SearchContext) {
+    this.#search = search;
+  }
+
+  /** Yields one round for each suspect of the test that has not been tried yet. */
+  *planRounds(ended: EndedTest, session: AppSession): Generator<Race[]> {
+    const { findings } = this.#search;
+    for (const { name, outcome, state } of this.#listSuspects(ended, session)) {
+      // `pair` tells a replay which pair leads to this state. No pair does, so a replay must repeat the whole search.
+      // The tally is discarded, so a suspect that cannot be tried does not make the verdict unknown.
+      const selection = { state, pairs: [], singles: [] };
+      const context = { session, findings, tally: new Tally(), selection, pair: [] };
+      const routeAndOutcome = `${name} ${outcome}`;
+      if (this.#triedRoutesAndOutcomes.has(routeAndOutcome) || !mayTry([name], context)) continue;
+      this.#triedRoutesAndOutcomes.add(routeAndOutcome);
+      const run = async (): Promise<void> => {
+        await session.enter(state);
+        await catchLeak(session.run([name], ALONE), context);
+        this.#search.announce();
+      };
+      yield [{ state, run }];
+    }
+  }
+
+  /**
+   * Yields the rounds that reproduce, in a new run of the tests, the leaks that `planRounds` has found.
+   *
+   * @param isPending whether the starting state with this id has a result that still needs to be reproduced
+   */
+  *planConfirmation(
+    ended: EndedTest,
+    session: AppSession,
+    isPending: (sourceId?: string) => boolean,
+  ): Generator<Race[]> {
+    for (const { state } of this.#listSuspects(ended, session)) {
+      if (!isPending(state.source?.id)) continue;
+      const run = async (): Promise<void> => {
+        await session.enter(state);
+        await this.#search.findings.confirm(session, state);
+      };
+      yield [{ state, run }];
+    }
+  }
+
+  #listSuspects({ test, samples }: EndedTest, { log }: AppSession): Suspect[] {
+    const { profile, options } = this.#search;
+    return samples.flatMap((sample, index) => {
+      const { name, outcome, start } = sample.recorded;
+      if (!sample.hasUnendedBegin || outcome === 'unfinished') return [];
+      // The target's `ignore` list holds routes as well as tables.
+      const isWanted = isSelected([name], options.settings) && !profile.ignored.hasTable(name);
+      if (!isWanted || !canUndoTo(sample, log)) return [];
+      // The id is the same in every run of the test, so `planConfirmation` finds the request again.
+      const source = { id: JSON.stringify([test, index]), test };
+      const requests = { [name]: toRaceRequest(sample.recorded) };
+      return { name, outcome, state: { start, requests, pairs: [], recorded: name, source } };
+    });
+  }
+}
