@@ -1,53 +1,58 @@
 /**
- * The behaviours of a run as a set of numbers. Each number stands for something that was seen, and roughly how often. A
- * search that meets no new number for long has probably seen everything that its scenarios can show.
+ * Observes a simulated run, and reduces it to a set of numbers, its *features*. Each feature is the hash of a behaviour
+ * and of roughly how often it occurred, such as "a `vote` message reached a leader, a few times". A search (explore.ts)
+ * collects the features of all its runs. If no new feature has appeared for a long time, the search has probably seen
+ * everything that its scenarios can show.
  *
- * The features are generic. A target adds its own through its log and its status: which log events follow one another,
- * which roles a node passes through, which messages reach it in which role.
+ * Nothing here knows a particular target. The behaviours come from what any program reveals: the types of its messages,
+ * the roles in its status, the order of its log events, and the outcomes of its operations.
  */
-import type { SimEntry, SimObserver } from '../../simulator/observer.ts';
 import { FNV_BASIS, fnv1a } from '../../base/fnv.ts';
 import type { Json } from '../../base/json.ts';
+import { isClient } from '../../history/operation.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { NodeId, NodeStatus } from '../../node/program.ts';
-import { isClient } from '../../history/operation.ts';
+import type { SimEntry, SimObserver } from '../../simulator/observer.ts';
 import type { SimulatedRun } from './simulate.ts';
 
-/** Buckets for counts: once, a few times, often. With exact counts, every run would be a new behaviour. */
-const OFTEN = [1, 4, 32];
-/** The first characters of an error identify its kind. Numbers and names further on vary. */
-const ERROR_LENGTH = 24;
+/** The lowest count of each bucket: rarely, a few times, often. With exact counts, every run would look new. */
+const BUCKET_MINIMUMS = [1, 4, 32];
+/** The first characters of an error identify its kind. The names and values further on vary. */
+const ERROR_PREFIX_LENGTH = 24;
+/** The values of `NodeStatus.role` that mean that a node is the leader. */
+const LEADER_ROLES: ReadonlySet<string> = new Set(['leader', 'primary']);
 
 export class Behaviours implements SimObserver {
   readonly rolesOnly = true;
+  /** How often each behaviour has occurred, by a description such as `vote to leader`. */
   readonly #counts = new Map<string, number>();
-  /** Types of the messages under way. */
-  readonly #types = new Map<number, string>();
+  /** The type of each message that is in flight, by the message's id. */
+  readonly #messageTypes = new Map<number, string>();
   readonly #statuses = new Map<NodeId, NodeStatus>();
-  #leader: NodeId | undefined;
+  #latestLeader: NodeId | undefined;
 
   note(entry: SimEntry): void {
     switch (entry.what) {
       case 'send':
-        this.#types.set(entry.id, typeOf(entry.message));
+        this.#messageTypes.set(entry.id, typeOf(entry.message));
         break;
       case 'deliver':
-        this.#count(`${this.#typeOf(entry.id)} to ${this.#roleOf(entry.to)}`);
+        this.#count(`${this.#takeMessageType(entry.id)} to ${this.#getRole(entry.to)}`);
         break;
       case 'drop':
-        this.#count(`${this.#typeOf(entry.id)} ${entry.why}`);
+        this.#count(`${this.#takeMessageType(entry.id)} ${entry.why}`);
         break;
       case 'life':
-        this.#count(`${entry.change} as ${this.#roleOf(entry.node)}`);
+        this.#count(`${entry.change} as ${this.#getRole(entry.node)}`);
         break;
       case 'reply':
-        this.#count(`${entry.path} ${entry.kind} by ${this.#roleOf(entry.node)}`);
+        this.#count(`${entry.path} ${entry.kind} by ${this.#getRole(entry.node)}`);
         break;
       case 'disk':
-        if (entry.error !== undefined) this.#count(`${entry.action} failed as ${this.#roleOf(entry.node)}`);
+        if (entry.error !== undefined) this.#count(`${entry.action} failed as ${this.#getRole(entry.node)}`);
         break;
       case 'state':
-        this.#state(entry.node, entry.status);
+        this.#noteStatus(entry.node, entry.status);
         break;
       case 'timer':
       case 'request':
@@ -55,65 +60,64 @@ export class Behaviours implements SimObserver {
     }
   }
 
-  /** The features of the finished run. */
-  of({ history, logs }: SimulatedRun): number[] {
+  /** Adds the behaviours in the logs and the history, and returns all features. Call it once, after the run. */
+  listFeatures({ history, logs }: SimulatedRun): number[] {
     for (const log of Object.values(logs)) {
-      let before = '';
+      let previousEvent = '';
       for (const { event } of log) {
-        this.#count(`${before} then ${event}`);
-        before = event;
+        this.#count(`${previousEvent} then ${event}`);
+        previousEvent = event;
       }
     }
     for (const entry of history) {
       if (entry.type === 'invoke' || !isClient(entry)) continue;
       const { type, f, error } = entry;
-      this.#count(`${f} ${type} ${error === undefined ? '' : kindOf(error)}`);
+      this.#count(`${f} ${type} ${error === undefined ? '' : classifyError(error)}`);
     }
-    return [...this.#counts].map(([what, count]) =>
-      hash(
-        what,
-        OFTEN.findLastIndex((few) => count >= few),
-      ),
-    );
+    return [...this.#counts].map(([behaviour, count]) => hashFeature(behaviour, count));
   }
 
-  #state(node: NodeId, status: NodeStatus): void {
-    const before = this.#statuses.get(node);
+  #noteStatus(node: NodeId, status: NodeStatus): void {
+    const previous = this.#statuses.get(node);
     this.#statuses.set(node, status);
     const { role = '', epoch = 0 } = status;
-    if (before?.role === role && before.epoch === epoch) return;
-    const risen = Math.sign(epoch - (before?.epoch ?? 0));
-    this.#count(`${before?.role ?? ''} becomes ${role} ${risen}`);
-    if (!LEADING.has(role)) return;
-    if (this.#leader !== node) this.#count('leader changes');
-    this.#leader = node;
-    const leaders = [...this.#statuses.values()].filter((other) => LEADING.has(other.role ?? ''));
-    this.#count(`${leaders.length} lead at once`);
+    if (previous?.role === role && previous.epoch === epoch) return;
+    const epochDirection = Math.sign(epoch - (previous?.epoch ?? 0));
+    this.#count(`${previous?.role ?? ''} becomes ${role} ${epochDirection}`);
+    if (!isLeader(status)) return;
+    if (this.#latestLeader !== node) this.#count('leader changes');
+    this.#latestLeader = node;
+    const leaderCount = [...this.#statuses.values()].filter(isLeader).length;
+    this.#count(`${leaderCount} lead at once`);
   }
 
-  #count(what: string): void {
-    this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1);
+  #count(behaviour: string): void {
+    this.#counts.set(behaviour, (this.#counts.get(behaviour) ?? 0) + 1);
   }
 
-  #roleOf(node: NodeId): string {
+  #getRole(node: NodeId): string {
     return this.#statuses.get(node)?.role ?? '';
   }
 
-  #typeOf(id: number): string {
-    const type = this.#types.get(id) ?? '';
-    this.#types.delete(id);
+  /** Returns the type of a message that is no longer in flight, and forgets the message. */
+  #takeMessageType(id: number): string {
+    const type = this.#messageTypes.get(id) ?? '';
+    this.#messageTypes.delete(id);
     return type;
   }
 }
 
-/** Roles that the nemesis aims at, see NodeStatus. */
-const LEADING: ReadonlySet<string> = new Set(['leader', 'primary']);
-
-function kindOf(error: Json): string {
-  const text = typeof error === 'string' ? error : JSON.stringify(error);
-  return text.slice(0, ERROR_LENGTH).replaceAll(/\d+/g, '#');
+function isLeader({ role = '' }: NodeStatus): boolean {
+  return LEADER_ROLES.has(role);
 }
 
-function hash(text: string, number: number): number {
-  return fnv1a(text, FNV_BASIS ^ number);
+/** The beginning of the error without its numbers. For example, `timeout after 500 ms` becomes `timeout after # ms`. */
+function classifyError(error: Json): string {
+  const text = typeof error === 'string' ? error : JSON.stringify(error);
+  return text.slice(0, ERROR_PREFIX_LENGTH).replaceAll(/\d+/g, '#');
+}
+
+function hashFeature(behaviour: string, count: number): number {
+  const bucket = BUCKET_MINIMUMS.findLastIndex((minimum) => count >= minimum);
+  return fnv1a(behaviour, FNV_BASIS ^ bucket);
 }

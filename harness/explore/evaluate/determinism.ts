@@ -1,33 +1,38 @@
 /**
- * Checks that a run is repeatable: runs a scenario twice in one process, and compares every event and the histories.
- * This finds causes that the guard cannot see, above all state that outlives nodes and runs.
+ * Checks that a simulated run is repeatable, which replays and shrinking rely on. It runs one scenario (the description
+ * of a run) twice in the same process, and compares all events and the two histories.
+ *
+ * The simulator refuses the sources of nondeterminism that it can intercept, such as real I/O. This comparison finds
+ * the others, above all state that outlives a run, such as a module-level counter in a workload.
  */
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import type { History } from '../../history/operation.ts';
-import { Journal } from './journal.ts';
-import { findDiagnostics } from './diagnostics.ts';
-import type { Testbed } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Testbed } from '../../run/testbed.ts';
+import { findDiagnostics } from './diagnostics.ts';
+import { Journal } from './journal.ts';
 import { simulate, type SimulateOptions } from './simulate.ts';
 
 export type Determinism =
   | {
       readonly repeatable: true;
+      /** The number of the simulator's events in each run. */
       readonly events: number;
+      /** The number of entries in each history. */
       readonly operations: number;
       readonly checksum: string;
     }
-  /** The runs differ; `report` names the first difference, in several lines. */
+  /** The runs differ. `report` has several lines, which show the first difference and its likely causes. */
   | { readonly repeatable: false; readonly report: string };
 
-/** Events shown before the first difference. */
-const SHOWN_BEFORE = 19;
-/** Events of each run shown from the first difference on. */
-const SHOWN_AFTER = 3;
+/** The report lists this many events before the first difference, because the cause is usually among them. */
+const EVENTS_SHOWN_BEFORE = 19;
+/** The report lists this many events of each run from the first difference on. */
+const EVENTS_SHOWN_AFTER = 3;
 
-interface Side {
+interface JournaledRun {
   readonly journal: Journal;
   readonly history: History;
   readonly checksum: string;
@@ -38,13 +43,14 @@ export async function verifyDeterminism(
   scenario: Scenario,
   testbed: Testbed,
   signal?: AbortSignal,
-  started?: SimulateOptions['started'],
+  onStart?: SimulateOptions['onStart'],
 ): Promise<Determinism> {
-  const first = await sideOf(scenario, testbed, defined({ signal, started }));
-  const second = await sideOf(scenario, testbed, defined({ signal, started }));
-  const report = differenceOf(first, second);
-  const { causes } = await findDiagnostics(testbed, scenario);
-  if (report !== undefined) return { repeatable: false, report: [...report, '', ...causes].join('\n') };
+  const first = await runWithJournal(scenario, testbed, defined({ signal, onStart }));
+  const second = await runWithJournal(scenario, testbed, defined({ signal, onStart }));
+  const difference = describeFirstDifference(first, second);
+  const { nondeterminismAdvice } = await findDiagnostics(testbed, scenario);
+  if (difference !== undefined)
+    return { repeatable: false, report: [...difference, '', ...nondeterminismAdvice].join('\n') };
   return {
     repeatable: true,
     events: first.journal.length,
@@ -58,35 +64,39 @@ export async function requireDeterminism(
   scenario: Scenario,
   testbed: Testbed,
   signal?: AbortSignal,
-  started?: SimulateOptions['started'],
+  onStart?: SimulateOptions['onStart'],
 ): Promise<string> {
-  const found = await verifyDeterminism(scenario, testbed, signal, started);
-  // Runs that were interrupted end at different moments.
+  const result = await verifyDeterminism(scenario, testbed, signal, onStart);
+  // Interrupted runs end at different moments, so a difference between them means nothing.
   if (signal?.aborted === true) return 'interrupted before two runs could be compared';
-  if (!found.repeatable)
-    throw new UsageError(`two runs of the same scenario, seed ${scenario.seed}, differ.\n${found.report}`);
-  const { events, operations, checksum } = found;
+  if (!result.repeatable)
+    throw new UsageError(`two runs of the same scenario, seed ${scenario.seed}, differ.\n${result.report}`);
+  const { events, operations, checksum } = result;
   return `repeatable: two runs had the same ${events} events and ${operations} history entries (checksum ${checksum})`;
 }
 
-async function sideOf(scenario: Scenario, testbed: Testbed, options: SimulateOptions): Promise<Side> {
+async function runWithJournal(
+  scenario: Scenario,
+  testbed: Testbed,
+  options: SimulateOptions,
+): Promise<JournaledRun> {
   const journal = new Journal();
   const { history, checksum } = await simulate(scenario, testbed, { ...options, journal });
   return { journal, history, checksum };
 }
 
-/** The first difference, in lines; undefined when there is none. */
-function differenceOf(first: Side, second: Side): string[] | undefined {
-  const place = first.journal.firstDifference(second.journal);
-  if (place !== undefined) return eventDifference(place, first.journal, second.journal);
-  const entry = firstOtherEntry(first.history, second.history);
-  if (entry !== undefined)
+/** The lines of the report. Undefined if the runs are equal. */
+function describeFirstDifference(first: JournaledRun, second: JournaledRun): string[] | undefined {
+  const eventIndex = first.journal.findFirstDifference(second.journal);
+  if (eventIndex !== undefined) return describeDifferentEvents(eventIndex, first.journal, second.journal);
+  const entryIndex = findFirstDifferentEntry(first.history, second.history);
+  if (entryIndex !== undefined)
     return [
-      `All ${first.journal.length} events are the same; the histories diverge at entry ${entry}:`,
-      `  first run:  ${lineOf(first.history, entry)}`,
-      `  second run: ${lineOf(second.history, entry)}`,
+      `All ${first.journal.length} events are the same; the histories diverge at entry ${entryIndex}:`,
+      `  first run:  ${formatEntry(first.history, entryIndex)}`,
+      `  second run: ${formatEntry(second.history, entryIndex)}`,
     ];
-  // Only the final checksum shows a difference in the random draws after the last event.
+  // Only the final checksum shows a difference in the random numbers after the last event.
   if (first.checksum !== second.checksum)
     return [
       'Both runs have the same events and history, but used different random numbers after the last event ' +
@@ -95,42 +105,43 @@ function differenceOf(first: Side, second: Side): string[] | undefined {
   return undefined;
 }
 
-function eventDifference(place: number, first: Journal, second: Journal): string[] {
-  const from = Math.max(0, place - SHOWN_BEFORE);
-  const shared = Array.from(
-    { length: place - from },
-    (_, index) => `  ${first.describe(from + index) ?? ''}`,
-  );
-  const after = (journal: Journal): string[] =>
-    Array.from({ length: SHOWN_AFTER }, (_, index) => `  ${journal.describe(place + index) ?? '(the end)'}`);
+function describeDifferentEvents(index: number, first: Journal, second: Journal): string[] {
+  const sharedCount = Math.min(index, EVENTS_SHOWN_BEFORE);
   return [
-    `The two runs diverge at event ${place + 1}. The preceding events in both runs:`,
-    ...(shared.length === 0 ? ['  (nothing)'] : shared),
+    `The two runs diverge at event ${index + 1}. The preceding events in both runs:`,
+    ...(sharedCount === 0 ? ['  (nothing)'] : formatEvents(first, index - sharedCount, sharedCount)),
     'then in the first run:',
-    ...after(first),
+    ...formatEvents(first, index, EVENTS_SHOWN_AFTER),
     'and in the second:',
-    ...after(second),
-    ...hintsOn(place, first, second),
+    ...formatEvents(second, index, EVENTS_SHOWN_AFTER),
+    ...explainHiddenDifference(index, first, second),
   ];
 }
 
-/** Hints at the difference between two events that have the same description. */
-function hintsOn(place: number, first: Journal, second: Journal): string[] {
-  if (first.describe(place) !== second.describe(place)) return [];
-  return first.carriesOther(place, second)
-    ? ['Both runs have the same event here, but its data (the message, request or response) differs.']
-    : [
-        'Both runs have the same event here, but the previous event used the random number generator differently.',
-      ];
+function formatEvents(journal: Journal, startIndex: number, count: number): string[] {
+  return Array.from(
+    { length: count },
+    (_, offset) => `  ${journal.describe(startIndex + offset) ?? '(the end)'}`,
+  );
 }
 
-function firstOtherEntry(first: History, second: History): number | undefined {
-  const most = Math.max(first.length, second.length);
-  for (let entry = 0; entry < most; entry++) if (lineOf(first, entry) !== lineOf(second, entry)) return entry;
+/** A line that says what differs if the two events are printed alike. Empty if the difference is visible. */
+function explainHiddenDifference(index: number, first: Journal, second: Journal): string[] {
+  if (first.describe(index) !== second.describe(index)) return [];
+  const difference = first.hasSameChecksum(index, second)
+    ? 'its data (the message, request or response) differs'
+    : 'the previous event used the random number generator differently';
+  return [`Both runs have the same event here, but ${difference}.`];
+}
+
+function findFirstDifferentEntry(first: History, second: History): number | undefined {
+  const length = Math.max(first.length, second.length);
+  for (let index = 0; index < length; index++)
+    if (formatEntry(first, index) !== formatEntry(second, index)) return index;
   return undefined;
 }
 
-function lineOf(history: History, entry: number): string {
-  const operation = history.at(entry);
-  return operation === undefined ? '(the end)' : formatLine(operation).trimEnd();
+function formatEntry(history: History, index: number): string {
+  const entry = history.at(index);
+  return entry === undefined ? '(the end)' : formatLine(entry).trimEnd();
 }

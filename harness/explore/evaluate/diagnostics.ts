@@ -1,23 +1,29 @@
-/** The means by which a simulated run of each kind of system is examined. */
-import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
+/**
+ * The tools for examining a simulated run, where they differ between kinds of system. A node program is written against
+ * splitbrain's API. An external system is an unchanged server or application. evaluate.ts and witness.ts use these
+ * tools to find the cause of a failure, and determinism.ts to explain why two runs of one scenario differ.
+ */
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { ApplicationEventLog, type EventLog, ProgramEventLog } from './events.ts';
-import { createApplicationFuture, createFuture } from './future.ts';
+import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
+import { ExternalEventLog, type EventLog, type EventLogOptions, ProgramEventLog } from './events.ts';
+import { createExternalFuture, createFuture } from './future.ts';
 
 interface Diagnostics {
-  readonly createLog: (readsStacks: boolean) => EventLog;
+  /** Creates the log of the messages, requests and timers that the nodes handle (events.ts). */
+  readonly createLog: (options: EventLogOptions) => EventLog;
+  /** Creates a *future*: a continuation of the run, from one of its events on, with other delays (future.ts). */
   readonly createFuture: typeof createFuture;
-  /** Whether the trouble of its futures is only stalls, which end by themselves. */
+  /** Whether the futures only stall connections for a while, and never lose an event. */
   readonly hasOnlyStalls: boolean;
-  /** The likely causes if a run does not repeat, as lines of a message. */
-  readonly causes: readonly string[];
+  /** Advice for the user if two runs of one scenario differ, as the lines of a message. */
+  readonly nondeterminismAdvice: readonly string[];
 }
 
-const program: Diagnostics = {
+const FOR_NODE_PROGRAMS: Diagnostics = {
   createLog: () => new ProgramEventLog(),
   createFuture,
   hasOnlyStalls: false,
-  causes: [
+  nondeterminismAdvice: [
     'Nodes get time and randomness from the simulator, so look for state that outlives a run: a module-level variable',
     'in the client or the workload, a global variable, or state inside a package that the first run changed.',
     'Create such state inside start(), client() or generator(). Other possible causes are the order of a shared Map',
@@ -26,11 +32,11 @@ const program: Diagnostics = {
   ],
 };
 
-const application: Diagnostics = {
-  createLog: (readsStacks) => new ApplicationEventLog(readsStacks),
-  createFuture: createApplicationFuture,
+const FOR_EXTERNAL_SYSTEMS: Diagnostics = {
+  createLog: (options) => new ExternalEventLog(options),
+  createFuture: createExternalFuture,
   hasOnlyStalls: true,
-  causes: [
+  nondeterminismAdvice: [
     '"harness>harness" is the hop between a database and its proxy, or a query of the harness itself.',
     'Each start of an instance gets its own modules, globals, time and randomness. Each run gets fresh databases.',
     "So look for state outside them: data kept on one of Node's own objects, a real file that changes between runs,",
@@ -40,5 +46,9 @@ const application: Diagnostics = {
 };
 
 export function findDiagnostics(testbed: Testbed, { variant }: Scenario): Promise<Diagnostics> {
-  return pickForSimulation(testbed, variant, { program, server: application, application });
+  return pickForSimulation(testbed, variant, {
+    program: FOR_NODE_PROGRAMS,
+    server: FOR_EXTERNAL_SYSTEMS,
+    application: FOR_EXTERNAL_SYSTEMS,
+  });
 }

@@ -1,7 +1,10 @@
 /**
- * Moves the cut of a failing run forward to its failure. The run has used all of its real time, mostly in a wait after
- * the failure, and each rerun for the report or for shrinking would do so again. Only violations that no continuation
- * can undo fail such a run, so checks of the history's beginnings find the place, without another run.
+ * Finds the earliest point at which a failing simulated run can be stopped. evaluate.ts calls it for a run that was
+ * *cut*: stopped because its real time was up. Such a run has often spent most of that time in a wait after its
+ * failure, and every rerun for the report or for shrinking would wait again.
+ *
+ * A run that was cut fails only for violations that no continuation can undo. So a binary search over the prefixes of
+ * its history finds the point, and the scenario need not run again.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -10,40 +13,45 @@ import type { Testbed } from '../../run/testbed.ts';
 import { symptomsOf } from '../../store/results.ts';
 import { type Judgement, type SimulatedRun, judge } from './simulate.ts';
 
-const SEARCH_MS = 2000;
+/** The run is over its time already, so the search settles for the best prefix that it has found after this long. */
+const SEARCH_LIMIT_MS = 2000;
 
-/** A scenario that fails under the same names. */
+/** The run's scenario, with an `eventLimit` that is as low as possible while the same failures still show. */
 export async function findEarliestCut(
   run: SimulatedRun,
   judgement: Judgement,
   testbed: Testbed,
 ): Promise<Scenario> {
   const { scenario, eventCounts } = run;
-  const names = symptomsOf(judgement)?.names;
-  const endMs = performance.now() + SEARCH_MS;
-  let passing = -1;
-  let failing = eventCounts.length;
-  while (failing - passing > 1 && performance.now() < endMs) {
-    const last = Math.floor((passing + failing) / 2);
-    const judged = await judge(cutAfterEntry(run, last), testbed, SEARCH_MS);
-    if (isDeepStrictEqual(symptomsOf(judged)?.names, names)) failing = last;
-    else passing = last;
+  const failureNames = symptomsOf(judgement)?.names;
+  const deadlineMs = performance.now() + SEARCH_LIMIT_MS;
+  // A prefix that ends at the entry `tooEarly` lacks a failure. A prefix that ends at `lateEnough` has all of them.
+  let tooEarly = -1;
+  let lateEnough = eventCounts.length;
+  while (lateEnough - tooEarly > 1 && performance.now() < deadlineMs) {
+    const middle = Math.floor((tooEarly + lateEnough) / 2);
+    const prefixJudgement = await judge(cutAfterEntry(run, middle), testbed, SEARCH_LIMIT_MS);
+    if (isDeepStrictEqual(symptomsOf(prefixJudgement)?.names, failureNames)) lateEnough = middle;
+    else tooEarly = middle;
   }
-  return failing < eventCounts.length ? { ...scenario, eventLimit: eventCounts[failing] } : scenario;
+  return lateEnough < eventCounts.length ? { ...scenario, eventLimit: eventCounts[lateEnough] } : scenario;
 }
 
-/** The run up to this entry, and the entries that follow a cut. */
-function cutAfterEntry(run: SimulatedRun, last: number): SimulatedRun {
-  const { time } = run.history[last];
-  const kept = run.history.slice(0, last + 1);
-  const ending = run.history.slice(run.eventCounts.length);
-  const endMs = run.startedMs + time / NANOS_PER_MS;
+/** The run as it would be if it had been cut just after this entry of its history. */
+function cutAfterEntry(run: SimulatedRun, lastIndex: number): SimulatedRun {
+  const { time } = run.history[lastIndex];
+  const prefix = run.history.slice(0, lastIndex + 1);
+  // The entries without an event count were added by the cut itself. The checks need them to recognise a cut run.
+  const cutEntries = run.history
+    .slice(run.eventCounts.length)
+    .map((entry, offset) => ({ ...entry, time, index: prefix.length + offset }));
+  const endWallMs = run.startedMs + time / NANOS_PER_MS;
   const logs = Object.entries(run.logs).map(
-    ([node, log]) => [node, log.filter((one) => one.time <= endMs)] as const,
+    ([node, log]) => [node, log.filter((logEntry) => logEntry.time <= endWallMs)] as const,
   );
   return {
     ...run,
-    history: [...kept, ...ending.map((entry, at) => ({ ...entry, time, index: kept.length + at }))],
+    history: [...prefix, ...cutEntries],
     logs: Object.fromEntries(logs),
     faults: run.faults.filter(({ start }) => start <= time),
   };

@@ -1,14 +1,26 @@
 /**
- * Evaluates a scenario: runs it, checks it, and answers with a few numbers and words that are cheap to send between
- * processes. A search or a shrinker uses the same interface for this process and for a pool of others.
+ * Evaluates a scenario: runs it, checks it, and returns an `Outcome`. A scenario describes a run completely, as plain
+ * data (run/repro/scenario.ts). An outcome is a summary that is small enough to send between processes.
+ *
+ * Searches and shrinking see only the `Evaluator` interface. This file implements it for simulations in the current
+ * thread, pool.ts for simulations in other processes, and real-evaluator.ts for real clusters.
  */
-import type { Validity } from '../../history/checker.ts';
-import { type OutcomeCounts, countOutcomes, isClient } from '../../history/operation.ts';
-import { findClientBug } from '../../history/external/misreports.ts';
-import { PROGRESS } from '../../history/progress.ts';
-import { findCut } from '../../history/time-up.ts';
 import { defined } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
+import type { Validity } from '../../history/checker.ts';
+import { findClientBug } from '../../history/external/misreports.ts';
+import { isKnownFailure } from '../../history/findings/finding.ts';
+import { type OutcomeCounts, countOutcomes, isClient } from '../../history/operation.ts';
+import { PROGRESS } from '../../history/progress.ts';
+import { findCut } from '../../history/time-up.ts';
+import { listTestedClaims } from '../../run/checks/claims.ts';
+import { abortAfter } from '../../run/drive/cut.ts';
+import { type Kind, findKind } from '../../run/kind.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { type Testbed, type TestbedModules, findSimRuntime } from '../../run/testbed.ts';
+import type { WriteRunOptions } from '../../run/write-run.ts';
+import { TypesSent } from '../../simulator/late.ts';
+import type { Sighting } from '../../store/diagnosis.ts';
 import {
   confirmedFamilies,
   confirmedKinds,
@@ -24,205 +36,199 @@ import {
 } from '../../store/results.ts';
 import type { Counted } from '../coverage/program.ts';
 import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
-import { TypesSent } from '../../simulator/late.ts';
-import type { Sighting } from '../../store/diagnosis.ts';
+import { measure, type TrialResult } from '../trial.ts';
+import { Behaviours } from './behaviours.ts';
+import { requireDeterminism } from './determinism.ts';
 import { findDiagnostics } from './diagnostics.ts';
 import { findEarliestCut } from './earliest-cut.ts';
 import type { FuturePlan } from './future.ts';
-import type { Witnessed } from './witness.ts';
-import { Behaviours } from './behaviours.ts';
-import { requireDeterminism } from './determinism.ts';
-import { listTestedClaims } from '../../run/checks/claims.ts';
-import { type Kind, findKind } from '../../run/kind.ts';
-import { type Testbed, type TestbedModules, findSimRuntime } from '../../run/testbed.ts';
-import { abortAfter } from '../../run/drive/cut.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import { recordedOf, timedOf, unrolledOf } from './recorded.ts';
+import { recordedOf, timedOf, withListedFinalOperations } from './recorded.ts';
 import { judge, simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
-import { measure, type TrialResult } from '../trial.ts';
-import type { WriteRunOptions } from '../../run/write-run.ts';
-import { isKnownFailure } from '../../history/findings/finding.ts';
+import type { Witnessed } from './witness.ts';
 
 export type { Failure };
 
+/** The summary of one run and its checks. */
 export interface Outcome {
   readonly valid: Validity;
-  /** Present unless the run is valid. */
+  /** The check that fails the run, or the way in which the run ended its process. Absent if nothing failed. */
   readonly failure?: Failure;
-  /** Absent if no check failed, as when the run killed its process. */
+  /** The names of all problems that fail the run. Absent if no check failed, as when the run killed its process. */
   readonly symptoms?: Symptoms;
   /** Whether the scenario lists the failure as known. */
   readonly isKnown?: boolean;
-  /** The checks that failed or gave no verdict, if any. */
+  /** The names of the checkers whose verdict is a failure or unknown. Absent if there are none. */
   readonly notPassed?: readonly string[];
-  /** The requirements that the run has met. Absent if it was not checked. */
+  /** The requirements of the plan that the run has met. Absent if the run was not checked. */
   readonly shown?: Shown;
-  /** Remarks that change no verdict, if any. */
+  /** Remarks for the user that do not change the verdict. */
   readonly notes?: readonly string[];
-  /** The abilities that have turned out not to reach the system, if any. */
+  /** The abilities of the runtime, such as disk faults, that turned out to have no effect on this system. */
   readonly lacks?: SimulatedRun['lacks'];
-  /** The claims that held or were violated. Absent if the run is unknown. */
+  /** The claims that held or were violated. Absent if the verdict is unknown. */
   readonly tested?: readonly string[];
-  /** The assertions that the nodes have reached, if any. */
+  /** The assertions in the nodes' code that the run has reached. */
   readonly asserted?: AssertionsReached;
-  /** The points of the program that the run has reached, if asked for: one bit for each, in base64. */
-  readonly covered?: string;
-  /** Why the verdict is `unknown`. */
+
+  /** Why the verdict is unknown. */
   readonly unknown?: string;
   /**
-   * The verdict is `unknown` only because too little happened (no operation succeeded, or no claim was tested) or
-   * because no probe confirmed a fault.
+   * Whether the verdict is unknown only because too little happened: no operation succeeded, no claim was tested, or
+   * no probe confirmed a fault.
    */
   readonly thin?: boolean;
-  /** The verdict is `unknown` because the client has reported outcomes that its exchanges contradict. */
+  /** Whether the verdict is unknown because the client reported outcomes that its recorded requests contradict. */
   readonly hasClientBug?: boolean;
-  /** The verdict is `unknown` because the harness could not perform the run, or not as planned. */
+  /** Whether the verdict is unknown because the harness could not perform the run as planned. */
   readonly harnessFailed?: boolean;
-  /** `Extras.realLimitMs` has ended the run early. It has failed by what it had shown until then, or is `unknown`. */
+  /** Whether `EvaluateOptions.realLimitMs` ended the run early. The verdict is then a failure or unknown. */
   readonly wasCutShort?: boolean;
-  /** For a simulated run that was cut short and has failed: the scenario that shows the failure in bounded time. */
+  /** For a simulated run that was cut short and failed: a scenario that stops soon after the same failure. */
   readonly cut?: Scenario;
-  /** Number of client operations, including the final ones. */
+
+  /** The number of client operations, including the final operations that follow the faults. */
   readonly operations: number;
-  /** The client operations by function and outcome. */
+  /** The numbers of client operations, by function name and outcome. */
   readonly counts?: Readonly<Record<string, OutcomeCounts>>;
-  /** The faults in words: `n2 killed`. */
+  /** A description of each fault, such as `n2 killed`. */
   readonly faults: readonly string[];
-  /** The family of each of these faults, where it is known. */
+  /** The family of each entry of `faults`. Absent if the run did not finish. */
   readonly families?: readonly string[];
-  /** Whether the progress phase or the audit has taken nodes away. `faults` does not list that. */
+  /** Whether the progress phase or the recovery audit took nodes away. `faults` does not list such a removal. */
   readonly hasRemoval?: boolean;
-  /** The families of which a probe confirmed a fault. */
+  /** The families of the faults that a probe confirmed. */
   readonly confirmed?: readonly string[];
-  /** The same by kind, as `family:kind`. */
+  /** The kinds of the faults that a probe confirmed, each as `family:kind`. */
   readonly faultKinds?: readonly string[];
-  /** For a real run: those kinds that had begun when a failure first showed, by the failure's name. */
+  /** For a real run, by the name of a failure: the `faultKinds` that had begun when that failure first showed. */
   readonly faultsBefore?: Readonly<Record<string, readonly string[]>>;
-  /** Absent if no node was seen to lead. */
+  /** The number of times that the leader changed. Undefined if no node was seen to lead. */
   readonly leaderChanges?: number | undefined;
+  /** The length of the run on the cluster's clock, which is real time on a real cluster. */
   readonly simulatedMs: number;
+  /** Equal simulated runs have equal checksums. Empty for a real run, and if the process died. */
   readonly checksum: string;
-  /** Present if the run was stored. */
+  /** The run's directory. Absent if the run was made in memory. */
   readonly directory?: string;
-  /** Hashes of the behaviours of the run; empty unless asked for. */
+
+  // The remaining fields are filled only on request. `EvaluateOptions` explains them.
   readonly features: readonly number[];
-  /** The scenario with an explicit list of client operations, if asked for. */
   readonly recorded?: Scenario;
-  /** The scenario with its final operations among the listed ones, if asked for. */
   readonly unrolled?: Scenario;
-  /** The scenario with the start times of faults that waited for a trigger, if asked for and there are any. */
   readonly timed?: Scenario;
-  /** What the failure rests on, if asked for. */
-  readonly evidence?: Evidence;
-  /** The types of the messages that nodes sent, if asked for. */
-  readonly messageTypes?: readonly string[];
-  /** Claims and availability, if asked for. */
   readonly trial?: TrialResult;
-  /** The failure, or one of its events, as `Extras.witness` asks for them. */
+  readonly evidence?: Evidence;
+  readonly messageTypes?: readonly string[];
   readonly witnessed?: Witnessed | undefined;
   readonly sighting?: Sighting | undefined;
+  readonly covered?: string;
 }
 
+/** The problems that a failed check has found, with the history to which they refer. */
 export interface Evidence
   extends Pick<SimulatedRun, 'history' | 'startedMs'>, Pick<CheckResult, 'checker' | 'problems'> {
+  /** The kind of system: a node program, a server or an application. */
   readonly kind: Kind['name'];
 }
 
-/** Results to compute in addition to the verdict. */
+/** How to run a scenario, and what to return beside the verdict. A result has the name of its option in `Outcome`. */
 export interface Extras {
+  /** Returns a hash for each behaviour that the run has shown (behaviours.ts). */
   readonly features?: boolean;
+  /** Returns the scenario with an explicit list of the operations that the workload generated. */
   readonly recorded?: boolean;
+  /** Returns the scenario with an explicit list of operations that also includes the final operations. */
   readonly unrolled?: boolean;
+  /** Returns the scenario with fixed times for the faults that waited for a trigger, if there are any. */
   readonly timed?: boolean;
+  /** Returns the claims and the availability that `splitbrain cap` reports. */
   readonly trial?: boolean;
-  /** The checker whose evidence is wanted, if its failure decides the run. */
+  /** The name of a checker. Returns that checker's evidence if its failure decides the run. */
   readonly evidence?: string | undefined;
-  /** Not together with `features`. */
+  /** Returns the types of the messages that nodes sent. A run has one observer, so `features` must be off. */
   readonly messageTypes?: boolean;
-  /** Describes the failure for a report, or the event with this turn. Not together with other observers. */
+  /**
+   * With `true`, returns `witnessed`, a description of the failure for a report. With the number of an event, returns
+   * `sighting`, a description of that event (witness.ts). No other result is computed then.
+   */
   readonly witness?: true | number;
-  /** Changes the run from one of its events on. */
+  /** Makes the run take another course from one of its events on (future.ts). */
   readonly future?: FuturePlan;
   /** First runs the scenario twice, and rejects with a UsageError if the two runs differ. */
   readonly verifyDeterminism?: boolean;
-  /** Time limit for each checker, if it is not the default. */
+  /** The time limit for each checker. Default: `CHECKER_LIMIT_MS`. */
   readonly checkMs?: number;
   /** The real time that the run and its checks may take. A run that takes longer is cut short, and cannot pass. */
   readonly realLimitMs?: number;
-  /** Only for a pool: the testbed of this scenario, if it is not the one with which the pool began. */
+  /** Only for a pool: the modules of this scenario's target, if the pool was started for another target. */
   readonly modules?: TestbedModules;
-  /** Only for a pool with `coverage`: the program whose points to count. */
+  /** Only for a pool with `coverage`: returns `covered`, with one bit for each point of this program, in base64. */
   readonly counted?: Counted;
-  /** Only for a pool: the process records the run into a directory, so that its history outlives the process. */
+  /** Only for a pool: writes the run into a directory, so that the history survives the death of the process. */
   readonly written?: Pick<WriteRunOptions, 'store' | 'run' | 'command' | 'checkLimitMs'>;
 }
 
 export interface Evaluator {
-  /** Number of scenarios that are evaluated in parallel. */
+  /** The number of scenarios that can be evaluated in parallel. */
   readonly width: number;
   /**
    * Rejects with a UsageError when the scenario cannot be run at all, and with a HarnessError when the harness fails.
    */
-  evaluate(scenario: Scenario, extras?: Extras): Promise<Outcome>;
-  /** A line about the oldest run in progress, if it takes long. */
+  evaluate(scenario: Scenario, options?: Extras): Promise<Outcome>;
+  /** A status line about the oldest run in progress. Undefined unless that run is slow. */
   describeSlowRun?(): string | undefined;
-  /** How long the evaluations so far were held up because the machine had no free CPU core, if that is known. */
+  /** How long the evaluations so far were held up because the machine had no free CPU core. */
   waitedMs?(): number;
   /** Releases everything that was started. Safe to call twice. */
   close(): Promise<void>;
 }
 
+/** The default time limit for each checker. */
 export const CHECK_MS = 10_000;
-/** The least time for a checker, however little of `Extras.realLimitMs` is left. */
-const LATE_CHECK_MS = 2000;
+/** A checker gets this long even if `realLimitMs` is used up, so that a run that was cut short can still fail. */
+const CHECKER_LIMIT_MIN_MS = 2000;
 
-/** Why a run is `unknown`: a problem of the harness, an undecided check, or a fault without confirmation. */
-function whyUnknown({ checks, claims, problems, doubts }: Judgement): string | undefined {
-  const undecided = checks.find(({ checker, valid }) => valid === 'unknown' && decides(checker, claims));
-  if (problems.length > 0 || undecided === undefined) return [...problems, ...doubts].at(0);
-  const problem = undecided.problems.at(0);
-  return problem === undefined ? undecided.summary : `${problem.title}: ${undecided.summary}`;
-}
-
-/** Evaluates in this thread, one scenario at a time. `onChecking` is called between a run and its checks. */
+/**
+ * An evaluator that simulates in this thread, one scenario at a time.
+ *
+ * @param onChecking is called between a run and its checks
+ */
 export function evaluatorHere(
   testbed: Testbed,
   onChecking?: () => void,
-  started?: SimulateOptions['started'],
+  onStart?: SimulateOptions['onStart'],
 ): Evaluator {
   return {
     width: 1,
-    async evaluate(scenario, extras = {}) {
-      if (extras.verifyDeterminism === true) await requireDeterminism(scenario, testbed, undefined, started);
-      const endMs = performance.now() + (extras.realLimitMs ?? Infinity);
-      const timeUp = abortAfter(extras.realLimitMs);
-      if (extras.witness !== undefined) return witness(scenario, testbed, extras.witness, started, timeUp);
+    async evaluate(scenario, options = {}) {
+      if (options.verifyDeterminism === true) await requireDeterminism(scenario, testbed, undefined, onStart);
+      const deadlineMs = performance.now() + (options.realLimitMs ?? Infinity);
+      const timeUp = abortAfter(options.realLimitMs);
+      if (options.witness !== undefined)
+        return evaluateWithEventLog(scenario, testbed, options.witness, { onStart, timeUp });
+
       const future =
-        extras.future && (await findDiagnostics(testbed, scenario)).createFuture(extras.future, scenario);
-      const observer = extras.features === true ? new Behaviours() : undefined;
-      const sent = extras.messageTypes === true ? new TypesSent() : undefined;
-      const run = await simulate(
-        scenario,
-        testbed,
-        defined({ observer: observer ?? sent, future, started, timeUp }),
-      );
+        options.future && (await findDiagnostics(testbed, scenario)).createFuture(options.future, scenario);
+      const behaviours = options.features === true ? new Behaviours() : undefined;
+      const typesSent = options.messageTypes === true ? new TypesSent() : undefined;
+      const observer = behaviours ?? typesSent;
+      const run = await simulate(scenario, testbed, defined({ observer, future, onStart, timeUp }));
+
       onChecking?.();
-      const checkMs = Math.min(
-        extras.checkMs ?? CHECK_MS,
-        Math.max(LATE_CHECK_MS, endMs - performance.now()),
-      );
-      const judgement = await judge(run, testbed, checkMs);
-      const outcome = outcomeOf(run, judgement, extras, observer?.of(run));
-      const isLate = outcome.valid === 'unknown' && performance.now() >= endMs;
-      const proof = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
-      const wantsEvidence = proof !== undefined && proof.checker === extras.evidence;
+      const remainingMs = Math.max(CHECKER_LIMIT_MIN_MS, deadlineMs - performance.now());
+      const judgement = await judge(run, testbed, Math.min(options.checkMs ?? CHECK_MS, remainingMs));
+
+      const outcome = outcomeOf(run, judgement, options, behaviours?.listFeatures(run));
+      const ranOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;
+      const failedBeforeCut = outcome.wasCutShort === true && outcome.valid === false;
+      const failedCheck = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
+      const wantsEvidence = failedCheck !== undefined && failedCheck.checker === options.evidence;
       return {
         ...outcome,
-        ...(isLate && { wasCutShort: true }),
-        ...(outcome.wasCutShort &&
-          outcome.valid === false && { cut: await findEarliestCut(run, judgement, testbed) }),
-        ...(sent && { messageTypes: [...sent.types] }),
-        ...(wantsEvidence && { evidence: await collectEvidence(run, proof, testbed) }),
+        ...(ranOutOfTime && { wasCutShort: true }),
+        ...(failedBeforeCut && { cut: await findEarliestCut(run, judgement, testbed) }),
+        ...(typesSent && { messageTypes: [...typesSent.types] }),
+        ...(wantsEvidence && { evidence: await collectEvidence(run, failedCheck, testbed) }),
       };
     },
     close: () => Promise.resolve(),
@@ -238,81 +244,103 @@ async function collectEvidence(
   return { history, startedMs, checker, problems, kind: name };
 }
 
-async function witness(
+/** Implements `EvaluateOptions.witness`. */
+async function evaluateWithEventLog(
   scenario: Scenario,
   testbed: Testbed,
-  turn: true | number,
-  started: SimulateOptions['started'],
-  timeUp: AbortSignal | undefined,
+  witness: true | number,
+  { onStart, timeUp }: Pick<SimulateOptions, 'onStart' | 'timeUp'>,
 ): Promise<Outcome> {
   const { witnessEvent, witnessRun } = await import('./witness.ts');
-  const log = (await findDiagnostics(testbed, scenario)).createLog(turn !== true);
-  const run = await simulate(scenario, testbed, { observer: log, journal: log, started, timeUp });
+  const log = (await findDiagnostics(testbed, scenario)).createLog({ readsStacks: witness !== true });
+  const run = await simulate(scenario, testbed, { observer: log, journal: log, onStart, timeUp });
   const judgement = await judge(run, testbed, CHECK_MS);
   const outcome = outcomeOf(run, judgement, {});
-  return turn === true
+  return witness === true
     ? { ...outcome, witnessed: await witnessRun(run, judgement, log, testbed) }
-    : { ...outcome, sighting: await witnessEvent(run, turn, log, testbed, started) };
+    : { ...outcome, sighting: await witnessEvent(run, witness, log, testbed, onStart) };
 }
 
+/** The outcome of a simulated run that has been checked. */
 export function outcomeOf(
   run: SimulatedRun,
   judgement: Judgement,
-  extras: Extras,
+  options: Extras,
   features: readonly number[] = [],
 ): Outcome {
-  const outcome = summarizeRun({ ...run, ...judgement, notes: [...run.notes, ...judgement.notes] });
+  const summary = summarizeRun({ ...run, ...judgement, notes: [...run.notes, ...judgement.notes] });
   const isUnknown = judgement.valid === 'unknown';
   const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
   return {
-    ...markKnown(outcome, run.plan.known),
+    ...markKnown(summary, run.plan.known),
     ...(notPassed.length > 0 && { notPassed }),
-    ...(isUnknown && defined({ unknown: outcome.unknown ?? whyUnknown(judgement) })),
+    ...(isUnknown && defined({ unknown: summary.unknown ?? explainUnknown(judgement) })),
     ...(isUnknown && judgement.problems.length > 0 && { harnessFailed: true }),
     ...defined({ lacks: run.lacks }),
     counts: countOutcomes(run.history),
     simulatedMs: run.simulatedNs / NANOS_PER_MS,
     checksum: run.checksum,
     features,
-    ...(extras.recorded && { recorded: recordedOf(run) }),
-    ...(extras.unrolled && { unrolled: unrolledOf(run) }),
-    ...(extras.timed && defined({ timed: timedOf(run) })),
-    ...(extras.trial && { trial: measure({ ...run, claims: judgement.claims }) }),
+    ...(options.recorded && { recorded: recordedOf(run) }),
+    ...(options.unrolled && { unrolled: withListedFinalOperations(run) }),
+    ...(options.timed && defined({ timed: timedOf(run) })),
+    ...(options.trial && { trial: measure({ ...run, claims: judgement.claims }) }),
   };
 }
 
-/** New failures come first among the symptoms, so the first one decides. */
+/** Names a failure of the harness, or else a check without a verdict, or else a gap such as an unconfirmed fault. */
+function explainUnknown({
+  checks,
+  claims,
+  problems: harnessProblems,
+  doubts,
+}: Judgement): string | undefined {
+  if (harnessProblems.length > 0) return harnessProblems[0];
+  const unknownCheck = checks.find(({ checker, valid }) => valid === 'unknown' && decides(checker, claims));
+  if (unknownCheck === undefined) return doubts.at(0);
+  const problem = unknownCheck.problems.at(0);
+  return problem === undefined ? unknownCheck.summary : `${problem.title}: ${unknownCheck.summary}`;
+}
+
+/**
+ * Sets `isKnown` if the user has listed the run's failure as known. The symptoms list new failures before known
+ * failures, so it is enough to look at the first symptom.
+ */
 export function markKnown<Run extends Pick<Outcome, 'symptoms' | 'isKnown' | 'faultKinds'>>(
   outcome: Run,
-  known: readonly string[] = [],
+  knownFailures: readonly string[] = [],
 ): Run {
-  return outcome.symptoms && isKnownFailure(known, outcome.symptoms.names[0], outcome.faultKinds)
+  return outcome.symptoms && isKnownFailure(knownFailures, outcome.symptoms.names[0], outcome.faultKinds)
     ? { ...outcome, isKnown: true }
     : outcome;
 }
 
 type JudgedRun = Pick<SimulatedRun, 'history' | 'logs' | 'faults'> &
   Pick<RunResults, 'valid' | 'checks' | 'claims' | 'shown' | 'notes' | 'leaders'> & {
+    /** The failures of the harness. */
     readonly problems: readonly unknown[];
   };
 
-/** The part of an outcome that is the same on every runtime. */
+/** The part of an outcome that is computed in the same way for simulated and real runs. */
 export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'checksum' | 'features'> {
   const { valid, shown, history, logs, notes = [] } = run;
   const faults = run.faults.filter(({ family }) => family !== PROGRESS);
   const failure = findDecidingCheck(run, false);
   const cut = findCut(history);
-  const deciding = run.checks.filter(({ checker }) => valid === 'unknown' && decides(checker, run.claims));
-  const clientBug = deciding.map(findClientBug).find((problem) => problem !== undefined);
+  const wasCutShort = cut !== undefined;
+  const decidingChecks = run.checks.filter(({ checker }) => decides(checker, run.claims));
+  const clientBug =
+    valid === 'unknown' ? decidingChecks.map(findClientBug).find((bug) => bug !== undefined) : undefined;
+  const hasOtherReason = wasCutShort || clientBug !== undefined;
   return {
     valid,
     ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: assertedIn(logs) }),
     ...defined({ leaderChanges: countLeaderChanges(run) }),
     ...(valid !== 'unknown' && { tested: listTestedClaims(run) }),
     ...(notes.length > 0 && { notes }),
-    ...(cut === undefined && clientBug === undefined && isThin(run) && { thin: true }),
-    ...(cut !== undefined && { wasCutShort: true }),
-    ...(cut !== undefined && valid === 'unknown' && { unknown: cut.why }),
+    ...(!hasOtherReason && isUnknownForLackOfEvidence(run) && { thin: true }),
+    ...(wasCutShort && { wasCutShort: true }),
+    ...(wasCutShort && valid === 'unknown' && { unknown: cut.why }),
     ...(clientBug && { hasClientBug: true, unknown: `${clientBug.sentence} ${clientBug.explanation}` }),
     operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
     faults: faults.map(({ description }) => description),
@@ -323,10 +351,10 @@ export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'che
   };
 }
 
-function isThin({ history, valid, claims, problems }: JudgedRun): boolean {
+function isUnknownForLackOfEvidence({ history, valid, claims, problems }: JudgedRun): boolean {
   if (valid !== 'unknown' || problems.length > 0) return false;
-  const undecided = claims.some(
-    (claim) => claim.claimed === 'yes' && claim.valid === 'unknown' && claim.untested !== true,
-  );
-  return !undecided || !history.some((entry) => entry.type === 'ok' && isClient(entry));
+  const testedClaims = claims.filter(({ claimed, untested }) => claimed === 'yes' && untested !== true);
+  if (testedClaims.every((claim) => claim.valid !== 'unknown')) return true;
+  // A checker has given no verdict on a claim. That is a lack of evidence only if no operation succeeded.
+  return !history.some((entry) => entry.type === 'ok' && isClient(entry));
 }

@@ -1,109 +1,133 @@
 /**
- * Another future of a simulated run. The first events are kept. After them, each link, disk, client port and
- * node's timers are in trouble in half of the futures: disks are late, and the other events never come. Ordinary delays
- * would not do, because a shrunk run often fails under all of them from its start.
+ * A *future* is another continuation of a simulated run: the first events happen as they did, and later events are
+ * delayed or lost. diagnose/certainty.ts uses futures to find the event that decides a failure. If some futures that
+ * begin just before an event pass, and nearly all that begin just after it fail, then that event did the damage.
  *
- * Damage shows only if a client looks at it. So the trouble ends before the wrong read and the final operations. The
- * read may still come late: if that fixes it, nothing was damaged before the read.
+ * Each starting point has the same `FUTURE_COUNT` futures. Node programs and external systems (servers and
+ * applications) are disturbed in different ways, so each has its own function here.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { isJsonObject } from '../../base/json.ts';
 import { createRandom } from '../../base/random.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
-import { isProbe } from './events.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
 import type { PacketLabel } from '../../simulator/application/tap.ts';
 import type { SimEvent } from '../../simulator/event-queue.ts';
 import { EVENT, TURN, type SimFuture } from '../../simulator/world.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
+import { isProbe } from './events.ts';
 
-/** The number of futures of a moment. */
+/** The number of futures of each starting point. Each costs a run, and more of them make the diagnosis surer. */
 export const FUTURES = 8;
-/** The future in which endless trouble meets everything. It fails only if the damage is done already. */
+/** With `isEndless`, the future with this number loses every event. It fails only if the damage is done already. */
 export const WORST = 0;
 
 export interface FuturePlan {
-  /** The number of events that happen as they did. */
+  /** The number of events that happen as they did in the original run. */
   readonly kept: number;
-  /** Which of the futures it is, from 0. */
+  /** Which future to take, from 0 to `FUTURE_COUNT - 1`. */
   readonly number: number;
-  /** Whether the trouble lasts through the final operations. */
+  /** For a node program: whether events are lost until the end of the run, even during the final operations. */
   readonly isEndless: boolean;
-  /** Whether the stalls of an application last twice as long. */
+  /** For an external system: whether the stalls last twice as long. */
   readonly isSlow?: boolean;
   readonly wrongRead?: WrongRead | undefined;
 }
 
-/** The read that showed the failure: its function, and the virtual time at which it began. */
+/** The read whose result showed the failure. */
 export interface WrongRead {
+  /** The name of the operation, such as `read`. */
   readonly f: string;
+  /** The virtual time at which the read began, in nanoseconds since the start of the simulation. */
   readonly time: number;
 }
 
+/** A delay of more than a day, which loses an event because no run lasts that long. */
 const NEVER_NS = 1e14;
-/** The longest delay of a disk. */
-const LATE_MS = 3000;
-/** The longest delay of the wrong read, and the most of the clients' timeout that it may take. */
-const READ = { ms: 600, share: 0.2 };
-/** The longest stall of an application's connection. It stays below the usual timeouts. */
-const STALL_MS = 800;
-const LOST: readonly number[] = [EVENT.message, EVENT.request, EVENT.timer, EVENT.thaw];
+/** The kinds of events that a future loses. It only delays the other kind, disk operations. */
+const LOSABLE_KINDS: readonly number[] = [EVENT.message, EVENT.request, EVENT.timer, EVENT.thaw];
+/** A source of events is disturbed if its severity is at least this, which holds in half of the futures. */
+const DISTURBED_SEVERITY_MIN = 0.5;
+const DISK_DELAY_MAX_MS = 3000;
+/** The delay of the wrong read stays below both limits, so that the read does not time out. */
+const READ_DELAY_MAX = { ms: 600, shareOfTimeout: 0.2 };
+/** The longest stall of a connection of an external system. It stays below the usual timeouts. */
+const STALL_MAX_MS = 800;
 
+/**
+ * A future of a node program. Each source of events (a link, a disk, a client port, or a node's timers) is disturbed in
+ * half of the futures. A disturbed disk is slow, and the events of the other sources are lost. Ordinary delays would
+ * not be enough, because a shrunk run often fails under all of them.
+ *
+ * Damage shows only if a client looks at it. So the disturbance ends before the wrong read and the final operations.
+ * The read itself may still be delayed: if that makes the run pass, nothing was damaged before the read.
+ */
 export function createFuture(
   { kept, number, isEndless, wrongRead }: FuturePlan,
   { operationTimeoutMs }: Scenario,
 ): SimFuture {
-  const lots = new Map<string, number>();
-  // A subject has the same lot wherever the future begins. So two neighbouring moments differ by one event alone.
-  const drawLot = (name: string): number => getOrInsert(lots, name, () => pickLot(name, number));
-  let isCalm = false;
+  const severityBySource = new Map<string, number>();
+  const readDelayMaxMs = Math.min(READ_DELAY_MAX.ms, READ_DELAY_MAX.shareOfTimeout * operationTimeoutMs);
+  let haveClientsFinished = false;
   return {
     kept,
-    calmDown: () => (isCalm = true),
+    calmDown: () => (haveClientsFinished = true),
     delay(event) {
-      const { kind, subject, time, content } = event;
-      if (!canMeetTrouble(event)) return 0;
-      const lot = drawLot(`${kind} ${subject.name}`);
-      if (isEndless) return lot >= 0.5 || number === WORST ? NEVER_NS : 0;
-      if (lot < 0.5) return 0;
-      if (!isCalm && time < (wrongRead?.time ?? Infinity))
-        return LOST.includes(kind) ? NEVER_NS : Math.round(lot * LATE_MS * NANOS_PER_MS);
-      const isRead = kind === EVENT.request && isJsonObject(content) && content['path'] === wrongRead?.f;
-      return isRead ? Math.round(lot * Math.min(READ.ms, READ.share * operationTimeoutMs) * NANOS_PER_MS) : 0;
+      if (!canBeDisturbed(event)) return 0;
+      const source = `${event.kind} ${event.subject.name}`;
+      const severity = getOrInsert(severityBySource, source, () => pickSeverity(source, number));
+      const isDisturbed = severity >= DISTURBED_SEVERITY_MIN;
+      if (isEndless) return isDisturbed || number === WORST ? NEVER_NS : 0;
+      if (!isDisturbed) return 0;
+
+      const toDelayNs = (maxMs: number): number => Math.round(severity * maxMs * NANOS_PER_MS);
+      const hasDisturbanceEnded = haveClientsFinished || event.time >= (wrongRead?.time ?? Infinity);
+      if (hasDisturbanceEnded) return isRequestFor(wrongRead?.f, event) ? toDelayNs(readDelayMaxMs) : 0;
+      return LOSABLE_KINDS.includes(event.kind) ? NEVER_NS : toDelayNs(DISK_DELAY_MAX_MS);
     },
   };
 }
 
 /**
- * An application loses nothing in its futures. Any failure can be escaped by losing the last COMMIT, which would
- * therefore always be to blame. Instead, each connection stalls once, so the requests go on in another order. And in
- * half of the futures, faults break no more statements and catch no more steps.
+ * A future of an external system loses nothing. Losing the last COMMIT would avoid any failure, so that COMMIT would
+ * always get the blame. Instead, each connection stalls once, so that the requests go on in another order. In every
+ * second future, the faults also stop breaking statements and interrupting instances.
  */
-export function createApplicationFuture({ kept, number, isSlow }: FuturePlan): SimFuture {
-  const stallNs = (isSlow === true ? 2 : 1) * STALL_MS * NANOS_PER_MS;
-  const stalledUntil = new Map<string, number>();
-  let isCalm = false;
+export function createExternalFuture({ kept, number, isSlow }: FuturePlan): SimFuture {
+  const stallMaxNs = (isSlow === true ? 2 : 1) * STALL_MAX_MS * NANOS_PER_MS;
+  const stallEndByConnection = new Map<string, number>();
+  let haveClientsFinished = false;
   return {
     kept,
     isSparing: number % 2 === 1,
-    calmDown: () => (isCalm = true),
+    calmDown: () => (haveClientsFinished = true),
     delay({ time, content }) {
       const { connection } = (content ?? {}) as PacketLabel;
-      if (connection === undefined || isCalm) return 0;
-      const stall = (): number => time + pickLot(connection, number) * stallNs;
-      return Math.max(0, getOrInsert(stalledUntil, connection, stall) - time);
+      if (connection === undefined || haveClientsFinished) return 0;
+      const pickStallEnd = (): number => time + pickSeverity(connection, number) * stallMaxNs;
+      return Math.max(0, getOrInsert(stallEndByConnection, connection, pickStallEnd) - time);
     },
   };
 }
 
-/** From 0 to below 1, and different in each future. */
-function pickLot(subject: string, future: number): number {
-  return createRandom(subject).shuffle([...Array(FUTURES).keys()])[future] / FUTURES;
+/**
+ * How strongly a source of events is disturbed in a future. Across the eight futures, a source gets each of 0, 1/8, …,
+ * 7/8 once. The value does not depend on the starting point, so the futures of two neighbouring starting points differ
+ * by one event alone.
+ */
+function pickSeverity(source: string, futureNumber: number): number {
+  const ranks = createRandom(source).shuffle([...Array(FUTURES).keys()]);
+  return ranks[futureNumber] / FUTURES;
 }
 
-function canMeetTrouble(event: SimEvent): boolean {
+/** A future leaves alone the responses to clients, the starts of nodes, and the harness's own waits and probes. */
+function canBeDisturbed(event: SimEvent): boolean {
   const { kind, content } = event;
   if (kind === EVENT.reply || kind === EVENT.boot) return false;
-  // A paused or slow node has got its events already, but it has yet to handle them.
+  // A paused or slow node has received its events already, but handles them only in a `thaw` event with this content.
   if (kind === EVENT.thaw) return content === TURN;
   return kind !== EVENT.wait && !isProbe(event);
+}
+
+function isRequestFor(path: string | undefined, { kind, content }: SimEvent): boolean {
+  return kind === EVENT.request && isJsonObject(content) && content['path'] === path;
 }

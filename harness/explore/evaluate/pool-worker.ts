@@ -1,83 +1,102 @@
 /**
- * A process that evaluates scenarios for a pool (pool.ts), one after another. It works in its main thread, because a
- * simulation needs the event loop for itself, and lives as long as the channel to its parent.
+ * The main module of a worker process of pool.ts. It gets scenarios (descriptions of runs) from its parent, simulates
+ * and checks them one after another, and sends back their outcomes. It works in its main thread, because a simulation
+ * needs the event loop for itself. The process lives as long as the channel to its parent is open.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
+import type { Testbed } from '../../run/testbed.ts';
 import type { Counters } from '../coverage/counters.ts';
 import type { Evaluator, Extras, Outcome } from './evaluate.ts';
-import type { Testbed } from '../../run/testbed.ts';
 import type { WorkerResponse, WorkerRequest } from './pool.ts';
 
-// Ctrl-C reaches all processes of a terminal. The parent decides when this one ends.
+// Ctrl-C reaches all processes of a terminal. The parent decides when this process ends.
 process.on('SIGINT', () => undefined);
 process.on('disconnect', () => exitNow(0));
 onUserExit((why) => send({ kind: 'exited', why }));
+
+// This hook redirects imports to the package's bundled chunks, which load faster. Static imports would be resolved
+// before the hook exists, so the large modules are imported dynamically. Node.js queues messages in the meantime.
 shortenOwnImports();
-// Static imports would be resolved before the shortcut is there. Messages wait until they have a listener.
 const { onRunAway } = await import('../../simulator/guard/run-away.ts');
 const { evaluatorHere } = await import('./evaluate.ts');
 const { adoptMigrated, nameMigration } = await import('../../external/app/migration.ts');
 const { findKind } = await import('../../run/kind.ts');
 const { loadTestbed } = await import('../../run/testbed.ts');
 
-const ADVANCE = { leastNs: 100 * NANOS_PER_MS, everyMs: 250 };
+/** How often the process looks whether simulated time has advanced. */
+const PROGRESS_INTERVAL_MS = 250;
+/** A smaller advance is not reported, so that a run whose time only creeps still counts as hanging. */
+const PROGRESS_MIN_NS = 100 * NANOS_PER_MS;
+/** Matches the innermost frame of a stack trace, such as `at parse (file:///app/a.ts:3:7)`. */
+const FIRST_STACK_FRAME = /\n\s+(at .*)/;
 
-/** Loaded testbeds, by the URL of the target's module. */
+/** The loaded targets with their faults and checkers, by the URL of the target's module. */
 const testbeds = new Map<string, Promise<Testbed>>();
-let counting: Promise<Counters> | undefined;
-let watched: { readonly time: Time; toldNs: number } | undefined;
+/** V8's coverage counters. Undefined unless the pool measures coverage. */
+let coverageCounters: Promise<Counters> | undefined;
+/** The clock of the latest run, and the time that the parent knows. Undefined if the run reports no progress. */
+let watchedClock: { readonly time: Time; reportedNs: number } | undefined;
 
-/** An application may cost any multiple of its simulated time. Its run hangs only if that time hardly passes. */
-function reportAdvance(): void {
-  if (watched === undefined || watched.time.now() - watched.toldNs < ADVANCE.leastNs) return;
-  watched.toldNs = watched.time.now();
-  send({ kind: 'advanced', simulatedMs: watched.toldNs / NANOS_PER_MS });
+/**
+ * Simulating a server or an application can take any multiple of the simulated time, so the parent cannot set a fixed
+ * deadline. It extends the deadline for as long as these reports arrive.
+ */
+function reportProgress(): void {
+  if (watchedClock === undefined) return;
+  const nowNs = watchedClock.time.now();
+  if (nowNs - watchedClock.reportedNs < PROGRESS_MIN_NS) return;
+  watchedClock.reportedNs = nowNs;
+  send({ kind: 'advanced', simulatedMs: nowNs / NANOS_PER_MS });
 }
 
 async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
   if (request.kind === 'load' && request.coverage)
-    counting = import('../coverage/counters.ts').then(({ Counters }) => new Counters().start());
-  const counters = await counting;
+    coverageCounters = import('../coverage/counters.ts').then(({ Counters }) => new Counters().start());
+  const counters = await coverageCounters;
   const testbed = getOrInsert(testbeds, request.modules.targetModule, () => loadTestbed(request.modules));
   if (request.kind === 'load') {
+    // If loading fails, the first scenario awaits the same promise, and reports the error.
     await testbed.catch(() => undefined);
     return { kind: 'loaded' };
   }
   try {
-    const { scenario, extras, modules, migrated } = request;
+    const { scenario, options, modules, migrated } = request;
     if (migrated !== undefined)
       adoptMigrated(nameMigration('process', modules.targetModule, scenario.variant), migrated);
-    const evaluator = await createEvaluator(await testbed, extras);
-    const run = (): Promise<Outcome> => evaluator.evaluate(scenario, extras);
-    const outcome = await (counters && extras.counted ? counters.during(extras.counted, run) : run());
+    const evaluator = await createEvaluator(await testbed, options);
+    const evaluate = (): Promise<Outcome> => evaluator.evaluate(scenario, options);
+    const outcome = await (counters && options.counted
+      ? counters.during(options.counted, evaluate)
+      : evaluate());
     return { kind: 'outcome', outcome };
   } catch (error) {
-    const kind = error instanceof UsageError ? 'usage' : 'harness';
-    return { kind: 'error', error: kind, message: describeError(error) };
+    const errorKind = error instanceof UsageError ? 'usage' : 'harness';
+    return { kind: 'error', error: errorKind, message: describeError(error) };
   }
 }
 
-async function createEvaluator(loaded: Testbed, { written }: Extras): Promise<Evaluator> {
+/** An evaluator that works in memory, or with `written` an evaluator that gives the run a directory. */
+async function createEvaluator(testbed: Testbed, { written }: Extras): Promise<Evaluator> {
   if (written === undefined) {
-    const started = (time: Time): void => {
-      watched = findKind(loaded.target).isCostly ? { time, toldNs: 0 } : undefined;
+    const watchClock = (time: Time): void => {
+      watchedClock = findKind(testbed.target).isCostly ? { time, reportedNs: 0 } : undefined;
     };
-    return evaluatorHere(loaded, () => send({ kind: 'checking' }), started);
+    return evaluatorHere(testbed, () => send({ kind: 'checking' }), watchClock);
   }
   const { evaluatorOn } = await import('./real-evaluator.ts');
-  return evaluatorOn(loaded, { ...written, reporters: [] });
+  return evaluatorOn(testbed, { ...written, reporters: [] });
 }
 
 /** The message of an error. An unexpected error also gets its place in the code. */
 function describeError(error: unknown): string {
-  if (!(error instanceof Error) || error instanceof UsageError || error instanceof HarnessError)
-    return messageOf(error);
-  const [, place = ''] = /\n\s+(at .*)/.exec(error.stack ?? '') ?? [];
-  return `${error.name}: ${error.message} ${place}`.trimEnd();
+  const isExpected = error instanceof UsageError || error instanceof HarnessError;
+  if (isExpected || !(error instanceof Error)) return messageOf(error);
+  const frame = FIRST_STACK_FRAME.exec(error.stack ?? '')?.[1] ?? '';
+  return `${error.name}: ${error.message} ${frame}`.trimEnd();
 }
 
 function send(response: WorkerResponse): void {
@@ -87,5 +106,5 @@ function send(response: WorkerResponse): void {
 process.on('message', (request) => {
   void handleRequest(request as WorkerRequest).then(send);
 });
-setInterval(reportAdvance, ADVANCE.everyMs).unref();
+setInterval(reportProgress, PROGRESS_INTERVAL_MS).unref();
 onRunAway(({ summary }) => send({ kind: 'run-away', summary }));

@@ -1,38 +1,44 @@
 /**
- * An evaluator that runs scenarios on real clusters, one after another. Each run leaves its directory in the store, as
- * after `splitbrain test`.
+ * An evaluator (evaluate.ts) for runs that leave a directory in the store, as after `splitbrain test`. It runs one
+ * scenario at a time. Every run on a real cluster has such a directory, and a pool can ask for one in the simulator.
+ * Searches and shrinking on real clusters make their runs themselves, and use only `summarizeRecord`.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Problem } from '../../history/checker.ts';
 import { failureName } from '../../history/failure-name.ts';
 import type { History } from '../../history/operation.ts';
+import type { Testbed } from '../../run/testbed.ts';
+import { writeRun, type WriteRunOptions } from '../../run/write-run.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { type RunResults, confirmedKinds } from '../../store/results.ts';
-import { summarizeRun, type Evaluator, type Outcome } from './evaluate.ts';
-import type { Testbed } from '../../run/testbed.ts';
 import { measure } from '../trial.ts';
-import { writeRun, type WriteRunOptions } from '../../run/write-run.ts';
+import { summarizeRun, type Evaluator, type Outcome } from './evaluate.ts';
 
-export function evaluatorOn(testbed: Testbed, options: WriteRunOptions): Evaluator {
+export function evaluatorOn(testbed: Testbed, writeOptions: WriteRunOptions): Evaluator {
   return {
     width: 1,
-    async evaluate(scenario, extras = {}) {
-      const { realLimitMs } = extras;
-      const { record, directory } = await writeRun(scenario, testbed, { ...options, realLimitMs });
+    async evaluate(scenario, options = {}): Promise<Outcome> {
+      const { realLimitMs } = options;
+      const { record, directory } = await writeRun(scenario, testbed, { ...writeOptions, realLimitMs });
       const { results, history } = record;
-      const trial = extras.trial === true && { trial: measure({ ...results, scenario, history }) };
-      return { ...outcomeOfRun(record), ...trial, directory };
+      return {
+        ...outcomeOfRun(record),
+        ...(options.trial && { trial: measure({ ...results, scenario, history }) }),
+        directory,
+      };
     },
     close: () => Promise.resolve(),
   };
 }
 
+/** The outcome of a run, from the record that its directory holds. */
 export function outcomeOfRun({ results, history, logs }: Omit<RunRecord, 'plan'>): Outcome {
-  const { valid, harnessProblems: problems } = results;
+  const { valid, harnessProblems } = results;
   return {
+    // `summarizeRun` replaces this reason if it knows a more specific reason.
     ...(valid === 'unknown' && { unknown: results.summary }),
-    ...summarizeRun({ ...results, history, logs, problems }),
-    ...(problems.length > 0 && { harnessFailed: true }),
+    ...summarizeRun({ ...results, history, logs, problems: harnessProblems }),
+    ...(harnessProblems.length > 0 && { harnessFailed: true }),
     ...(valid === false && { faultsBefore: listFaultsBefore(results, history) }),
     simulatedMs: results.durationNs / NANOS_PER_MS,
     checksum: '',
@@ -40,22 +46,30 @@ export function outcomeOfRun({ results, history, logs }: Omit<RunRecord, 'plan'>
   };
 }
 
+/** By the name of each failure: the kinds of confirmed faults that had begun when that failure first showed. */
 function listFaultsBefore({ checks, faults }: RunResults, history: History): Record<string, string[]> {
-  const sightings = checks.flatMap(({ checker, problems }) =>
-    problems.map((problem): [string, string[]] => {
-      const time = findSightingTime(problem, history);
-      return [failureName(checker, problem), confirmedKinds(faults.filter(({ start }) => start <= time))];
+  const failures = checks.flatMap(({ checker, problems }) =>
+    problems.map((problem) => {
+      const visibleNs = findTimeVisible(problem, history);
+      const kinds = confirmedKinds(faults.filter(({ start }) => start <= visibleNs));
+      return { name: failureName(checker, problem), kinds };
     }),
   );
-  // The last entry of a name stays.
-  return Object.fromEntries(sightings.sort(([, a], [, b]) => b.length - a.length));
+  // Several problems can have one name. The earliest has the fewest kinds, and goes last to overwrite the others.
+  failures.sort((a, b) => b.kinds.length - a.kinds.length);
+  return Object.fromEntries(failures.map(({ name, kinds }) => [name, kinds]));
 }
 
-/** A problem without a culprit, such as a job that never ran, shows only at the end of the run. */
-function findSightingTime({ culprit, operations = [] }: Problem, history: History): number {
-  const last = history.at(operations.reduce((a, b) => Math.max(a, b), culprit ?? Infinity));
-  if (last?.type !== 'invoke') return last?.time ?? Infinity;
-  return (
-    history.find(({ index, process }) => index > last.index && process === last.process)?.time ?? Infinity
+/**
+ * The time, in nanoseconds, at which the last operation that the problem cites has completed. Infinity stands for the
+ * end of the run. A problem without a culprit, such as a job that never ran, shows only then.
+ */
+function findTimeVisible({ culprit, operations = [] }: Problem, history: History): number {
+  if (culprit === undefined) return Infinity;
+  const lastCited = history.at(operations.reduce((a, b) => Math.max(a, b), culprit));
+  if (lastCited?.type !== 'invoke') return lastCited?.time ?? Infinity;
+  const completion = history.find(
+    ({ index, process }) => index > lastCited.index && process === lastCited.process,
   );
+  return completion?.time ?? Infinity;
 }

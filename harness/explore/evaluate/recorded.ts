@@ -1,4 +1,8 @@
-/** Scenarios that repeat a simulated run, and spell out what its own scenario has left to generators and triggers. */
+/**
+ * Rewrites the scenario of a finished simulated run so that it lists what the run actually did. A scenario (the
+ * description of a run, as data) can leave the operations to the workload's generator, and the time of a fault to a
+ * trigger such as "when a node becomes leader". Shrinking can remove or move only what is listed explicitly.
+ */
 import { type Json, defined, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { type History, type Operation, pairCalls } from '../../history/operation.ts';
@@ -6,64 +10,86 @@ import { operationsOf } from '../../run/operations.ts';
 import { asRecorded, namesNodes, type Scenario } from '../../run/repro/scenario.ts';
 import type { SimulatedRun } from './simulate.ts';
 
-type Run = Pick<SimulatedRun, 'scenario' | 'history'>;
+type FinishedRun = Pick<SimulatedRun, 'scenario' | 'history'>;
 
 /** The scenario with the operations of its run in place of the workload's generator. */
-export function recordedOf({ scenario, history }: Run): Scenario {
-  return scenario.operations === undefined ? asRecorded(scenario, asPlanned(history)) : scenario;
+export function recordedOf({ scenario, history }: FinishedRun): Scenario {
+  return scenario.operations === undefined ? asRecorded(scenario, withRepeatableFaults(history)) : scenario;
 }
 
-/** The scenario with all operations of its run in the list, the final ones too. Its faults still end before those. */
-export function unrolledOf({ scenario, history }: Run): Scenario {
+/**
+ * The scenario with all operations of its run in the list, including the final operations. The time limit grows to
+ * make room for the final operations, but the faults still end at the old limit.
+ */
+export function withListedFinalOperations({ scenario, history }: FinishedRun): Scenario {
   const { concurrency, timeLimitMs } = scenario;
-  // With its node, an operation no longer needs the refusals that have led its client there.
+  // An operation that names its node goes straight there, so the refused attempts at other nodes can be removed.
   const calls = namesNodes(scenario) ? pairCalls(history) : [];
   const operations = operationsOf(history, concurrency, Infinity).map((operation, index) => ({
     ...defined({ node: calls.at(index)?.completion?.node }),
     ...operation,
   }));
+  const lastOperationMs = operations.at(-1)?.at ?? 0;
   return {
     ...scenario,
     faults: scenario.faults
       .filter(({ start }) => start < timeLimitMs)
       .map((fault) => ({ ...fault, end: Math.min(fault.end, timeLimitMs) })),
     operations,
-    timeLimitMs: Math.max(timeLimitMs, Math.floor(operations.at(-1)?.at ?? 0) + 1),
+    timeLimitMs: Math.max(timeLimitMs, Math.floor(lastOperationMs) + 1),
     final: false,
   };
 }
 
 /**
- * The history, changed so that a schedule made from it repeats the run. The nemesis's answers are left out, so skipped
- * faults stay: their probes take time. Operations that waited for a busy nemesis begin in the same nanosecond, and get
- * slightly earlier times that keep their order.
+ * The scenario with each trigger replaced by the time at which its fault began. A fault whose trigger never fired is
+ * left out. Undefined if no fault has a trigger.
  */
-function asPlanned(history: History): History {
-  const isStep = ({ process, f }: Operation): boolean => process === 'nemesis' && /^(start|stop)-/.test(f);
-  const moments = Map.groupBy(history.filter(isStep), ({ time }) => time);
+export function timedOf({ scenario, history }: FinishedRun): Scenario | undefined {
+  if (scenario.faults.every(({ trigger }) => trigger === undefined)) return undefined;
+  const startMsById = new Map<Json, number>();
+  for (const { value, time } of history.filter(isFaultStart))
+    if (isJsonObject(value)) startMsById.set(value['id'] ?? null, time / NANOS_PER_MS);
+  const faults = scenario.faults.flatMap(({ trigger, ...fault }) => {
+    if (trigger === undefined) return [fault];
+    const start = startMsById.get(fault.id);
+    return start === undefined ? [] : [{ ...fault, start, end: start + fault.end - fault.start }];
+  });
+  return { ...scenario, faults };
+}
+
+/**
+ * Adjusts the nemesis's entries, so that a schedule made from the history repeats the run. Each start or stop of a
+ * fault has two entries: a request, and the nemesis's response.
+ *
+ * - The responses are dropped. A fault that was skipped then stays in the schedule, as it must: its probe takes time.
+ * - Requests that waited for a busy nemesis all begin in the same nanosecond, so their times do not show their order.
+ *   Each moves a few nanoseconds earlier, the first request the most.
+ */
+function withRepeatableFaults(history: History): History {
+  const isFaultEntry = (entry: Operation): boolean => isFaultStart(entry) || isFaultStop(entry);
+  const entriesByTime = Map.groupBy(history.filter(isFaultEntry), ({ time }) => time);
   return history.flatMap((entry) => {
-    if (!isStep(entry)) return [entry];
-    if (typeof entry.value === 'string') return [];
-    const tied = moments.get(entry.time) ?? [entry];
-    // A start goes first on a tie. So a stop that comes before one has waited too, for a probe aside.
-    const wasOverdue = tied[0].f.startsWith('stop-') && tied.some(({ f }) => f.startsWith('start-'));
-    const hasWaited = typeof tied[0].value === 'string' || wasOverdue;
+    if (!isFaultEntry(entry)) return [entry];
+    if (isResponse(entry)) return [];
+    const tied = entriesByTime.get(entry.time) ?? [entry];
+    // A schedule puts a start before a stop of the same time. So a stop that comes first here was overdue, because it
+    // waited for the probe of another fault.
+    const hasOverdueStop = isFaultStop(tied[0]) && tied.some(isFaultStart);
+    const hasWaited = isResponse(tied[0]) || hasOverdueStop;
     return [hasWaited ? { ...entry, time: entry.time - tied.length + tied.indexOf(entry) } : entry];
   });
 }
 
-/** The scenario with each fault at the time when it began in its run. Faults that did not begin are left out. */
-export function timedOf({ scenario, history }: Run): Scenario | undefined {
-  if (scenario.faults.every(({ trigger }) => trigger === undefined)) return undefined;
-  const begun = new Map<Json, number>();
-  for (const { process, f, time, value } of history) {
-    if (process === 'nemesis' && f.startsWith('start-') && isJsonObject(value))
-      begun.set(value['id'] ?? null, time / NANOS_PER_MS);
-  }
-  const faults = scenario.faults.flatMap(({ trigger, ...fault }) => {
-    const start = begun.get(fault.id);
-    if (trigger === undefined) return [fault];
-    return start === undefined ? [] : [{ ...fault, start, end: start + fault.end - fault.start }];
-  });
-  return { ...scenario, faults };
+function isFaultStart({ process, f }: Operation): boolean {
+  return process === 'nemesis' && f.startsWith('start-');
+}
+
+function isFaultStop({ process, f }: Operation): boolean {
+  return process === 'nemesis' && f.startsWith('stop-');
+}
+
+/** The nemesis responds with a description of what it did, whereas a request is an object with the fault's id. */
+function isResponse({ value }: Operation): boolean {
+  return typeof value === 'string';
 }

@@ -1,126 +1,115 @@
 /**
- * Runs one scenario in memory: cluster, clients, nemesis and history as in any test, without a run directory. `judge`
- * then checks the run in this thread.
+ * Runs one scenario (the complete description of a run, as data) in the simulator. The cluster, the clients and the
+ * nemesis work as in `splitbrain test`, but the history and the logs stay in memory: a search makes thousands of runs,
+ * and only a failing run needs a directory. `simulate` makes the run, and `judge` checks it in the same thread.
  */
 import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { Time } from '../../base/time.ts';
-import { assertSimulated } from '../../simulator/cluster.ts';
-import type { SimObserver } from '../../simulator/observer.ts';
-import type { SimFuture, SimJournal } from '../../simulator/world.ts';
-import type { LogEntry } from '../../history/checker.ts';
+import type { ClusterPlan } from '../../cluster/cluster.ts';
+import type { Checker, LogEntry } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import { memoryRecorder } from '../../history/recorder.ts';
 import { CUT, findCut } from '../../history/time-up.ts';
-import { describeCut } from '../../run/drive/cut.ts';
-import { drive } from '../../run/drive/drive.ts';
-import { type DriveOutcome, SILENT, createEmptyOutcome } from '../../run/drive/request.ts';
 import { downgradeExpectedErrors } from '../../run/checks/check-run.ts';
 import { followHere } from '../../run/checks/follow.ts';
-import { clusterNodes } from '../../run/cluster-nodes.ts';
-import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
 import { selectStoppingCheckers } from '../../run/checks/online-checks.ts';
+import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
-import { startCluster } from '../../run/start.ts';
+import { clusterNodes } from '../../run/cluster-nodes.ts';
+import { describeCut } from '../../run/drive/cut.ts';
+import { drive } from '../../run/drive/drive.ts';
+import { type DriveOutcome, type DriveRequest, SILENT, createEmptyOutcome } from '../../run/drive/request.ts';
+import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
+import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { findKind } from '../../run/kind.ts';
+import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
+import { startCluster } from '../../run/start.ts';
 import { findWorkload } from '../../run/target/load-target.ts';
+import { checkHere, findSimRuntime, listCheckers, type Testbed } from '../../run/testbed.ts';
+import { assertSimulated } from '../../simulator/cluster.ts';
+import type { SimObserver } from '../../simulator/observer.ts';
+import type { SimFuture, SimJournal } from '../../simulator/world.ts';
 import { type TestPlan, formatProblem } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
-import { listScheduledFamilies } from '../../run/faults/schedule.ts';
-import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
-import { checkHere, findSimRuntime, listCheckers, type Testbed } from '../../run/testbed.ts';
-import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
 
 export interface SimulatedRun extends DriveOutcome {
-  /** If the run was cut short, it has the `eventLimit` that repeats this. */
+  /** The scenario that repeats the run. If the run was cut short, its `eventLimit` stops at the same event. */
   readonly scenario: Scenario;
   readonly plan: TestPlan;
   readonly history: History;
-  /** Checksum of all draws and events: equal for equal runs. */
+  /** A checksum of all random numbers and events. Equal runs have equal checksums. */
   readonly checksum: string;
-  /** Virtual time in nanoseconds, from before the nodes booted to the end. */
+  /** The virtual time from before the nodes booted to the end of the run. */
   readonly simulatedNs: number;
-  /** The virtual time at time 0 of the history. */
+  /** The virtual time that corresponds to time 0 of the history. */
   readonly startedNs: number;
+  /** The log of each node, by its name. */
   readonly logs: Readonly<Record<string, readonly LogEntry[]>>;
-  /** With `timeUp`, for an application: the number of events that had run at each entry of the history. */
+  /**
+   * For each entry of the history before a cut, the number of events that had run. earliest-cut.ts needs these numbers.
+   * Empty unless the run had `timeUp` and the system is a server or an application.
+   */
   readonly eventCounts: readonly number[];
-  /** What the run has noted beside its history. */
+  /** What the run has noted beside its history, such as violated invariants. */
   readonly facts: readonly RunFacts[];
 }
 
-/** Only `future` and the signals change the run. */
+/** Only `future`, `signal` and `timeUp` can change the run. The other options just watch it. */
 export interface SimulateOptions {
+  /** Makes the run take another course from one of its events on (future.ts). */
   readonly future?: SimFuture;
   readonly observer?: SimObserver;
   readonly journal?: SimJournal;
+  /** Aborts when the user interrupts the run. */
   readonly signal?: AbortSignal;
-  /** Cuts the run short when it aborts. */
+  /** Aborts when the real time for the run is over. The history then ends with an entry that marks the cut. */
   readonly timeUp?: AbortSignal | undefined;
-  /** Gets the run's clock before the cluster starts. */
-  readonly started?: ((time: Time) => void) | undefined;
+  /** Is called with the run's virtual clock, before the cluster starts. */
+  readonly onStart?: ((time: Time) => void) | undefined;
 }
 
-/**
- * Runs the scenario. Rejects with a UsageError when it cannot be run, and with a HarnessError when it could not begin.
- */
+/** Rejects with a UsageError if the scenario cannot be run, and with a HarnessError if the run could not begin. */
 export async function simulate(
   scenario: Scenario,
   testbed: Testbed,
   options: SimulateOptions = {},
 ): Promise<SimulatedRun> {
-  const { target } = testbed;
-  const kind = findKind(target);
-  const plan = toTestPlan(scenario, {
-    runId: 'simulation',
-    targetName: target.name,
-    runtime: 'sim',
-    started: '',
-    command: '',
-    versions: { splitbrain: '', node: process.versions.node },
-  });
-  const parts = listScheduledFamilies(scenario.faults, testbed.families);
+  const { observer, journal, future, timeUp } = options;
+  const { isCostly } = findKind(testbed.target);
+  const planned = planRun(scenario, testbed);
+  const { plan } = planned;
   const runtime = await findSimRuntime(testbed, scenario.variant);
-  const clusterPlan = {
-    runId: plan.runId,
-    ...clusterNodes(plan, target, collectAbilities(parts)),
-    seed: scenario.seed,
-    settings: scenario.settings,
-    directory: '',
-    progress: () => undefined,
-  };
+  const clusterPlan = planCluster(scenario, planned);
   await runtime.prepare?.(clusterPlan);
   const cluster = runtime.create(clusterPlan);
   assertSimulated(cluster);
-  const { observer, journal, future, timeUp } = options;
   Object.assign(cluster.world, { observer, journal, future });
-  options.started?.(cluster.time);
+  options.onStart?.(cluster.time);
+
   const recorder = memoryRecorder();
   const eventCounts: number[] = [];
-  const workload = findWorkload(testbed.target, scenario.workload);
-  const checkers =
-    scenario.failFast === true && scenario.known === undefined
-      ? selectStoppingCheckers(target, workload, plan)
-      : [];
-  const follower = checkers.length === 0 ? undefined : await followHere(checkers);
   const facts: RunFacts[] = [];
-  const request = {
-    plan,
-    target,
-    workload,
-    nemesis: parts,
-    schedule: scenario.faults,
-    families: testbed.families,
+  const stoppingCheckers = listStoppingCheckers(scenario, planned);
+  const request: DriveRequest = {
+    ...planned,
     runtime,
-    operations: scenario.operations,
-    final: scenario.final,
-    worked: () => options.future?.calmDown(),
-    note: (noted: RunFacts) => void facts.push(noted),
-    follower,
+    worked: () => future?.calmDown(),
+    note: (noted) => void facts.push(noted),
+    follower: stoppingCheckers.length === 0 ? undefined : await followHere(stoppingCheckers),
     signal: options.signal ?? new AbortController().signal,
     timeUp,
-    recorded: timeUp && kind.isCostly ? () => void eventCounts.push(cluster.world.events) : undefined,
+    recorded: timeUp && isCostly ? () => void eventCounts.push(cluster.world.events) : undefined,
     observer: SILENT,
+  };
+
+  /** A start that runs out of real time gives a run that was cut short. Any other error is passed on. */
+  const recordCutStart = (error: unknown): DriveOutcome => {
+    if (timeUp?.aborted !== true || !(error instanceof HarnessError)) throw error;
+    if (isCostly) cluster.world.freeze();
+    const value = { why: describeCut('the cluster was starting', cluster.world) };
+    recorder.record({ process: 'nemesis', type: 'info', f: CUT, time: 0, value });
+    return createEmptyOutcome(cluster.time.wall());
   };
   let outcome: DriveOutcome | undefined;
   let startedNs = cluster.time.now();
@@ -128,24 +117,21 @@ export async function simulate(
   try {
     const takeDown = (): Promise<void> => cluster.stop();
     const start = { runtime, plan: clusterPlan, recorder, takeDown, ...defined({ signal: timeUp }) };
-    outcome = await startCluster(cluster, start).catch((error: unknown) => {
-      if (timeUp?.aborted !== true || !(error instanceof HarnessError)) throw error;
-      if (kind.isCostly) cluster.world.freeze();
-      const value = { why: describeCut('the cluster was starting', cluster.world) };
-      recorder.record({ process: 'nemesis', type: 'info', f: CUT, time: 0, value });
-      return createEmptyOutcome(cluster.time.wall());
-    });
+    // There is an outcome at this point only if the start has failed.
+    outcome = await startCluster(cluster, start).catch(recordCutStart);
     if (outcome === undefined) {
       await assertHealthy(cluster);
       startedNs = cluster.time.now();
       outcome = await drive(request, cluster, recorder);
     }
-    // Taken before the cluster stops, because stopping draws random numbers to tear unsynced writes.
+    // Read the checksum before the cluster stops, because stopping uses random numbers to tear unsynced writes.
     checksum = cluster.world.checksum;
   } finally {
     // `stop` rejects if the program is not deterministic. That error replaces any other, because it explains them.
     await cluster.stop();
   }
+
+  const nodes = [...plan.nodes, ...(plan.spares ?? [])];
   return {
     ...outcome,
     scenario: { ...scenario, ...defined({ eventLimit: findCut(recorder.operations)?.events }) },
@@ -156,23 +142,68 @@ export async function simulate(
     checksum,
     simulatedNs: cluster.time.now(),
     startedNs,
-    logs: Object.fromEntries(
-      [...plan.nodes, ...(plan.spares ?? [])].map((node) => [node, cluster.entries(node)]),
-    ),
+    logs: Object.fromEntries(nodes.map((node) => [node, cluster.entries(node)])),
   };
 }
 
+/** The part of the request to `drive` that follows from the scenario and the target alone. */
+type PlannedRun = Pick<
+  DriveRequest,
+  'target' | 'workload' | 'nemesis' | 'schedule' | 'families' | 'operations' | 'final'
+> & { readonly plan: TestPlan };
+
+function planRun(scenario: Scenario, { target, families }: Testbed): PlannedRun {
+  // A run in memory has no directory and no report, so the fields that only describe a stored run stay empty.
+  const plan = toTestPlan(scenario, {
+    runId: 'simulation',
+    targetName: target.name,
+    runtime: 'sim',
+    started: '',
+    command: '',
+    versions: { splitbrain: '', node: process.versions.node },
+  });
+  return {
+    plan,
+    target,
+    workload: findWorkload(target, scenario.workload),
+    nemesis: listScheduledFamilies(scenario.faults, families),
+    schedule: scenario.faults,
+    families,
+    operations: scenario.operations,
+    final: scenario.final,
+  };
+}
+
+function planCluster({ seed, settings }: Scenario, { plan, target, nemesis }: PlannedRun): ClusterPlan {
+  return {
+    runId: plan.runId,
+    ...clusterNodes(plan, target, collectAbilities(nemesis)),
+    seed,
+    settings,
+    directory: '',
+    progress: () => undefined,
+  };
+}
+
+/** The checkers that stop the run at its first violation. A known failure must not stop it, as a new one may follow. */
+function listStoppingCheckers(
+  { failFast, known }: Scenario,
+  { target, workload, plan }: PlannedRun,
+): readonly Checker[] {
+  return failFast === true && known === undefined ? selectStoppingCheckers(target, workload, plan) : [];
+}
+
 export interface Judgement extends Omit<RunJudgement, 'problems'> {
-  /** Failures of the harness, one sentence each. */
+  /** The failures of the harness, one sentence each. */
   readonly problems: readonly string[];
 }
 
-/** Checks a run as `splitbrain test` does. The time limit is for each checker. */
+/** Checks a run as `splitbrain test` does. Each checker gets `timeoutMs`. */
 export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
   const logs = downgradeExpectedErrors(run.logs, run.faults);
   const checkers = listCheckers(testbed, findWorkload(testbed.target, run.plan.workload));
   const checks = await checkHere({ ...run, logs }, testbed.target, checkers, timeoutMs);
   const plan = { ...run.plan, final: run.scenario.final };
-  const judged = judgeRun({ ...run, plan, target: testbed.target, checks });
-  return { ...judged, problems: judged.problems.map(formatProblem) };
+  const judgement = judgeRun({ ...run, plan, target: testbed.target, checks });
+  return { ...judgement, problems: judgement.problems.map(formatProblem) };
 }

@@ -1,71 +1,101 @@
 /**
- * A running application as it was after `setup`, and the way back there: the data of its services, its users, and the
- * `state` of its clients. The memory of its instances cannot be taken back.
+ * Takes a running application back to its state after `setup`, so that kept-cluster.ts can use it for another run
+ * without a new start. A snapshot restores the data in the application's databases, its test users, and the `state`
+ * object that its clients share. It cannot restore what the application's instances keep in memory.
  */
 import { HarnessError, UsageError, ignoreErrors } from '../../base/errors.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
 import { ChangeLog } from '../../databases/change-log.ts';
 
 export interface Snapshot {
-  /** Returns the table of each row that had changed, in order. Undefined if the data could not be restored. */
+  /**
+   * Undoes all changes since the snapshot. Returns a label for each changed row, sorted, so that the caller can compare
+   * the effects of two runs. The label names the row's service and table. Undefined if the data could not be restored.
+   */
   restore(): Promise<string[] | undefined>;
   close(): Promise<void>;
 }
 
-/** Undefined if a service has no log of changes, or if that cannot be opened. */
+/** Undefined unless every service of the application is a database whose changes can be logged and undone. */
 export async function takeSnapshot(system: SystemAccess): Promise<Snapshot | undefined> {
-  const ignoreRefusal = ignoreErrors(HarnessError, UsageError);
-  const services = system.databases?.() ?? [];
-  const log = await ChangeLog.open(services).catch(ignoreRefusal);
-  const start = await log?.mark().catch(ignoreRefusal);
-  const isWhole = log?.unlogged.length === 0 && services.length === system.application?.services.length;
-  if (log === undefined || start === undefined || !isWhole) return log?.close().then(() => undefined);
+  const ignoreExpectedErrors = ignoreErrors(HarnessError, UsageError);
+  const databases = system.databases?.() ?? [];
+  const log = await ChangeLog.open(databases).catch(ignoreExpectedErrors);
+  if (log === undefined) return undefined;
+  const startMark = await log.mark().catch(ignoreExpectedErrors);
+  const logsEveryService =
+    log.unlogged.length === 0 && databases.length === system.application?.services.length;
+  if (startMark === undefined || !logsEveryService) {
+    await log.close();
+    return undefined;
+  }
   const restoreUsers = system.users.mark();
-  const restoreState = markDeeply(system.access(system.entries[0], 0).state);
+  // All clients share one `state`, so the access of client 0 at any node leads to it.
+  const restoreState = snapshotDeeply(system.access(system.entries[0], 0).state);
   const restore = async (): Promise<string[]> => {
-    const changes = await log.read(start);
-    await log.undo(start);
+    const changes = await log.read(startMark);
+    await log.undo(startMark);
     restoreUsers();
     restoreState();
     return changes.map(({ service, table }) => `${service} ${table}`).sort();
   };
-  return { restore: () => restore().catch(ignoreRefusal), close: () => log.close() };
+  return { restore: () => restore().catch(ignoreExpectedErrors), close: () => log.close() };
 }
 
 /**
- * Returns a function that restores plain objects, arrays, maps and sets in place, because the target may refer
- * to them. Other objects, such as users and drivers, stay as they are.
+ * Returns a function that restores all plain objects, arrays, maps and sets that can be reached from `root`. It
+ * restores them in place, because the target may hold references to them. Instances of other classes, such as users
+ * and database drivers, stay as they are.
  */
-export function markDeeply(root: object): () => void {
-  const restores: (() => void)[] = [];
-  const found = new Set<unknown>([root]);
-  for (const value of found) {
-    let parts: unknown[] = [];
-    if (value instanceof Map || value instanceof Set) {
-      const entries = [...(value as Map<unknown, unknown>).entries()];
-      parts = entries.map(([, part]) => part);
-      restores.push(() => {
-        value.clear();
-        for (const [key, part] of entries)
-          if (value instanceof Map) value.set(key, part);
-          else value.add(part);
-      });
-    } else if (Array.isArray(value) || isPlain(value)) {
-      const fields = { ...value };
-      parts = Object.values(fields);
-      restores.push(() => {
-        if (Array.isArray(value)) value.length = 0;
-        for (const name of Object.keys(value)) Reflect.deleteProperty(value, name);
-        Object.assign(value, fields);
-      });
-    }
-    for (const part of parts) found.add(part);
+function snapshotDeeply(root: object): () => void {
+  const snapshots: ShallowSnapshot[] = [];
+  // The loop also visits the values that it adds to the set. Each is visited once, so cycles do no harm.
+  const reachable = new Set<unknown>([root]);
+  for (const value of reachable) {
+    const snapshot = snapshotShallowly(value);
+    if (snapshot === undefined) continue;
+    snapshots.push(snapshot);
+    for (const child of snapshot.children) reachable.add(child);
   }
   return () => {
-    for (const restore of restores) restore();
+    for (const { restore } of snapshots) restore();
   };
 }
 
-function isPlain(value: unknown): value is object {
+/** The values that one container holds, and a function that puts them back into it. */
+interface ShallowSnapshot {
+  readonly children: readonly unknown[];
+  readonly restore: () => void;
+}
+
+/** Undefined if the value is not a plain object, an array, a map or a set. */
+function snapshotShallowly(value: unknown): ShallowSnapshot | undefined {
+  if (value instanceof Map) {
+    const copy = new Map<unknown, unknown>(value);
+    const restore = (): void => {
+      value.clear();
+      for (const [key, child] of copy) value.set(key, child);
+    };
+    return { children: [...copy.values()], restore };
+  }
+  if (value instanceof Set) {
+    const children = [...(value as Set<unknown>)];
+    const restore = (): void => {
+      value.clear();
+      for (const child of children) value.add(child);
+    };
+    return { children, restore };
+  }
+  if (!Array.isArray(value) && !isPlainObject(value)) return undefined;
+  const fields = { ...value };
+  const restore = (): void => {
+    if (Array.isArray(value)) value.length = 0;
+    for (const name of Object.keys(value)) Reflect.deleteProperty(value, name);
+    Object.assign(value, fields);
+  };
+  return { children: Object.values(fields), restore };
+}
+
+function isPlainObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }

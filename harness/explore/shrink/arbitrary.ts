@@ -1,97 +1,120 @@
 /**
- * Scenarios for fast-check: generated from its random source, and shrunk pass by pass (simplify/). Shrinking continues
- * from the last accepted step rather than from the beginning. When no simpler scenario fails any more, all passes are
- * tried again under other seeds. Runs are short by then, so that is cheap.
+ * A fast-check arbitrary for scenarios (complete descriptions of simulated runs). Its main job is to decide which
+ * simpler scenarios, the *candidates*, fast-check tries for a failing scenario, and in which order. shrink.ts and
+ * `clusterProperty` use it.
+ *
+ * The candidates come from *passes* (simplify/), each of which knows one way to simplify. A *round* goes through all
+ * passes once. Each round makes finer cuts and tries more seeds than the round before. It can afford that, because the
+ * earlier rounds have made the runs short. When a candidate fails, shrinking continues from the same place in the same
+ * pass, and not from the beginning.
+ *
+ * A round can begin with *guesses*: small excerpts around the checker's evidence (zoom.ts). A guess that fails is such
+ * a large jump that the rounds start over.
  */
 import fc from 'fast-check';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { countPorted } from './simplify/faults.ts';
-import { REMOVALS, passes, type Cursor, type Manner, type Rules } from './simplify/index.ts';
-import { isSimpler, isSmallStep, stepsOf } from './size.ts';
-import { type Leads, scheduleTries } from './zoom.ts';
+import { countPortabilityGain } from './simplify/faults.ts';
+import { PASSES, REMOVING_PASSES, type PassKind } from './simplify/index.ts';
+import type { Cursor, PassRules } from './simplify/pass.ts';
+import { countListed, isSimpler, isSmallGain } from './size.ts';
+import { type ZoomGuesses, scheduleTries } from './zoom.ts';
 
-/** The effort of one round of all passes. */
 interface Round {
-  /** The most parts into which a list is split. */
+  /** The guesses before the passes may cost as much as this many repetitions of the scenario. */
+  readonly guessEffort: number;
+  /** The most parts into which a pass splits a list. */
   readonly partsMax: number;
   /**
-   * Number of other seeds under which each candidate is tried. The order of messages, elections and timeouts come from
-   * the seed, so a bug that does not show under one seed may show under another. The size of a scenario ignores its
-   * seed, so shrinking still ends.
+   * By the kind of its pass: under how many seeds besides its own a candidate is tried. The order of messages and
+   * timeouts comes from the seed, so a bug that does not show under one seed may show under another.
    */
-  readonly seeds: Readonly<Record<Manner, number>>;
-  /** The `tidy` passes skip a scenario with more operations and faults than this. */
-  readonly tidyMax: number;
+  readonly otherSeeds: Readonly<Record<PassKind, number>>;
+  /** The cosmetic passes skip a scenario that lists more operations and faults than this. */
+  readonly cosmeticMax: number;
   /** Whether candidates that remove only a few operations, or a little time, wait for the next round. */
-  readonly skipsSmallSteps?: boolean;
-  /** The effort for leads, which come before the passes, in repetitions of the scenario. */
-  readonly leads: number;
+  readonly skipsSmallGains?: boolean;
 }
 
-/** The budget may last for only a few dozen long runs. The first round spends those on the steps that remove most. */
+/** The budget may last for only a few dozen long runs. The first round spends them on the largest removals. */
 const ROUNDS: readonly Round[] = [
-  { leads: 4, partsMax: 8, seeds: { bold: 0, plain: 0, tidy: 0 }, tidyMax: 0, skipsSmallSteps: true },
-  { leads: 16, partsMax: 16, seeds: { bold: 2, plain: 0, tidy: 0 }, tidyMax: 0 },
-  { leads: 48, partsMax: 16, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 6 },
-  { leads: 0, partsMax: Infinity, seeds: { bold: 12, plain: 0, tidy: 0 }, tidyMax: 6 },
-  { leads: 0, partsMax: Infinity, seeds: { bold: 12, plain: 4, tidy: 0 }, tidyMax: 12 },
-  { leads: 0, partsMax: Infinity, seeds: { bold: 40, plain: 12, tidy: 2 }, tidyMax: 30 },
-  { leads: 0, partsMax: Infinity, seeds: { bold: 100, plain: 40, tidy: 12 }, tidyMax: Infinity },
+  {
+    guessEffort: 4,
+    partsMax: 8,
+    otherSeeds: { coarse: 0, fine: 0, cosmetic: 0 },
+    cosmeticMax: 0,
+    skipsSmallGains: true,
+  },
+  { guessEffort: 16, partsMax: 16, otherSeeds: { coarse: 2, fine: 0, cosmetic: 0 }, cosmeticMax: 0 },
+  { guessEffort: 48, partsMax: 16, otherSeeds: { coarse: 12, fine: 4, cosmetic: 0 }, cosmeticMax: 6 },
+  { guessEffort: 0, partsMax: Infinity, otherSeeds: { coarse: 12, fine: 0, cosmetic: 0 }, cosmeticMax: 6 },
+  { guessEffort: 0, partsMax: Infinity, otherSeeds: { coarse: 12, fine: 4, cosmetic: 0 }, cosmeticMax: 12 },
+  { guessEffort: 0, partsMax: Infinity, otherSeeds: { coarse: 40, fine: 12, cosmetic: 2 }, cosmeticMax: 30 },
+  {
+    guessEffort: 0,
+    partsMax: Infinity,
+    otherSeeds: { coarse: 100, fine: 40, cosmetic: 12 },
+    cosmeticMax: Infinity,
+  },
 ];
-/** The first rounds, which try few seeds. */
-const HASTY_ROUNDS = 2;
-/** The budget for one candidate over all its seeds. A long scenario is tried under fewer seeds. */
-const COST_MAX = { simulatedMs: 200_000, operations: 2000 };
+/** The rounds that try hardly any other seeds. */
+const EARLY_ROUNDS = ROUNDS.slice(0, 2);
+/** What one candidate may cost over all its seeds. So a long candidate is tried under fewer seeds. */
+const CANDIDATE_BUDGET = { simulatedMs: 200_000, operations: 2000 };
+/** Where runs are costly, a candidate gets one other seed for this many operations and faults that it lists. */
+const LISTED_PER_SEED = 2;
+/**
+ * Within a round, guesses are tried again once the scenario's cost has fallen below this share of what it was at the
+ * last guesses. After a smaller gain, the new guesses would resemble those that have passed already.
+ */
+const GUESS_AGAIN_SHARE = 0.6;
+/** The largest integer that fast-check's random source returns. */
+const SEED_MAX = 0x7fff_ffff;
 
-/** A scenario's leads are tried at once if it costs less than this share of the last one whose leads were tried. */
-const FRESH_LEADS = 0.6;
-
-/** Progress of shrinking. fast-check hands it back with the accepted scenario. */
+/** Where a candidate came from. fast-check hands it back, as the context, when it shrinks that candidate further. */
 interface ShrinkPosition {
-  readonly round: number;
-  readonly pass: number;
+  readonly roundIndex: number;
+  readonly passIndex: number;
   readonly cursor: Cursor;
-  /** The cost of the last scenario whose leads were tried. */
-  readonly followed?: number;
+  /** The estimated cost of the last scenario whose guesses were tried. */
+  readonly guessedCost?: number;
 }
 
-const BEGINNING: ShrinkPosition = { round: 0, pass: 0, cursor: [] };
+const BEGINNING: ShrinkPosition = { roundIndex: 0, passIndex: 0, cursor: [] };
 
-export interface TestbedRules extends Omit<Rules, 'partsMax' | 'finalOperations'> {
-  /** Only where runs are costly: the most other seeds for a candidate. */
-  readonly seedsMax?: number;
-  /** A list of at most this many operations and faults only loses some of them. Default: it is tidied too. */
-  readonly fewSteps?: number;
-  /** The cost of a run whose leads have been tried already. */
-  readonly followed?: number | undefined;
-  /** Whether only the first rounds are made. */
-  readonly isHasty?: boolean;
-  /** Tells of the run of the scenario that is being shrunk. Without it, there are no leads. */
+export interface ShrinkRules extends Omit<PassRules, 'partsMax' | 'finalOperations'> {
+  /** The most other seeds for a candidate. Present only for servers and applications, whose runs are costly. */
+  readonly otherSeedsMax?: number;
+  /** A scenario that lists at most this many operations and faults gets only `REMOVING_PASSES`. Default: all passes. */
+  readonly removalsOnlyMax?: number;
+  /** The estimated cost of a run whose guesses the caller has tried already. */
+  readonly guessedCost?: number | undefined;
+  /** Whether to stop before the rounds that try many seeds. */
+  readonly onlyEarlyRounds?: boolean;
+  /** Describes the run of the scenario that is being shrunk. Without this function, there are no guesses. */
   readonly describeRun?: () => FailingRun;
 }
 
 export interface FailingRun {
+  /** The number of client operations in the run, including the final operations that follow the faults. */
   readonly operations: number;
-  readonly leads: Leads | undefined;
+  readonly guesses: ZoomGuesses | undefined;
 }
 
-export type Draw = (seed: number) => Scenario;
-
 export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
-  readonly #draw: Draw;
-  readonly #rules: TestbedRules;
-  readonly #goesOn: () => boolean;
+  readonly #createScenario: (seed: number) => Scenario;
+  readonly #rules: ShrinkRules;
+  readonly #shouldContinue: () => boolean;
 
-  /** `goesOn` is asked before each step of shrinking whether there is time left. */
-  constructor(draw: Draw, rules: TestbedRules, goesOn: () => boolean) {
+  /** @param shouldContinue is asked before each candidate. If it returns false, there are no more candidates. */
+  constructor(createScenario: (seed: number) => Scenario, rules: ShrinkRules, shouldContinue: () => boolean) {
     super();
-    this.#draw = draw;
+    this.#createScenario = createScenario;
     this.#rules = rules;
-    this.#goesOn = goesOn;
+    this.#shouldContinue = shouldContinue;
   }
 
   generate(random: fc.Random): fc.Value<Scenario> {
-    return new fc.Value(this.#draw(random.nextInt(0, 0x7fff_ffff)), BEGINNING);
+    return new fc.Value(this.#createScenario(random.nextInt(0, SEED_MAX)), BEGINNING);
   }
 
   canShrinkWithoutContext(value: unknown): value is Scenario {
@@ -99,65 +122,91 @@ export class ScenarioArbitrary extends fc.Arbitrary<Scenario> {
   }
 
   shrink(value: Scenario, context?: unknown): fc.Stream<fc.Value<Scenario>> {
-    return fc.stream(this.#simpler(value, (context as ShrinkPosition | undefined) ?? BEGINNING));
+    const position = (context as ShrinkPosition | undefined) ?? BEGINNING;
+    return fc.stream(this.#listCandidates(value, position)).takeWhile(() => this.#shouldContinue());
   }
 
-  /** All passes once in each round that is left, starting from the last accepted step. */
-  *#simpler(scenario: Scenario, place: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
-    const { seedsMax, fewSteps = -1, processes } = this.#rules;
-    const isCostly = seedsMax !== undefined;
-    const run = this.#rules.describeRun?.();
-    const finalOperations = (run?.operations ?? 0) - (scenario.operations?.length ?? Infinity);
-    const isFew = scenario.operations !== undefined && stepsOf(scenario) <= fewSteps;
-    const rounds = this.#rules.isHasty === true ? ROUNDS.slice(0, HASTY_ROUNDS) : ROUNDS;
-    let followed = place.followed ?? this.#rules.followed ?? Infinity;
-    for (const [round, { leads, partsMax, seeds, tidyMax, skipsSmallSteps }] of rounds.entries()) {
-      if (round < place.round) continue;
-      // After a small step, the leads resemble those that have missed already.
-      if (run?.leads && (round > place.round || run.leads.cost < FRESH_LEADS * followed)) {
-        followed = run.leads.cost;
-        for (const lead of scheduleTries(run.leads, round > place.round ? leads : ROUNDS[0].leads)) {
-          if (!this.#goesOn()) return;
-          if (isSimpler(lead, scenario)) yield new fc.Value(lead, { ...BEGINNING, followed });
-        }
+  /** The candidates of all rounds that remain after this position. */
+  *#listCandidates(scenario: Scenario, position: ShrinkPosition): Generator<fc.Value<Scenario>, void> {
+    const { guesses, operations = 0 } = this.#rules.describeRun?.() ?? {};
+    // This is negative, and so means none, if the run is not described or its operations are generated.
+    const finalOperations = operations - (scenario.operations?.length ?? Infinity);
+    const rounds = this.#rules.onlyEarlyRounds === true ? EARLY_ROUNDS : ROUNDS;
+    let guessedCost = position.guessedCost ?? this.#rules.guessedCost ?? Infinity;
+
+    for (const [roundIndex, round] of rounds.entries()) {
+      if (roundIndex < position.roundIndex) continue;
+      const isNewRound = roundIndex > position.roundIndex;
+      if (guesses && (isNewRound || guesses.cost < GUESS_AGAIN_SHARE * guessedCost)) {
+        guessedCost = guesses.cost;
+        const { guessEffort } = isNewRound ? round : ROUNDS[0];
+        for (const guess of scheduleTries(guesses, guessEffort))
+          if (isSimpler(guess, scenario)) yield new fc.Value(guess, { ...BEGINNING, guessedCost });
       }
-      const rules = { ...this.#rules, partsMax, finalOperations };
-      for (let turn = 0; turn <= passes.length; turn++) {
-        const index = (place.pass + turn) % passes.length;
-        const [pass, manner] = passes[index];
-        if (manner === 'tidy' && stepsOf(scenario) > tidyMax) continue;
-        if (isFew && !REMOVALS.includes(pass)) continue;
-        const from = turn === 0 && round === place.round ? place.cursor : [];
-        for (const { scenario: candidate, cursor = [] } of pass(scenario, from, rules)) {
-          const ported = countPorted(candidate, scenario, processes);
-          if (ported < 0 || (ported === 0 && !isSimpler(candidate, scenario))) continue;
-          // After a step that only saves a little time, all candidates that have passed would be run again.
-          const onlySavesTime = isCostly && manner !== 'tidy' && stepsOf(candidate) === stepsOf(scenario);
-          if ((skipsSmallSteps === true || onlySavesTime) && isSmallStep(candidate, scenario)) continue;
-          const worth = isCostly ? Math.min(seedsMax, countWorthySeeds(candidate)) : Infinity;
-          for (const seed of seedsFor(candidate, Math.min(worth, seeds[manner]))) {
-            if (!this.#goesOn()) return;
-            yield new fc.Value({ ...candidate, seed }, { round, pass: index, cursor, followed });
-          }
+
+      const passRules = { ...this.#rules, partsMax: round.partsMax, finalOperations };
+      // The loop wraps around and ends with the pass at which it began, because it may have begun in mid-pass.
+      for (let offset = 0; offset <= PASSES.length; offset++) {
+        const passIndex = (position.passIndex + offset) % PASSES.length;
+        if (!this.#shouldApply(passIndex, scenario, round)) continue;
+        const { pass, kind } = PASSES[passIndex];
+        const startCursor = offset === 0 && !isNewRound ? position.cursor : [];
+        for (const { scenario: candidate, cursor = [] } of pass(scenario, startCursor, passRules)) {
+          if (!this.#isWorthTrying(candidate, scenario, kind, round)) continue;
+          for (const seed of this.#listSeeds(candidate, round.otherSeeds[kind]))
+            yield new fc.Value({ ...candidate, seed }, { roundIndex, passIndex, cursor, guessedCost });
         }
       }
     }
   }
+
+  #shouldApply(passIndex: number, scenario: Scenario, round: Round): boolean {
+    const { pass, kind } = PASSES[passIndex];
+    const listed = countListed(scenario);
+    if (kind === 'cosmetic' && listed > round.cosmeticMax) return false;
+    const { removalsOnlyMax = -Infinity } = this.#rules;
+    const allowsOnlyRemovals = scenario.operations !== undefined && listed <= removalsOnlyMax;
+    return !allowsOnlyRemovals || REMOVING_PASSES.includes(pass);
+  }
+
+  #isWorthTrying(candidate: Scenario, scenario: Scenario, kind: PassKind, round: Round): boolean {
+    // Having fewer faults that real processes cannot replay counts for more than any other simplification.
+    const portabilityGain = countPortabilityGain(candidate, scenario, this.#rules.processes);
+    const isProgress = portabilityGain === 0 ? isSimpler(candidate, scenario) : portabilityGain > 0;
+    if (!isProgress) return false;
+    // After any accepted candidate, the candidates that have passed are run again. Where runs are costly, saving a
+    // little simulated time is not worth that.
+    const onlySavesTime = kind !== 'cosmetic' && countListed(candidate) === countListed(scenario);
+    const needsLargeGain = round.skipsSmallGains === true || (this.#hasCostlyRuns && onlySavesTime);
+    return !(needsLargeGain && isSmallGain(candidate, scenario));
+  }
+
+  get #hasCostlyRuns(): boolean {
+    return this.#rules.otherSeedsMax !== undefined;
+  }
+
+  /** The candidate's own seed, and then up to `wanted` of the seeds "1", "2", and so on. */
+  #listSeeds(candidate: Scenario, wanted: number): string[] {
+    const { otherSeedsMax } = this.#rules;
+    const useful =
+      otherSeedsMax === undefined ? Infinity : Math.min(otherSeedsMax, countUsefulSeeds(candidate));
+    const count = Math.min(wanted, useful, countAffordableSeeds(candidate));
+    const otherSeeds = Array.from({ length: count }, (_, index) => String(index + 1));
+    return [candidate.seed, ...otherSeeds.filter((seed) => seed !== candidate.seed)];
+  }
 }
 
-/** A seed changes how steps meet. So the fewer steps a candidate has, the less another seed can change. */
-function countWorthySeeds(candidate: Scenario): number {
+/** A seed changes how operations and faults interleave. The fewer a candidate has, the less another seed can change. */
+function countUsefulSeeds(candidate: Scenario): number {
   if (candidate.operations === undefined) return Infinity;
-  return candidate.operations.length === 0 ? 0 : Math.floor(stepsOf(candidate) / 2);
+  return candidate.operations.length === 0 ? 0 : Math.floor(countListed(candidate) / LISTED_PER_SEED);
 }
 
-/** The seeds to try: the scenario's own, and up to `wanted` others as far as COST_MAX allows. */
-function seedsFor({ seed, timeLimitMs, operations }: Scenario, wanted: number): string[] {
-  const cost = Math.max(
-    timeLimitMs / COST_MAX.simulatedMs,
-    (operations?.length ?? COST_MAX.operations) / COST_MAX.operations,
+/** How many seeds besides its own fit into a candidate's budget. Generated operations use up the whole budget. */
+function countAffordableSeeds({ timeLimitMs, operations }: Scenario): number {
+  const budgetSharePerRun = Math.max(
+    timeLimitMs / CANDIDATE_BUDGET.simulatedMs,
+    operations === undefined ? 1 : operations.length / CANDIDATE_BUDGET.operations,
   );
-  const count = Math.min(wanted, Math.floor(1 / cost) - 1);
-  const others = Array.from({ length: Math.max(0, count) }, (_, index) => String(index + 1));
-  return [seed, ...others.filter((other) => other !== seed)];
+  return Math.max(0, Math.floor(1 / budgetSharePerRun) - 1);
 }

@@ -1,35 +1,42 @@
 /**
- * The size of a scenario, by which shrinking compares candidates. Removing something counts for more than making it
- * smaller. Every step of shrinking must reduce the size, so shrinking always ends.
+ * The measures by which shrinking compares scenarios (descriptions of runs) and the runs that they produce:
+ *
+ * - `isSimpler` orders scenarios by what they plan. Each accepted candidate must be simpler, so shrinking always ends.
+ * - `countPerformed` counts what a run has done. That can be less than its scenario plans, because a run may stop at
+ *   its failure. The user sees these counts, so the result of shrinking must not exceed those of the original run.
+ * - `estimateCost` predicts the effort of simulating a scenario, so that cheap candidates can get more tries.
  */
 import { sum } from '../../base/collections.ts';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
-import type { LateRule, SimSettings } from '../../simulator/options.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
 import { plansRemoval } from '../../run/phases/audit/plan.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { LateRule, SimSettings } from '../../simulator/options.ts';
 
-/** A step that leaves more than this share of the operations and of the time is small. */
-const SMALL_STEP = 0.9;
+/** A candidate that keeps more than this share of the operations, and of the time, has gained little. */
+const SMALL_GAIN_KEPT_SHARE = 0.9;
+/** Costs are counted in operations. These are the costs of a run's start and end, and of each simulated second. */
+const COST = { perRun: 30, perSecond: 10 };
+/** Sizes are whole numbers. Numbers in a scenario are counted in thousandths, so that a share such as 0.25 counts. */
+const THOUSANDTHS = 1000;
+/** The size of one setting of the simulator, such as the latency or the rate of loss. */
+const SETTING_SIZE = { off: 0, constant: 1, distribution: 2 };
 
-/** What a simulated run costs apart from its operations, in operations: its start and end, and each second. */
-const COST = { run: 30, second: 10 };
-
-interface Evaluated {
+interface FinishedRun {
   readonly scenario: Scenario;
   readonly outcome: { readonly operations: number; readonly faults: readonly string[] };
 }
 
-/** What a run has done. A run that stops at its failure does less than its scenario plans. */
+/** The numbers of client operations and of faults that a run has performed. */
 export interface Performed {
   readonly operations: number;
   readonly faults: number;
 }
 
-/** A process that died has counted nothing, so its scenario stands in. */
-export function countPerformed({ scenario, outcome }: Evaluated): Performed {
+/** A run whose process died has counted nothing. The numbers that its scenario lists are used instead. */
+export function countPerformed({ scenario, outcome }: FinishedRun): Performed {
   const { operations, faults } = outcome;
   return operations === 0 && faults.length === 0
     ? { operations: scenario.operations?.length ?? 0, faults: scenario.faults.length }
@@ -37,109 +44,124 @@ export function countPerformed({ scenario, outcome }: Evaluated): Performed {
 }
 
 /**
- * Whether a run has done more than the limit. There is one exception: a race that load has caused without any fault may
- * need a delay to show among fewer operations. Leads add that delay (leads.ts).
+ * Whether a run has performed more operations or more faults than the limit. One added fault is allowed: a race that
+ * load has caused without any fault may need a delay to show among fewer operations. guesses.ts adds that delay.
  */
-export function exceeds(run: Evaluated, limit: Performed): boolean {
+export function exceedsLimit(run: FinishedRun, limit: Performed): boolean {
   const { operations, faults } = countPerformed(run);
-  const isDelay = ({ plan }: ScheduledFault): boolean =>
-    plan.family === 'slow-link' || (plan.family === 'statements' && plan.kind === 'delay');
-  const widensRace = faults === 1 && operations < limit.operations && run.scenario.faults.every(isDelay);
-  // Nothing has counted the generated operations of a process that died.
-  const hasMoreOperations = limit.operations > 0 && operations > limit.operations;
-  return hasMoreOperations || (faults > limit.faults && !widensRace);
+  // A limit of 0 operations comes from a run whose process died, so the true number is unknown.
+  if (limit.operations > 0 && operations > limit.operations) return true;
+  const hasSingleDelay = faults === 1 && run.scenario.faults.every(isDelay);
+  const tradesLoadForDelay = hasSingleDelay && operations < limit.operations;
+  return faults > limit.faults && !tradesLoadForDelay;
 }
 
-/** Whether the candidate keeps all faults, and removes only a little of the operations and the time. */
-export function isSmallStep(candidate: Scenario, scenario: Scenario): boolean {
-  const left = Math.min(
-    candidate.timeLimitMs / scenario.timeLimitMs,
-    (stepsOf(candidate) + 1) / (stepsOf(scenario) + 1),
-  );
-  return candidate.faults.length === scenario.faults.length && left > SMALL_STEP && left < 1;
-}
-
-/** Whether `a` is simpler than `b`: smaller in the first dimension in which they differ. Seeds do not count. */
-export function isSimpler(a: Scenario, b: Scenario): boolean {
-  const left = sizeOf(a);
-  for (const [index, right] of sizeOf(b).entries()) {
-    const own = left[index] ?? 0;
-    if (own !== right) return own < right;
-  }
-  return false;
+function isDelay({ plan }: ScheduledFault): boolean {
+  return plan.family === 'slow-link' || (plan.family === 'statements' && plan.kind === 'delay');
 }
 
 /**
- * Whether a run has done less than the given one, or on fewer nodes. The scenarios cannot tell: to drop what was
- * planned for the time after the failure removes nothing from the run.
+ * Whether a run has used fewer nodes, operations or faults than the original run. The two scenarios cannot tell that,
+ * because dropping what was planned for the time after the failure removes nothing from the run.
  */
-export function isSmaller(run: Evaluated, given: Scenario, before: Performed): boolean {
-  // A process that died has counted no operations.
-  if (before.operations === 0 && run.scenario.timeLimitMs < given.timeLimitMs) return true;
+export function hasDoneLess(run: FinishedRun, original: Scenario, originalCounts: Performed): boolean {
+  // If the original run killed its process, its operations were not counted, and a shorter time has to stand in.
+  if (originalCounts.operations === 0 && run.scenario.timeLimitMs < original.timeLimitMs) return true;
+  if (run.scenario.nodes.length < original.nodes.length) return true;
   const { operations, faults } = countPerformed(run);
-  return (
-    run.scenario.nodes.length < given.nodes.length || operations < before.operations || faults < before.faults
+  return operations < originalCounts.operations || faults < originalCounts.faults;
+}
+
+/** Whether the candidate keeps all faults, and removes only a little of the operations or of the time. */
+export function isSmallGain(candidate: Scenario, scenario: Scenario): boolean {
+  if (candidate.faults.length !== scenario.faults.length) return false;
+  const keptShare = Math.min(
+    candidate.timeLimitMs / scenario.timeLimitMs,
+    // Adding 1 avoids a division by 0.
+    (countListed(candidate) + 1) / (countListed(scenario) + 1),
   );
+  return keptShare > SMALL_GAIN_KEPT_SHARE && keptShare < 1;
 }
 
-/** The optional phases after the schedule. */
-export function countPhases(scenario: Scenario): number {
-  return [scenario.progressLimitMs > 0, scenario.audit !== undefined, plansRemoval(scenario)].filter(Boolean)
-    .length;
+/** Whether `a` is smaller than `b` in the first dimension of `measureSize` in which they differ. */
+export function isSimpler(a: Scenario, b: Scenario): boolean {
+  const sizeA = measureSize(a);
+  const sizeB = measureSize(b);
+  const dimension = sizeA.findIndex((size, index) => size !== sizeB[index]);
+  return dimension >= 0 && sizeA[dimension] < sizeB[dimension];
 }
 
-/** The dimensions, most important first. All are whole numbers of at least 0. */
-export function sizeOf(scenario: Scenario): readonly number[] {
-  const { operations = [], faults, rarePaths } = scenario;
-  const choices = choicesOf(scenario).map(([, entries]) => entries);
-  return [
-    scenario.nodes.length + (scenario.spares?.length ?? 0),
-    faults.length,
-    // Generated operations count as infinitely many.
-    scenario.operations === undefined ? Number.MAX_SAFE_INTEGER : operations.length,
-    countPhases(scenario),
-    Number(scenario.pollsOnce !== true),
-    Math.ceil(scenario.rate ?? 0),
-    scenario.concurrency + sum(operations.map(({ thread }) => thread)),
-    sum(choices.map((entries) => 1 + Object.keys(entries).length)),
-    numbersIn(choices) + (rarePaths === undefined ? 0 : 1 + numbersIn(rarePaths)),
-    sizeOfSettings(scenario.settings),
-    sum(faults.map(({ plan, trigger }) => sizeOfPlan(plan) + (trigger === undefined ? 0 : 1))),
-    sum(listTimes(scenario).map((ms) => Math.round(ms * NANOS_PER_MS))),
-    sum(faults.map(({ plan }) => numbersIn(plan.parameters))),
-    sum(operations.map(({ key, value }) => numbersIn([key ?? null, value]))),
+/**
+ * The size of a scenario in each dimension, the most important first. Removing something counts for more than making it
+ * smaller. All sizes are whole numbers of at least 0, so they cannot fall for ever. The seed does not count.
+ */
+function measureSize(scenario: Scenario): number[] {
+  const { operations = [], faults, rarePaths, settings } = scenario;
+  const optionalObjects = listOptionalObjects(scenario).map(({ value }) => value);
+  return Object.values({
+    nodes: scenario.nodes.length + (scenario.spares?.length ?? 0),
+    faults: faults.length,
+    // Any list of operations is simpler than operations that the workload generates.
+    operations: scenario.operations === undefined ? Number.MAX_SAFE_INTEGER : operations.length,
+    phases: countPhases(scenario),
+    repeatedPolls: Number(scenario.pollsOnce !== true),
+    rate: Math.ceil(scenario.rate ?? 0),
+    clients: scenario.concurrency + sum(operations.map(({ thread }) => thread)),
+    optionalFields: sum(optionalObjects.map((object) => 1 + Object.keys(object).length)),
+    optionalNumbers: sumNumbers(optionalObjects) + (rarePaths === undefined ? 0 : 1 + sumNumbers(rarePaths)),
+    settings: measureSettings(settings),
+    faultComplexity: sum(
+      faults.map(({ plan, trigger }) => measureFaultPlan(plan) + (trigger === undefined ? 0 : 1)),
+    ),
+    times: sum(listTimes(scenario).map((ms) => Math.round(ms * NANOS_PER_MS))),
+    faultNumbers: sum(faults.map(({ plan }) => sumNumbers(plan.parameters))),
+    operationNumbers: sum(operations.map(({ key, value }) => sumNumbers([key ?? null, value]))),
     // 6 is easier to read than 5.7959.
-    sum(leavesOf(scenario.settings).map((leaf) => String(leaf).length)),
-  ];
+    settingDigits: sum(listLeaves(settings).map((leaf) => String(leaf).length)),
+  });
 }
 
-/** A rough cost of simulating the scenario. It is not measured, so shrinking takes the same path on any machine. */
+/** How many of the optional phases after the faults the scenario has: progress, the audit, and the audit's removal. */
+export function countPhases(scenario: Scenario): number {
+  const phases = [scenario.progressLimitMs > 0, scenario.audit !== undefined, plansRemoval(scenario)];
+  return phases.filter(Boolean).length;
+}
+
+/**
+ * The rough cost of simulating the scenario, in operations. It is computed and not measured, so that shrinking takes
+ * the same path on any machine.
+ *
+ * @param operationCount by default the length of the list, or an estimate from the rate if there is no list
+ */
 export function estimateCost(
   { operations, rate = 0, timeLimitMs }: Scenario,
-  count = operations?.length,
+  operationCount = operations?.length,
 ): number {
   const seconds = timeLimitMs / 1000;
-  return COST.run + COST.second * seconds + (count ?? rate * seconds);
+  return COST.perRun + COST.perSecond * seconds + (operationCount ?? rate * seconds);
 }
 
-/** The number of operations and faults that a scenario lists. Generated operations are not listed. */
-export function stepsOf({ operations = [], faults }: Scenario): number {
+/** The number of operations and faults that a scenario lists. Operations that the workload generates do not count. */
+export function countListed({ operations = [], faults }: Scenario): number {
   return operations.length + faults.length;
 }
 
-/** The optional objects of a scenario, such as `options`. They are found by shape, so new ones need no code here. */
-export function choicesOf({ settings: _settings, ...fields }: Scenario): [string, JsonObject][] {
-  return Object.entries(fields as unknown as JsonObject).flatMap(([name, value]): [string, JsonObject][] =>
-    isJsonObject(value) ? [[name, value]] : [],
+/**
+ * The optional fields of a scenario that hold an object, such as `options` and `habits`. They are found by their shape,
+ * so that a new field needs no code here. `settings` is the only required object.
+ */
+export function listOptionalObjects(scenario: Scenario): { field: string; value: JsonObject }[] {
+  return Object.entries<unknown>({ ...scenario }).flatMap(([field, value]) =>
+    field !== 'settings' && isJsonObject(value) ? [{ field, value }] : [],
   );
 }
 
-/** How hard a fault is to understand: 1 for a fault that picks its nodes itself, such as one at the leader. */
-export function sizeOfPlan({ parameters }: FaultPlan): number {
-  return 1 + leavesOf(parameters).length;
+/** How hard a fault is to understand, by its number of parameter values. A kill of "the leader" has the minimum, 1. */
+export function measureFaultPlan({ parameters }: FaultPlan): number {
+  return 1 + listLeaves(parameters).length;
 }
 
-/** Every time in the scenario, in milliseconds. */
+/** The time limit, and the time of each operation and of each start and end of a fault, in milliseconds. */
 export function listTimes({ timeLimitMs, operations = [], faults }: Scenario): number[] {
   return [
     timeLimitMs,
@@ -148,28 +170,32 @@ export function listTimes({ timeLimitMs, operations = [], faults }: Scenario): n
   ];
 }
 
-/** Scores settings by shape, so new ones need no code here: 0 if off, 1 if constant, 2 for a distribution. */
-function sizeOfSettings({ delays, late = [], ...others }: SimSettings): number {
-  const spread = Object.values<Json>(others).map((setting) => {
-    if (typeof setting === 'number') return setting > 0 ? 1 : 0;
-    return isJsonObject(setting) && 'constant' in setting ? 1 : 2;
-  });
-  return sum(spread) + sum(delays.map(({ ms }) => 1 + Math.round(ms))) + sum(late.map(sizeOfLate));
-}
-
-function sizeOfLate({ types, mostMs }: LateRule): number {
-  return 1 + Math.round(mostMs) + (Array.isArray(types) ? types.length : numbersIn(types.share));
-}
-
-/** Strings, numbers and booleans at any depth. */
-export function leavesOf(value: Json): (string | number | boolean | null)[] {
-  if (typeof value !== 'object' || value === null) return [value];
-  return Object.values(value).flatMap(leavesOf);
-}
-
-function numbersIn(value: Json): number {
-  // In thousandths, so that shares between 0 and 1 count as well.
-  return sum(
-    leavesOf(value).map((leaf) => (typeof leaf === 'number' ? Math.round(1000 * Math.abs(leaf)) : 0)),
+function measureSettings({ delays, late = [], ...simpleSettings }: SimSettings): number {
+  return (
+    sum(Object.values<Json>(simpleSettings).map(measureSetting)) +
+    sum(delays.map(({ ms }) => 1 + Math.round(ms))) +
+    sum(late.map(measureLateRule))
   );
+}
+
+/** Goes by the shape of the value, so that a new setting needs no code here. */
+function measureSetting(setting: Json): number {
+  if (typeof setting === 'number') return setting > 0 ? SETTING_SIZE.constant : SETTING_SIZE.off;
+  return isJsonObject(setting) && 'constant' in setting ? SETTING_SIZE.constant : SETTING_SIZE.distribution;
+}
+
+function measureLateRule({ types, mostMs }: LateRule): number {
+  return 1 + Math.round(mostMs) + (Array.isArray(types) ? types.length : sumNumbers(types.share));
+}
+
+/** All values at any depth that are neither arrays nor objects. */
+export function listLeaves(value: Json): (string | number | boolean | null)[] {
+  if (typeof value !== 'object' || value === null) return [value];
+  return Object.values(value).flatMap(listLeaves);
+}
+
+/** The sum of the absolute values of all numbers at any depth, in thousandths. */
+function sumNumbers(value: Json): number {
+  const numbers = listLeaves(value).filter((leaf) => typeof leaf === 'number');
+  return sum(numbers.map((number) => Math.round(THOUSANDTHS * Math.abs(number))));
 }

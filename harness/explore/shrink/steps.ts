@@ -1,10 +1,16 @@
 /**
- * The first stage of shrinking for a run in steps. A list of its operations and faults repeats it exactly, but names
- * nodes and times that no longer fit once an earlier election has gone. Steps follow whichever node serves. So this
- * stage looks for a few steps that fail on their own, under any seed, and only then lets the passes write them out.
+ * The first stage of shrinking for a run in steps. A *step* is a fault (sometimes with a few extra faults), a wait
+ * until some node serves, and a few operations at that node. The scenario lists only the faults, and the run chooses
+ * the times, the nodes and the operations.
+ *
+ * A list of the run's operations and faults would repeat it exactly. But that list names nodes and times which no
+ * longer fit once an earlier election is removed, whereas steps follow whichever node serves. So this stage looks for a
+ * few steps that fail on their own, under any seed. session.ts tries the candidates in the simulator, and real.ts on
+ * real clusters.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { listRequestedFaults } from '../../history/faults.ts';
+import { RECOVERY, findAudit } from '../../history/recovery.ts';
 import { type ScheduledFault, groupSteps } from '../../run/faults/schedule.ts';
 import { withoutRemoval } from '../../run/phases/audit/plan.ts';
 import { type Scenario, withoutFaultsAfter } from '../../run/repro/scenario.ts';
@@ -12,119 +18,151 @@ import type { Evidence } from '../evaluate/evaluate.ts';
 import { type Clues, pickTimedProblem, readClues } from './excerpt.ts';
 import { withFaults } from './simplify/faults.ts';
 import { unscheduledOf } from './troubles.ts';
-import { RECOVERY, findAudit } from '../../history/recovery.ts';
 
-/** The numbers of steps that are tried alone. */
-const WINDOWS = [1, 2, 3, 4, 6, 9, 14, 22];
-/** In a run with more steps, the removal of one fault gains too little for its cost. */
-const FEW_STEPS = 6;
-/** What the start and the end of a run cost, in steps. */
+/** The numbers of consecutive steps that are tried alone. Each is about half as large again, to keep the list short. */
+const WINDOW_SIZES = [1, 2, 3, 4, 6, 9, 14, 22];
+/** Single steps and faults are removed only from a run with at most this many steps. Otherwise it gains too little. */
+const FEW_STEPS_MAX = 6;
+/** Costs and efforts are counted in steps. This is the cost of the start and the end of a run. */
 const RUN_COST = 3;
-/** The effort for each candidate, in steps. A candidate of two steps is then tried under a dozen seeds. */
-const EFFORT = { least: 40, perFault: 8, most: 400 };
+/** The effort for each candidate over all its seeds. With an effort of 60, a candidate of two steps gets 12 seeds. */
+const EFFORT = { least: 40, perOriginalFault: 8, most: 400 };
+/** Every third try also reseeds the steps' own choices, because fewer steps may need other operations between them. */
+const RESEED_STEPS_EVERY = 3;
 
-type Steps = readonly (readonly ScheduledFault[])[];
+type Faults = readonly ScheduledFault[];
 
-/** Smaller runs in steps, in the order in which to try them. Cheap candidates get more seeds than costly candidates. */
-export function listStepTries(scenario: Scenario, evidence: Evidence): Scenario[] {
-  const { steps, first } = findSteps(scenario, evidence);
-  const faults = steps.flat();
-  const base = evidence.checker === RECOVERY ? scenario : withoutRemoval(scenario);
-  const lists = [...listWindows(steps, first), ...listRemovals(steps)].filter(
-    ({ length }) => length < faults.length,
-  );
-  const distinct = new Map(lists.map((kept) => [kept.map(({ id }) => id).join(), kept]));
-  const candidates = [
-    ...[...distinct.values()].sort((a, b) => a.length - b.length).map((kept) => withFaults(base, kept)),
-    ...(steps.length <= FEW_STEPS ? listCalmer(withFaults(base, faults)) : []),
-  ];
-  const effort = Math.min(EFFORT.most, Math.max(EFFORT.least, EFFORT.perFault * faults.length));
-  const tries = candidates.flatMap((candidate) => {
-    const cost = RUN_COST + groupSteps(candidate.faults).length;
-    return Array.from({ length: Math.floor(effort / cost) }, (_, turn) => ({
-      due: (turn + 1) * cost,
-      scenario: reseed(candidate, turn),
-    }));
-  });
-  return tries.sort((a, b) => a.due - b.due).map((one) => one.scenario);
+/** The part of a run that can have caused its violation. */
+interface SuspectSteps {
+  /** The steps that began before the violation, each as the list of its faults. */
+  readonly steps: readonly Faults[];
+  /** The index of the step during which the checker's evidence begins. */
+  readonly evidenceIndex: number;
 }
 
 /**
- * For real nodes: the steps that the run has taken, and then fewer steps under the same load, the fewest
- * first. A try takes seconds there, so the list is short.
+ * For the simulator: smaller runs in steps, each under several seeds, in the order in which to try them. All candidates
+ * get the same effort, so a cheap candidate gets more seeds than a costly candidate.
  */
-export function listRealStepTries({ scenario, history, problem, from, to }: Clues): Scenario[] {
-  const ran = withoutFaultsAfter(Infinity, scenario, history);
-  const listStepsUntil = (ms: number): Steps =>
-    groupSteps(withoutFaultsAfter(ms * NANOS_PER_MS, scenario, history).faults);
-  const steps = listStepsUntil(problem.culprit === undefined ? Infinity : to);
-  const first = Math.max(0, listStepsUntil(from).length - 1);
-  const audit = findAudit(history)?.value;
-  const needsRemoval =
-    audit?.hadRemoval === true && (problem.culprit === undefined || audit.beganNs <= to * NANOS_PER_MS);
-  const base =
-    ran.audit === undefined ? ran : { ...ran, audit: { ...ran.audit, removalShare: Number(needsRemoval) } };
-  const lists = [...listWindows(steps, first), steps.flat(), ...listRemovals(groupSteps(ran.faults))]
-    .filter(({ length }) => length < ran.faults.length)
-    .sort((a, b) => a.length - b.length);
-  const distinct = new Map(lists.map((kept) => [kept.map(({ id }) => id).join(), kept]));
-  return [base, ...distinct.values().map((kept) => withFaults(base, kept))];
+export function listStepTries(scenario: Scenario, evidence: Evidence): Scenario[] {
+  const suspects = findSuspectSteps(scenario, evidence);
+  const { steps } = suspects;
+  const faults = steps.flat();
+  // Only a failure to recover can need the minority that the recovery audit takes away at the end.
+  const base = evidence.checker === RECOVERY ? scenario : withoutRemoval(scenario);
+  const faultLists = selectShorterLists([...listWindows(suspects), ...listRemovals(steps)], faults);
+  const candidates = [
+    ...faultLists.map((kept) => withFaults(base, kept)),
+    ...(steps.length <= FEW_STEPS_MAX ? listQuieterRuns(withFaults(base, faults)) : []),
+  ];
+
+  const effort = Math.min(EFFORT.most, Math.max(EFFORT.least, EFFORT.perOriginalFault * faults.length));
+  const tries = candidates.flatMap((candidate) => {
+    const cost = RUN_COST + groupSteps(candidate.faults).length;
+    return Array.from({ length: Math.floor(effort / cost) }, (_, tryIndex) => ({
+      effortSoFar: (tryIndex + 1) * cost,
+      reseeded: reseed(candidate, tryIndex),
+    }));
+  });
+  return tries.sort((a, b) => a.effortSoFar - b.effortSoFar).map(({ reseeded }) => reseeded);
 }
 
-/** Every third try also times its steps anew, because fewer steps may need other operations between them. */
-function reseed(scenario: Scenario, turn: number): Scenario {
-  const { steps } = scenario;
-  if (turn === 0) return scenario;
+/**
+ * For real clusters: first the scenario with just the steps that the run has taken, and then scenarios with fewer steps
+ * under the same load, the smallest first. A try takes seconds there, so the list is short, and has no other seeds.
+ */
+export function listRealStepTries(clues: Clues): Scenario[] {
+  const { scenario, history, problem, fromMs, toMs } = clues;
+  const listStepsUntil = (ms: number): Faults[] =>
+    groupSteps(withoutFaultsAfter(ms * NANOS_PER_MS, scenario, history).faults);
+  // Without a culprit operation, the evidence does not say when the violation occurred.
+  const violationMs = problem.culprit === undefined ? Infinity : toMs;
+  const steps = listStepsUntil(violationMs);
+  const evidenceIndex = Math.max(0, listStepsUntil(fromMs).length - 1);
+
+  // The recovery audit takes a minority away in some runs. It keeps doing so only if that came before the violation.
+  const audit = findAudit(history)?.value;
+  const needsRemoval = audit?.hadRemoval === true && audit.beganNs <= violationMs * NANOS_PER_MS;
+  const asItRan = withoutFaultsAfter(Infinity, scenario, history);
+  const base =
+    asItRan.audit === undefined
+      ? asItRan
+      : { ...asItRan, audit: { ...asItRan.audit, removalShare: needsRemoval ? 1 : 0 } };
+
+  const faultLists = selectShorterLists(
+    [...listWindows({ steps, evidenceIndex }), steps.flat(), ...listRemovals(groupSteps(asItRan.faults))],
+    asItRan.faults,
+  );
+  return [base, ...faultLists.map((kept) => withFaults(base, kept))];
+}
+
+function findSuspectSteps(scenario: Scenario, { problems, startedMs, kind, ...run }: Evidence): SuspectSteps {
+  const problem = pickTimedProblem(problems, startedMs);
+  const clues = problem?.window && readClues({ ...run, scenario, problem, accesses: [] }, kind);
+  const startMsById = new Map(
+    listRequestedFaults(run.history).map(({ id, start }) => [id, start / NANOS_PER_MS]),
+  );
+  const listStepsBefore = (ms: number): Faults[] =>
+    groupSteps(scenario.faults).filter(([firstFault]) => (startMsById.get(firstFault.id) ?? Infinity) < ms);
   return {
-    ...scenario,
-    seed: String(turn),
-    ...(steps && turn % 3 === 0 && { steps: { ...steps, seed: turn } }),
+    steps: listStepsBefore(clues?.toMs ?? Infinity),
+    evidenceIndex: Math.max(0, listStepsBefore(clues?.fromMs ?? 0).length - 1),
   };
 }
 
-/** The steps that began before the violation, and the index of the step in which the evidence begins. */
-function findSteps(
-  scenario: Scenario,
-  { problems, startedMs, kind, ...run }: Evidence,
-): { steps: Steps; first: number } {
-  const problem = pickTimedProblem(problems, startedMs);
-  const clues = problem?.window && readClues({ ...run, scenario, problem, accesses: [] }, kind);
-  const begunMs = new Map(
-    listRequestedFaults(run.history).map(({ id, start }) => [id, start / NANOS_PER_MS]),
-  );
-  const listBefore = (ms: number): Steps =>
-    groupSteps(scenario.faults).filter(([{ id }]) => (begunMs.get(id) ?? Infinity) < ms);
-  const steps = listBefore(clues?.to ?? Infinity);
-  return { steps, first: Math.max(0, listBefore(clues?.from ?? 0).length - 1) };
+/** The lists that are shorter than `original`, each once, the shortest first. */
+function selectShorterLists(lists: readonly Faults[], original: Faults): Faults[] {
+  const shorter = lists.filter(({ length }) => length < original.length);
+  const byIds = new Map(shorter.map((list) => [list.map(({ id }) => id).join(), list]));
+  return [...byIds.values()].sort((a, b) => a.length - b.length);
 }
 
-/** Damage is mostly done just before it shows, or around the write that it destroys. */
-function listWindows(steps: Steps, first: number): ScheduledFault[][] {
-  return WINDOWS.flatMap((size) =>
-    [steps.length - size, first + 1, first, first + 1 - Math.ceil(size / 2)]
-      .map((start) => Math.max(0, Math.min(start, steps.length - size)))
-      .map((start) => steps.slice(start, start + size).flat()),
-  );
+/**
+ * The faults of a few consecutive steps. Damage is mostly done just before it shows, at the end of the run, or around
+ * the write that it destroys, where the evidence begins.
+ */
+function listWindows({ steps, evidenceIndex }: SuspectSteps): Faults[] {
+  return WINDOW_SIZES.flatMap((size) => {
+    const atEnd = steps.length - size;
+    const afterEvidence = evidenceIndex + 1;
+    const aroundEvidence = afterEvidence - Math.ceil(size / 2);
+    return [atEnd, afterEvidence, evidenceIndex, aroundEvidence].map((wantedStart) => {
+      const start = Math.max(0, Math.min(wantedStart, atEnd));
+      return steps.slice(start, start + size).flat();
+    });
+  });
 }
 
-/** The faults without each kind. If there are few steps, also without each step, and without each fault. */
-function listRemovals(steps: Steps): ScheduledFault[][] {
+/** No faults at all, and the faults without each kind. With few steps, also without each step and each single fault. */
+function listRemovals(steps: readonly Faults[]): Faults[] {
   const faults = steps.flat();
-  const kinds = Map.groupBy(faults, ({ plan, keepsLength }) => `${plan.family} ${keepsLength ?? plan.kind}`);
-  const parts = [
-    faults,
-    ...kinds.values(),
-    ...(steps.length <= FEW_STEPS ? [...steps, ...faults.map((one) => [one])] : []),
-  ];
-  return parts.map((part) => faults.filter((fault) => !part.includes(fault)));
+  // All faults of a family that have a fixed length (`keepsLength`) count as one kind.
+  const byKind = Map.groupBy(faults, ({ plan, keepsLength }) => `${plan.family} ${keepsLength ?? plan.kind}`);
+  const smallGroups = steps.length <= FEW_STEPS_MAX ? [...steps, ...faults.map((fault) => [fault])] : [];
+  const groups = [faults, ...byKind.values(), ...smallGroups];
+  return groups.map((removed) => faults.filter((fault) => !removed.includes(fault)));
 }
 
-/** The same steps without the operations that come in numbers, or on a network with one trouble less. */
-function listCalmer(scenario: Scenario): Scenario[] {
+/** The same steps without one source of many operations, or without one disturbance such as lost messages. */
+function listQuieterRuns(scenario: Scenario): Scenario[] {
   const { steps } = scenario;
-  const shares = (['bulkShare', 'burstShare'] as const).flatMap((share) =>
-    steps !== undefined && steps[share] > 0 ? { ...scenario, steps: { ...steps, [share]: 0 } } : [],
-  );
-  const chosen = steps?.isSteady === true ? [{ ...scenario, steps: { ...steps, isSteady: false } }] : [];
-  return [...shares, ...chosen, ...unscheduledOf(scenario).map(({ without }) => without)];
+  const quieter: Scenario[] = [];
+  if (steps !== undefined) {
+    if (steps.bulkShare > 0) quieter.push({ ...scenario, steps: { ...steps, bulkShare: 0 } });
+    if (steps.burstShare > 0) quieter.push({ ...scenario, steps: { ...steps, burstShare: 0 } });
+    if (steps.isSteady) quieter.push({ ...scenario, steps: { ...steps, isSteady: false } });
+  }
+  return [...quieter, ...unscheduledOf(scenario).map(({ without }) => without)];
+}
+
+/** The first try keeps the scenario's own seed. */
+function reseed(scenario: Scenario, tryIndex: number): Scenario {
+  if (tryIndex === 0) return scenario;
+  const { steps } = scenario;
+  const reseedsSteps = steps !== undefined && tryIndex % RESEED_STEPS_EVERY === 0;
+  return {
+    ...scenario,
+    seed: String(tryIndex),
+    ...(reseedsSteps && { steps: { ...steps, seed: tryIndex } }),
+  };
 }

@@ -1,142 +1,190 @@
 /**
- * The leads of a simulated failure, for every checker. They zoom in on the evidence in two dimensions: which operations
- * stay (those that the problem cites, those on their keys, or all), and how much time stays around them.
+ * The guesses for a failure in the simulator. A *guess* is a small scenario around the checker's evidence (clues.ts),
+ * which shrinking tries before it removes things one by one. These guesses work for every checker. They zoom in on the
+ * evidence in two dimensions: which calls stay (the cited calls, all calls on their keys, or all calls), and how much
+ * time stays around them.
  *
- * Each lead comes in two forms. *In place*, it keeps its seed, its times and all earlier faults. Random draws depend on
- * the moment (simulator/moment-random.ts), so such a run stays close to the failed one, and often fails at once.
- * *Moved* to time 0, it is a new run that needs luck. But it is cheap, so it can be tried under many seeds.
+ * Each guess comes in two forms. *In place*, it keeps its seed, its times and all earlier faults. Random numbers depend
+ * on the simulated moment (simulator/moment-random.ts), so such a run stays close to the failed run, and often fails at
+ * the first try. *Moved* to time 0, it is a new run that needs luck. But it is cheap enough for many seeds.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { Kind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Evidence } from '../evaluate/evaluate.ts';
 import { recordedOf, timedOf } from '../evaluate/recorded.ts';
-import { BOLD, type Clues, type Step, endOf, listRecent, pickTimedProblem, readClues } from './excerpt.ts';
+import { SHORT_GAP_MS, cutExcerpt } from './cut-excerpt.ts';
+import {
+  type Clues,
+  type RecordedCall,
+  getEndMs,
+  listRecentCalls,
+  pickTimedProblem,
+  readClues,
+} from './excerpt.ts';
 import { withFaults } from './simplify/faults.ts';
 import { endedAt, startedAt } from './simplify/times.ts';
-import { estimateCost, stepsOf } from './size.ts';
+import { countListed, estimateCost } from './size.ts';
 
-/** How much time stays before the evidence, and after evidence that does not say when the violation occurred. */
-const AROUND_MS = [500, 2000, 8000, 32_000, Infinity];
-/** Time after the violation, in which its operations end. */
-const AFTER_MS = 100;
-/** A generated lead begins this long before the evidence. */
-const GENERATED_MS = 2500;
-/** The lengths of a server's further generated leads. Its elections and timeouts may take seconds. */
+/** The zoom levels: the time that stays before the evidence, and after it if the moment of the damage is unknown. */
+const ZOOM_MARGINS_MS = [500, 2000, 8000, 32_000, Infinity];
+/** The time that stays after a violation, so that the operations in flight can end. */
+const AFTER_VIOLATION_MS = 100;
+/** A guess with generated operations begins this long before the evidence. */
+const GENERATED_MARGIN_MS = 2500;
+/** The lengths of further generated guesses for a server, whose elections and timeouts may take seconds. */
 const SERVER_LENGTHS_MS = [4000, 8000, 16_000];
-/** The operations of a generated lead: a share of the whole run's, within limits. */
-const FEW = { share: 0.05, least: 50, most: 300 };
-/** A lead is worth a try if it has at most this share of the cost of its run, or of its operations and faults. */
-const SHARE_MAX = 0.7;
-/** A lead in place fails about as often as this many tries of a moved one. */
-const IN_PLACE_WORTH = 10;
+/** The number of operations in a generated guess: a share of the failed run's operations, within limits. */
+const GENERATED_OPERATIONS = { share: 0.05, least: 50, most: 300 };
+/** A guess is worth a try if it has at most this share of the run's cost, or of the run's operations and faults. */
+const GUESS_SHARE_MAX = 0.7;
+/** One try of a guess in place fails about as often as this many tries of a moved guess. */
+const IN_PLACE_ADVANTAGE = 10;
 
-export interface Leads {
+export interface ZoomGuesses {
   readonly inPlace: readonly Scenario[];
   readonly moved: readonly Scenario[];
-  /** The cost of the run that has these leads. */
+  /** The estimated cost (size.ts) of the failed run from which the guesses come. */
   readonly cost: number;
 }
 
-/** Undefined if the check names no problem. */
-export function findLeads(
+/** Undefined if the failed check names no problem. */
+export function guessFromEvidence(
   scenario: Scenario,
   { problems, startedMs, kind, ...run }: Evidence,
-): Leads | undefined {
+): ZoomGuesses | undefined {
   const problem = pickTimedProblem(problems, startedMs);
-  return problem && zoomIn(readClues({ ...run, scenario, problem, accesses: [] }, kind), kind);
+  return problem && zoomIn(readClues({ ...run, scenario, problem, accesses: [] }, kind));
 }
 
-export function zoomIn(clues: Clues, kind: Kind['name']): Leads {
-  const { scenario, history, problem, steps, ofKeys, from, cut } = clues;
-  const recorded = recordedOf(clues);
-  const whole = timedOf({ scenario: recorded, history }) ?? recorded;
-  // A problem in the nodes' logs cites no operation. It began with one of those that were in flight.
-  const named =
-    clues.named.length > 0 ? clues.named : steps.filter((step) => step.at <= from && endOf(step) >= from);
-  const firstMs = Math.min(named.at(0)?.at ?? from, whole.timeLimitMs);
+export function zoomIn(clues: Clues): ZoomGuesses {
+  const { scenario, history, problem, calls, sameKeyCalls, fromMs } = clues;
+  const listed = recordedOf(clues);
+  const fullRun = timedOf({ scenario: listed, history }) ?? listed;
+  const focusCalls = findFocusCalls(clues);
+  const focusStartMs = Math.min(focusCalls.at(0)?.at ?? fromMs, fullRun.timeLimitMs);
+
   const inPlace: Scenario[] = [];
-  const moved = [named, listRecent(clues)].flatMap((kept) => cut(kept, undefined, BOLD));
-  const hasTime = problem.window !== undefined || steps.length > 0;
-  for (const aroundMs of hasTime ? AROUND_MS : []) {
-    const startMs = Math.max(0, Math.floor(firstMs - aroundMs));
-    const ended = endedAt(whole, Math.min(whole.timeLimitMs, Math.ceil(findEnd(clues, named, aroundMs))));
-    for (const kept of [named, ofKeys, steps]) {
-      const near = kept.filter(({ at }) => at >= startMs && at < ended.timeLimitMs);
-      const lead = { ...ended, operations: near.map(({ operation }) => operation) };
-      inPlace.push(lead);
-      moved.push(startedAt(lead, startMs));
+  const moved = [
+    ...cutExcerpt(clues, { calls: focusCalls, gapMaxMs: SHORT_GAP_MS }),
+    ...cutExcerpt(clues, { calls: listRecentCalls(clues), gapMaxMs: SHORT_GAP_MS }),
+  ];
+  const problemHasTime = problem.window !== undefined || calls.length > 0;
+  for (const marginMs of problemHasTime ? ZOOM_MARGINS_MS : []) {
+    const startMs = Math.max(0, Math.floor(focusStartMs - marginMs));
+    const endMs = Math.min(fullRun.timeLimitMs, Math.ceil(findEndMs(clues, focusCalls, marginMs)));
+    const shortened = endedAt(fullRun, endMs);
+    for (const selection of [focusCalls, sameKeyCalls, calls]) {
+      const keptCalls = selection.filter(({ at }) => at >= startMs && at < endMs);
+      const guess = { ...shortened, operations: keptCalls.map(({ operation }) => operation) };
+      inPlace.push(guess);
+      moved.push(startedAt(guess, startMs));
     }
   }
-  const cost = estimateCost(whole);
-  const isSmall = (lead: Scenario): boolean =>
-    estimateCost(lead) <= SHARE_MAX * cost ||
-    (lead.operations !== undefined && stepsOf(lead) <= SHARE_MAX * stepsOf(whole));
-  const select = (leads: readonly Scenario[]): Scenario[] =>
-    leads
-      .filter(isSmall)
-      .filter((lead, place, all) => all.findIndex((other) => isDeepStrictEqual(other, lead)) === place);
-  const generated = (scenario.operations ?? scenario.steps) === undefined ? listGenerated(clues, kind) : [];
+  if (scenario.operations === undefined && scenario.steps === undefined) moved.push(...guessGenerated(clues));
+
+  // The progress phase takes nodes away, which would be one more fault in the repro.
+  const movedWithoutProgress = moved.map((guess) => ({ ...guess, progressLimitMs: 0 }));
   return {
-    inPlace: select(inPlace),
-    // The test of progress would add a fault.
-    moved: select([...moved, ...generated].map((lead) => ({ ...lead, progressLimitMs: 0 }))),
-    cost,
+    inPlace: selectWorthwhile(inPlace, fullRun),
+    moved: selectWorthwhile(movedWithoutProgress, fullRun),
+    cost: estimateCost(fullRun),
   };
 }
 
-/** The run until its violation, which nearly always fails. */
-export function cutAtViolation({ scenario, to }: Clues): Scenario {
-  return endedAt(scenario, Math.min(scenario.timeLimitMs, Math.ceil(to + AFTER_MS)));
+/** The cited calls. A problem in the nodes' logs cites none, and then began with a call that was in flight. */
+function findFocusCalls({ citedCalls, calls, fromMs }: Clues): readonly RecordedCall[] {
+  return citedCalls.length > 0
+    ? citedCalls
+    : calls.filter((call) => call.at <= fromMs && getEndMs(call) >= fromMs);
+}
+
+/** The guesses that are clearly smaller than the full run, each once. */
+function selectWorthwhile(guesses: readonly Scenario[], fullRun: Scenario): Scenario[] {
+  const isCheap = (guess: Scenario): boolean =>
+    estimateCost(guess) <= GUESS_SHARE_MAX * estimateCost(fullRun);
+  const listsLittle = (guess: Scenario): boolean =>
+    guess.operations !== undefined && countListed(guess) <= GUESS_SHARE_MAX * countListed(fullRun);
+  const small = guesses.filter((guess) => isCheap(guess) || listsLittle(guess));
+  return small.filter(
+    (guess, index) => small.findIndex((earlier) => isDeepStrictEqual(earlier, guess)) === index,
+  );
+}
+
+/** The scenario until just after its violation. It nearly always fails, so it is the guess of last resort. */
+export function cutAtViolation({ scenario, toMs }: Clues): Scenario {
+  return endedAt(scenario, Math.min(scenario.timeLimitMs, Math.ceil(toMs + AFTER_VIOLATION_MS)));
 }
 
 /**
- * The time of the violation, if the evidence has it. Final operations only show damage that was done earlier: at some
- * time after the last operation that the problem cites.
+ * When a guess ends: just after the violation, if the evidence has its time. A final read, after the time limit, only
+ * shows damage that was done at some time after the other cited calls. The guess then ends `marginMs` after them.
  */
-function findEnd({ recorded, problem, to }: Clues, named: readonly Step[], aroundMs: number): number {
-  const isCertain = problem.culprit !== undefined || problem.operations === undefined;
-  if (isCertain && to < recorded.timeLimitMs) return to + AFTER_MS;
-  return (named.length === 0 ? to : endOf(named[named.length - 1])) + aroundMs;
+function findEndMs(
+  { recorded, problem, toMs }: Clues,
+  focusCalls: readonly RecordedCall[],
+  marginMs: number,
+): number {
+  const hasViolationTime = problem.culprit !== undefined || problem.operations === undefined;
+  if (hasViolationTime && toMs < recorded.timeLimitMs) return toMs + AFTER_VIOLATION_MS;
+  const lastCall = focusCalls.at(-1);
+  return (lastCall === undefined ? toMs : getEndMs(lastCall)) + marginMs;
 }
 
-/** A listed operation is sent whatever the earlier ones returned. Only a generator follows its workload's protocol. */
-function listGenerated(clues: Clues, kind: Kind['name']): Scenario[] {
+/**
+ * Short runs in which the workload still generates the operations. A listed operation is sent whatever the earlier
+ * operations returned, so only a generator can follow a protocol such as "release the lock that you have acquired".
+ */
+function guessGenerated(clues: Clues): Scenario[] {
   const { operations = [] } = clues.recorded;
-  // Stalls would prolong a run.
-  const { stallMs: _stall, overtimes: _overtimes, ...brief } = cutAtViolation(clues);
-  const count = Math.min(FEW.most, Math.max(FEW.least, Math.ceil(FEW.share * operations.length)));
-  const thin = (sinceMs: number): Scenario => {
-    const rest = startedAt(brief, Math.max(0, Math.floor(sinceMs)));
-    return { ...rest, rate: Math.min(rest.rate ?? Infinity, Math.ceil((1000 * count) / rest.timeLimitMs)) };
+  const { share, least, most } = GENERATED_OPERATIONS;
+  const operationCount = Math.min(most, Math.max(least, Math.ceil(share * operations.length)));
+  // These two settings would extend a run in which few operations succeed.
+  const { stallMs: _stallMs, overtimes: _overtimes, ...untilViolation } = cutAtViolation(clues);
+  const endMs = untilViolation.timeLimitMs;
+
+  /** The run from this time on, at a rate that makes about `operationCount` operations. */
+  const thinOutFrom = (startMs: number): Scenario => {
+    const tail = startedAt(untilViolation, Math.max(0, Math.floor(startMs)));
+    const ratePerSecond = Math.ceil((1000 * operationCount) / tail.timeLimitMs);
+    return { ...tail, rate: Math.min(tail.rate ?? Infinity, ratePerSecond) };
   };
-  const endMs = brief.timeLimitMs;
-  const calm = withFaults(endedAt(brief, Math.min(endMs, Math.ceil(operations.at(count)?.at ?? endMs))), []);
+  const firstOperationsEndMs = Math.min(endMs, Math.ceil(operations.at(operationCount)?.at ?? endMs));
+  const beginningWithoutFaults = withFaults(endedAt(untilViolation, firstOperationsEndMs), []);
   return [
-    calm,
-    thin(Math.min(clues.from, endMs) - GENERATED_MS),
-    ...(kind === 'server' ? SERVER_LENGTHS_MS.map((ms) => thin(endMs - ms)) : []),
-    thin(0),
+    beginningWithoutFaults,
+    thinOutFrom(Math.min(clues.fromMs, endMs) - GENERATED_MARGIN_MS),
+    ...(clues.kind === 'server' ? SERVER_LENGTHS_MS.map((lengthMs) => thinOutFrom(endMs - lengthMs)) : []),
+    thinOutFrom(0),
   ];
 }
 
 /**
- * The tries of these leads, until they have cost as much as this many repetitions of their run. All leads get equal
- * effort, so a cheap one is tried under many seeds before a costly one is tried at all (Levin's universal search).
+ * Yields the tries of these guesses, until they have cost as much as this many repetitions of the failed run. A guess
+ * in place gets one early try. The moved guesses get equal effort, so a cheap guess is tried under many seeds before a
+ * costly guess is tried at all (Levin's universal search).
  */
-export function* scheduleTries({ inPlace, moved, cost }: Leads, repetitions: number): Generator<Scenario> {
+export function* scheduleTries(
+  { inPlace, moved, cost }: ZoomGuesses,
+  repetitions: number,
+): Generator<Scenario> {
+  // `rank` is the effort that the guess will have had after its next try. The lowest rank goes first.
   const queue = [
-    ...inPlace.map((lead) => ({ lead, tries: 0, due: estimateCost(lead) / IN_PLACE_WORTH, isOnce: true })),
-    ...moved.map((lead) => ({ lead, tries: 0, due: estimateCost(lead), isOnce: false })),
+    ...inPlace.map((guess) => ({
+      guess,
+      tries: 0,
+      rank: estimateCost(guess) / IN_PLACE_ADVANTAGE,
+      isInPlace: true,
+    })),
+    ...moved.map((guess) => ({ guess, tries: 0, rank: estimateCost(guess), isInPlace: false })),
   ];
-  for (let spent = 0; spent < repetitions * cost;) {
-    const next = queue.sort((a, b) => a.due - b.due).at(0);
-    if (next === undefined) return;
-    const { lead, tries, isOnce } = next;
-    yield tries === 0 ? lead : { ...lead, seed: String(tries) };
-    spent += estimateCost(lead);
+  let spentCost = 0;
+  while (queue.length > 0 && spentCost < repetitions * cost) {
+    const [next] = queue.sort((a, b) => a.rank - b.rank);
+    const { guess, tries } = next;
+    yield tries === 0 ? guess : { ...guess, seed: String(tries) };
+    spentCost += estimateCost(guess);
     next.tries++;
-    next.due += estimateCost(lead);
-    if (isOnce) queue.shift();
+    next.rank += estimateCost(guess);
+    if (next.isInPlace) queue.shift();
   }
 }

@@ -1,47 +1,66 @@
-/** Shrinking passes for what a search has drawn for the program and its clients, such as options and rare paths. */
+/**
+ * The shrinking passes for the optional choices that a search has made for a run: other values for the program's
+ * options, unusual habits of the clients, and rare paths in the program's code. A pass offers simpler versions of a
+ * failing scenario (pass.ts). A choice that survives these passes is one that the failure needs.
+ */
 import { isScenario, type Scenario } from '../../../run/repro/scenario.ts';
-import { choicesOf } from '../size.ts';
+import { listOptionalObjects } from '../size.ts';
 import { withoutParts, type Pass } from './pass.ts';
 
-const RARE_PATHS = [0.1, 0.25, 0.5];
+/** The lower values that are tried for `Scenario.rarePaths`, the lowest first. */
+const RARE_PATH_SHARES = [0.1, 0.25, 0.5];
 
-/** Removes each optional object of the scenario, or some of its entries. */
+/** Removes each optional object of the scenario, such as `options` or `habits`, or else some of its entries. */
 export const fewerChoices: Pass = function* (scenario) {
-  for (const [field, choices] of choicesOf(scenario)) {
-    const others = Object.entries(scenario).filter(([name]) => name !== field);
-    const without = Object.fromEntries(others) as unknown as Scenario;
-    yield { scenario: without };
-    for (const { kept } of withoutParts(Object.entries(choices), [], Infinity)) {
-      const fewer = { ...scenario, [field]: Object.fromEntries(kept) };
-      // Some entries are required. Without one, the run might still fail, but its repro could not be read.
-      if (kept.length > 0 && isScenario({ ...fewer, operations: [], faults: [] })) yield { scenario: fewer };
+  for (const { field, value } of listOptionalObjects(scenario)) {
+    const otherFields = Object.entries(scenario).filter(([name]) => name !== field);
+    yield { scenario: Object.fromEntries(otherFields) as unknown as Scenario };
+    for (const { kept } of withoutParts(Object.entries(value), [], Infinity)) {
+      const candidate = { ...scenario, [field]: Object.fromEntries(kept) };
+      if (kept.length > 0 && hasRequiredEntries(candidate)) yield { scenario: candidate };
     }
   }
 };
 
-/** Closes all rare paths, or some: a smaller share opens some of the same points. */
+/**
+ * Without a required entry, the run might still fail, but its repro could not be read back. The operations and faults
+ * have not changed, and are left out to keep the validation fast.
+ */
+function hasRequiredEntries(candidate: Scenario): boolean {
+  return isScenario({ ...candidate, operations: [], faults: [] });
+}
+
+/**
+ * A program marks rare paths with `rarely(…)`, and `Scenario.rarePaths` is the share of these points that are enabled.
+ * This pass disables all of them, or lowers the share, which leaves a subset of the same points enabled.
+ */
 export const fewerRarePaths: Pass = function* (scenario) {
-  const { rarePaths, ...without } = scenario;
+  const { rarePaths, ...withoutRarePaths } = scenario;
   if (rarePaths === undefined) return;
-  yield { scenario: without };
-  for (const share of RARE_PATHS) yield { scenario: { ...scenario, rarePaths: share } };
+  yield { scenario: withoutRarePaths };
+  for (const share of RARE_PATH_SHARES) yield { scenario: { ...scenario, rarePaths: share } };
 };
 
 /**
- * Sets the target's limits to their least values, all at once and then one by one, because fewer operations reach a
- * smaller limit. A limit that was not drawn makes the scenario larger, so half of the operations go in the same step.
+ * Sets the target's numeric options to their lowest values, all at once and then one by one. If a program takes a
+ * snapshot after 2 entries and not after 100, for example, a bug in its snapshots needs far fewer operations.
+ *
+ * Adding an option makes a scenario larger, so the pass also offers each change with either half of the operations.
  */
-export const smallerLimits: Pass = function* (scenario, _from, { ranges }) {
+export const smallerLimits: Pass = function* (scenario, _startCursor, { ranges }) {
   const { options = {}, operations = [] } = scenario;
-  const limits = Object.entries(ranges?.[scenario.workload] ?? {}).flatMap(([name, range]) =>
+  const lowestValues = Object.entries(ranges?.[scenario.workload] ?? {}).flatMap(([name, range]) =>
     'least' in range && options[name] !== range.least ? [[name, range.least] as const] : [],
   );
-  const half = Math.floor(operations.length / 2);
-  for (const chosen of [...(limits.length > 1 ? [limits] : []), ...limits.map((limit) => [limit])]) {
-    const limited = { ...scenario, options: { ...options, ...Object.fromEntries(chosen) } };
-    if (half > 0)
-      for (const kept of [operations.slice(half), operations.slice(0, half)])
-        yield { scenario: { ...limited, operations: kept } };
-    yield { scenario: limited };
+  const oneByOne = lowestValues.map((entry) => [entry]);
+  const changes = lowestValues.length > 1 ? [lowestValues, ...oneByOne] : oneByOne;
+  const middle = Math.floor(operations.length / 2);
+  for (const change of changes) {
+    const lowered = { ...scenario, options: { ...options, ...Object.fromEntries(change) } };
+    if (middle > 0) {
+      yield { scenario: { ...lowered, operations: operations.slice(middle) } };
+      yield { scenario: { ...lowered, operations: operations.slice(0, middle) } };
+    }
+    yield { scenario: lowered };
   }
 };

@@ -1,170 +1,192 @@
-/** Shrinking passes for phases, nodes, network and disks: everything but operations and faults. */
-import { parseSettings, type LateRule } from '../../../simulator/options.ts';
+/**
+ * The shrinking passes for what surrounds the operations and faults: the phases at the end of a run, the number of
+ * nodes, and the settings of the simulated network and disks. A pass offers simpler versions of a failing scenario, and
+ * its cursor says where it continues (pass.ts).
+ *
+ * The settings can hold messages back in two ways. An entry of `delays` delays one particular message on one link. A
+ * rule in `late` makes messages of certain types arrive late at random.
+ */
 import { isJsonObject, type Json, type JsonObject } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
-import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import { nodeNames } from '../../../run/cluster-nodes.ts';
-import { type Scenario, withoutAudit } from '../../../run/repro/scenario.ts';
-import { leavesOf } from '../size.ts';
-import { withoutParts, type Cursor, type Pass } from './pass.ts';
-import { plansRemoval, withoutRemoval } from '../../../run/phases/audit/plan.ts';
+import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import type { ScheduledOperation } from '../../../run/operations.ts';
+import { plansRemoval, withoutRemoval } from '../../../run/phases/audit/plan.ts';
+import { type Scenario, withoutAudit } from '../../../run/repro/scenario.ts';
+import { parseSettings, type LateRule } from '../../../simulator/options.ts';
+import { listLeaves } from '../size.ts';
+import { withoutParts, type Cursor, type Pass } from './pass.ts';
 
-/** Factors by which a delay is shortened. */
-const SHORTER = [0, 0.1, 0.5];
-/** A cursor past the end of `withoutParts`, so that a resumed pass skips the removals. */
-const PARTS_DONE: Cursor = [0];
+/** The shares to which the delay of a single message is cut. */
+const DELAY_SHARES = [0, 0.1, 0.5];
+/** The shares to which the longest delay of a rule for late messages is cut. */
+const LATENESS_SHARES = [0.1, 0.5];
+/** A cursor with a part size of 0, from which `withoutParts` yields nothing. */
+const AFTER_REMOVALS: Cursor = [0];
 
 /**
- * Removes the progress phase and the audit. No pass removes the final operations: without them a checker may take an
- * unread value for a lost one, or have nothing to judge once the bug is fixed. They become few as keys and clients do,
- * and shrink.ts lists them for the passes if the failing checker has `needsNoFinal`.
+ * Removes the two optional phases at the end of a run, together and then separately. In the progress phase, a majority
+ * must serve on its own. The recovery audit repeats what worked before, and may also take a minority away.
+ *
+ * The workload's final operations always stay. Without them, a checker may take an unread value for a lost value, or
+ * have nothing to judge once the bug is fixed. They become fewer along with the keys and clients, and ../session.ts
+ * lists them for the other passes if the failing checker allows that.
  */
 export const fewerPhases: Pass = function* (scenario) {
-  if (scenario.audit !== undefined) yield { scenario: withoutAudit({ ...scenario, progressLimitMs: 0 }) };
-  yield { scenario: { ...scenario, progressLimitMs: 0 } };
-  if (scenario.audit === undefined) return;
-  yield { scenario: withoutAudit(scenario) };
+  const hasAudit = scenario.audit !== undefined;
+  const withoutProgress = { ...scenario, progressLimitMs: 0 };
+  if (hasAudit) yield { scenario: withoutAudit(withoutProgress) };
+  yield { scenario: withoutProgress };
+  if (hasAudit) yield { scenario: withoutAudit(scenario) };
   if (plansRemoval(scenario)) yield { scenario: withoutRemoval(scenario) };
 };
 
-/** Removes nodes and spares, keeping the nodes that the faults name most often. */
-export const fewerNodes: Pass = function* (scenario, _from, { nodesMin }) {
-  const { nodes, spares, ...others } = scenario;
-  if (spares !== undefined) yield { scenario: { nodes, ...others } };
-  const spokenOf = leavesOf(scenario.faults.map(({ plan }) => plan.parameters));
-  const times = (node: NodeId): number => spokenOf.filter((leaf) => leaf === node).length;
-  const ranked = [...nodes].sort((a, b) => times(b) - times(a));
+/** Removes the spare nodes, and then offers smaller clusters of the nodes that the faults name most often. */
+export const fewerNodes: Pass = function* (scenario, _startCursor, { nodesMin }) {
+  const { nodes, spares, ...otherFields } = scenario;
+  if (spares !== undefined) yield { scenario: { nodes, ...otherFields } };
+  const parameterValues = listLeaves(scenario.faults.map(({ plan }) => plan.parameters));
+  const countMentions = (node: NodeId): number => parameterValues.filter((value) => value === node).length;
+  const mostMentionedFirst = nodes.toSorted((a, b) => countMentions(b) - countMentions(a));
   for (let count = Math.max(1, nodesMin); count < nodes.length; count++)
-    yield { scenario: onNodes(scenario, ranked.slice(0, count)) };
+    yield { scenario: restrictToNodes(scenario, mostMentionedFirst.slice(0, count)) };
 };
 
-/** Constant times, no loss and no duplicates: all settings at once, then one by one. */
-export const calmSettings: Pass = function* (scenario) {
-  const calm = Object.entries<Json>(scenario.settings).map(([name, setting]) => ({
-    [name]: calmed(setting),
+/** Takes the randomness out of the network and the disks: first out of all settings at once, then one by one. */
+export const constantSettings: Pass = function* (scenario) {
+  const changes = Object.entries<Json>(scenario.settings).map(([name, setting]) => ({
+    [name]: toConstant(setting),
   }));
-  for (const change of [Object.assign({}, ...calm) as JsonObject, ...calm]) {
-    const settings = parseSettings({ ...scenario.settings, ...change });
-    yield { scenario: { ...scenario, settings } };
-  }
+  const allChanges = Object.assign({}, ...changes) as JsonObject;
+  for (const change of [allChanges, ...changes])
+    yield { scenario: { ...scenario, settings: parseSettings({ ...scenario.settings, ...change }) } };
 };
 
 /**
- * Only the first step of `calmSettings`. With constant times, the removal of one operation changes little else in the
- * run, so this step is worth an early try.
+ * Only the first offer of `constantSettings`. With constant times, the removal of one operation changes little else in
+ * the run, so this offer is worth an early try.
  */
-export const calmAtOnce: Pass = (scenario, from, rules) =>
-  [...calmSettings(scenario, from, rules)].slice(0, 1);
+export const allSettingsConstant: Pass = (scenario, startCursor, rules) =>
+  [...constantSettings(scenario, startCursor, rules)].slice(0, 1);
 
-/** Removes delays of single messages, and shortens the others. */
-export const fewerDelays: Pass = function* (scenario, from, { partsMax }) {
+/** Removes the delays of single messages, and then shortens the delays that remain. */
+export const fewerDelays: Pass = function* (scenario, startCursor, { partsMax }) {
   const { settings } = scenario;
   const { delays } = settings;
-  for (const { kept, cursor } of withoutParts(delays, from, partsMax))
+  for (const { kept, cursor } of withoutParts(delays, startCursor, partsMax))
     yield { scenario: { ...scenario, settings: { ...settings, delays: [...kept] } }, cursor };
   for (const [index, delay] of delays.entries()) {
-    for (const part of SHORTER) {
-      const shorter = delays.with(index, { ...delay, ms: Math.floor(delay.ms * part) });
-      yield { scenario: { ...scenario, settings: { ...settings, delays: shorter } }, cursor: PARTS_DONE };
+    for (const share of DELAY_SHARES) {
+      const shorter = delays.with(index, { ...delay, ms: Math.floor(delay.ms * share) });
+      yield { scenario: { ...scenario, settings: { ...settings, delays: shorter } }, cursor: AFTER_REMOVALS };
     }
   }
 };
 
-/** Removes rules for late messages, and types from the rules that name them. */
-export const fewerLate: Pass = function* (scenario) {
+/** Removes rules for late messages, and then makes each remaining rule apply to fewer types of messages. */
+export const fewerLateMessages: Pass = function* (scenario) {
   const { late = [] } = scenario.settings;
   for (const { kept } of withoutParts(late, [], Infinity)) yield { scenario: withLate(scenario, kept) };
-  for (const [index, rule] of late.entries()) {
-    const { types } = rule;
-    // With the same seed, a smaller share chooses some of the same types.
-    const fewer = Array.isArray(types)
-      ? [...withoutParts(types, [], Infinity)].flatMap(({ kept }) => (kept.length > 0 ? [[...kept]] : []))
-      : [{ ...types, share: Math.floor(types.share * 5) / 10 }];
-    for (const left of fewer)
-      yield { scenario: withLate(scenario, late.with(index, { ...rule, types: left })) };
-  }
+  for (const [index, rule] of late.entries())
+    for (const types of listFewerTypes(rule))
+      yield { scenario: withLate(scenario, late.with(index, { ...rule, types })) };
 };
 
-/** Makes late messages less late. */
-export const shorterLate: Pass = function* (scenario) {
+/** A rule either names its types of messages, or picks a share of all types by a seed. */
+function listFewerTypes({ types }: LateRule): LateRule['types'][] {
+  if (Array.isArray(types)) {
+    const subsets = [...withoutParts(types, [], Infinity)].map(({ kept }) => [...kept]);
+    return subsets.filter((subset) => subset.length > 0);
+  }
+  // Half the share, rounded down to tenths. With the same seed, a smaller share picks a subset of the same types.
+  return [{ ...types, share: Math.floor((types.share / 2) * 10) / 10 }];
+}
+
+/** Shortens the longest delay of each rule for late messages. */
+export const lessLateMessages: Pass = function* (scenario) {
   const { late = [] } = scenario.settings;
   for (const [index, rule] of late.entries()) {
-    for (const part of [0.1, 0.5]) {
-      const shorter = late.with(index, { ...rule, mostMs: Math.floor(rule.mostMs * part) });
+    for (const share of LATENESS_SHARES) {
+      const shorter = late.with(index, { ...rule, mostMs: Math.floor(rule.mostMs * share) });
       yield { scenario: withLate(scenario, shorter) };
     }
   }
 };
 
-export function withLate(scenario: Scenario, late: readonly LateRule[]): Scenario {
+/** The scenario with these rules for late messages. Without any rule, the setting is left out of the repro. */
+export function withLate(scenario: Scenario, rules: readonly LateRule[]): Scenario {
   const { late: _late, ...settings } = scenario.settings;
-  return { ...scenario, settings: late.length === 0 ? settings : { ...settings, late: [...late] } };
+  return { ...scenario, settings: rules.length === 0 ? settings : { ...settings, late: [...rules] } };
 }
 
-/** Simplifies a setting by the shape of its value, so that new settings need no code here. */
-function calmed(setting: Json): Json {
+/**
+ * A number, such as the rate of loss, becomes 0. A distribution of times becomes its mean, rounded to one digit. This
+ * goes by the shape of the value, so that a new setting needs no code here.
+ */
+function toConstant(setting: Json): Json {
   if (typeof setting === 'number') return 0;
-  if (!isJsonObject(setting)) return setting;
-  const { constant, uniform, exponential } = setting;
-  if (typeof constant === 'number') return { constant: rounded(constant) };
-  if (Array.isArray(uniform)) return { constant: rounded((Number(uniform[0]) + Number(uniform[1])) / 2) };
-  if (isJsonObject(exponential))
-    return { constant: rounded(Number(exponential['least']) + Number(exponential['mean'])) };
-  return setting;
+  const meanMs = isJsonObject(setting) ? findMeanMs(setting) : undefined;
+  return meanMs === undefined ? setting : { constant: Number(meanMs.toPrecision(1)) };
 }
 
-function rounded(ms: number): number {
-  return Number(ms.toPrecision(1));
+/** Undefined if the object is not a distribution. */
+function findMeanMs({ constant, uniform, exponential }: JsonObject): number | undefined {
+  if (typeof constant === 'number') return constant;
+  if (Array.isArray(uniform)) return (Number(uniform[0]) + Number(uniform[1])) / 2;
+  if (isJsonObject(exponential)) return Number(exponential['least']) + Number(exponential['mean']);
+  return undefined;
 }
 
-/** The same scenario on these nodes only, in their old order and with new names. */
-function onNodes(scenario: Scenario, kept: readonly NodeId[]): Scenario {
+/** Returns the new name of a node, or undefined if the node was removed. Returns any other text unchanged. */
+type RenameNode = (text: string) => string | undefined;
+
+/** The scenario on these nodes only. They keep their order and are renamed, so that n2 and n5 become n1 and n2. */
+function restrictToNodes(scenario: Scenario, keptNodes: readonly NodeId[]): Scenario {
   const { nodes, settings, operations } = scenario;
-  const left = nodes.filter((node) => kept.includes(node));
-  const names = nodeNames(left.length);
-  const rename: Rename = (node) => (nodes.includes(node) ? names[left.indexOf(node)] : node);
+  const oldNames = nodes.filter((node) => keptNodes.includes(node));
+  const newNames = nodeNames(oldNames.length);
+  const newNameByOldName = new Map(oldNames.map((name, index) => [name, newNames[index]]));
+  const rename: RenameNode = (text) => (nodes.includes(text) ? newNameByOldName.get(text) : text);
   const delays = settings.delays.flatMap((delay) => {
-    const [from, to] = [rename(delay.from), rename(delay.to)];
+    const from = rename(delay.from);
+    const to = rename(delay.to);
     return from === undefined || to === undefined ? [] : [{ ...delay, from, to }];
   });
-  const moveOperation = (operation: ScheduledOperation): ScheduledOperation =>
-    operation.node === undefined ? operation : { ...operation, node: rename(operation.node) ?? names[0] };
+  // An operation whose node was removed goes to the first node.
+  const redirect = (operation: ScheduledOperation): ScheduledOperation =>
+    operation.node === undefined ? operation : { ...operation, node: rename(operation.node) ?? newNames[0] };
   return {
     ...scenario,
-    nodes: names,
+    nodes: newNames,
     settings: { ...settings, delays },
-    faults: scenario.faults.flatMap((fault) => faultOn(fault, rename)),
-    ...(operations && { operations: operations.map(moveOperation) }),
+    faults: scenario.faults.flatMap((fault) => renameInFault(fault, rename) ?? []),
+    ...(operations && { operations: operations.map(redirect) }),
   };
 }
 
-/** The new name of a node, or undefined when it is gone. Other texts stay as they are. */
-type Rename = (text: string) => string | undefined;
-
-/** The fault without the removed nodes. Empty if it affected only those nodes. */
-function faultOn(fault: ScheduledFault, rename: Rename): ScheduledFault[] {
-  const { kind, parameters, family } = fault.plan;
-  const left = renamed(parameters, rename) ?? null;
-  if (leavesOf(left).length === 0 && leavesOf(parameters).length > 0) return [];
-  // An explicit kind, as `n1-n2/n3-n4-n5`, names nodes as well.
-  const groups = kind.split('/').map((group) =>
-    group
-      .split('-')
-      .flatMap((name) => rename(name) ?? [])
-      .join('-'),
-  );
-  const told = groups.filter((group) => group !== '').join('/');
-  return [{ ...fault, plan: { family, kind: told, parameters: left } }];
+/** Undefined if the fault affected only nodes that were removed. */
+function renameInFault(fault: ScheduledFault, rename: RenameNode): ScheduledFault | undefined {
+  const { family, kind, parameters: oldParameters } = fault.plan;
+  const parameters = renameInJson(oldParameters, rename) ?? null;
+  if (listLeaves(parameters).length === 0 && listLeaves(oldParameters).length > 0) return undefined;
+  return { ...fault, plan: { family, kind: renameInKind(kind, rename), parameters } };
 }
 
-/** The value with new names. List elements that name a node that is gone are left out. */
-function renamed(value: Json, rename: Rename): Json | undefined {
+/** A kind can name groups of nodes, as the partition `n1-n2/n3-n4-n5` does. Other kinds stay as they are. */
+function renameInKind(kind: string, rename: RenameNode): string {
+  const groups = kind.split('/').map((group) => group.split('-').flatMap((name) => rename(name) ?? []));
+  return groups
+    .map((names) => names.join('-'))
+    .filter((group) => group !== '')
+    .join('/');
+}
+
+/** An array drops its removed nodes. A string or an object that names a removed node becomes undefined. */
+function renameInJson(value: Json, rename: RenameNode): Json | undefined {
   if (typeof value === 'string') return rename(value);
-  if (Array.isArray(value)) return value.flatMap((item) => renamed(item as Json, rename) ?? []);
+  if (Array.isArray(value)) return value.flatMap((item) => renameInJson(item as Json, rename) ?? []);
   if (!isJsonObject(value)) return value;
-  const fields = Object.entries(value).map(([name, field]) => [name, renamed(field, rename)] as const);
-  return fields.some(([, field]) => field === undefined)
-    ? undefined
-    : (Object.fromEntries(fields) as JsonObject);
+  const fields = Object.entries(value).map(([name, field]) => [name, renameInJson(field, rename)] as const);
+  const namesRemovedNode = fields.some(([, field]) => field === undefined);
+  return namesRemovedNode ? undefined : (Object.fromEntries(fields) as JsonObject);
 }

@@ -1,45 +1,84 @@
-/** Shrinking passes for faults: fewer faults, portable and simpler kinds, rounder numbers, shorter durations. */
+/**
+ * The shrinking passes for faults: fewer faults, portable and simpler kinds, rounder numbers and shorter durations. A
+ * pass offers simpler versions of a failing scenario, and its cursor says where it continues (pass.ts).
+ *
+ * A fault has a *family*, such as `partition`, and a *kind* within that family, such as one isolated node or a ring. A
+ * fault is *portable* if real processes support it too, so that `replay --runtime process` can repeat the repro.
+ */
+import { canonical, isJsonObject, type Json } from '../../../base/json.ts';
+import { createRandom } from '../../../base/random.ts';
 import {
   requiredAbilities,
   supportedKinds,
   type FaultFamily,
   type FaultPlan,
 } from '../../../cluster/fault.ts';
-import { canonical, isJsonObject, type Json } from '../../../base/json.ts';
 import type { NodeId } from '../../../node/program.ts';
-import { createRandom } from '../../../base/random.ts';
-import { simRuntime } from '../../../simulator/runtime.ts';
 import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
-import { sizeOfPlan } from '../size.ts';
+import { simRuntime } from '../../../simulator/runtime.ts';
+import { measureFaultPlan } from '../size.ts';
 import { mapNumbers, withoutParts, type Pass, type Processes } from './pass.ts';
 
-/** How many faults of each kind to draw as replacements, and the most replacements to try for one fault. */
-const DRAWS = 8;
-const INSTEAD_MAX = 6;
-/** How many sets of replacements are tried for the faults that processes lack. */
-const PORTABLE_TRIES = 3;
+/** A kind picks its nodes at random. So `simplerKinds` samples each kind this often, to get different nodes. */
+const SAMPLES_PER_KIND = 8;
+/** Each replacement costs a run, so `simplerKinds` offers at most this many for one fault. */
+const REPLACEMENTS_MAX = 6;
+/** How many different sets of replacements `portableFaults` offers. */
+const PORTABLE_ATTEMPTS = 3;
+/** The parameters of a fault that say which nodes it hits. */
+const AIM_PARAMETERS = ['aim', 'nodes'];
+/** The shares of its duration to which `shorterFaults` cuts a fault. */
+const DURATION_SHARES = [0.1, 0.25, 0.5, 0.75];
 
-/** Removes whole families. A failure needs few of them, and their faults are spread over the whole run. */
-export const fewerFamilies: Pass = function* (scenario, from) {
+/** The scenario with these faults in place of its own. The faults are numbered from 0. */
+export function withFaults(scenario: Scenario, faults: readonly ScheduledFault[]): Scenario {
+  return { ...scenario, faults: faults.map((fault, id) => ({ ...fault, id })) };
+}
+
+/** Removes whole families. A failure needs few families, and the faults of each are spread over the whole run. */
+export const fewerFamilies: Pass = function* (scenario, startCursor) {
   const families = [...new Set(scenario.faults.map(({ plan }) => plan.family))].sort();
-  for (const { kept, cursor } of withoutParts(families, from, Infinity)) {
-    const left = scenario.faults.filter(({ plan }) => kept.includes(plan.family));
-    yield { scenario: withFaults(scenario, left), cursor };
+  for (const { kept: keptFamilies, cursor } of withoutParts(families, startCursor, Infinity)) {
+    const keptFaults = scenario.faults.filter(({ plan }) => keptFamilies.includes(plan.family));
+    yield { scenario: withFaults(scenario, keptFaults), cursor };
   }
 };
 
-export const fewerFaults: Pass = function* (scenario, from, { partsMax }) {
-  for (const { kept, cursor } of withoutParts(scenario.faults, from, partsMax))
+export const fewerFaults: Pass = function* (scenario, startCursor, { partsMax }) {
+  for (const { kept, cursor } of withoutParts(scenario.faults, startCursor, partsMax))
     yield { scenario: withFaults(scenario, kept), cursor };
 };
 
-/** The scenario with only these faults, numbered anew. */
-export function withFaults(scenario: Scenario, kept: readonly ScheduledFault[]): Scenario {
-  return { ...scenario, faults: kept.map((fault, id) => ({ ...fault, id })) };
+/**
+ * Removes all unportable faults, or replaces them by portable kinds at the same nodes and times. A replacement stays in
+ * its family, because the target may not tolerate another family.
+ */
+export const portableFaults: Pass = function* (scenario, _startCursor, { processes }) {
+  const unportable = listUnportable(scenario, processes);
+  if (processes === undefined || unportable.length === 0) return;
+  const portable = scenario.faults.filter((fault) => !unportable.includes(fault));
+  yield { scenario: withFaults(scenario, portable) };
+  for (let attempt = 0; attempt < PORTABLE_ATTEMPTS; attempt++) {
+    const replaced = scenario.faults.flatMap((fault) => {
+      if (!unportable.includes(fault)) return [fault];
+      const plan = pickPortablePlan(fault.plan, scenario.nodes, processes, attempt);
+      return plan === undefined ? [] : [{ ...fault, plan }];
+    });
+    yield { scenario: withFaults(scenario, replaced) };
+  }
+};
+
+/** How many fewer unportable faults the candidate has than the scenario. Negative if it has more. */
+export function countPortabilityGain(
+  candidate: Scenario,
+  scenario: Scenario,
+  processes: Processes | undefined,
+): number {
+  return listUnportable(scenario, processes).length - listUnportable(candidate, processes).length;
 }
 
-/** The faults for which `replay --runtime process` would refuse the scenario. */
+/** Empty if the target cannot run as processes at all, because portability then gains nothing. */
 function listUnportable({ faults }: Scenario, processes: Processes | undefined): ScheduledFault[] {
   if (processes === undefined) return [];
   return faults.filter(({ plan }) => {
@@ -48,95 +87,74 @@ function listUnportable({ faults }: Scenario, processes: Processes | undefined):
   });
 }
 
-/** How many fewer of those faults the candidate has. */
-export function countPorted(
-  candidate: Scenario,
-  scenario: Scenario,
-  processes: Processes | undefined,
-): number {
-  return listUnportable(scenario, processes).length - listUnportable(candidate, processes).length;
-}
-
-/**
- * Removes the faults that processes lack, or replaces them by other kinds at the same nodes and times. They stay in
- * their family, because the target may not tolerate another one.
- */
-export const portableFaults: Pass = function* (scenario, _from, { processes }) {
-  const unportable = listUnportable(scenario, processes);
-  if (processes === undefined || unportable.length === 0) return;
-  const replaceAll = (replace: (fault: ScheduledFault) => ScheduledFault[]): Scenario =>
-    withFaults(
-      scenario,
-      scenario.faults.flatMap((fault) => (unportable.includes(fault) ? replace(fault) : fault)),
-    );
-  yield { scenario: replaceAll(() => []) };
-  for (let turn = 0; turn < PORTABLE_TRIES; turn++)
-    yield { scenario: replaceAll((fault) => pickPortable(fault, scenario.nodes, processes, turn)) };
-};
-
-/** Empty if processes have no kind of the fault's family. */
-function pickPortable(
-  fault: ScheduledFault,
+/** Each attempt takes the next portable kind of the fault's family. Undefined if the family has no such kind. */
+function pickPortablePlan(
+  original: FaultPlan,
   nodes: readonly NodeId[],
   { families, abilities }: Processes,
-  turn: number,
-): ScheduledFault[] {
-  const family = families.find(({ name }) => name === fault.plan.family);
-  const kinds = family === undefined ? [] : supportedKinds(family, abilities);
-  if (family === undefined || kinds.length === 0) return [];
-  const plan = family.plan(kinds[turn % kinds.length], nodes, createRandom(`portable/${turn}`));
-  const old = fault.plan.parameters;
-  if (!isJsonObject(old) || !isJsonObject(plan.parameters)) return [{ ...fault, plan }];
-  const aim = Object.entries(old).filter(([field]) => field === 'aim' || field === 'nodes');
-  return [{ ...fault, plan: { ...plan, parameters: { ...plan.parameters, ...Object.fromEntries(aim) } } }];
+  attempt: number,
+): FaultPlan | undefined {
+  const family = families.find(({ name }) => name === original.family);
+  if (family === undefined) return undefined;
+  const kinds = supportedKinds(family, abilities);
+  if (kinds.length === 0) return undefined;
+  const plan = family.plan(kinds[attempt % kinds.length], nodes, createRandom(`portable/${attempt}`));
+  if (!isJsonObject(original.parameters) || !isJsonObject(plan.parameters)) return plan;
+  const originalAim = Object.entries(original.parameters).filter(([name]) => AIM_PARAMETERS.includes(name));
+  return { ...plan, parameters: { ...plan.parameters, ...Object.fromEntries(originalAim) } };
 }
 
-/** Replaces a fault by a simpler one of its family: one isolated node in place of a ring. */
-export const simplerKinds: Pass = function* (scenario, [first = 0], { families }) {
-  for (const [index, fault] of [...scenario.faults.entries()].slice(first)) {
+/** Replaces each fault by a simpler fault of its family, such as one isolated node in place of a ring. */
+export const simplerKinds: Pass = function* (scenario, [firstIndex = 0], { families }) {
+  for (const [index, fault] of scenario.faults.entries().drop(firstIndex)) {
     const family = families.find(({ name }) => name === fault.plan.family);
     if (family === undefined) continue;
-    for (const plan of instead(fault.plan, family, scenario.nodes))
-      yield { scenario: replaced(scenario, index, { ...fault, plan }), cursor: [index + 1] };
+    for (const plan of listSimplerPlans(fault.plan, family, scenario.nodes))
+      yield { scenario: replaceFault(scenario, index, { ...fault, plan }), cursor: [index + 1] };
   }
 };
 
-/** Rounds the numbers in the faults' parameters to one significant digit. */
-export const rounderFaults: Pass = function* (scenario, [first = 0]) {
-  for (const [index, fault] of [...scenario.faults.entries()].slice(first)) {
-    const plan = { ...fault.plan, parameters: mapNumbers(fault.plan.parameters, toOneDigit) };
-    yield { scenario: replaced(scenario, index, { ...fault, plan }), cursor: [index + 1] };
+/** Rounds the numbers in each fault's parameters to one significant digit. */
+export const rounderFaults: Pass = function* (scenario, [firstIndex = 0]) {
+  for (const [index, fault] of scenario.faults.entries().drop(firstIndex)) {
+    const plan = { ...fault.plan, parameters: mapNumbers(fault.plan.parameters, truncateToOneDigit) };
+    yield { scenario: replaceFault(scenario, index, { ...fault, plan }), cursor: [index + 1] };
   }
 };
 
-export const shorterFaults: Pass = function* (scenario, [first = 0]) {
-  for (const [index, fault] of [...scenario.faults.entries()].slice(first)) {
-    for (const part of [0.1, 0.25, 0.5, 0.75]) {
-      const end = fault.start + Math.ceil((fault.end - fault.start) * part);
-      yield { scenario: replaced(scenario, index, { ...fault, end }), cursor: [index] };
+/** Ends each fault sooner. After a success, the pass stays at the same fault, which may become shorter still. */
+export const shorterFaults: Pass = function* (scenario, [firstIndex = 0]) {
+  for (const [index, fault] of scenario.faults.entries().drop(firstIndex)) {
+    for (const share of DURATION_SHARES) {
+      const end = fault.start + Math.ceil((fault.end - fault.start) * share);
+      yield { scenario: replaceFault(scenario, index, { ...fault, end }), cursor: [index] };
     }
   }
 };
 
-function replaced(scenario: Scenario, index: number, fault: ScheduledFault): Scenario {
+function replaceFault(scenario: Scenario, index: number, fault: ScheduledFault): Scenario {
   return { ...scenario, faults: scenario.faults.with(index, fault) };
 }
 
-/** Simpler faults that the family draws, the simplest first. */
-function instead(plan: FaultPlan, family: FaultFamily, nodes: readonly NodeId[]): FaultPlan[] {
+/** Samples of the family's faults that are simpler than the original, the simplest first. */
+function listSimplerPlans(original: FaultPlan, family: FaultFamily, nodes: readonly NodeId[]): FaultPlan[] {
   const random = createRandom('simpler');
-  const drawn = supportedKinds(family, simRuntime.abilities).flatMap((kind) =>
-    Array.from({ length: DRAWS }, (_, draw) => family.plan(kind, nodes, random.fork(`${kind}/${draw}`))),
+  const samples = supportedKinds(family, simRuntime.abilities).flatMap((kind) =>
+    Array.from({ length: SAMPLES_PER_KIND }, (_, index) =>
+      family.plan(kind, nodes, random.fork(`${kind}/${index}`)),
+    ),
   );
-  const different = [...new Map(drawn.map((other) => [canonical(other as unknown as Json), other])).values()];
-  return different
-    .filter((other) => sizeOfPlan(other) < sizeOfPlan(plan))
-    .sort((a, b) => sizeOfPlan(a) - sizeOfPlan(b))
-    .slice(0, INSTEAD_MAX);
+  const distinct = new Map(samples.map((plan) => [canonical(plan as unknown as Json), plan]));
+  return [...distinct.values()]
+    .filter((plan) => measureFaultPlan(plan) < measureFaultPlan(original))
+    .sort((a, b) => measureFaultPlan(a) - measureFaultPlan(b))
+    .slice(0, REPLACEMENTS_MAX);
 }
 
-/** Rounds towards 0. */
-function toOneDigit(number: number): number {
+/** 0.37 becomes 0.3, and -1900 becomes -1000. Rounding up would not do, because a larger number is not simpler. */
+function truncateToOneDigit(number: number): number {
+  if (number === 0) return 0;
   const unit = 10 ** Math.floor(Math.log10(Math.abs(number)));
-  return number === 0 ? 0 : Number((Math.trunc(number / unit) * unit).toPrecision(1));
+  // `toPrecision` removes the error of the multiplication, as in 0.30000000000000004.
+  return Number((Math.trunc(number / unit) * unit).toPrecision(1));
 }

@@ -1,27 +1,46 @@
-/** Shrinking passes for a recipe on real clusters: less time, fewer clients, a lower rate. */
+/**
+ * Makes a recipe smaller: less time, fewer clients, a lower rate. A *recipe* is a scenario for real clusters that does
+ * not list its operations, and lets the workload generate them (run/repro/recipe.ts). ../real.ts shrinks the recipe
+ * itself if a failure needs load, so that no short list of operations repeats it.
+ */
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import type { Pass } from './pass.ts';
 import { endedAt, startedAt } from './times.ts';
 
-/** Below these, a run of a fixed system has too little evidence to pass. Workloads reserve clients for roles. */
-const LOAD_LEAST = { ms: 3000, clients: 4, rate: 50 };
+/**
+ * A recipe never goes below these limits. With less load, a run of the fixed system would have too little evidence to
+ * pass. And a workload may reserve several clients for particular roles.
+ */
+const LOAD_MIN = { lengthMs: 3000, clients: 4, ratePerSecond: 50 };
+/** Each try takes seconds, so a lighter recipe divides the rate or the number of clients by a large factor. */
+const LOAD_DIVISOR = { rate: 10, clients: 4 };
+/** If `LOAD_MIN` keeps the rate from falling by more than this factor, the lower rate is not worth a try. */
+const RATE_DIVISOR_MIN = 2;
 
-/** The part of a recipe between two times, moved to time 0. */
+/** The part of a recipe between two times, moved to time 0. A part that is too short is extended at its end. */
 export function sliceRecipe(scenario: Scenario, fromMs: number, toMs: number): Scenario {
-  const endMs = Math.ceil(Math.max(toMs, fromMs + LOAD_LEAST.ms));
+  const endMs = Math.ceil(Math.max(toMs, fromMs + LOAD_MIN.lengthMs));
   return startedAt(endedAt(scenario, endMs), Math.floor(fromMs));
 }
 
+/** Offers each half of the recipe's time. Without faults, the second half would be the same recipe as the first. */
 export const shorterLoad: Pass = function* (scenario) {
   const { timeLimitMs, faults } = scenario;
-  const half = timeLimitMs / 2;
-  yield { scenario: sliceRecipe(scenario, 0, half) };
-  if (faults.length > 0) yield { scenario: sliceRecipe(scenario, half, timeLimitMs) };
+  const middleMs = timeLimitMs / 2;
+  yield { scenario: sliceRecipe(scenario, 0, middleMs) };
+  if (faults.length > 0) yield { scenario: sliceRecipe(scenario, middleMs, timeLimitMs) };
 };
 
-/** @param reached the operations per second that the recipe has made */
-export function lighterLoad(scenario: Scenario, reached: number): Scenario[] {
-  const rate = Math.max(LOAD_LEAST.rate, Math.round(reached / 10));
-  const concurrency = Math.max(LOAD_LEAST.clients, Math.ceil(scenario.concurrency / 4));
-  return [...(2 * rate < reached ? [{ ...scenario, rate }] : []), { ...scenario, concurrency }];
+/**
+ * The recipe at a lower rate, and the recipe with fewer clients.
+ *
+ * @param actualRate the operations per second that the recipe's run has reached. The recipe itself may have no `rate`.
+ */
+export function listLighterLoads(scenario: Scenario, actualRate: number): Scenario[] {
+  const rate = Math.max(LOAD_MIN.ratePerSecond, Math.round(actualRate / LOAD_DIVISOR.rate));
+  const concurrency = Math.max(LOAD_MIN.clients, Math.ceil(scenario.concurrency / LOAD_DIVISOR.clients));
+  const withFewerClients = { ...scenario, concurrency };
+  return RATE_DIVISOR_MIN * rate < actualRate
+    ? [{ ...scenario, rate }, withFewerClients]
+    : [withFewerClients];
 }

@@ -1,72 +1,86 @@
 /**
- * The contract of a pass of shrinking. A pass knows one way in which a scenario can be simpler, and offers simpler
- * scenarios one after another, the boldest first. Most passes leave out ever smaller parts of a list (delta debugging:
- * Zeller and Hildebrandt, IEEE TSE 2002).
+ * The contract of a shrinking pass, and the helpers that passes share. A *scenario* describes a run completely, as
+ * data. A *pass* knows one way in which a scenario can be simpler, such as having fewer faults. It offers simpler
+ * scenarios one after another, the largest simplification first. It runs nothing: the caller (../arbitrary.ts or
+ * ../real.ts) tries each offer, and accepts it if it still fails.
+ *
+ * Most passes leave out ever smaller parts of a list. That is delta debugging (Zeller and Hildebrandt, IEEE TSE 2002).
  */
+import { isJsonObject, type Json } from '../../../base/json.ts';
 import type { Abilities } from '../../../cluster/abilities.ts';
 import type { FaultFamily } from '../../../cluster/fault.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../../run/target/search-options.ts';
-import { isJsonObject, type Json } from '../../../base/json.ts';
 
-/** Progress of a pass; empty at its beginning. */
+/**
+ * Offers simpler scenarios, lazily. The caller skips an offer that is not simpler, so a pass need not check that. After
+ * accepting an offer, the caller calls the pass again with that offer's scenario and cursor.
+ */
+export type Pass = (scenario: Scenario, startCursor: Cursor, rules: PassRules) => Iterable<Simplification>;
+
+/**
+ * How far a pass has come, so that it does not repeat the offers that were rejected. The empty list is the beginning.
+ * Otherwise only the pass that made a cursor knows what its numbers mean.
+ */
 export type Cursor = readonly number[];
 
-/** A simpler scenario, and where the pass continues if shrinking accepts it: by default at its beginning. */
 export interface Simplification {
   readonly scenario: Scenario;
+  /** Where the pass continues if this scenario is accepted. Default: at its beginning. */
   readonly cursor?: Cursor;
 }
 
-/** What the process runtime can do to the target. A repro with other faults cannot be replayed there. */
+/** The faults that the runtime of real processes can inject. A repro with other faults cannot be replayed there. */
 export interface Processes {
   readonly families: readonly FaultFamily[];
   readonly abilities: Abilities;
 }
 
-export interface Rules {
-  /** Absent if the target cannot run as processes. */
+/** What a pass may need to know besides the scenario. */
+export interface PassRules {
+  /** Undefined if the target cannot run as real processes. */
   readonly processes?: Processes | undefined;
-  /** All fault families, to find replacements for a fault. */
+  /** The fault families from which a pass may pick a simpler replacement for a fault. */
   readonly families: readonly FaultFamily[];
-  /** Fewest nodes that the target supports. */
+  /** The fewest nodes that the target supports. */
   readonly nodesMin: number;
+  /** By workload: the range of each option of the target that a search may vary, such as the size of a batch. */
   readonly ranges?: RangesByWorkload;
-  /** The most parts into which a list is split. It is small at first, while runs are long. */
+  /** The most parts into which a pass splits a list. It is small at first, while each run is still long. */
   readonly partsMax: number;
-  /** How many operations the scenario's run has made beyond the listed ones, if that is known. */
+  /** How many operations the scenario's run has made after the listed operations. Negative or absent if unknown. */
   readonly finalOperations?: number;
-  /** The workloads whose final phase polls devices. */
+  /** The names of the workloads that end by polling devices (an application's instances) until their data agrees. */
   readonly pollingWorkloads?: readonly string[];
 }
 
-/** Offers simpler scenarios, lazily. The caller skips an offer that is not simpler. */
-export type Pass = (scenario: Scenario, from: Cursor, rules: Rules) => Iterable<Simplification>;
-
-/** The list without one part, and where to continue if shrinking accepts it. */
-export interface Shortened<T> {
+export interface ShortenedList<T> {
   readonly kept: readonly T[];
+  /** Makes `withoutParts` continue with parts of the same size, at the place of the part that was removed. */
   readonly cursor: Cursor;
 }
 
-/** The list without all elements, without either half, without each quarter, and so on down to single elements. */
+/**
+ * Yields the list without all of its items, then without either half, without each quarter, and so on. It ends with
+ * single items, or before it would split the list into more than `partsMax` parts.
+ */
 export function* withoutParts<T>(
   items: readonly T[],
-  from: Cursor,
+  [firstPartSize = items.length, firstOffset = 0]: Cursor,
   partsMax: number,
-): Iterable<Shortened<T>> {
-  const [first = items.length, begin = 0] = from;
-  const least = Math.max(1, Math.ceil(items.length / partsMax));
-  for (let size = first, at = begin; size >= least; size = Math.floor(size / 2), at = 0) {
-    for (; at < items.length; at += size)
-      yield { kept: [...items.slice(0, at), ...items.slice(at + size)], cursor: [size, at] };
+): Iterable<ShortenedList<T>> {
+  const partSizeMin = Math.max(1, Math.ceil(items.length / partsMax));
+  for (let partSize = firstPartSize; partSize >= partSizeMin; partSize = Math.floor(partSize / 2)) {
+    const startOffset = partSize === firstPartSize ? firstOffset : 0;
+    for (let offset = startOffset; offset < items.length; offset += partSize)
+      yield { kept: items.toSpliced(offset, partSize), cursor: [partSize, offset] };
   }
 }
 
-/** The value with each number changed, at any depth. */
-export function mapNumbers(value: Json, change: (number: number) => number): Json {
-  if (typeof value === 'number') return change(value);
-  if (Array.isArray(value)) return value.map((item) => mapNumbers(item as Json, change));
+/** A copy of the value in which each number, at any depth, is replaced. */
+export function mapNumbers(value: Json, replace: (number: number) => number): Json {
+  if (typeof value === 'number') return replace(value);
+  if (Array.isArray(value)) return value.map((item) => mapNumbers(item as Json, replace));
   if (!isJsonObject(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, mapNumbers(field, change)]));
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, mapNumbers(field, replace)]));
 }

@@ -23,7 +23,7 @@ function featuresOf({ notes = [], events = [], results = [] }: Seen): Set<number
   for (const [time, note] of notes.entries()) behaviours.note({ time, ...note });
   const log = events.map((event, time): LogEntry => ({ time, level: 'info', event }));
   const history = results.map((result, index) => ({ index, time: 0, process: 1, value: null, ...result }));
-  return new Set(behaviours.of({ history, logs: { n1: log } } as unknown as SimulatedRun));
+  return new Set(behaviours.listFeatures({ history, logs: { n1: log } } as unknown as SimulatedRun));
 }
 
 const message = (type: string, to = 'n2'): SimNote[] => [

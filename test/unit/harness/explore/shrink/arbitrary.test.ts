@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { ScenarioArbitrary, type TestbedRules } from '../../../../../harness/explore/shrink/arbitrary.ts';
+import { ScenarioArbitrary, type ShrinkRules } from '../../../../../harness/explore/shrink/arbitrary.ts';
 import { parseScenario, type Scenario } from '../../../../../harness/run/repro/scenario.ts';
 import { isSimpler } from '../../../../../harness/explore/shrink/size.ts';
 import { faults } from '../../../../../nemesis/index.ts';
@@ -53,7 +53,7 @@ describe('ScenarioArbitrary', () => {
   function shrunk(
     fails: (scenario: Scenario) => boolean,
     first?: Scenario,
-    rules: TestbedRules = RULES,
+    rules: ShrinkRules = RULES,
   ): Scenario {
     const scenarios =
       first === undefined

@@ -41,10 +41,15 @@ function failedRun(firstNode = 'n1') {
     faults,
   };
   const problem = { title: 'Lost', explanation: '', operations: [6], culprit: 10 };
-  return { scenario: asRecorded(planned, history), history, problem, struck: ['n1', 'n2', 'n3'].map(kill) };
+  return {
+    scenario: asRecorded(planned, history),
+    history,
+    problem,
+    injectedPlans: ['n1', 'n2', 'n3'].map(kill),
+  };
 }
 
-describe('the leads of a failed run', () => {
+describe('the guesses of a failed run', () => {
   it('should begin with the evidence at its nodes and the fault between, without idle time', () => {
     const [{ operations, faults, concurrency }] = listReal(failedRun());
     assert.deepEqual(
@@ -89,9 +94,9 @@ describe('the leads of a failed run', () => {
   });
 });
 
-describe('the lead for a replica that lags', () => {
+describe('the guess for a replica that lags', () => {
   /** A read misses the write on n2 that has ended 1 ms earlier. */
-  function findLeads(reader, faults = []): object[] {
+  function findGuesses(reader, faults = []): object[] {
     const history = [
       ...call(100, 0, 'write', 'a', 'n1'),
       ...faults.flatMap(({ id, start, end }) => fault(id, start, end)),
@@ -103,12 +108,12 @@ describe('the lead for a replica that lags', () => {
     const [write, culprit] = [history.length - 4, history.length - 2];
     const problem = { title: 'Stale', explanation: '', operations: [write], culprit };
     return listReal({ scenario: planned, history, problem }, 'delay').filter(
-      (lead) => lead.faults[0]?.plan.family === 'slow-link',
+      (guess) => guess.faults[0]?.plan.family === 'slow-link',
     );
   }
 
   it('should run the evidence in turn, while the links of the reading node are slow', () => {
-    const [{ operations, faults }] = findLeads('n3');
+    const [{ operations, faults }] = findGuesses('n3');
     assert.deepEqual(
       operations.map(({ at, thread, f }) => [at, thread, f]),
       [
@@ -121,12 +126,12 @@ describe('the lead for a replica that lags', () => {
   });
 
   it('should be missing if one node served all of the evidence, or if a fault may be the cause', () => {
-    assert.deepEqual(findLeads('n2'), []);
-    assert.deepEqual(findLeads('n3', [{ id: 0, start: 1000, end: 1500, plan: kill('n1') }]), []);
+    assert.deepEqual(findGuesses('n2'), []);
+    assert.deepEqual(findGuesses('n3', [{ id: 0, start: 1000, end: 1500, plan: kill('n1') }]), []);
   });
 });
 
-describe('the leads of a large real run', () => {
+describe('the guesses of a large real run', () => {
   const nodes = ['n1', 'n2', 'n3'];
   const faults = [
     [2000, ['n1']],
@@ -142,7 +147,7 @@ describe('the leads of a large real run', () => {
   const planned = { ...madeUp('1'), operations: undefined, nodes, concurrency: 99, faults };
 
   /** 20,000 writes to one key, of which one times out. The final read misses the write at 10 s. */
-  function findLeads(): object[] {
+  function findGuesses(): object[] {
     const writes = Array.from({ length: 20_000 }, (_, ms) =>
       call(ms, ms % 99, 'write', 'a', ms === 500 ? undefined : nodes[ms % 3]),
     );
@@ -158,12 +163,14 @@ describe('the leads of a large real run', () => {
     const problem = { title: 'Lost', explanation: '', operations: [lost], culprit: history.length - 1 };
     return listReal({ scenario: planned, history, problem });
   }
-  let leads;
-  before(() => (leads = findLeads()));
+  let guesses;
+  before(() => (guesses = findGuesses()));
 
   it('should try the write on its node with the next fault, and then with the widest one', () => {
     assert.deepEqual(
-      leads.slice(0, 2).map((lead) => [lead.concurrency, ...lead.faults.map(({ plan }) => plan.parameters)]),
+      guesses
+        .slice(0, 2)
+        .map((guess) => [guess.concurrency, ...guess.faults.map(({ plan }) => plan.parameters)]),
       [
         [2, ['n2']],
         [2, nodes],
@@ -173,10 +180,10 @@ describe('the leads of a large real run', () => {
 
   it('should add the neighbours of the write, and offer recipes in place of long lists', () => {
     assert.deepEqual(
-      leads.map(({ operations }) => operations?.length),
+      guesses.map(({ operations }) => operations?.length),
       [1, 1, 9, 81, undefined, undefined],
     );
-    const { timeLimitMs, concurrency, faults: left } = leads[4];
+    const { timeLimitMs, concurrency, faults: left } = guesses[4];
     assert.deepEqual([timeLimitMs, concurrency, left.map(({ start }) => start)], [3500, 99, [2000]]);
   });
 });

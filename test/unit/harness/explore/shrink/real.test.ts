@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { shrinkReal, triesFor } from '../../../../../harness/explore/shrink/real.ts';
+import { shrinkReal, countTriesNeeded } from '../../../../../harness/explore/shrink/real.ts';
 import { lengthOf } from '../../../../../harness/explore/shrink/simplify/times.ts';
 import { madeUp, outcomeOf } from '../scenarios.ts';
 
@@ -21,7 +21,7 @@ async function shrunkBy(
     scenario: given = FIRST,
     seed = '1',
     budgetMs = 3_600_000,
-    leads = [],
+    guesses = [],
     keeps = false,
     signal,
     judges,
@@ -36,11 +36,11 @@ async function shrunkBy(
       now += START_MS + lengthOf(scenario);
       tried.push(scenario);
       const outcome = outcomeFor(scenario, isFresh, random);
-      return Promise.resolve({ outcome, leads: [], isFresh, hasJudged: judges?.(scenario) });
+      return Promise.resolve({ outcome, guesses: [], isFresh, hasJudged: judges?.(scenario) });
     },
   };
   const failed = { ...outcomeOf(given, KIND), families: given.faults.map(({ plan }) => plan.family) };
-  const first = { scenario: given, outcome: failed, leads, hasJudged: judges?.(given) };
+  const first = { scenario: given, outcome: failed, guesses, hasJudged: judges?.(given) };
   const options = { budgetMs, signal: signal ?? new AbortController().signal, now: () => now };
   return { ...(await shrinkReal(first, trier, options)), tried, now };
 }
@@ -78,7 +78,7 @@ describe('shrinking on real clusters', () => {
       steps: {},
       faults: FIRST.faults.slice(0, count),
     });
-    const given = { scenario: withSteps(Infinity), leads: [3, 0, 1, 2].map(withSteps) };
+    const given = { scenario: withSteps(Infinity), guesses: [3, 0, 1, 2].map(withSteps) };
     const countLeft = async (needed) =>
       (
         await shrunkBy(
@@ -91,30 +91,30 @@ describe('shrinking on real clusters', () => {
 
   it('should give a rarer failure more tries', () => {
     assert.deepEqual(
-      [5, 3, 1, 0].map((times) => triesFor({ times, of: 5 })),
+      [5, 3, 1, 0].map((times) => countTriesNeeded({ times, of: 5 })),
       [1, 3, 6, 6],
     );
   });
 
-  it('should need far fewer runs with a lead', async () => {
+  it('should need far fewer runs with a guess', async () => {
     const kill = FIRST.faults.find(({ plan }) => plan.family === 'kill');
-    const lead = { ...FIRST, operations: FIRST.operations.slice(119, 122), faults: [kill] };
+    const guess = { ...FIRST, operations: FIRST.operations.slice(119, 122), faults: [kill] };
     const [led, blind] = [
-      await shrunkBy(failing(hasBug), { leads: [lead] }),
+      await shrunkBy(failing(hasBug), { guesses: [guess] }),
       await shrunkBy(failing(hasBug)),
     ];
-    assert.equal(led.tried[0], lead);
+    assert.equal(led.tried[0], guess);
     assert.deepEqual(sizeOf(led.scenario), [1, 1]);
     assert.ok(led.now < blind.now / 2, `${led.now} ms and ${blind.now} ms`);
   });
 
-  it('should not call a fault needed that a lead has added', async () => {
+  it('should not call a fault needed that a guess has added', async () => {
     const plan = { family: 'slow-link', kind: 'n1', parameters: { delayMs: 400, nodes: ['n1'] } };
     const fault = { id: 0, start: 0, end: 500, plan };
-    const lead = { ...FIRST, operations: FIRST.operations.slice(0, 1), faults: [fault] };
+    const guess = { ...FIRST, operations: FIRST.operations.slice(0, 1), faults: [fault] };
     const isSlowOrBusy = failing(({ operations, faults }) => faults.length > 0 || operations.length > 100);
     const shrink = async (faults) => {
-      const shrunk = await shrunkBy(isSlowOrBusy, { scenario: { ...FIRST, faults }, leads: [lead] });
+      const shrunk = await shrunkBy(isSlowOrBusy, { scenario: { ...FIRST, faults }, guesses: [guess] });
       return [sizeOf(shrunk.scenario)[1], shrunk.finished, shrunk.needsEachFault];
     };
     assert.deepEqual(await shrink([]), [1, true, false]);
@@ -233,7 +233,7 @@ describe('shrinking on real clusters', () => {
 describe('shrinking a recipe', () => {
   const recipe = { ...FIRST, operations: undefined, concurrency: 100 };
   const list = { ...FIRST, operations: FIRST.operations.slice(119, 122) };
-  const options = { scenario: recipe, leads: [list] };
+  const options = { scenario: recipe, guesses: [list] };
   const isLoad = ({ operations, concurrency, timeLimitMs }): boolean =>
     operations === undefined && concurrency >= 20 && timeLimitMs >= 5000;
 
@@ -248,8 +248,8 @@ describe('shrinking a recipe', () => {
   it('should give slow lists half of a small budget before it tries less load', async () => {
     // Each try takes 12 s.
     const operations = [{ ...FIRST.operations[0], at: 11_000 }];
-    const leads = [...'12345678'].map((seed) => ({ ...FIRST, seed, faults: [], operations }));
-    const { tried } = await shrunkBy(failing(isLoad), { scenario: recipe, leads, budgetMs: 100_000 });
+    const guesses = [...'12345678'].map((seed) => ({ ...FIRST, seed, faults: [], operations }));
+    const { tried } = await shrunkBy(failing(isLoad), { scenario: recipe, guesses, budgetMs: 100_000 });
     assert.equal(
       tried.findIndex((one) => one.operations === undefined),
       5,

@@ -10,7 +10,7 @@ const BREAK = { family: 'statements', kind: 'reply', parameters: null };
  * Even threads are on app-1. Each request is `[from, to, thread, f, value, type]`. The `log` has the statements of each
  * by its start, as `text → outcome → fault`, 1 ms apart.
  */
-function findLeads(requests, problem, { faults = [], log = {}, simulates = true } = {}) {
+function findGuesses(requests, problem, { faults = [], log = {}, simulates = true } = {}) {
   const history = [
     ...requests.flatMap(([from, to, process, f, value, type = 'ok']) => [
       { ms: from, process, type: 'invoke', f, value },
@@ -47,7 +47,7 @@ function format({ operations, faults }) {
   return [...requests, ...faults.map(({ plan }) => plan.kind)].join(', ');
 }
 
-describe('the leads of an application', () => {
+describe('the guesses of an application', () => {
   const requests = [
     [100, 110, 0, 'invite', 'ann'],
     [200, 210, 1, 'invite', 'bob'],
@@ -60,15 +60,15 @@ describe('the leads of an application', () => {
   const race = { at: [5000, 5007] };
 
   it('should begin with the culprits at one instant, on the first clients of their instance', () => {
-    const [first, second] = findLeads(requests, race);
+    const [first, second] = findGuesses(requests, race);
     assert.equal(format(first), 'accept ann at 0 by 0, accept ann at 0 by 2');
     assert.equal(first.concurrency, 3);
     assert.equal(format(second), 'accept ann at 250 by 0, accept ann at 250 by 2, delay');
   });
 
   it('should also put culprits of two instances on one, where they start equally cold', () => {
-    const leads = findLeads(requests, { at: [5000, 5010] });
-    assert.deepEqual(leads.slice(1, 3).map(format), [
+    const guesses = findGuesses(requests, { at: [5000, 5010] });
+    assert.deepEqual(guesses.slice(1, 3).map(format), [
       'accept ann at 250 by 0, accept bob at 250 by 1, delay',
       'accept ann at 250 by 0, accept bob at 250 by 2, delay',
     ]);
@@ -84,8 +84,8 @@ describe('the leads of an application', () => {
   };
   /** The requests before the culprits in each set, if a culprit has sent this statement. */
   function listPreparing(read, changes = {}): string[] {
-    const leads = findLeads(requests, race, { log: { ...log, 5000: [read], ...changes } });
-    const sets = leads.map(({ operations }) => operations.filter(({ f }) => f !== 'accept'));
+    const guesses = findGuesses(requests, race, { log: { ...log, 5000: [read], ...changes } });
+    const sets = guesses.map(({ operations }) => operations.filter(({ f }) => f !== 'accept'));
     return [...new Set(sets.map((set) => set.map(({ f, value }) => `${f} ${value}`).join(', ')))];
   }
   const READ = "SELECT * FROM invitation WHERE id = 'i1'";
@@ -102,11 +102,11 @@ describe('the leads of an application', () => {
   });
 
   it('should keep none for a row that was not found, or not written', () => {
-    const leads = [
+    const guesses = [
       listPreparing(`${READ} → SELECT 0`),
       listPreparing(`${READ} → SELECT 1`, { 100: [log[100][0].replace('INSERT 0 1', 'error 40001')] }),
     ];
-    for (const sets of leads) assert.deepEqual(sets, ['', 'invite bob, found null']);
+    for (const sets of guesses) assert.deepEqual(sets, ['', 'invite bob, found null']);
   });
 
   it('should try the culprits alone before the last of several writers', () => {
@@ -125,32 +125,37 @@ describe('the leads of an application', () => {
     const broken = { ...log, 5000: [`${READ} → SELECT 1`, 'COMMIT → COMMIT → reply cut'] };
     const findAimed = (healed) => {
       const faults = [{ id: 0, start: 4000, end: 4200, healed, plan: BREAK }];
-      return findLeads(requests, race, { faults, log: broken })[1];
+      return findGuesses(requests, race, { faults, log: broken })[1];
     };
-    const lead = findAimed(5500);
-    assert.equal(format(lead), 'invite ann at 0 by 0, accept ann at 250 by 2, accept ann at 257 by 4, reply');
-    assert.equal(lead.faults[0].start, 252);
+    const guess = findAimed(5500);
+    assert.equal(
+      format(guess),
+      'invite ann at 0 by 0, accept ann at 250 by 2, accept ann at 257 by 4, reply',
+    );
+    assert.equal(guess.faults[0].start, 252);
     assert.doesNotMatch(format(findAimed(4300)), /reply/);
   });
 
   it('should keep the times under the faults that touched the culprits, and try other seeds for those', () => {
     const faults = [1000, 4900].map((start, id) => ({ id, start, end: start + 200, plan: BREAK }));
-    const leads = findLeads(requests, race, { faults });
-    const seeds = leads
-      .filter((lead) => format(lead) === 'accept ann at 100 by 0, accept ann at 107 by 2, reply')
+    const guesses = findGuesses(requests, race, { faults });
+    const seeds = guesses
+      .filter((guess) => format(guess) === 'accept ann at 100 by 0, accept ann at 107 by 2, reply')
       .map(({ seed }) => seed);
     assert.deepEqual(seeds, ['1', '2', '3']);
   });
 
   it('should try other seeds only for its delays on a real cluster, where each try takes seconds', () => {
     const faults = [{ id: 0, start: 4900, end: 5100, plan: BREAK }];
-    const leads = findLeads(requests, race, { faults, simulates: false }).filter(({ seed }) => seed === '3');
-    assert.deepEqual(leads.map(format), ['accept ann at 250 by 0, accept ann at 250 by 2, delay']);
+    const guesses = findGuesses(requests, race, { faults, simulates: false }).filter(
+      ({ seed }) => seed === '3',
+    );
+    assert.deepEqual(guesses.map(format), ['accept ann at 250 by 0, accept ann at 250 by 2, delay']);
   });
 
   it('should take the requests in flight at a node if the problem names none', () => {
     const crash = { window: [5025e6, 5025e6], nodes: ['app-2'] };
-    assert.equal(format(findLeads(requests, crash)[0]), 'accept bob at 0 by 1');
-    assert.deepEqual(findLeads(requests, {}), []);
+    assert.equal(format(findGuesses(requests, crash)[0]), 'accept bob at 0 by 1');
+    assert.deepEqual(findGuesses(requests, {}), []);
   });
 });

@@ -30,14 +30,18 @@ describe('the size of a shrunk run', () => {
   const shrinkers = {
     'in the simulator': ({ given, evaluate, signal }) =>
       shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal }),
-    'from a lead': ({ given, first, evaluate, signal }) => {
+    'from a guess': ({ given, first, evaluate, signal }) => {
       const performed = { operations: first.operations, faults: first.faults.length };
-      const leads = { scenarios: [{ ...given, seed: 'lead' }], performed };
+      const leads = { scenarios: [{ ...given, seed: 'guess' }], performed };
       return shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal, leads });
     },
     'on real clusters': ({ given, first, evaluate, signal }) => {
-      const attempt = async (scenario) => ({ outcome: await evaluate(scenario), leads: [], isFresh: true });
-      return shrinkReal({ scenario: given, outcome: first, leads: [] }, { attempt }, { ...OPTIONS, signal });
+      const attempt = async (scenario) => ({ outcome: await evaluate(scenario), guesses: [], isFresh: true });
+      return shrinkReal(
+        { scenario: given, outcome: first, guesses: [] },
+        { attempt },
+        { ...OPTIONS, signal },
+      );
     },
   };
   for (const [where, shrinker] of Object.entries(shrinkers))
@@ -66,7 +70,7 @@ describe('the size of a shrunk run', () => {
       assert.ok(smaller > 0);
     });
 
-  it('should be unchanged if a lead drops only what was planned for after the failure', async () => {
+  it('should be unchanged if a guess drops only what was planned for after the failure', async () => {
     const prefix = endedAt(WHOLE, 8000);
     const { operations, faults } = outcomeOf(prefix);
     assert.ok(faults.length < WHOLE.faults.length);
@@ -85,7 +89,7 @@ describe('the size of a shrunk run', () => {
 
   it('should be unchanged for a recipe unless one with less load fails', async () => {
     const scenario = { ...WHOLE, operations: undefined };
-    const first = { scenario, outcome: outcomeOf(WHOLE, FAILURE.kind), leads: [] };
+    const first = { scenario, outcome: outcomeOf(WHOLE, FAILURE.kind), guesses: [] };
     const isUnchanged = async (fails) => {
       const attempt = (one) => ({
         ...first,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { tryOf } from '../../../../../harness/explore/shrink/tries.ts';
 import { madeUp } from '../scenarios.ts';
 
-describe('the leads of a real run that never recovered', () => {
+describe('the guesses of a real run that never recovered', () => {
   const wait = { healed: 1e9, limit: 1e9, stuck: ['invite'] };
   const history = [
     { ms: 100, process: 0, type: 'invoke', f: 'invite', value: 'ann' },
@@ -13,16 +13,16 @@ describe('the leads of a real run that never recovered', () => {
   ].map(({ ms, ...entry }, index) => ({ ...entry, index, time: ms * 1e6 }));
   const planned = { ...madeUp('1'), operations: undefined, nodes: ['db', 'app-1', 'app-2'], faults: [] };
 
-  async function findLeads(checker: string, kind = 'application', runtime = {}): Promise<object[]> {
+  async function findGuesses(checker: string, kind = 'application', runtime = {}): Promise<object[]> {
     const problems = [{ title: 'Wrong', explanation: '', operations: [0, 1] }];
     const checks = [{ checker, valid: false, summary: 'Wrong.', problems }];
     const results = { valid: false, checks, claims: [], faults: [], harnessProblems: [], durationNs: 9e9 };
     const run = { directory: import.meta.dirname, record: { results, history, logs: {} } };
-    return (await tryOf(planned, run, kind, runtime)).leads;
+    return (await tryOf(planned, run, kind, runtime)).guesses;
   }
 
   it('should list the requests that broke an invariant', async () => {
-    const [{ operations }] = await findLeads('invariants');
+    const [{ operations }] = await findGuesses('invariants');
     assert.deepEqual(
       operations.map(({ at, f, value }) => `${f} ${value} at ${at}`),
       ['invite ann at 0', 'invite ann at 0'],
@@ -30,13 +30,13 @@ describe('the leads of a real run that never recovered', () => {
   });
 
   it('should be missing if recovery is the failure, which only further load shows', async () => {
-    assert.deepEqual(await findLeads('recovery'), []);
+    assert.deepEqual(await findGuesses('recovery'), []);
   });
 
   it('should slow a link only on a cluster of our own whose runtime can do that', async () => {
     const abilities = new Map([['delay', {}]]);
     const addsFault = async (runtime) =>
-      (await findLeads('linearizable', 'server', runtime)).some(({ faults }) => faults.length > 0);
+      (await findGuesses('linearizable', 'server', runtime)).some(({ faults }) => faults.length > 0);
     const runtimes = [{ abilities }, { abilities: new Map() }, { abilities, name: 'running' }];
     assert.deepEqual(await Promise.all(runtimes.map(addsFault)), [true, false, false]);
   });

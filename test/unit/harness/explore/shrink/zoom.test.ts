@@ -20,36 +20,36 @@ const history = [...operations, { at: 21_000, thread: 0, f: 'read', value: 'fina
   .map((entry, index) => ({ ...entry, index }));
 const indexOf = (wanted): number => history.findIndex(({ value }) => value === wanted);
 
-function findLeads(evidence) {
+function findGuesses(evidence) {
   const problem = pickTimedProblem([{ title: 'Wrong', explanation: '', ...evidence }], STARTED_MS);
-  return zoomIn(readClues({ scenario, history, problem, accesses: [] }, 'program'), 'program');
+  return zoomIn(readClues({ scenario, history, problem, accesses: [] }, 'program'));
 }
 
-const format = (lead): string =>
-  `${lead.operations.map(({ value }) => value).join(' ')} | ${lead.faults.map(({ start }) => start).join(' ')}`;
+const format = (guess): string =>
+  `${guess.operations.map(({ value }) => value).join(' ')} | ${guess.faults.map(({ start }) => start).join(' ')}`;
 
-describe('the leads of a simulated failure', () => {
+describe('the guesses of a simulated failure', () => {
   const stale = { operations: [indexOf(95), indexOf(100)], culprit: indexOf(100) };
 
   it('should widen from the cited operations to their key and to all, in place', () => {
-    const { inPlace } = findLeads(stale);
+    const { inPlace } = findGuesses(stale);
     assert.deepEqual(inPlace.slice(0, 3).map(format), [
       '95 100 | 2000 9800',
       '90 95 100 | 2000 9800',
       '90 91 92 93 94 95 96 97 98 99 100 | 2000 9800',
     ]);
-    assert.ok(inPlace.every((lead) => lead.seed === '7' && lead.timeLimitMs === 10_150));
-    assert.ok(inPlace.every((lead) => lead.operations.every(({ at, value }) => at === 100 * value)));
+    assert.ok(inPlace.every((guess) => guess.seed === '7' && guess.timeLimitMs === 10_150));
+    assert.ok(inPlace.every((guess) => guess.operations.every(({ at, value }) => at === 100 * value)));
   });
 
   it('should also move the evidence to the start, with only the faults around it', () => {
-    const lead = findLeads(stale).moved.find((one) => format(one) === '95 100 | 800');
-    assert.deepEqual([lead.operations[0].at, lead.timeLimitMs, lead.progressLimitMs], [500, 1150, 0]);
+    const guess = findGuesses(stale).moved.find((one) => format(one) === '95 100 | 800');
+    assert.deepEqual([guess.operations[0].at, guess.timeLimitMs, guess.progressLimitMs], [500, 1150, 0]);
   });
 
   it('should look for the fault after a write that only a final read shows to be lost', () => {
-    const { inPlace } = findLeads({ operations: [indexOf(100)], culprit: indexOf('final') });
-    assert.deepEqual(inPlace.filter((lead) => lead.operations.length === 1).map(format), [
+    const { inPlace } = findGuesses({ operations: [indexOf(100)], culprit: indexOf('final') });
+    assert.deepEqual(inPlace.filter((guess) => guess.operations.length === 1).map(format), [
       '100 | 2000 9800',
       '100 | 2000 9800 11500',
       '100 | 2000 9800 11500 18000',
@@ -59,33 +59,33 @@ describe('the leads of a simulated failure', () => {
 
   it('should start from the operation in flight if the evidence is a log entry', () => {
     const rows = [[{ at: { logged: STARTED_MS + 10_020 } }]];
-    assert.equal(format(findLeads({ figures: [{ shape: 'table', rows }] }).inPlace[0]), '100 | 2000 9800');
+    assert.equal(format(findGuesses({ figures: [{ shape: 'table', rows }] }).inPlace[0]), '100 | 2000 9800');
   });
 
   it('should be missing if the problem has neither operations nor a time', () => {
-    const { inPlace, moved } = findLeads({});
+    const { inPlace, moved } = findGuesses({});
     assert.deepEqual([inPlace, moved], [[], []]);
   });
 });
 
-describe('the tries of leads', () => {
-  const lead = (workload, count) => ({ ...scenario, workload, timeLimitMs: 0, operations: Array(count) });
-  const leads = {
-    inPlace: [lead('in place', 170)],
-    moved: [lead('costly', 110), lead('cheap', 10)],
+describe('the tries of guesses', () => {
+  const guess = (workload, count) => ({ ...scenario, workload, timeLimitMs: 0, operations: Array(count) });
+  const guesses = {
+    inPlace: [guess('in place', 170)],
+    moved: [guess('costly', 110), guess('cheap', 10)],
     cost: 250,
   };
 
-  it('should give each moved lead the same effort, and a lead in place one early try', () => {
+  it('should give each moved guess the same effort, and a guess in place one early try', () => {
     assert.deepEqual(
-      [...scheduleTries(leads, 2)].map(({ workload, seed }) => `${workload} ${seed}`),
+      [...scheduleTries(guesses, 2)].map(({ workload, seed }) => `${workload} ${seed}`),
       ['in place 7', 'cheap 7', 'cheap 1', 'cheap 2', 'costly 7', 'cheap 3'],
     );
   });
 
-  it('should end when the effort is spent, or when no lead is left', () => {
-    const spent = [...scheduleTries(leads, 40)].reduce((sum, one) => sum + estimateCost(one), 0);
+  it('should end when the effort is spent, or when no guess is left', () => {
+    const spent = [...scheduleTries(guesses, 40)].reduce((sum, one) => sum + estimateCost(one), 0);
     assert.ok(spent >= 10_000 && spent < 10_140, String(spent));
-    assert.equal([...scheduleTries({ ...leads, moved: [] }, 40)].length, 1);
+    assert.equal([...scheduleTries({ ...guesses, moved: [] }, 40)].length, 1);
   });
 });

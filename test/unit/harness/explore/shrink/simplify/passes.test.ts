@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { parseSettings } from '../../../../../../harness/simulator/options.ts';
 import type { Scenario } from '../../../../../../harness/run/repro/scenario.ts';
 import {
-  calmSettings,
+  constantSettings,
   fewerDelays,
   fewerNodes,
 } from '../../../../../../harness/explore/shrink/simplify/cluster.ts';
@@ -198,7 +198,7 @@ describe('passes over nodes', () => {
 describe('passes over settings', () => {
   it('should calm all settings at once, then each by itself', () => {
     const settings = parseSettings({ latencyMs: { exponential: { least: 1, mean: 3 } }, loss: 0.2 });
-    const [all, ...single] = offered(calmSettings, { settings });
+    const [all, ...single] = offered(constantSettings, { settings });
     assert.deepEqual(all?.settings.latencyMs, { constant: 4 });
     assert.equal(all.settings.loss, 0);
     assert.ok(
