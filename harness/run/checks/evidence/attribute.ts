@@ -1,87 +1,118 @@
 /**
- * Finds the operation behind each statement. Node instances are traced, so their statements name it (external/origins).
+ * Finds the client operation behind each statement that an application's instance has sent to a database. The other
+ * files in this folder use the result to show which requests caused a violation.
  *
- * For other programs and older runs there is only the proxy, which sees connections and not requests. A transaction
- * belongs to one request. So each transaction, or single statement, goes to the operation that its instance was working
- * on at that time, and among several to the one whose values it mentions. That is a guess, unless nothing else was
- * going on in the instance.
+ * Instances that run on Node.js are traced, so their statements already name the operation (external/origins). For
+ * other programs, and in older runs, only the proxy in front of the database has seen the statements, and it sees
+ * connections and not requests. Then each transaction, or single statement, is assigned to an operation that its
+ * instance was working on at that time. Among several, it goes to the operation whose values it mentions: while
+ * `buy 17` and `buy 42` are both open, `UPDATE stock … WHERE id = 42` goes to `buy 42`. Such an assignment is marked as
+ * a guess, unless nothing else was going on in the instance.
  */
-import { getOrInsert } from '../../../base/collections.ts';
 import { listScalars } from '../../../base/json.ts';
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { SavedStatement } from '../../../history/external/statement.ts';
 import { type Call, type History, pairCalls } from '../../../history/operation.ts';
 import { keyText, nodeOf } from '../../../history/words.ts';
 
-/** The proxies' clock and the history's are aligned to about a millisecond. */
-export const SLACK_NS = 2 * NANOS_PER_MS;
-/** An instance may go on with an operation that its client has given up. */
-export const AFTERMATH_NS = 3000 * NANOS_PER_MS;
+/** The tolerance in comparing a statement's time with the history's. The two clocks agree to about a millisecond. */
+export const CLOCK_SLACK_NS = 2 * NANOS_PER_MS;
+/**
+ * How long an instance is assumed to go on with an operation after its client has stopped waiting. A longer time would
+ * catch more late statements, but give more statements a wrong candidate.
+ */
+export const LATE_WORK_NS = 3000 * NANOS_PER_MS;
 
 export interface AttributedStatement extends Omit<SavedStatement, 'operation'> {
-  /** Nanoseconds in the history. */
+  /** When the statement reached the database, in nanoseconds since the start of the test. */
   readonly time: number;
-  /** The index of the invocation. Undefined for other work, and with `isGuess` also if nothing tells. */
+  /**
+   * The history index of the operation's invocation. Undefined for background work, such as a worker's. If `isGuess` is
+   * true, undefined may also mean that the operation is unknown.
+   */
   readonly operation: number | undefined;
+  /** Whether `operation` was inferred from times and values, and so may be wrong. */
   readonly isGuess: boolean;
 }
 
-type Draft = { -readonly [Field in keyof AttributedStatement]: AttributedStatement[Field] };
+type MutableStatement = { -readonly [Field in keyof AttributedStatement]: AttributedStatement[Field] };
 
-/** A call that an instance is working on, and the transactions that it has got so far. */
+/** A call (an operation's invocation and completion) that an instance is working on. */
 interface Candidate {
   readonly call: Call;
+  /** The call's key and arguments, as text. */
   readonly values: readonly string[];
-  readonly texts: Set<string>;
-  busyUntil: number;
+  /** The text of each transaction that has been assigned to the call so far. */
+  readonly transactionTexts: Set<string>;
+  /** When the last of those transactions ended. */
+  busyUntilNs: number;
 }
 
-/** Returns the statements in order of time. Simultaneous ones keep their order. */
+/**
+ * Returns the statements with their operations, in order of time. Simultaneous statements keep their order.
+ *
+ * @param startedMs milliseconds since the epoch at time 0 of the history
+ */
 export function attributeStatements(
-  statements: Iterable<SavedStatement>,
+  saved: Iterable<SavedStatement>,
   { history, startedMs }: { readonly history: History; readonly startedMs: number },
 ): AttributedStatement[] {
-  const all = Array.from(statements, (statement): Draft => ({
+  const statements = Array.from(saved, (statement): MutableStatement => ({
     ...statement,
     time: Math.round((statement.atMs - startedMs) * NANOS_PER_MS),
+    // A saved `operation` is null for traced background work, and absent if the statement was not traced.
     operation: statement.operation ?? undefined,
     isGuess: statement.operation === undefined,
   })).sort((a, b) => a.time - b.time);
-  const calls = Map.groupBy(pairCalls(history), nodeOf);
-  for (const [instance, own] of Map.groupBy(all, ({ from }) => from))
-    if (own.some(({ isGuess }) => isGuess)) guessOperations(own, calls.get(instance) ?? []);
-  return all;
+  const callsByInstance = Map.groupBy(pairCalls(history), nodeOf);
+  for (const [instance, instanceStatements] of Map.groupBy(statements, ({ from }) => from))
+    if (instanceStatements.some(({ isGuess }) => isGuess))
+      guessOperations(instanceStatements, callsByInstance.get(instance) ?? []);
+  return statements;
 }
 
-/** The statements of one instance, and its calls, both in order of time. */
-function guessOperations(statements: readonly Draft[], calls: readonly Call[]): void {
-  const unrivalled: Draft[] = [];
-  let atWork: Candidate[] = [];
-  let next = 0;
+/** Sets `operation` on the untraced statements of one instance. Both lists must be in order of time. */
+function guessOperations(statements: readonly MutableStatement[], calls: readonly Call[]): void {
+  const withSingleCandidate: MutableStatement[] = [];
+  let openCalls: Candidate[] = [];
+  let begunCallCount = 0;
   let hasBackgroundWork = false;
   for (const transaction of groupTransactions(statements)) {
-    const [start, end] = [transaction[0].time, transaction[transaction.length - 1].time];
-    for (; next < calls.length && calls[next].invoke.time - SLACK_NS <= start; next++)
-      atWork.push({ call: calls[next], values: listValues(calls[next]), texts: new Set(), busyUntil: 0 });
-    atWork = atWork.filter(({ call }) => isAtWork(call, start));
-    const candidates = atWork.filter(({ call }) => isAtWork(call, end));
+    const startNs = transaction[0].time;
+    const endNs = transaction[transaction.length - 1].time;
+    while (begunCallCount < calls.length && calls[begunCallCount].invoke.time - CLOCK_SLACK_NS <= startNs) {
+      const call = calls[begunCallCount++];
+      openCalls.push({ call, values: listCallInputs(call), transactionTexts: new Set(), busyUntilNs: 0 });
+    }
+    openCalls = openCalls.filter(({ call }) => isAtWork(call, startNs));
+    const candidates = openCalls.filter(({ call }) => isAtWork(call, endNs));
+
+    // A transaction belongs to one request, so one traced statement decides for the whole transaction.
     const traced = transaction.find(({ isGuess }) => !isGuess);
-    const operation = traced === undefined ? chooseCandidate(transaction, candidates) : traced.operation;
-    // What comes before the first call is the start.
-    hasBackgroundWork ||=
-      next > 0 && (traced === undefined ? candidates.length === 0 : operation === undefined);
+    const operation = traced === undefined ? assignToCandidate(transaction, candidates) : traced.operation;
+    const belongsToNoCall = traced === undefined ? candidates.length === 0 : operation === undefined;
+    // Statements before the first call belong to the instance's start, and are not a sign of background work.
+    if (belongsToNoCall && begunCallCount > 0) hasBackgroundWork = true;
     for (const statement of transaction.filter(({ isGuess }) => isGuess)) {
       statement.operation = operation;
-      if (traced === undefined && candidates.length === 1) unrivalled.push(statement);
+      if (traced === undefined && candidates.length === 1) withSingleCandidate.push(statement);
     }
   }
-  // With that many calls at work, background work would not have shown.
-  const wasOftenAlone = unrivalled.length * 2 > statements.filter(({ time }) => time >= 0).length;
-  if (!hasBackgroundWork && wasOftenAlone) for (const statement of unrivalled) statement.isGuess = false;
+
+  // A single candidate is certain if the instance does no background work. Such work shows only while no call is open,
+  // so its absence means something only in a lightly loaded instance, where most statements had a single candidate.
+  const statementsDuringTest = statements.filter(({ time }) => time >= 0).length;
+  const wasLightlyLoaded = withSingleCandidate.length > statementsDuringTest / 2;
+  if (!hasBackgroundWork && wasLightlyLoaded)
+    for (const statement of withSingleCandidate) statement.isGuess = false;
 }
 
-function chooseCandidate(
-  transaction: readonly Draft[],
+/**
+ * Assigns the transaction to the candidate whose values it mentions most, and returns that call's invocation index.
+ * Undefined if there is no candidate, or if there are several and the transaction mentions none of them.
+ */
+function assignToCandidate(
+  transaction: readonly MutableStatement[],
   candidates: readonly Candidate[],
 ): number | undefined {
   const text = transaction.map((statement) => statement.text).join('\n');
@@ -89,49 +120,78 @@ function chooseCandidate(
     .map((candidate) => ({
       candidate,
       score: measureMentions(candidate.values, text),
-      // A request rarely has two transactions at once, or sends the same one twice.
-      isBusy: candidate.texts.has(text) || candidate.busyUntil > transaction[0].time,
+      // This breaks ties: a request rarely has two transactions at once, or sends the same transaction twice.
+      isBusy: candidate.transactionTexts.has(text) || candidate.busyUntilNs > transaction[0].time,
     }))
     .sort((a, b) => b.score - a.score || Number(a.isBusy) - Number(b.isBusy))
     .at(0);
-  if (best === undefined || (best.score === 0 && candidates.length > 1)) return undefined;
-  best.candidate.texts.add(text);
-  best.candidate.busyUntil = Math.max(best.candidate.busyUntil, transaction[transaction.length - 1].time);
-  return best.candidate.call.invoke.index;
+  if (best === undefined) return undefined;
+  if (best.score === 0 && candidates.length > 1) return undefined;
+  const { candidate } = best;
+  candidate.transactionTexts.add(text);
+  candidate.busyUntilNs = Math.max(candidate.busyUntilNs, transaction[transaction.length - 1].time);
+  return candidate.call.invoke.index;
 }
 
-export function isAtWork({ invoke, completion }: Call, time: number): boolean {
-  const end =
-    completion === undefined
-      ? Infinity
-      : completion.time + (completion.type === 'info' ? AFTERMATH_NS : SLACK_NS);
-  return invoke.time - SLACK_NS <= time && time <= end;
+/** Whether the call's instance may have been working on the call at this time. */
+function isAtWork({ invoke, completion }: Call, timeNs: number): boolean {
+  if (timeNs < invoke.time - CLOCK_SLACK_NS) return false;
+  if (completion === undefined) return true;
+  // The type `info` means that the client got no definite response, for example after a timeout.
+  return timeNs <= completion.time + (completion.type === 'info' ? LATE_WORK_NS : CLOCK_SLACK_NS);
 }
 
-/** In order of their first statements. A statement outside a transaction is one by itself. */
-export function groupTransactions<One extends Pick<SavedStatement, 'to' | 'connection' | 'continues'>>(
-  statements: readonly One[],
-): One[][] {
-  const transactions: One[][] = [];
-  const open = new Map<string, One[]>();
+/** Returns a key that identifies the statement's connection among the connections to all databases. */
+export function connectionKey({ to, connection }: Pick<SavedStatement, 'to' | 'connection'>): string {
+  return `${to} ${connection}`;
+}
+
+/**
+ * Groups statements into transactions, in the order of their first statements. A statement outside any transaction
+ * forms a group by itself.
+ */
+export function groupTransactions<Statement extends Pick<SavedStatement, 'to' | 'connection' | 'continues'>>(
+  statements: readonly Statement[],
+): Statement[][] {
+  const transactions: Statement[][] = [];
+  const latestByConnection = new Map<string, Statement[]>();
   for (const statement of statements) {
-    const connection = `${statement.to} ${statement.connection}`;
-    if (!statement.continues) open.delete(connection);
-    getOrInsert(open, connection, () => transactions[transactions.push([]) - 1]).push(statement);
+    const connection = connectionKey(statement);
+    const continued = statement.continues ? latestByConnection.get(connection) : undefined;
+    if (continued === undefined) {
+      const transaction = [statement];
+      transactions.push(transaction);
+      latestByConnection.set(connection, transaction);
+    } else continued.push(statement);
   }
   return transactions;
 }
 
-export function listValues({ invoke: { key, value } }: Call): string[] {
-  return [...(key === undefined ? [] : [keyText(key)]), ...listScalars(value).map(([, scalar]) => scalar)];
+/** Returns the call's key, and each string, number and boolean in its argument, as text. */
+export function listCallInputs({ invoke: { key, value } }: Call): string[] {
+  return [...(key === undefined ? [] : [keyText(key)]), ...listScalars(value).map(([, text]) => text)];
 }
 
-/** How many characters of the values the text mentions as whole words. A long id outweighs a small number. */
+/** Returns each string, number and boolean in the call's result, as text. Empty if the call never completed. */
+export function listCallResults({ completion }: Call): string[] {
+  return listScalars(completion?.value ?? null).map(([, text]) => text);
+}
+
+/**
+ * Returns the total length of the values that the text mentions as whole words, so that a long id outweighs a small
+ * number. 0 means that the text mentions none of the values.
+ */
 export function measureMentions(values: readonly string[], text: string): number {
-  const mentions = (word: string): boolean => {
-    for (let at = text.indexOf(word); at >= 0; at = text.indexOf(word, at + 1))
-      if (!/[\w$]/.test(text.charAt(at - 1)) && !/\w/.test(text.charAt(at + word.length))) return true;
-    return false;
-  };
-  return values.reduce((sum, word) => sum + (word !== '' && mentions(word) ? word.length : 0), 0);
+  const mentioned = values.filter((value) => value !== '' && hasWord(text, value));
+  return mentioned.reduce((sum, { length }) => sum + length, 0);
+}
+
+/** A word does not count after a dollar sign, so that the placeholder `$1` is no mention of the value 1. */
+function hasWord(text: string, word: string): boolean {
+  for (let index = text.indexOf(word); index >= 0; index = text.indexOf(word, index + 1)) {
+    const before = text.charAt(index - 1);
+    const after = text.charAt(index + word.length);
+    if (!/[\w$]/.test(before) && !/\w/.test(after)) return true;
+  }
+  return false;
 }

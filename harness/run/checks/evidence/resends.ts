@@ -1,7 +1,10 @@
 /**
- * Finds a write that reached a database twice, because its first reply was lost. Some drivers resend unanswered
- * commands when they have reconnected, and a correct library above them then fails. Only a trace can tell that from a
- * retry by the application (external/origins).
+ * Finds *resends*: writes that reached a database twice, because the reply to the first copy was lost. statements.ts
+ * adds a sentence about a resend to a problem, because the cause may then lie outside the application's code. For
+ * example, ioredis sends unanswered commands again after it has reconnected, so one INCR counts twice, and a correct
+ * library on top of it fails.
+ *
+ * Only a trace of the instance (external/origins) can tell such a resend by the driver from a retry by the application.
  */
 import { findReading, findReply } from '../../../databases/statements/decode.ts';
 import type { Problem } from '../../../history/checker.ts';
@@ -9,41 +12,61 @@ import { wasBroken } from '../../../history/external/statement.ts';
 import { type History, callsAt } from '../../../history/operation.ts';
 import { keyText } from '../../../history/words.ts';
 import { type AttributedStatement, measureMentions } from './attribute.ts';
+import { shortenStatement } from './table.ts';
 
-const TEXT_MAX = 80;
+/** A statement is quoted inside a sentence, so it is cut to about one line. */
+const QUOTE_LENGTH_MAX = 80;
 
 export interface Resend {
   readonly first: AttributedStatement;
   readonly second: AttributedStatement;
+  /** Who has sent the second copy. */
   readonly sender: 'driver' | 'application' | 'unknown';
 }
 
-/** @param statements in order of time */
+/** Returns the resends in the order of their second copies. The statements must be in order of time. */
 export function findResends(statements: readonly AttributedStatement[]): Resend[] {
-  const arrived = statements.filter((one) => mayWrite(one) && findReply(one).status !== 'unsent');
-  const resends: Resend[] = [];
-  for (const alike of Map.groupBy(arrived, ({ from, to, operation, text }) =>
+  const arrivedWrites = statements.filter(
+    (statement) => isStandaloneWrite(statement) && findReply(statement).status !== 'unsent',
+  );
+  const groups = Map.groupBy(arrivedWrites, ({ from, to, operation, text }) =>
     [from, to, operation, text].join(),
-  ).values())
-    for (let at = 1; at < alike.length; at++) {
-      const [first, second] = [alike[at - 1], alike[at]];
-      if (first.connection === second.connection) continue;
-      const isLost = wasBroken(first) || findReply(first).status === 'missing';
-      // Only a trace gives lines, and it shows that the first call had ended.
-      const sender = first.line && second.line ? 'application' : 'unknown';
-      if (second.copyOf !== undefined && (isLost || second.copyOf === first.connection))
-        resends.push({ first, second, sender: 'driver' });
-      else if (isLost && first.operation !== undefined) resends.push({ first, second, sender });
+  );
+  const resends: Resend[] = [];
+  for (const copies of groups.values())
+    for (let index = 1; index < copies.length; index++) {
+      const first = copies[index - 1];
+      const second = copies[index];
+      const sender = findResender(first, second);
+      if (sender !== undefined) resends.push({ first, second, sender });
     }
   return resends.sort((a, b) => a.second.time - b.second.time);
 }
 
-/** What a lost transaction has written is rolled back. */
-function mayWrite(statement: AttributedStatement): boolean {
+/** A write inside a transaction cannot count twice, because a lost connection rolls the transaction back. */
+function isStandaloneWrite(statement: AttributedStatement): boolean {
   return !statement.continues && findReading(statement).kind === 'write';
 }
 
-/** Tells of a resend by one of the problem's operations, or else of the latest one on its keys or with its values. */
+/** Given two equal writes, returns who has sent the first one again. Undefined if the second write is not a resend. */
+function findResender(first: AttributedStatement, second: AttributedStatement): Resend['sender'] | undefined {
+  // A resend follows a reconnection.
+  if (first.connection === second.connection) return undefined;
+  const isReplyLost = wasBroken(first) || findReply(first).status === 'missing';
+  // The trace sets `copyOf` to the connection on which the driver had already sent the statement for the same call.
+  if (second.copyOf === first.connection) return 'driver';
+  if (!isReplyLost) return undefined;
+  if (second.copyOf !== undefined) return 'driver';
+  // Equal writes in background work may belong to different jobs.
+  if (first.operation === undefined) return undefined;
+  // Only traced statements have a `line`. If both were traced and the driver made no copy, there were two calls.
+  return first.line && second.line ? 'application' : 'unknown';
+}
+
+/**
+ * Describes the resend that most likely has caused the problem, or returns undefined if there is none. That is the
+ * latest resend by one of the problem's operations, or else the latest resend on the problem's keys or with its values.
+ */
 export function describeResends(
   problem: Problem,
   statements: readonly AttributedStatement[],
@@ -51,31 +74,39 @@ export function describeResends(
 ): string | undefined {
   const { operations = [], culprit, key, window, clues = [] } = problem;
   const calls = callsAt(culprit === undefined ? operations : [...operations, culprit], history);
-  const keys = [key, ...calls.map(({ invoke }) => invoke.key)].flatMap((one) =>
-    one === undefined ? [] : keyText(one),
-  );
-  const end = Math.max(window?.[1] ?? 0, ...calls.map(({ completion }) => completion?.time ?? Infinity));
-  const isOwn = ({ first }: Resend): boolean => calls.some(({ invoke }) => invoke.index === first.operation);
-  const isNear = ({ first: { operation, text } }: Resend): boolean => {
-    const own = callsAt(operation === undefined ? [] : [operation], history).at(0)?.invoke.key;
-    return (own !== undefined && keys.includes(keyText(own))) || measureMentions(clues, text) > 0;
+  const problemKeys = [key, ...calls.map(({ invoke }) => invoke.key)]
+    .filter((problemKey) => problemKey !== undefined)
+    .map((problemKey) => keyText(problemKey));
+  const [, windowEndNs = 0] = window ?? [];
+  const endNs = Math.max(windowEndNs, ...calls.map(({ completion }) => completion?.time ?? Infinity));
+
+  const isByProblemCall = ({ first }: Resend): boolean =>
+    calls.some(({ invoke }) => invoke.index === first.operation);
+  const isOnSameData = ({ first: { operation, text } }: Resend): boolean => {
+    const resentKey = operation === undefined ? undefined : callsAt([operation], history).at(0)?.invoke.key;
+    const hasSameKey = resentKey !== undefined && problemKeys.includes(keyText(resentKey));
+    return hasSameKey || measureMentions(clues, text) > 0;
   };
-  const earlier = findResends(statements).filter(({ second }) => second.time <= end);
-  const found = earlier.findLast(isOwn) ?? earlier.findLast(isNear);
-  return found && describeResend(found);
+  const earlierResends = findResends(statements).filter(({ second }) => second.time <= endNs);
+  const resend = earlierResends.findLast(isByProblemCall) ?? earlierResends.findLast(isOnSameData);
+  return resend && formatResend(resend);
 }
 
-function describeResend({ first: { text, from, to }, sender }: Resend): string {
-  const short =
-    text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX / 2)} … ${text.slice(-TEXT_MAX / 2)}` : text;
-  const twice = `sent ${short} twice: the first reply was lost, and both copies reached ${to}.`;
-  return {
-    driver:
-      `The driver on ${from} ${twice} The application made only one call, so the cause may be the driver's ` +
-      'setting for resending, such as autoResendUnfulfilledCommands in ioredis.',
-    application:
-      `The application on ${from} ${twice} It called the driver again, ` +
-      'so the retry is in its code or in a library.',
-    unknown: `${from} ${twice} There is no trace that tells whether the driver or the application repeated it.`,
-  }[sender];
+function formatResend({ first: { text, from, to }, sender }: Resend): string {
+  const quote = shortenStatement(text, QUOTE_LENGTH_MAX);
+  const sentTwice = `sent ${quote} twice: the first reply was lost, and both copies reached ${to}.`;
+  switch (sender) {
+    case 'driver':
+      return (
+        `The driver on ${from} ${sentTwice} The application made only one call, so the cause may be the driver's ` +
+        'setting for resending, such as autoResendUnfulfilledCommands in ioredis.'
+      );
+    case 'application':
+      return (
+        `The application on ${from} ${sentTwice} It called the driver again, ` +
+        'so the retry is in its code or in a library.'
+      );
+    case 'unknown':
+      return `${from} ${sentTwice} There is no trace that tells whether the driver or the application repeated it.`;
+  }
 }

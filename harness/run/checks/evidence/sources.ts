@@ -1,39 +1,60 @@
 /**
- * Finds the requests that wrote the rows which other requests have read. Ids travel through `state`, cookies and the
- * database, where no history shows them. The statements do.
+ * Finds the *sources* of an application's requests: the earlier requests that wrote the rows which they read. Shrinking
+ * uses this to guess a small failing run. For example, if "pay order 7" is a culprit, the run also needs the "create
+ * order" that inserted row 7. The history cannot show that link, because ids travel through a client's `state`, cookies
+ * and the database. The database statements (writes.ts) do show it.
+ *
+ * A request is identified by the history index of its invocation.
  */
-import { type Access, countColumns, isWrite, listAll, mayOverlap } from './writes.ts';
+import { type Access, countColumns, isWrite, listColumnValues, mayOverlap } from './writes.ts';
 
-/**
- * These requests and their sources, by the indexes of their invocations. A row that one insert alone can have made
- * needs that request, which has sources in turn. Among several writers the log cannot tell, because it has no rows of
- * results. So only `likely` has the last of those.
- */
-export function findSources(
-  accesses: readonly Access[],
-  requests: readonly number[],
-): Record<'certain' | 'likely', Set<number>> {
+/** Both sets include the requests that were asked about. */
+interface Sources {
+  /** Adds each request that made the only insert which can have created a row that was read, and so on recursively. */
+  readonly certain: Set<number>;
+  /** Also adds the last writer of each row that was read. That is a guess, because the log has no rows of results. */
+  readonly likely: Set<number>;
+}
+
+/** @param accesses all accesses of the run, in the order of their commits */
+export function findSources(accesses: readonly Access[], requests: readonly number[]): Sources {
   const writes = accesses.filter(isWrite);
-  const listWriters = (request: number): Access[][] =>
+
+  /** Returns one list for each access of the request that found rows: the writes that may have made those rows. */
+  const listWritesPerRead = (request: number): Access[][] =>
     accesses
-      .filter((one) => one.statement.operation === request && one.kind !== 'insert')
+      // An UPDATE or a DELETE also depends on the rows that it finds.
+      .filter(({ statement, kind }) => statement.operation === request && kind !== 'insert')
       .filter(({ reply }) => reply.rows !== 0)
       .map((read) => writes.filter((write) => mayHaveRead(read, write)));
-  const addInserters = (found: Set<number>): Set<number> => {
+
+  const withInserters = (initial: readonly number[]): Set<number> => {
+    const found = new Set(initial);
+    // The loop also visits the requests that it adds.
     for (const request of found)
-      for (const writers of listWriters(request)) {
-        const inserts = writers.filter(({ kind }) => kind === 'insert');
-        if (inserts.length === 1) found.add(inserts[0].statement.operation ?? request);
+      for (const possibleWrites of listWritesPerRead(request)) {
+        const inserts = possibleWrites.filter(({ kind }) => kind === 'insert');
+        // An insert by background work has no request to add.
+        const inserter = inserts.length === 1 ? inserts[0].statement.operation : undefined;
+        if (inserter !== undefined) found.add(inserter);
       }
     return found;
   };
-  const last = requests.flatMap(listWriters).flatMap((all) => all.at(-1)?.statement.operation ?? []);
-  return { certain: addInserters(new Set(requests)), likely: addInserters(new Set([...requests, ...last])) };
+
+  const lastWriters = requests
+    .flatMap(listWritesPerRead)
+    .flatMap((possibleWrites) => possibleWrites.at(-1)?.statement.operation ?? []);
+  return { certain: withInserters(requests), likely: withInserters([...requests, ...lastWriters]) };
 }
 
+/** Whether `read` may have found a row that another sender's earlier `write` made. */
 function mayHaveRead(read: Access, write: Access): boolean {
-  const { to, time } = read.statement;
-  if (write.sender === read.sender || write.statement.to !== to || write.commitNs > time) return false;
-  const isWritten = (value: string): boolean => listAll(write.picks).includes(value);
-  return mayOverlap(read, write) && (countColumns(read.picks) === 0 || listAll(read.picks).some(isWritten));
+  if (write.sender === read.sender) return false;
+  const isSameDatabase = write.statement.to === read.statement.to;
+  const isEarlier = write.commitNs <= read.statement.time;
+  if (!isSameDatabase || !isEarlier) return false;
+  // `mayOverlap` only rules out contradictions. A read with conditions must also share a value with the write.
+  const readsWholeTable = countColumns(read.picks) === 0;
+  const isWritten = (value: string): boolean => listColumnValues(write.picks).includes(value);
+  return mayOverlap(read, write) && (readsWholeTable || listColumnValues(read.picks).some(isWritten));
 }

@@ -1,4 +1,12 @@
-/** Statements as a table: a column for each sender, and the rows in the order in which the databases got them. */
+/**
+ * Lays out an application's database statements as a table for a report (statements.ts chooses them). Each request or
+ * instance has a column, and each statement has a row, in the order in which the databases received them. So a reader
+ * sees how two requests interleaved:
+ *
+ *     time    buy 7 on app-1     buy 7 on app-2
+ *     10 ms   SELECT … → 1
+ *     11 ms                      SELECT … → 1
+ */
 import { fromHere } from '../../../base/shell.ts';
 import { STATEMENTS_FILE, wasBroken } from '../../../history/external/statement.ts';
 import type { Cell, TableFigure } from '../../../history/figure.ts';
@@ -6,64 +14,91 @@ import type { Call } from '../../../history/operation.ts';
 import { callWords, nodeOf } from '../../../history/words.ts';
 import type { AttributedStatement } from './attribute.ts';
 
-const SHOWN = { rows: 40, characters: 140 };
+// These limits keep a table readable. The run's directory has all statements.
+const ROWS_MAX = 40;
+const STATEMENT_LENGTH_MAX = 140;
+const OUTCOME_LENGTH_MAX = 70;
 
-/** A start has no operations, so each instance gets a column. A retry loop must not push out the race before it. */
-export function tabulateStart(sent: readonly AttributedStatement[]): TableFigure {
-  const repeats = Map.groupBy(sent, ({ from, text, outcome }) => `${from}\n${text}\n${outcome}`);
-  const firsts = sent.length <= SHOWN.rows ? sent : [...repeats.values()].map(([first]) => first);
-  const shown = firsts.toSpliced(SHOWN.rows / 2, Math.max(0, firsts.length - SHOWN.rows));
-  const instances = [...new Set(shown.map(({ from }) => from))].sort();
+/** Builds the table for an application that failed to start. There are no requests, so each instance has a column. */
+export function tabulateStart(statements: readonly AttributedStatement[]): TableFigure {
+  // Repetitions go first, so that a retry loop does not push out the race before it. Then the middle is cut out.
+  const distinct = statements.length <= ROWS_MAX ? statements : withoutRepetitions(statements);
+  const shown = distinct.toSpliced(ROWS_MAX / 2, Math.max(0, distinct.length - ROWS_MAX));
+  const instances = listInstances(shown);
+  const omission = describeOmission(shown.length, statements.length);
   return {
     shape: 'table',
-    title: `The statements of the start, in the order in which the database got them${describePart(shown, sent)}`,
+    title: `The statements of the start, in the order in which the database got them${omission}`,
     columns: ['time', ...instances],
-    rows: shown.map((one) => toRow(one, instances.indexOf(one.from), instances.length)),
+    rows: shown.map((statement) => toRow(statement, instances.indexOf(statement.from), instances.length)),
   };
 }
 
-/** @param weigh if there are too many, the heaviest stay, and among equals the last */
+/** Keeps only the first of the statements that have the same instance, text and outcome. */
+function withoutRepetitions(statements: readonly AttributedStatement[]): AttributedStatement[] {
+  const groups = Map.groupBy(statements, ({ from, text, outcome }) => `${from}\n${text}\n${outcome}`);
+  return [...groups.values()].map(([first]) => first);
+}
+
+/**
+ * Builds a table with a column for each call. Statements that belong to none of the calls get a column per instance.
+ *
+ * @param importance decides which statements stay if there are too many: the most important, and among equals the last
+ */
 export function tabulateCalls(
   calls: readonly Call[],
-  sent: readonly AttributedStatement[],
-  weigh: (statement: AttributedStatement) => number = () => 0,
+  statements: readonly AttributedStatement[],
+  importance: (statement: AttributedStatement) => number = () => 0,
 ): TableFigure {
-  const kept = new Set(sent.toSorted((a, b) => weigh(a) - weigh(b)).slice(-SHOWN.rows));
-  const shown = sent.filter((one) => kept.has(one));
-  const findCall = (one: AttributedStatement): number =>
-    calls.findIndex(({ invoke }) => invoke.index === one.operation);
-  const senders = [...new Set(shown.filter((one) => findCall(one) < 0).map(({ from }) => from))].sort();
+  const kept = new Set(statements.toSorted((a, b) => importance(a) - importance(b)).slice(-ROWS_MAX));
+  const shown = statements.filter((statement) => kept.has(statement));
+
+  const findCallIndex = ({ operation }: AttributedStatement): number =>
+    calls.findIndex(({ invoke }) => invoke.index === operation);
+  const belongsToCall = (statement: AttributedStatement): boolean => findCallIndex(statement) >= 0;
+  const instancesWithOtherWork = listInstances(shown.filter((statement) => !belongsToCall(statement)));
   const columns = [
     ...calls.map((call) => `${callWords(call)} on ${nodeOf(call) ?? '?'}`),
-    ...senders.map((node) => `other work on ${node}`),
+    ...instancesWithOtherWork.map((instance) => `other work on ${instance}`),
   ];
-  const isGuess = shown.some((one) => one.isGuess && findCall(one) >= 0);
-  const doubt = isGuess ? '; a guess by instance, time and values' : '';
+  const findColumn = (statement: AttributedStatement): number =>
+    belongsToCall(statement)
+      ? findCallIndex(statement)
+      : calls.length + instancesWithOtherWork.indexOf(statement.from);
+
+  const omission = describeOmission(shown.length, statements.length);
+  const hasGuess = shown.some((statement) => statement.isGuess && belongsToCall(statement));
+  const caveat = hasGuess ? '; a guess by instance, time and values' : '';
   return {
     shape: 'table',
-    title: `Their statements, in the order in which the database got them${describePart(shown, sent)}${doubt}`,
+    title: `Their statements, in the order in which the database got them${omission}${caveat}`,
     columns: ['time', ...columns],
-    rows: shown.map((one) =>
-      toRow(
-        one,
-        findCall(one) < 0 ? calls.length + senders.indexOf(one.from) : findCall(one),
-        columns.length,
-      ),
-    ),
+    rows: shown.map((statement) => toRow(statement, findColumn(statement), columns.length)),
   };
 }
 
-function describePart(shown: readonly unknown[], all: readonly unknown[]): string {
-  return shown.length < all.length ? ` (${shown.length} of ${all.length}; see ${STATEMENTS_FILE})` : '';
+/** Returns the names of the instances that have sent these statements, sorted. */
+function listInstances(statements: readonly AttributedStatement[]): string[] {
+  return [...new Set(statements.map(({ from }) => from))].sort();
 }
 
-function toRow(statement: AttributedStatement, column: number, columns: number): Cell[] {
+function describeOmission(shownCount: number, totalCount: number): string {
+  return shownCount < totalCount ? ` (${shownCount} of ${totalCount}; see ${STATEMENTS_FILE})` : '';
+}
+
+/** Returns a row with the time, and then `columnCount` cells, which are empty except for the cell at `column`. */
+function toRow(statement: AttributedStatement, column: number, columnCount: number): Cell[] {
   const { text, outcome, fault, line, time } = statement;
-  // The values of a statement stand at its end, and matter more than the middle.
-  const half = SHOWN.characters / 2;
-  const short = text.length > SHOWN.characters ? `${text.slice(0, half)} … ${text.slice(-half)}` : text;
-  const place = line === undefined ? '' : ` at ${fromHere(line.file)}:${line.line}`;
-  const words = `${short} → ${outcome.slice(0, half)}${fault === '' ? '' : ` (${fault})`}${place}`;
-  const cell = wasBroken(statement) ? { wrong: words } : words;
-  return [{ at: time }, ...Array.from({ length: columns }, (_, at) => (at === column ? cell : ''))];
+  const shortText = shortenStatement(text, STATEMENT_LENGTH_MAX);
+  const faultNote = fault === '' ? '' : ` (${fault})`;
+  const location = line === undefined ? '' : ` at ${fromHere(line.file)}:${line.line}`;
+  const content = `${shortText} → ${outcome.slice(0, OUTCOME_LENGTH_MAX)}${faultNote}${location}`;
+  const cell = wasBroken(statement) ? { wrong: content } : content;
+  return [{ at: time }, ...Array.from({ length: columnCount }, (_, index) => (index === column ? cell : ''))];
+}
+
+/** Cuts out the middle of a long statement. The end stays, because the statement's values stand there. */
+export function shortenStatement(text: string, lengthMax: number): string {
+  const half = lengthMax / 2;
+  return text.length > lengthMax ? `${text.slice(0, half)} … ${text.slice(-half)}` : text;
 }
