@@ -1,71 +1,97 @@
 /**
- * Where a run came from: the directory of its command, and the commit. A run that failed in CI is repeated in another
- * checkout, so commands and repros name a user's target relative to that directory.
+ * Records where a run was made (the working directory and the git commit), and finds the run's target file again later.
+ * A run that failed in CI is usually repeated in another checkout, where absolute paths mean nothing. So commands and
+ * repros name the target by a relative path, and a lookup tries several directories.
+ *
+ * A target is referred to either by the path of its module (`./shop.ts`) or by a registered name (`raft`).
  */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { UsageError } from '../base/errors.ts';
 import { git } from '../base/files/git.ts';
-import { followMove, isPath } from './target/load-target.ts';
+import { followRenamedFolder, isPath } from './target/load-target.ts';
 import type { TestPlan } from '../store/results.ts';
 
-const GIT_LIMIT_MS = 2000;
+/** The commit is only a label in reports, so a slow repository may not delay a run for longer than this. */
+const GIT_TIMEOUT_MS = 2000;
 
-/** The fields of a plan that tell where this command runs. */
+/** Returns the fields of a plan that say where this command runs. `checkout` is absent outside a git repository. */
 export function readOrigin(target: string, cwd = process.cwd()): Pick<TestPlan, 'cwd' | 'checkout'> {
-  const ask = (...words: string[]): string | undefined => git(cwd, words, { timeout: GIT_LIMIT_MS });
-  const commit = ask('rev-parse', '--verify', 'HEAD');
+  // Returns undefined if the git command fails.
+  const runGit = (...args: string[]): string | undefined => git(cwd, args, { timeout: GIT_TIMEOUT_MS });
+  const commit = runGit('rev-parse', '--verify', 'HEAD');
   if (commit === undefined) return { cwd };
-  // Untracked files, such as the store, do not make the checkout dirty. An untracked target does.
-  const lacksTarget = isPath(target) && ask('ls-files', '--error-unmatch', '--', target) === undefined;
-  const dirty = lacksTarget || ask('status', '--porcelain', '--untracked-files=no') !== '';
+  // Untracked files, such as the results of earlier runs, do not make the checkout dirty. An untracked target does.
+  const isTargetUntracked =
+    isPath(target) && runGit('ls-files', '--error-unmatch', '--', target) === undefined;
+  const dirty = isTargetUntracked || runGit('status', '--porcelain', '--untracked-files=no') !== '';
   return { cwd, checkout: { commit, dirty } };
 }
 
-/** A target's path relative to a directory. A registered name stays as it is. */
+/** Returns the target's path relative to `directory`, such as `./test/shop.ts`. A registered name stays as it is. */
 export function targetFrom(directory: string, target: string): string {
   if (!isPath(target)) return target;
   const path = relative(directory, resolve(directory, target)).split(sep).join('/');
   return path.startsWith('../') ? path : `./${path}`;
 }
 
-/** The target for a command line. A file below the working directory gets a relative path, valid in every checkout. */
+/**
+ * Returns the target as a printed command should name it. A file below the working directory gets a relative path,
+ * which is valid in every checkout.
+ */
 export function targetInCommand(target: string): string {
   const path = targetFrom(process.cwd(), target);
   return path.startsWith('../') ? target : path;
 }
 
 /**
- * Finds the target of a repro, which names it relative to its own directory. A pipeline's artifact is unpacked at any
- * depth, and its store may have lain outside the project. So the end of that path is then looked for in the working
- * directory, and in the directories above the repro. Returns the recorded path if nothing is found.
+ * Finds the target file of a `repro.json`, which names the file relative to `reproDirectory`. That path breaks when a
+ * CI artifact is unpacked at another depth. For a broken `../../app/test/shop.ts`, the function tries:
+ *
+ * 1. `app/test/shop.ts` in the working directory;
+ * 2. `app/test/shop.ts` in the repro's directory and in each directory above it;
+ * 3. `test/shop.ts` and `shop.ts` in the working directory, in case the results were stored outside the project.
+ *
+ * Returns the recorded path if no file is found.
  */
-export function locateReproTarget(target: string, directory: string): string {
-  const recorded = resolve(directory, target);
-  if (existsSync(followMove(recorded))) return recorded;
-  const names = target.split(/[/\\]/).filter((name) => !['', '.', '..'].includes(name));
-  const endings = names.map((_, dropped) => join(...names.slice(dropped)));
-  const above = [resolve(directory)];
-  while (dirname(above[0]) !== above[0]) above.unshift(dirname(above[0]));
+export function locateReproTarget(target: string, reproDirectory: string): string {
+  const exists = (path: string): boolean => existsSync(followRenamedFolder(path));
+  const recordedPath = resolve(reproDirectory, target);
+  if (exists(recordedPath)) return recordedPath;
+  const segments = target.split(/[/\\]/).filter((segment) => !['', '.', '..'].includes(segment));
+  const [longestSuffix, ...shorterSuffixes] = segments.map((_, start) => join(...segments.slice(start)));
   const candidates = [
-    resolve(endings[0]),
-    ...above.toReversed().map((parent) => join(parent, endings[0])),
-    ...endings.slice(1).map((ending) => resolve(ending)),
+    resolve(longestSuffix),
+    ...listDirectoryAndAncestors(resolve(reproDirectory)).map((directory) => join(directory, longestSuffix)),
+    ...shorterSuffixes.map((suffix) => resolve(suffix)),
   ];
-  return candidates.find((path) => existsSync(followMove(path))) ?? recorded;
+  return candidates.find(exists) ?? recordedPath;
+}
+
+/** For `/a/b`, returns `/a/b`, `/a` and `/`. */
+function listDirectoryAndAncestors(directory: string): string[] {
+  const parent = dirname(directory);
+  return parent === directory ? [directory] : [directory, ...listDirectoryAndAncestors(parent)];
 }
 
 /**
- * Finds the target of a stored run, also from another directory or in another checkout. Throws a UsageError if its file
- * is gone. `maelstrom test` writes its targets beside its runs, so they move with the store.
+ * Finds the target of a stored run, even from another working directory or in another checkout. Throws a UsageError if
+ * the target's file is gone.
  */
-export function locateTarget({ target, cwd }: TestPlan, directory: string): string {
+export function locateTarget({ target, cwd: originalCwd }: TestPlan, runDirectory: string): string {
   if (!isPath(target)) return target;
-  const beside = dirname(realpathSync(directory));
-  const elsewhere = cwd === undefined ? [] : [targetFrom(cwd, target), resolve(cwd, target)];
-  const found = [target, ...elsewhere, join(beside, basename(target))].map(followMove).find(existsSync);
+  const parentDirectory = dirname(realpathSync(runDirectory));
+  const candidates = [
+    target,
+    // The same relative path in this checkout, and then the file in the original checkout.
+    ...(originalCwd === undefined ? [] : [targetFrom(originalCwd, target), resolve(originalCwd, target)]),
+    // `maelstrom test` writes its targets beside its run directories, so those targets move with the results.
+    join(parentDirectory, basename(target)),
+  ];
+  const found = candidates.map(followRenamedFolder).find(existsSync);
   if (found !== undefined) return found;
   throw new UsageError(
-    `the run's target file ${resolve(cwd ?? '', target)} does not exist; restore it, or copy it into ${beside}`,
+    `the run's target file ${resolve(originalCwd ?? '', target)} does not exist; ` +
+      `restore it, or copy it into ${parentDirectory}`,
   );
 }

@@ -1,54 +1,60 @@
-/** The nodes of a run's cluster and the programs that they run, for runs with a directory and runs in memory alike. */
+/**
+ * Works out which nodes a run's cluster has, and which program they run. Runs that write a directory (run.ts) and
+ * simulations in memory (explore/evaluate/simulate.ts) share this code, so that a plan gives the same cluster in both.
+ */
 import { defined } from '../base/json.ts';
 import type { Ability } from '../cluster/abilities.ts';
 import type { ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import type { NodeId } from '../node/program.ts';
 import type { TestPlan } from '../store/results.ts';
-import { withDrawn } from './target/search-options.ts';
+import { overrideOptions } from './target/search-options.ts';
 import { type Target, findProgram } from './target/target.ts';
 
-/** Names of `count` nodes: n1, n2, … With `after`, the names that follow the first `after` nodes. */
-export function nodeNames(count: number, after = 0): NodeId[] {
-  return Array.from({ length: count }, (_, index) => `n${after + index + 1}`);
+/** Returns `count` node names, skipping the first `skipped` names: `nodeNames(2, 3)` is `['n4', 'n5']`. */
+export function nodeNames(count: number, skipped = 0): NodeId[] {
+  return Array.from({ length: count }, (_, index) => `n${skipped + index + 1}`);
 }
 
-/** Names of `count` nodes on this runtime, unless its system has a fixed set of nodes. */
-export function nodesOn({ nodes, firstNumber = 1 }: Runtime, count: number): readonly NodeId[] {
-  return nodes ?? nodeNames(count, firstNumber - 1);
+/** Returns the names of `count` nodes on this runtime. If the system has a fixed set of nodes, `count` is ignored. */
+export function nodesOn({ nodes: fixedNodes, firstNumber = 1 }: Runtime, count: number): readonly NodeId[] {
+  return fixedNodes ?? nodeNames(count, firstNumber - 1);
 }
 
-/** The part of a cluster's plan that follows from the test's plan. `abilities`: everything that the faults need. */
+type NodeFieldsOfTestPlan = Pick<
+  TestPlan,
+  'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'startTrouble' | 'keepsGoing' | 'rules'
+>;
+
+/**
+ * Builds the part of a cluster's plan that describes the nodes. The caller adds the fields that identify the run.
+ *
+ * @param abilities what the run's faults need from the runtime, such as `upgrade`
+ */
 export function clusterNodes(
-  {
-    nodes,
-    spares = [],
-    variant,
-    options = {},
-    rarePaths,
-    startTrouble,
-    keepsGoing,
-    rules,
-  }: Pick<
-    TestPlan,
-    'nodes' | 'spares' | 'variant' | 'options' | 'rarePaths' | 'startTrouble' | 'keepsGoing' | 'rules'
-  >,
+  plan: NodeFieldsOfTestPlan,
   target: Target,
   abilities: ReadonlySet<Ability>,
 ): Omit<ClusterPlan, 'runId' | 'seed' | 'settings' | 'directory' | 'progress'> {
+  const { nodes, spares = [], variant, options = {}, rarePaths, startTrouble, keepsGoing, rules } = plan;
   const nodeModule = findProgram(target, variant);
   return {
     nodes,
-    options: withDrawn(target.options ?? {}, options),
+    options: overrideOptions(target.options ?? {}, options),
     ...defined({ nodeModule, rarePaths, startTrouble, keepsGoing, rules }),
     abilities,
     // Preparing each version takes time, so only runs with upgrades do it.
-    ...(abilities.has('upgrade') && { versions: listVersions(target, nodeModule) }),
+    ...(abilities.has('upgrade') && { versions: listUpgradeVersions(target, nodeModule) }),
     ...(spares.length > 0 && { spares }),
   };
 }
 
-/** The programs to upgrade to: the variants, and `current` for the one that the run began with. */
-function listVersions({ variants = {} }: Target, current: string | undefined): Record<string, string> {
-  const named = Object.entries(variants).map(([name, variant]) => [name, variant.nodeModule] as const);
-  return defined({ ...Object.fromEntries(named), current });
+/**
+ * Returns the URLs of the programs that a node can be upgraded to, by version name. Each variant of the target is a
+ * version, and the program with which the run began is the version `current`.
+ */
+function listUpgradeVersions({ variants = {} }: Target, current: string | undefined): Record<string, string> {
+  const variantModules = Object.entries(variants).map(
+    ([name, { nodeModule }]) => [name, nodeModule] as const,
+  );
+  return defined({ ...Object.fromEntries(variantModules), current });
 }

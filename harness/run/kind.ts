@@ -5,8 +5,9 @@
  * - a *server* knows nothing of splitbrain, and its nodes hold the data;
  * - an *application* knows nothing of splitbrain either, and its instances keep their data in databases.
  *
- * Other files ask for the trait that they need, and not for the kind. So a change to one kind is a change to this
- * file. Where the code itself differs, as between searches, a table by `Kind.name` picks it.
+ * Servers and applications are *external systems*. Other files call `findKind`, and read the trait that they need, such
+ * as `hasReplicas`, instead of testing for a kind. So a change to one kind is a change to this file. Where a whole
+ * algorithm differs, as between searches, the caller picks it from a table that is keyed by `Kind.name`.
  */
 import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
@@ -17,66 +18,76 @@ import type { generateSchedule } from './faults/schedule.ts';
 import { generateStretches } from './faults/stretches.ts';
 import type { Target } from './target/target.ts';
 
-/** The traits that a target tells without its runtime. An absent flag is false. */
+/** The traits that follow from the target alone, before its runtime exists. An absent flag is false. */
 interface TargetTraits {
   /** Whether searches and replays use the simulator unless the user names a runtime, even to repeat a real run. */
   readonly prefersSimulator?: boolean;
-  /** Whether even the smallest simulated run starts whole programs, and so costs any multiple of its virtual time. */
+  /** Whether even a tiny simulated run starts whole programs, and so can take far more real time than virtual time. */
   readonly isCostly?: boolean;
   /** Whether any node can stand for any other, so that shrinking may remove nodes and aim faults elsewhere. */
   readonly hasAlikeNodes?: boolean;
-  /** Whether the nodes say who leads without a `leads` function. */
+  /** Whether the nodes report in their status who is the leader, so that the target needs no `leads` function. */
   readonly reportsRoles?: boolean;
   /** Whether a search may damage disks and cut the power although no claim asks for that. */
   readonly mayLoseData?: boolean;
-  /** Whether the workload varies its data within one run, because there are few runs. */
+  /** Whether the workload varies its data within one run, because a search has time for only a few runs. */
   readonly variesData?: boolean;
-  /** Whether a real run writes the entries of many clients at once, to keep up with a fast system. */
+  /** Whether a real run writes the history entries of many clients at once, to keep up with a fast system. */
   readonly batchesHistory?: boolean;
-  /** Whether the runtime's progress lines hold warnings, and why a node is not ready. */
+  /** Whether the runtime's progress lines stay on screen, because they hold warnings and say why a node is unready. */
   readonly warnsAtStart?: boolean;
-  /** The least default timeout of a final operation, which may read all that the test has written. */
+  /** The minimum default timeout of an operation after the faults, which may have to read all data of the test. */
   readonly finalTimeoutMs?: number | undefined;
-  /** Why a run on the base commit may not have run that commit's code. */
+  /** A warning for suites that repeat a failure on the base commit: why that run may have used other code. */
   readonly baseDoubt?: string;
-  /** The flags that do not apply, each with the reason. */
+  /** The command-line flags that do not apply to this kind, each with the reason to show to the user. */
   readonly refuses: Readonly<Record<string, string>>;
 }
 
+/** How `splitbrain explore` treats a kind of system. */
+interface SearchTraits {
+  /** Whether each run is as long as a test's, because it needs time for several periods with and without faults. */
+  readonly hasLongRuns?: boolean;
+  /** Whether the search keeps to a test's default faults. Most other faults would test the database instead. */
+  readonly hasDefaultFaults?: boolean;
+  /** Whether some clients may wait longer than the operation timeout. */
+  readonly allowsPatience?: boolean;
+  /** Whether the search's summary says why it injected no power loss or no disk damage. */
+  readonly explainsDataLoss?: boolean;
+  /** Whether a run can go on after a crash or a violation, in a search that does not stop at its first failure. */
+  readonly keepsGoing?: boolean;
+}
+
+/** How an external system runs in the simulator. */
+interface SimulatorTraits {
+  /** The names of the settings that `--sim` may change, and the error message for any other setting. */
+  readonly changeable: { readonly names: readonly string[]; readonly hint: string };
+  /** The settings of the simulator (simulator/options.ts) that differ from its defaults. */
+  readonly settings: JsonObject;
+  /** The default of `--rate`, in operations per second. */
+  readonly rate: number;
+  /** Whether a fail-fast run ends when a node exits. The rest of the run would cost more than all before the exit. */
+  readonly stopsAtExit?: boolean;
+}
+
+/** All traits of a kind of system. An absent flag is false. */
 export interface Kind extends TargetTraits {
   readonly name: 'program' | 'server' | 'application';
+  /** How a client picks the node for its next operation. */
   readonly routing: Routing;
-  /** Whether new runs get `followsLeader`. */
+  /** Whether new runs track the leader, and keep clients on both sides of a fault (`TestPlan.followsLeader`). */
   readonly followsLeader?: boolean;
-  /** Whether the final reads are repeated at every node. */
+  /** Whether each node holds a copy of the data, so that the final reads are repeated at every node. */
   readonly hasReplicas?: boolean;
-  /** Whether each client function is one request, so that its exchanges can show a bug in it. */
+  /** Whether each client function sends one request, so that the recorded traffic can reveal a bug in the client. */
   readonly hasClientHints?: boolean;
-  /** Whether a pass needs each operation of the workload to have been tested. */
+  /** Whether a pass requires that each operation of the workload has succeeded. */
   readonly needsEachOperation?: boolean;
-  /** Replaces the schedule in which each family has its own interval. */
+  /** Generates the fault schedule. Default: `generateSchedule`, in which each fault type has its own interval. */
   readonly generateFaults?: typeof generateSchedule;
-  readonly search?: {
-    /** Whether a run is as long as that of a test, because it has several stretches of faults. */
-    readonly hasLongRuns?: boolean;
-    /** Whether it has only the faults of a test. Most others test the database, and not the application. */
-    readonly hasDefaultFaults?: boolean;
-    /** Whether some clients may wait longer than the operation timeout. */
-    readonly allowsPatience?: boolean;
-    /** Whether its summary says why it had no power loss or no damaged disks. */
-    readonly explainsDataLoss?: boolean;
-    /** Whether its runs can go on after a crash or a violation, when a search goes past failures. */
-    readonly keepsGoing?: boolean;
-  };
-  readonly simulator?: {
-    /** The settings that `--sim` may change, and the message for others. */
-    readonly changeable: { readonly names: readonly string[]; readonly hint: string };
-    readonly settings: JsonObject;
-    /** The default of `--rate`. */
-    readonly rate: number;
-    /** Whether a run that fails fast ends when a node exits. The rest would cost more than all before it. */
-    readonly stopsAtExit?: boolean;
-  };
+  readonly search?: SearchTraits;
+  /** Absent for a node program, which runs with the simulator's defaults. */
+  readonly simulator?: SimulatorTraits;
 }
 
 const PROGRAM: Kind = {
@@ -89,6 +100,7 @@ const PROGRAM: Kind = {
   routing: {},
 };
 
+/** The traits that servers and applications share. */
 const EXTERNAL: TargetTraits = {
   isCostly: true,
   variesData: true,
@@ -102,11 +114,12 @@ const EXTERNAL: TargetTraits = {
   },
 };
 
-const SIMULATED: NonNullable<Kind['simulator']> = {
+const EXTERNAL_IN_SIMULATOR: SimulatorTraits = {
   changeable: {
     names: ['latencyMs', 'bootMs', 'syncMs', 'loss', 'duplicates', 'splits', 'joins'],
     hint: 'only latency, boot, sync, loss, duplicates, splits and joins apply to an external system',
   },
+  // Files and sockets are as strict as on Linux. Older stored runs replay under more lenient rules.
   settings: { rules: 'linux' },
   // Requests take almost no virtual time, so clients at full speed would cost minutes of CPU time.
   rate: 100,
@@ -120,10 +133,18 @@ const SERVER: Kind = {
   hasReplicas: true,
   hasClientHints: true,
   search: { allowsPatience: true, explainsDataLoss: true },
-  simulator: { ...SIMULATED, settings: { ...SIMULATED.settings, http: 'direct' }, stopsAtExit: true },
+  // With `http: 'direct'`, the target's HTTP helpers skip Node's HTTP client (external/simulated/direct-http.ts).
+  simulator: {
+    ...EXTERNAL_IN_SIMULATOR,
+    settings: { ...EXTERNAL_IN_SIMULATOR.settings, http: 'direct' },
+    stopsAtExit: true,
+  },
 };
 
-/** A server whose messages the harness carries. Its clients behave like those of a node program. */
+/**
+ * A server that speaks the protocol of Jepsen's Maelstrom. The harness carries its messages, so its clients behave like
+ * the clients of a node program.
+ */
 const MAELSTROM: Kind = {
   ...SERVER,
   variesData: false,
@@ -141,10 +162,13 @@ const APPLICATION: Kind = {
   generateFaults: generateStretches,
   search: { hasLongRuns: true, hasDefaultFaults: true, keepsGoing: true },
   // TCP hides duplicates, so no report may count them among the faults of a run.
-  simulator: { ...SIMULATED, settings: { ...SIMULATED.settings, duplicates: 0 } },
+  simulator: { ...EXTERNAL_IN_SIMULATOR, settings: { ...EXTERNAL_IN_SIMULATOR.settings, duplicates: 0 } },
 };
 
-/** Only the runtime tells a server from an application, because it has read the roles from any compose file. */
+/**
+ * Returns the traits of the target's kind. Without a runtime, only the `TargetTraits` are known: an application differs
+ * from a server by having services such as databases, and only the runtime has read those from a Compose file.
+ */
 export function findKind(target: Pick<Target, 'system'>): TargetTraits;
 export function findKind(target: Pick<Target, 'system'>, runtime: Pick<Runtime, 'services'>): Kind;
 export function findKind({ system }: Pick<Target, 'system'>, runtime?: Pick<Runtime, 'services'>): Kind {
@@ -153,11 +177,15 @@ export function findKind({ system }: Pick<Target, 'system'>, runtime?: Pick<Runt
   return runtime?.services === undefined ? SERVER : APPLICATION;
 }
 
+/** Whether the harness has a way to ask which node is the leader. */
 export function hasLeader(target: Pick<Target, 'system'>): boolean {
   return findKind(target).reportsRoles === true || namesLeader(target);
 }
 
-/** Whether the target has a `leads` function. The status of a node program may or may not have a role. */
+/**
+ * Whether an external system has a `leads` function, and so is certain to have a leader. False for a node program,
+ * whose status may or may not report a role.
+ */
 export function namesLeader({ system }: Pick<Target, 'system'>): boolean {
   return listSettings(system).some(({ leads }) => leads);
 }

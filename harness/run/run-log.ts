@@ -1,6 +1,9 @@
 /**
- * The run's own log, shown to the user and written to `harness.log`. It also keeps the harness's failures, and the
- * facts that a report needs if the run is killed.
+ * The harness's log of one run. run.ts passes it around as the run's observer, and it does three things on the way:
+ *
+ * - it writes each progress line to `harness.log`, and passes the line on to the observer that shows it to the user;
+ * - it saves the facts that a report needs if the run is killed, such as the faults so far, in `running.jsonl`;
+ * - it collects failures of the harness (`attempt`), so that a failed clean-up step does not lose the verdict.
  */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,17 +16,24 @@ import type { RunObserver } from './drive/request.ts';
 import type { FaultRecord } from '../store/results.ts';
 import { hidePasswords } from '../base/passwords.ts';
 
+/** What is known of a run so far. The fields mean the same as in `RunResults`. */
+interface NotedFacts {
+  startedMs?: number;
+  watched?: readonly string[];
+  readonly faults: FaultRecord[];
+}
+
 export class RunLog implements RunObserver {
+  /** The failures of the harness that `attempt` has caught. */
   readonly problems: Problem[] = [];
+  /** Set by run.ts if the nodes' logs could not be collected. */
   hasLostLogs = false;
   readonly live: RunObserver['live'];
-  /** The noted facts are also kept in memory, because a full disk loses the lines of `running.jsonl`. */
-  readonly noted: { startedMs?: number; watched?: readonly string[]; readonly faults: FaultRecord[] } = {
-    faults: [],
-  };
+  /** A copy in memory of the facts given to `note`, because a full disk loses the lines of `running.jsonl`. */
+  readonly noted: NotedFacts = { faults: [] };
   readonly #directory: string;
   readonly #observer: RunObserver;
-  #refusal: UsageError | undefined;
+  #firstUsageError: UsageError | undefined;
 
   constructor(directory: string, observer: RunObserver) {
     this.#directory = directory;
@@ -31,6 +41,7 @@ export class RunLog implements RunObserver {
     this.live = (read) => observer.live(read);
   }
 
+  /** Writes the line to the file and shows it to the user. A `routine` line stays on screen only with `--verbose`. */
   phase(line: string, kind?: 'routine'): void {
     this.write(line);
     this.#observer.phase(hidePasswords(line), kind);
@@ -44,35 +55,43 @@ export class RunLog implements RunObserver {
         `${new Date().toISOString()} ${printableLines(hidePasswords(line))}\n`,
       );
     } catch {
-      // A full disk must not keep the cluster from being stopped; the recorder of the history reports it.
+      // A full disk must not keep the cluster from being stopped. The recorder of the history reports the full disk.
     }
   }
 
+  /** Saves facts about the run as soon as they are known. */
   note(facts: RunFacts): void {
     if (facts.startedMs !== undefined) this.noted.startedMs = facts.startedMs;
     if (facts.watched !== undefined) this.noted.watched = facts.watched;
+    // `facts.faults` has only the faults that have changed, keyed by their index in the list.
     Object.assign(this.noted.faults, facts.faults);
     noteFacts(this.#directory, facts);
   }
 
-  /** Tells whether the action succeeds. A failure becomes a problem with this title, and the run goes on. */
-  async attempt(title: string, action: () => Promise<void> | void): Promise<boolean> {
+  /**
+   * Runs the action, and returns whether it succeeded. Never rejects: a UsageError is kept for `rethrowUsageError`, and
+   * any other error becomes a problem with the title `failureTitle`.
+   */
+  async attempt(failureTitle: string, action: () => Promise<void> | void): Promise<boolean> {
     try {
       await action();
       return true;
     } catch (error) {
       if (error instanceof UsageError) {
-        this.#refusal ??= error;
+        this.#firstUsageError ??= error;
         return false;
       }
-      this.problems.push({ title, explanation: messageOf(error) });
-      this.phase(`${title}: ${messageOf(error)}`);
+      this.problems.push({ title: failureTitle, explanation: messageOf(error) });
+      this.phase(`${failureTitle}: ${messageOf(error)}`);
       return false;
     }
   }
 
-  /** Throws if an action failed because the target is wrong. That error outranks all its consequences. */
-  throwRefusal(): void {
-    if (this.#refusal !== undefined) throw this.#refusal;
+  /**
+   * Throws the first UsageError that `attempt` has caught, if any. Such an error means that the target is wrong, which
+   * matters more to the user than the failures that follow from it.
+   */
+  rethrowUsageError(): void {
+    if (this.#firstUsageError !== undefined) throw this.#firstUsageError;
   }
 }

@@ -1,16 +1,16 @@
 /**
- * One test, from a plan to a verdict. `runSteps` is the table of contents:
+ * Performs one test run, from a plan to a verdict and its reports. write-run.ts calls it. `performRun` has the steps:
  *
- * - the plan and the fault schedule are written down (faults/schedule.ts has generated the faults);
- * - the cluster starts (start.ts), and must be healthy (cluster-health.ts);
- * - clients work on it while the nemesis injects faults; then everything is healed (drive/). Another kind of run
- *   brings a `Driver` that takes their place;
- * - logs and disks are collected, and the cluster goes down whatever happened;
- * - checkers read the history, and their verdicts and the claims give the verdict of the run (checks/);
- * - reports are written (reports/).
+ * 1. The plan and the fault schedule are written to the run's directory.
+ * 2. The cluster starts (start.ts), and must be healthy (cluster-health.ts).
+ * 3. Clients work on the cluster while the nemesis injects and heals faults (drive/). Every operation and fault is
+ *    recorded in the history. Another kind of run, such as a search for races, replaces this step with its `Driver`.
+ * 4. The nodes' logs and disks are collected, and the cluster is stopped whatever has happened.
+ * 5. Checkers read the history. Their verdicts and the target's claims give the verdict of the run (checks/).
+ * 6. The results and the reports are written.
  *
- * A verdict that is known stands: a report that cannot be written, or logs that cannot be collected, are listed in the
- * results as problems of the harness. A run that cannot go on is still checked as far as it came, and gets its reports.
+ * A failure of the harness never discards a verdict. If a report cannot be written or logs cannot be collected, the
+ * results list that as a problem. A run that cannot go on is still checked as far as it got, and has reports.
  */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -33,7 +33,7 @@ import {
   ALL_CHECKERS,
   CHECK_LIMIT_MS,
   type CheckRequest,
-  asJson,
+  toStorableResult,
   checkRun,
   unfinishedResult,
   downgradeExpectedErrors,
@@ -49,7 +49,7 @@ import { assertHealthy } from './cluster-health.ts';
 import { clusterNodes } from './cluster-nodes.ts';
 import { drive } from './drive/drive.ts';
 import type { DriveOutcome, RunSetup } from './drive/request.ts';
-import { type Follower, followInThread, followHere } from './checks/follow.ts';
+import { type Follower, followInOtherProcess, followHere } from './checks/follow.ts';
 import { type NemesisPart, collectAbilities } from './faults/nemesis-spec.ts';
 import { selectStoppingCheckers, isPrefixClosed } from './checks/online-checks.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
@@ -69,40 +69,50 @@ import { defined } from '../base/json.ts';
 export interface TestRequest extends Omit<RunSetup, 'workload'> {
   /** Undefined if the run has no clients. */
   readonly workload: Workload | undefined;
-  /** Default: clients and nemesis. */
+  /** Default: `CLIENTS_AND_NEMESIS`. */
   readonly driver?: Driver | undefined;
+  /** The run's directory, from `createRun`. */
   readonly directory: string;
-  /** URL of the module whose default export is the target; the checkers' thread loads it again. */
+  /** The URL of the module whose default export is the target. The checkers' process loads the target from it. */
   readonly targetModule: string;
   readonly runtime: Runtime;
-  /** Whether the workload's final operations follow. */
+  /** Whether the workload's final operations, such as a read of each key, run after the faults are healed. */
   readonly final: boolean;
-  /** URL of the module that exports `standardCheckers`. */
+  /** The URL of the module that exports `standardCheckers`. */
   readonly standardModule: string;
   readonly reporters: readonly Reporter[];
+  /** Present if the simulator's events are written to `trace.jsonl`. */
   readonly trace?: Pick<TraceWriter, 'begin' | 'close'> | undefined;
-  /** The run's checkers, if they are known not to hang on it. If it is complete, they need no process of their own. */
-  readonly provenCheckers?: readonly Checker[] | undefined;
+  /**
+   * The run's checkers, if they are known not to hang on this run. If the run is recorded completely, they work in this
+   * thread, which saves the start of a process.
+   */
+  readonly inThreadCheckers?: readonly Checker[] | undefined;
 }
 
 /** A run whose cluster has started. */
 export interface StartedRun extends TestRequest {
   readonly clusterPlan: ClusterPlan;
   readonly log: RunLog;
+  /** The checks that watch the growing history, if the run stops at its first violation. */
   readonly follower: Follower | undefined;
+  /** Stores the exchanges: the requests that clients send to an external system, with their responses. */
   readonly exchangeSink?: ExchangeSink | undefined;
 }
 
-/** What a kind of run does with its cluster. The steps before and after it are the same for all kinds. */
+/** What a kind of run does with its started cluster. The steps before and after are the same for all kinds. */
 export interface Driver {
+  /** Fields to add to the cluster's plan. */
   readonly needs?: Pick<ClusterPlan, 'tracesOrigins'>;
+  /** Works on the cluster, and records the history with `recorder`. */
   drive(run: StartedRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome>;
-  /** Present if only these checkers judge the run. They are quick, so they also judge an interrupted run. */
+  /** If present, these replace all other checkers. They must be quick, because they also judge an interrupted run. */
   readonly checkers?: readonly Checker[];
-  /** Present if a failure needs no shrinking for its `repro.json`. */
+  /** Writes `repro.json`. Present if this kind of run can repeat a failure without shrinking it first. */
   writeRepro?(directory: string, plan: RunRecord['plan'], history: History): void;
 }
 
+/** The driver of an ordinary test: clients send operations while the nemesis injects faults. */
 export const CLIENTS_AND_NEMESIS: Driver = {
   drive({ workload, log, ...run }, cluster, recorder) {
     assert(workload !== undefined, 'a run without clients needs the driver of its kind');
@@ -111,7 +121,7 @@ export const CLIENTS_AND_NEMESIS: Driver = {
   },
 };
 
-/** A run that could not begin, or not go on. Its directory has its reports and all else that was recorded. */
+/** The error for a run that could not begin or not go on. `directory` has its reports and all that was recorded. */
 export class UnfinishedRun extends HarnessError {
   readonly directory: string;
 
@@ -125,16 +135,19 @@ export class UnfinishedRun extends HarnessError {
 export interface NewRun {
   readonly directory: string;
   readonly runId: string;
-  /** ISO 8601. */
+  /** When the run was created, in ISO 8601. */
   readonly started: string;
 }
 
-/** Makes the directory of a run in this store. The id is unique also among harnesses that start at the same moment. */
+/** A run's id ends in up to four random hex digits, in case one process creates two runs in the same millisecond. */
+const RUN_ID_SUFFIXES = 0x10000;
+
+/** Creates a run's directory inside `store`, and an id that is unique even among harnesses that start together. */
 export function createRun(store: string, targetName: string, seed: string): NewRun {
   const started = new Date();
   const directory = createRunDirectory(resolve(store), targetName, started, seed);
   linkLatest(resolve(store), directory);
-  const unique = `${started.getTime().toString(36)}-${process.pid}-${randomInt(0x10000).toString(16)}`;
+  const unique = `${started.getTime().toString(36)}-${process.pid}-${randomInt(RUN_ID_SUFFIXES).toString(16)}`;
   return { directory, runId: `${targetName}-${unique}`, started: started.toISOString() };
 }
 
@@ -144,52 +157,55 @@ export function createRun(store: string, targetName: string, seed: string): NewR
  * UsageError when the target itself is wrong.
  */
 export async function runTest(request: TestRequest): Promise<RunRecord> {
-  const spool = new ExchangeSpool(request.directory);
-  return runSteps(request, spool).finally(() => spool.close());
+  const exchangeSpool = new ExchangeSpool(request.directory);
+  return performRun(request, exchangeSpool).finally(() => exchangeSpool.close());
 }
 
-async function runSteps(request: TestRequest, spool: ExchangeSpool): Promise<RunRecord> {
+async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): Promise<RunRecord> {
   const { directory, target, schedule, operations, final, signal } = request;
   const log = new RunLog(directory, request.observer);
   const plan = { ...request.plan, schedule, ...defined({ operations }), final };
   log.note({ owner: ownMark() });
   writeRunJson(directory, RUN_FILES.plan, plan);
 
-  const recorded = await recordHistory(request, log, spool);
-  const { history: packed, faults, startedMs, watched, misreports, passNotes, error } = recorded;
+  const recording = await recordHistory(request, log, exchangeSpool);
+  const { history: packedHistory, faults, startedMs, watched, misreports, passNotes, error } = recording;
   const logs = readNodeLogs(directory, [...plan.nodes, ...(plan.spares ?? [])]);
   const gaps: Gap[] = error !== undefined || signal.aborted ? ['history'] : [];
   if (!areLogsComplete(logs) || log.hasLostLogs) gaps.push('logs');
   if (gaps.length === 0) log.note({ recorded: true });
 
-  log.phase(`checking ${packed.length} entries of history`, 'routine');
-  for (const note of recorded.notes) log.phase(note, 'routine');
-  const explained = downgradeExpectedErrors(logs, faults, recorded.problems);
-  const found = await check(request, {
-    history: packed,
-    logs: explained,
+  log.phase(`checking ${packedHistory.length} entries of history`, 'routine');
+  for (const note of recording.notes) log.phase(note, 'routine');
+  const logsForCheckers = downgradeExpectedErrors(logs, faults, recording.problems);
+  let checks = await runCheckers(request, {
+    history: packedHistory,
+    logs: logsForCheckers,
     faults,
     startedMs,
     watched,
     misreports,
     gaps,
   });
-  // Only now, so that this process and the checkers' do not hold all entries at the same time.
-  const history = packed.operations;
+  // The history is unpacked only now, so that this process and the checkers' do not both hold all of its entries.
+  const history = packedHistory.operations;
   releaseMemory(history);
-  const placed = await addCodeLocations(addTimeoutAdvice(found, plan.invocation?.name), request);
-  const exchanges = spool.select(placed, history);
+
+  // Add the evidence that checkers cannot see: lines of code, the clients' requests, and database statements.
+  checks = await addCodeLocations(addTimeoutAdvice(checks, plan.invocation?.name), request);
+  const exchanges = exchangeSpool.select(checks, history);
   await log.attempt('The exchanges could not be written', () => writeExchanges(directory, exchanges));
-  const hinted = addClientHints(placed, history, exchanges, findClientCode(request));
-  const checks = await addStatements(hinted, directory, { history, startedMs });
+  checks = addClientHints(checks, history, exchanges, findClientCode(request));
+  checks = await addStatements(checks, directory, { history, startedMs });
 
   // The checks of an interrupted run cannot confirm the violation at which it was stopped.
-  const stopped = signal.aborted ? undefined : recorded.stopped;
-  const problems = [...recorded.problems, ...log.problems];
+  const stopped = signal.aborted ? undefined : recording.stopped;
+  const problems = [...recording.problems, ...log.problems];
   const results = buildResults(
     { plan, target, history, logs, checks, faults, stopped, problems, passNotes },
-    { ...recorded, gaps },
+    { ...recording, gaps },
   );
+
   // The disks help to debug a failure, but only take up space after a pass.
   if (results.valid === true) discardDisks(directory, plan.nodes);
   await log.attempt('The repro could not be written', () =>
@@ -200,36 +216,42 @@ async function runSteps(request: TestRequest, spool: ExchangeSpool): Promise<Run
     ...openTrace(directory),
     ...loadRunRepro(directory, { plan, results, history }),
   };
-  const record = await save({ plan: request.plan, results, history, logs, ...artifacts }, request, log);
+  const record = await saveRecord({ plan: request.plan, results, history, logs, ...artifacts }, request, log);
   if (error !== undefined && results.valid !== false) throw new UnfinishedRun(error, directory);
   return record;
 }
 
-interface Recorded extends Pick<
+/** What is known of a run when its cluster has stopped. */
+interface Recording extends Pick<
   DriveOutcome,
   'faults' | 'problems' | 'notes' | 'passNotes' | 'stopped' | 'watched' | 'misreports' | 'leaders'
 > {
+  /** Milliseconds since the epoch at time 0 of the history. Absent if the test never began. */
   readonly startedMs?: number;
+  /** What precedes each key of the history in the system. */
   readonly keyPrefix?: string;
   readonly history: PackedHistory;
   /** Why the test could not begin, or not go on. */
   readonly error?: HarnessError;
 }
 
-/** Runs the cluster and the clients, with every operation in the run's directory before its request is sent. */
+/**
+ * Runs the cluster and the clients. Each operation is written to the run's directory before its request is sent. A
+ * HarnessError does not reject: it is returned as `error`, with all that was recorded until then.
+ */
 async function recordHistory(
   request: TestRequest,
   log: RunLog,
   exchangeSink: ExchangeSink,
-): Promise<Recorded> {
+): Promise<Recording> {
   const { directory } = request;
   const recorder = openRecorder(join(directory, RUN_FILES.history));
   const history = recorder.packed;
-  const follower = await startOnlineChecks(request, history);
+  const follower = await startFollower(request, history);
   reserveDiskSpace(directory);
   try {
     // The end of the history may need the reserved disk space. Free it once the nodes are gone and cannot fill it.
-    const outcome = await withCluster(request, recorder, { follower, log, exchangeSink }).finally(() =>
+    const outcome = await driveCluster(request, recorder, { follower, log, exchangeSink }).finally(() =>
       releaseDiskSpace(directory),
     );
     await log.attempt('The faults that happened could not be written', () =>
@@ -237,14 +259,13 @@ async function recordHistory(
     );
     // The follower adds its last note when it is closed.
     await follower?.close();
-    // Notes on the limits of a flag help only those who gave it.
-    const notes = request.plan.invocation?.failFast === true ? (follower?.notes ?? []) : [];
-    return { ...outcome, history, notes: [...outcome.notes, ...notes] };
+    const followerNotes = hasFailFastFlag(request) ? (follower?.notes ?? []) : [];
+    return { ...outcome, history, notes: [...outcome.notes, ...followerNotes] };
   } catch (error) {
     await follower?.close();
     const line = `failed: ${messageOf(error)}`;
     if (!(error instanceof HarnessError)) {
-      // The caller shows this error next.
+      // The caller shows this error to the user, so it only goes to the file here.
       log.write(line);
       throw error;
     }
@@ -256,33 +277,46 @@ async function recordHistory(
   }
 }
 
-/** With --fail-fast: the checks that follow the run, and notes on those that cannot. */
-async function startOnlineChecks(
-  { plan, target, targetModule, workload, runtime, observer }: TestRequest,
-  history: PackedHistory,
-): Promise<Follower | undefined> {
-  if (plan.failFast !== true || plan.known !== undefined || workload === undefined) return undefined;
-  const checkers = selectStoppingCheckers(target, workload, plan);
-  const report = (note: string): void => {
-    if (plan.invocation?.failFast === true) observer.phase(note, 'routine');
-  };
-  if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, report);
-  const names = checkers.map(({ name }) => name);
-  return followInThread({ targetModule, workload: workload.name, checkers: names }, history, report);
+/**
+ * Whether the user has given `--fail-fast`. Searches and the demo stop early without that flag, and their users would
+ * be puzzled by notes on its limits.
+ */
+function hasFailFastFlag({ plan }: TestRequest): boolean {
+  return plan.invocation?.failFast === true;
 }
 
-/** Starts the cluster, drives the test, and takes the cluster down whatever happens. */
-async function withCluster(
+/** Starts the checks that stop a run at its first violation (checks/follow.ts). Undefined if the run must not stop. */
+async function startFollower(request: TestRequest, history: PackedHistory): Promise<Follower | undefined> {
+  const { plan, target, targetModule, workload, runtime, observer } = request;
+  // A run with known failures goes on, because a new failure may follow a known one.
+  const stopsAtViolation = plan.failFast === true && plan.known === undefined;
+  if (!stopsAtViolation || workload === undefined) return undefined;
+  const checkers = selectStoppingCheckers(target, workload, plan);
+  const showNote = (note: string): void => {
+    if (hasFailFastFlag(request)) observer.phase(note, 'routine');
+  };
+  // If no checker can judge an unfinished history, the follower only produces a note, and needs no process.
+  if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, showNote);
+  const checkerNames = checkers.map(({ name }) => name);
+  return followInOtherProcess(
+    { targetModule, workload: workload.name, checkers: checkerNames },
+    history,
+    showNote,
+  );
+}
+
+/** Starts the cluster, lets the driver work on it, and stops the cluster whatever happens. */
+async function driveCluster(
   request: TestRequest,
   recorder: Recorder,
-  parts: Pick<StartedRun, 'follower' | 'log' | 'exchangeSink'>,
+  helpers: Pick<StartedRun, 'follower' | 'log' | 'exchangeSink'>,
 ): Promise<DriveOutcome> {
-  const { log } = parts;
+  const { log } = helpers;
   const { plan, directory, runtime, trace, signal, driver = CLIENTS_AND_NEMESIS } = request;
-  const needed = collectAbilities([...request.nemesis, ...familiesThatRemoveNodes(request)]);
+  const neededAbilities = collectAbilities([...request.nemesis, ...familiesThatRemoveNodes(request)]);
   const clusterPlan: ClusterPlan = {
     runId: plan.runId,
-    ...clusterNodes(plan, request.target, needed),
+    ...clusterNodes(plan, request.target, neededAbilities),
     seed: plan.seed,
     ...defined({ settings: plan.settings }),
     ...driver.needs,
@@ -291,6 +325,7 @@ async function withCluster(
   };
   await runtime.prepare?.({ progress: (line) => log.phase(line), signal });
   const cluster = runtime.create(clusterPlan);
+  // `startCluster` may take the cluster down early, so the second call must do nothing.
   let isDown = false;
   const takeDown = async (): Promise<void> => {
     if (isDown) return;
@@ -300,7 +335,7 @@ async function withCluster(
     log.hasLostLogs = !(await log.attempt('Logs could not be collected', collect));
     await log.attempt('The cluster could not be stopped', () => cluster.stop());
     await log.attempt('The trace could not be written to its end', () => trace?.close());
-    log.throwRefusal();
+    log.rethrowUsageError();
   };
   try {
     log.phase(`starting ${plan.nodes.join(' ')} on ${plan.runtime}`, 'routine');
@@ -312,34 +347,41 @@ async function withCluster(
       signal,
     });
     if (failedStart !== undefined) return failedStart;
-    // For people who want to query a node themselves, with curl or a browser.
+    // The addresses let people query a node themselves, with curl or a browser.
     log.phase(`the nodes listen at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
     await assertHealthy(cluster);
-    return await driver.drive({ ...request, ...parts, clusterPlan }, cluster, recorder);
+    return await driver.drive({ ...request, ...helpers, clusterPlan }, cluster, recorder);
   } finally {
     await takeDown();
   }
 }
 
-/** The families that may remove the minority in the progress phase. The runtime has to prepare for them too. */
+/**
+ * With `--progress-limit`, a run ends by taking a minority of the nodes away, to see whether the others make progress.
+ * Returns the fault families that can do that. The runtime must prepare for them although they are not in the schedule.
+ */
 function familiesThatRemoveNodes({ plan, families = [] }: TestRequest): NemesisPart[] {
-  const removing = families.filter((family) => 'takeAway' in family && (plan.progressLimitMs ?? 0) > 0);
-  return removing.map((family) => ({ family, kinds: Object.keys(family.kinds) }));
+  const checksProgress = (plan.progressLimitMs ?? 0) > 0;
+  return families
+    .filter((family) => checksProgress && 'takeAway' in family)
+    .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
 }
 
-/** Every check's result. */
-async function check(
-  { plan, target, targetModule, driver, provenCheckers, standardModule, signal }: TestRequest,
-  recorded: Pick<CheckRequest, 'logs' | 'faults' | 'startedMs' | 'watched' | 'misreports'> & {
-    history: PackedHistory;
-    gaps: Gap[];
-  },
+interface CheckInput extends Pick<CheckRequest, 'logs' | 'faults' | 'startedMs' | 'watched' | 'misreports'> {
+  readonly history: PackedHistory;
+  readonly gaps: readonly Gap[];
+}
+
+/** Returns the result of every checker. Checkers get a process of their own, unless they are known to be harmless. */
+async function runCheckers(
+  { plan, target, targetModule, driver, inThreadCheckers, standardModule, signal }: TestRequest,
+  input: CheckInput,
 ): Promise<readonly CheckResult[]> {
-  const isComplete = recorded.startedMs !== undefined && recorded.gaps.length === 0;
-  const checkers = driver?.checkers ?? (isComplete ? provenCheckers : undefined);
-  if (checkers !== undefined) {
-    const run = { ...recorded, plan, history: recorded.history.operations };
-    return (await checkHere(run, target, checkers, CHECK_LIMIT_MS)).map(asJson);
+  const isRecordComplete = input.startedMs !== undefined && input.gaps.length === 0;
+  const harmlessCheckers = driver?.checkers ?? (isRecordComplete ? inThreadCheckers : undefined);
+  if (harmlessCheckers !== undefined) {
+    const run = { ...input, plan, history: input.history.operations };
+    return (await checkHere(run, target, harmlessCheckers, CHECK_LIMIT_MS)).map(toStorableResult);
   }
   if (signal.aborted) {
     const why = 'the run was interrupted; `splitbrain check` can check what was recorded';
@@ -347,13 +389,13 @@ async function check(
   }
   const { variant, workload, known, checkLimitMs: timeoutMs = CHECK_LIMIT_MS } = plan;
   return checkRun(
-    { ...recorded, plan, targetModule, standardModule, variant, workload, known, timeoutMs },
+    { ...input, plan, targetModule, standardModule, variant, workload, known, timeoutMs },
     signal,
   );
 }
 
 /** Writes results and reports. Returns the record with a problem for each file that could not be written. */
-async function save(
+async function saveRecord(
   record: RunRecord,
   { directory, reporters }: TestRequest,
   log: RunLog,

@@ -1,12 +1,16 @@
 /**
- * Starts the cluster of a run, and decides what it means if an external system does not start. A start that fails in a
- * system that can start is a finding: its instances may race in their migrations. A system that can never start is a
- * mistake in the target. One run cannot tell the two apart, so trials on fresh clusters do.
+ * Starts the cluster of a run, and decides who is to blame if an external system (a server or an application that was
+ * not written for splitbrain) does not start. There are four explanations:
  *
- * A real machine can spoil a start too. So the failed cluster stays up during the trials: a node that was only slow
- * gets ready meanwhile, and a port that two instances both want is still taken.
+ * - The system has a bug that shows at some starts: for example, two instances race in their migrations. The failed
+ *   start is recorded in the history, and the checker `startup` fails the run.
+ * - The target is wrong, so the system can never start. That is a UsageError.
+ * - The machine is busy, or lacks a port or memory. That is a HarnessError.
+ * - The simulator cannot run the program. That is a UsageError which recommends real processes.
  *
- * The simulator can be at fault too. If a program dies at every simulated start, a real start tells who is to blame.
+ * One failure cannot tell these apart, so this file makes further *start attempts* on fresh clusters. The failed
+ * cluster stays up meanwhile if it can: a node that was only slow then gets ready, and a port that two instances both
+ * want is still taken.
  */
 import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
@@ -15,31 +19,35 @@ import type { Cluster, ClusterPlan, Runtime } from '../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../cluster/not-started.ts';
 import type { Recorder } from '../history/recorder.ts';
 import { STARTUP, type StartFailure, describeStartTrouble } from '../history/external/startup.ts';
+import type { NodeId } from '../node/program.ts';
 import { type DriveOutcome, createEmptyOutcome } from './drive/request.ts';
 
-/** The most trials. A simulated one is cheap, and a real one that never gets ready takes a minute. */
-const TRIALS = { simulated: 8, real: 3, realAndLate: 1 };
-/** Errors of the operating system in a program's output. They blame the machine, whatever the trials show. */
-const OF_MACHINE =
+/** Limits on start attempts. A simulated attempt is cheap, and a real one that never gets ready takes a minute. */
+const ATTEMPTS_MAX = { simulated: 8, real: 3, realAfterTimeout: 1 };
+/** Errors of the operating system in a program's output. They blame the machine, whatever the start attempts show. */
+const MACHINE_ERROR =
   /EADDRINUSE|address already in use|ENOSPC|no space left|E[MN]FILE|too many open files|ENOMEM/i;
-/** Exits that a busy machine can cause. They count only if they happen again. */
-const OF_LOAD = /time[d ]*out|deadline|SIGKILL|exit code 137|out of memory/i;
+/** Reasons for an exit that a busy machine can cause. Such an exit counts as a bug only if a second start fails too. */
+const OVERLOAD_EXIT = /time[d ]*out|deadline|SIGKILL|exit code 137|out of memory/i;
 
 export interface StartRequest {
   readonly runtime: Runtime;
   readonly plan: ClusterPlan;
   readonly recorder: Recorder;
-  /** Stops the cluster, if the trials cannot run beside it. */
+  /** Stops the failed cluster. It is called if no second cluster can start while the first is up. */
   readonly takeDown: () => Promise<void>;
   readonly signal?: AbortSignal;
 }
 
-/** The sets of nodes that have started in this process. They need no trial to show that they can. */
-const started = new WeakMap<Runtime, Set<string>>();
+/** For each runtime, the sets of nodes (by `nodeSetKey`) that have started in this process, and so can start. */
+const startedNodeSets = new WeakMap<Runtime, Set<string>>();
+
+const nodeSetKey = ({ nodes }: ClusterPlan): string => nodes.join();
 
 /**
- * Returns undefined if the cluster is up. Otherwise it records the failed start, and returns the outcome of the run.
- * Rejects with a UsageError if the system never starts, and with a HarnessError if the machine may be to blame.
+ * Returns undefined if the cluster is up. If the start has failed because of a bug in the system, the function records
+ * the failure and returns the outcome of the run. Rejects with a UsageError if the system never starts, and with a
+ * HarnessError if the machine may be to blame.
  */
 export async function startCluster(
   cluster: Cluster,
@@ -50,53 +58,69 @@ export async function startCluster(
   const error = await tryStart(cluster, request);
   if (error === undefined) return undefined;
   const time = cluster.time.now() - startedNs;
+  // The faults that the run has injected into the start on purpose.
   const troubles = describeStartTrouble(request.plan.startTrouble);
-  const value = { ...(await confirmFailure(error, request)), ...(troubles.length > 0 && { troubles }) };
+  const failure = await confirmStartBug(error, request);
+  const value = { ...failure, ...(troubles.length > 0 && { troubles }) };
   request.recorder.record({ process: 'nemesis', type: 'info', f: STARTUP, time, value });
   return createEmptyOutcome(startedMs);
 }
 
-async function confirmFailure(error: NotStarted, request: StartRequest): Promise<StartFailure> {
+/** Returns the failure if it is a bug in the system. Throws if the target, the machine or the simulator is to blame. */
+async function confirmStartBug(error: NotStarted, request: StartRequest): Promise<StartFailure> {
   const { runtime, plan, takeDown } = request;
-  const { failure, isLate, awaitLonger, isExclusive } = error.trouble;
+  const { failure, isLate: hasTimedOut, awaitLonger, isExclusive } = error.trouble;
   const isReal = runtime.simulates !== true;
   if (isExclusive) await takeDown();
-  const begun = performance.now();
-  const hasStartedBefore = started.get(runtime)?.has(plan.nodes.join()) === true;
-  // Only a start under the present load shows that a late node has had enough time.
-  const needsTrial = !hasStartedBefore || (isReal && isLate);
-  const hasStartedNow = needsTrial && (await findStart(error, request));
-  if (!hasStartedBefore && !hasStartedNow) throw await compareWithRealStart(error, request);
 
-  const notCounted = (why: string): HarnessError =>
-    new HarnessError(`${error.message}\n  ${why}`, { cause: error });
-  if (failure === undefined || (isReal && OF_MACHINE.test(error.message)))
-    throw notCounted('It starts in other runs, so the machine may be the cause; run again.');
+  const attemptsBeganMs = performance.now();
+  const hasStartedBefore = startedNodeSets.get(runtime)?.has(nodeSetKey(plan)) === true;
+  // After a real timeout, only a start under the machine's present load shows that the node has had enough time.
+  const needsAttempts = !hasStartedBefore || (isReal && hasTimedOut);
+  const hasStartedNow = needsAttempts && (await canStartAgain(error, request));
+  if (!hasStartedBefore && !hasStartedNow) throw await explainNeverStarting(error, request);
+
+  const blameMachine = (advice: string): HarnessError =>
+    new HarnessError(`${error.message}\n  ${advice}`, { cause: error });
+  // Without `failure`, what has failed is a database or the target's `setup`, and not the system under test.
+  if (failure === undefined || (isReal && MACHINE_ERROR.test(error.message)))
+    throw blameMachine('It starts in other runs, so the machine may be the cause; run again.');
   if (!isReal) return failure;
-  const { ending = '', message = '' } = failure.exit ?? {};
-  const mayBeLoad = isLate
-    ? !hasStartedNow || isExclusive || (await awaitLonger(performance.now() - begun))
-    : OF_LOAD.test(`${ending} ${message}`) && (await runTrial({}, 0, request)) === undefined;
-  if (mayBeLoad)
-    throw notCounted(
+
+  let mayBeOverload: boolean;
+  if (hasTimedOut) {
+    // A node hangs, and is not just slow, if it stays unready although another cluster has started beside it.
+    const canCompare = hasStartedNow && !isExclusive;
+    mayBeOverload = !canCompare || (await awaitLonger(performance.now() - attemptsBeganMs));
+  } else {
+    const { ending = '', message = '' } = failure.exit ?? {};
+    mayBeOverload = OVERLOAD_EXIT.test(`${ending} ${message}`) && (await attemptStart(request)) === undefined;
+  }
+  if (mayBeOverload)
+    throw blameMachine(
       "It starts in other runs, so the machine may be busy; run again, or raise the start's timeouts.",
     );
   return failure;
 }
 
-/** Returns the error to report for a system that no trial has started. */
-async function compareWithRealStart(error: NotStarted, request: StartRequest): Promise<Error> {
+/**
+ * Returns the error to report for a system that has failed in every start attempt. If a program has died at every
+ * simulated start, a start on real processes shows whether the simulator is the cause.
+ */
+async function explainNeverStarting(error: NotStarted, request: StartRequest): Promise<Error> {
   const { runtime, plan, signal } = request;
-  const { failure, isLate } = error.trouble;
+  const { failure, isLate: hasTimedOut } = error.trouble;
+  if (runtime.createReal === undefined || failure === undefined) return error;
   // A program that never gets ready would take a minute of real time to show that again.
-  if (runtime.createReal === undefined || failure === undefined || isLate) return error;
+  if (hasTimedOut) return error;
   plan.progress(`${failure.node} dies at its start in the simulator; trying a start on real processes`);
   try {
-    const real = await runtime.createReal();
-    await real.prepare?.({ progress: plan.progress, ...defined({ signal }) });
-    // The start needs nothing that only faults need, such as root.
+    const realRuntime = await runtime.createReal();
+    await realRuntime.prepare?.({ progress: plan.progress, ...defined({ signal }) });
+    // A start needs none of the abilities that faults need, some of which require root.
     const realPlan = { ...plan, abilities: new Set<Ability>() };
-    if ((await runTrial({}, 0, { ...request, runtime: real, plan: realPlan })) !== undefined) return error;
+    const realError = await attemptStart({ ...request, runtime: realRuntime, plan: realPlan });
+    if (realError !== undefined) return error;
   } catch (obstacle) {
     if (signal?.aborted === true) throw obstacle;
     return new UsageError(
@@ -111,35 +135,47 @@ async function compareWithRealStart(error: NotStarted, request: StartRequest): P
   );
 }
 
-/** Whether a trial starts. Every other trial starts the failed instance alone. */
-async function findStart({ trouble }: NotStarted, request: StartRequest): Promise<boolean> {
-  const { alone, isLate } = trouble;
+/**
+ * Makes start attempts until one succeeds, and returns whether one did. Odd-numbered attempts start the failed instance
+ * without its replicas, so that it has nothing to race with.
+ */
+async function canStartAgain({ trouble }: NotStarted, request: StartRequest): Promise<boolean> {
+  const { alone, isLate: hasTimedOut } = trouble;
   const { runtime, plan } = request;
   const isReal = runtime.simulates !== true;
-  const realCount = isLate ? TRIALS.realAndLate : TRIALS.real;
-  const count = isReal ? realCount : TRIALS.simulated;
-  if (isReal && isLate)
+  const realAttemptsMax = hasTimedOut ? ATTEMPTS_MAX.realAfterTimeout : ATTEMPTS_MAX.real;
+  const attemptsMax = isReal ? realAttemptsMax : ATTEMPTS_MAX.simulated;
+  if (isReal && hasTimedOut)
     plan.progress('a node is not ready in time; starting a second cluster to see whether it can be');
-  for (let number = 1; number <= count; number++) {
-    const error = await runTrial(number % 2 === 1 ? { alone } : {}, number, request);
+  for (let attemptNumber = 1; attemptNumber <= attemptsMax; attemptNumber++) {
+    const isOdd = attemptNumber % 2 === 1;
+    const error = await attemptStart(request, attemptNumber, isOdd ? { alone } : {});
     if (error === undefined) return true;
     if (isReal && error.trouble.isLate) break;
   }
   return false;
 }
 
-async function runTrial(
-  trial: NonNullable<ClusterPlan['trial']>,
-  number: number,
+/**
+ * Starts a fresh cluster and stops it again. Returns the error of the start, or undefined if the start succeeded.
+ *
+ * @param attemptNumber gives the attempt a seed and an id of its own
+ * @param options `alone` names an instance that starts without its replicas
+ */
+async function attemptStart(
   request: StartRequest,
+  attemptNumber = 0,
+  options: { readonly alone?: NodeId | undefined } = {},
 ): Promise<NotStarted | undefined> {
-  // A system that starts only when it is left alone has a bug, and its target has none.
-  const { startTrouble: _trouble, ...plan } = request.plan;
+  // The attempt injects no faults: if the system starts only without them, the system has a bug, and not the target.
+  const { startTrouble: _startTrouble, ...plan } = request.plan;
+  // The suffix is part of the seed, so another spelling would change how stored runs replay.
+  const suffix = `-trial${attemptNumber}`;
   const cluster = request.runtime.create({
     ...plan,
-    trial,
-    runId: `${plan.runId}-trial${number}`,
-    seed: `${plan.seed}-trial${number}`,
+    trial: options,
+    runId: plan.runId + suffix,
+    seed: plan.seed + suffix,
     directory: '',
     progress: () => undefined,
   });
@@ -150,6 +186,7 @@ async function runTrial(
   }
 }
 
+/** Starts the cluster. Returns the error if an external system does not start, and throws any other error. */
 async function tryStart(
   cluster: Cluster,
   { runtime, plan, signal }: StartRequest,
@@ -160,6 +197,7 @@ async function tryStart(
     if (error instanceof NotStarted) return error;
     throw error;
   }
-  started.set(runtime, (started.get(runtime) ?? new Set<string>()).add(plan.nodes.join()));
+  const nodeSets = startedNodeSets.get(runtime) ?? new Set<string>();
+  startedNodeSets.set(runtime, nodeSets.add(nodeSetKey(plan)));
   return undefined;
 }

@@ -1,6 +1,10 @@
 /**
- * A testbed is everything that scenarios run with: a target, the fault families and the standard checkers. This layer
- * gets it from stock/testbed.ts. Each process of a pool loads its own copy from the URLs in `modules`.
+ * A testbed is the code that a run needs besides its plan: the target (the system under test), the fault families (such
+ * as `partition`), and the standard checkers, which run with every workload. This layer may not import faults or
+ * checkers, so stock/testbed.ts supplies them. A testbed also keeps the URLs of its modules, because functions cannot
+ * be sent to another process: each worker process of a search loads its own copy.
+ *
+ * The functions here load a testbed, and get its simulator and its checkers.
  */
 import { importUserModule } from '../base/loading/loader.ts';
 import { getOrInsert } from '../base/collections.ts';
@@ -22,11 +26,11 @@ import { checkPastKnown } from './checks/known-failures.ts';
 
 /** URLs of the modules that make up a testbed. */
 export interface TestbedModules {
-  /** Its default export is the target. */
+  /** The module whose default export is the target. */
   readonly targetModule: string;
-  /** Exports `faults`, all fault families. */
+  /** The module that exports `faults`, the list of all fault families. */
   readonly faultsModule: string;
-  /** Exports `standardCheckers`, which run with every workload. */
+  /** The module that exports `standardCheckers`. */
   readonly standardModule: string;
 }
 
@@ -37,7 +41,7 @@ export interface Testbed {
   readonly standardCheckers: readonly Checker[];
 }
 
-/** Throws a UsageError if the module of the target does not export a valid one. */
+/** Imports the modules. Throws a UsageError if the target is not valid. */
 export async function loadTestbed(modules: TestbedModules): Promise<Testbed> {
   const target = await loadTarget(modules.targetModule);
   const { faults } = (await importUserModule(modules.faultsModule)) as { faults: readonly FaultFamily[] };
@@ -49,9 +53,10 @@ export async function loadTestbed(modules: TestbedModules): Promise<Testbed> {
   return { modules, target, families: faults, standardCheckers };
 }
 
+/** The simulators of external systems, by testbed and variant name. The target itself has the empty name. */
 const simRuntimes = new WeakMap<Testbed, Map<string, Promise<Runtime>>>();
 
-/** The simulator for this target. Rejects with a UsageError if it is an external system that cannot be simulated. */
+/** Returns the simulator for the target. Rejects with a UsageError for an external system that cannot be simulated. */
 export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime> {
   const { target, modules } = testbed;
   const system = findSystem(target, variant);
@@ -62,16 +67,17 @@ export function findSimRuntime(testbed: Testbed, variant = ''): Promise<Runtime>
   );
 }
 
-/** The entry for the kind of system that this testbed simulates. */
+/** Returns the table's entry for the kind of system (kind.ts) that the testbed's simulator runs. */
 export async function pickForSimulation<Entry>(
   testbed: Testbed,
   variant: string | undefined,
   table: Readonly<Record<Kind['name'], Entry>>,
 ): Promise<Entry> {
-  return table[findKind(testbed.target, await findSimRuntime(testbed, variant)).name];
+  const runtime = await findSimRuntime(testbed, variant);
+  return table[findKind(testbed.target, runtime).name];
 }
 
-/** The checkers of the workload and the target and the standard ones, each name once. */
+/** Returns the workload's checkers, the target's checkers and the standard checkers. Each name occurs once. */
 export function listCheckers(testbed: Testbed, workload: Workload): readonly Checker[] {
   return collectCheckers(testbed.target, workload, testbed.standardCheckers);
 }
@@ -79,7 +85,13 @@ export function listCheckers(testbed: Testbed, workload: Workload): readonly Che
 type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
   Pick<CheckRequest, 'faults' | 'startedMs' | 'watched' | 'misreports'>;
 
-/** Runs checkers in this thread. The time limit is for each, and the logs' expected errors must be downgraded. */
+/**
+ * Runs the checkers one after another in the calling thread. This is cheaper than `checkRun` (checks/check-run.ts), but
+ * nothing can stop a checker that hangs.
+ *
+ * @param run its logs must have passed through `downgradeExpectedErrors`
+ * @param timeoutMs the time that each checker is asked to keep to
+ */
 export async function checkHere(
   run: RunToCheck,
   target: Target,
@@ -90,11 +102,11 @@ export async function checkHere(
   const context = { startedMs, watched, misreports, timeoutMs, ...pickTargetContext(target, plan.variant) };
   const checks: CheckResult[] = [];
   for (const checker of filterApplicable(checkers, history, logs, watched)) {
-    const check = (part: RunPart): Promise<CheckResult> =>
+    const checkPart = (part: RunPart): Promise<CheckResult> =>
       checkPastKnown(checker, { history: part.history, faults, known: plan.known }, timeoutMs, (entries) =>
         runChecker(checker, entries, { ...context, logs: part.logs }),
       );
-    checks.push(await checkUnderClaims(checker, target.claims, run, check));
+    checks.push(await checkUnderClaims(checker, target.claims, run, checkPart));
   }
   return checks;
 }

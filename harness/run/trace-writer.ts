@@ -1,67 +1,76 @@
 /**
- * Writes the trace of a simulated run as it happens. Each entry becomes text at once, because the messages in it belong
- * to the run and change later. A write error is reported when the trace is closed: an observer must not throw into the
- * run that it observes.
+ * Writes `trace.jsonl`, the list of all events of a simulated run, such as messages and timers. write-run.ts installs
+ * the writer as the simulator's observer if the user asks for a trace.
+ *
+ * Each entry is serialised or copied at once, because the run may later mutate the messages in it. A write error is
+ * reported only by `close`, because an observer must not throw into the run that it observes.
  */
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { HarnessError, messageOf } from '../base/errors.ts';
 import type { SimEntry, SimObserver } from '../simulator/observer.ts';
 
-const CHUNK = 1 << 16;
+/** Text is buffered up to this length, so that a run with millions of events makes few system calls. */
+const BUFFER_LENGTH_MAX = 64 * 1024;
 
 export class TraceWriter implements SimObserver {
   readonly #path: string;
-  readonly #file: number;
-  /** Entries from before the test. They wait until its start is known, because times are relative to it. */
-  #early: SimEntry[] | undefined = [];
-  #zero = 0;
-  #text = '';
-  #failure: string | undefined;
+  readonly #descriptor: number;
+  /**
+   * The entries from while the nodes boot. They wait for `begin`, because times in the trace are relative to the start
+   * of the test. Undefined after `begin`.
+   */
+  #bootEntries: SimEntry[] | undefined = [];
+  #testStartNs = 0;
+  #buffer = '';
+  /** The message of the first write error. Nothing is written after an error. */
+  #writeError: string | undefined;
 
   /** Throws a HarnessError when the file cannot be created. */
   constructor(path: string) {
     this.#path = path;
     try {
-      this.#file = openSync(path, 'w');
+      this.#descriptor = openSync(path, 'w');
     } catch (error) {
       throw new HarnessError(`cannot write ${path}: ${messageOf(error)}`, { cause: error });
     }
   }
 
   note(entry: SimEntry): void {
-    if (this.#early === undefined) this.#append(entry);
-    else this.#early.push(structuredClone(entry));
+    if (this.#bootEntries === undefined) this.#append(entry);
+    else this.#bootEntries.push(structuredClone(entry));
   }
 
-  /** The test begins at that time of the cluster, which is time 0 of the trace. */
-  begin(now: number): void {
-    this.#zero = now;
-    const early = this.#early ?? [];
-    this.#early = undefined;
-    for (const entry of early) this.#append(entry);
+  /** Marks the start of the test. `nowNs`, by the cluster's clock, becomes time 0 of the trace. */
+  begin(nowNs: number): void {
+    this.#testStartNs = nowNs;
+    const bootEntries = this.#bootEntries ?? [];
+    this.#bootEntries = undefined;
+    for (const entry of bootEntries) this.#append(entry);
   }
 
   /** Throws a HarnessError when not all of the trace could be written. */
   close(): void {
-    if (this.#early !== undefined) this.begin(0);
+    // If the test never began, the entries keep the times of the cluster's clock.
+    if (this.#bootEntries !== undefined) this.begin(0);
     this.#flush();
-    closeSync(this.#file);
-    if (this.#failure !== undefined) throw new HarnessError(`cannot write ${this.#path}: ${this.#failure}`);
+    closeSync(this.#descriptor);
+    if (this.#writeError !== undefined)
+      throw new HarnessError(`cannot write ${this.#path}: ${this.#writeError}`);
   }
 
   #append({ time, ...entry }: SimEntry): void {
-    this.#text += `${JSON.stringify({ time: time - this.#zero, ...entry })}\n`;
-    if (this.#text.length >= CHUNK) this.#flush();
+    this.#buffer += `${JSON.stringify({ time: time - this.#testStartNs, ...entry })}\n`;
+    if (this.#buffer.length >= BUFFER_LENGTH_MAX) this.#flush();
   }
 
   #flush(): void {
-    const text = this.#text;
-    this.#text = '';
-    if (this.#failure !== undefined) return;
+    const text = this.#buffer;
+    this.#buffer = '';
+    if (this.#writeError !== undefined) return;
     try {
-      writeFileSync(this.#file, text);
+      writeFileSync(this.#descriptor, text);
     } catch (error) {
-      this.#failure = messageOf(error);
+      this.#writeError = messageOf(error);
     }
   }
 }

@@ -1,6 +1,9 @@
 /**
- * Runs a scenario with a run directory: for `splitbrain test`, and for the runs that a search or a replay keeps. In the
- * simulator it is the same run as `simulate` makes in memory.
+ * Runs a scenario (the description of a run as plain data, see repro/scenario.ts), and stores the run in a directory
+ * with its history and reports. `splitbrain test` does this for every run, and searches and replays do it for the runs
+ * that they keep. This file turns the scenario into a request for run.ts, which does the work.
+ *
+ * In the simulator, the result is the same run that explore/evaluate/simulate.ts makes in memory.
  */
 import { join } from 'node:path';
 import type { Runtime } from '../cluster/cluster.ts';
@@ -25,30 +28,37 @@ import { defined } from '../base/json.ts';
 import { version as ownVersion } from '../base/version.ts';
 
 export interface WriteRunOptions {
+  /** The directory in which the run's own directory is created. */
   readonly store: string;
-  /** The run's directory, if the caller has made it. */
+  /** The run's directory and id, if the caller has created them already. */
   readonly run?: NewRun | undefined;
-  /** Default: this version of splitbrain. */
+  /** The version of splitbrain to record in the plan. Default: this version. */
   readonly version?: string;
   readonly reporters: readonly Reporter[];
-  /** Default: the simulator. Other runtimes ignore the simulator's settings. */
+  /** Default: the simulator. Other runtimes ignore the scenario's simulator settings. */
   readonly runtime?: Runtime;
-  /** Command that repeats the run; default: `splitbrain replay <its directory>`. */
+  /** The command line that repeats the run. Default: `splitbrain replay <the run's directory>`. */
   readonly command?: string | undefined;
-  /** That command as data; default: a replay. */
+  /** The name and flags of `command`, as data. Default, and always without `command`: a replay. */
   readonly invocation?: TestPlan['invocation'];
-  /** Default: the plan names the families of the scenario's faults, and a pass needs none of them. */
+  /**
+   * The faults as the user asked for them. Default: the plan names the fault types that occur in the scenario, and a
+   * pass does not require that any fault took effect.
+   */
   readonly requested?: RequestedFaults | undefined;
+  /** The time limit for all checkers together. Default: `CHECK_LIMIT_MS`. */
   readonly checkLimitMs?: number | undefined;
-  /** For an application's run that a pool has checked: no checker hangs on it, so they need no process of their own. */
+  /** True if the same run has been checked before. No checker hangs on it then, so checkers can run in this thread. */
   readonly wasChecked?: boolean;
-  /** Default: clients and nemesis. */
+  /** What to do with the started cluster. Default: clients send operations while faults are injected. */
   readonly driver?: Driver | undefined;
-  /** The real time after which the run is cut short. It includes the start, but cannot end it. */
+  /** The real time after which the run is cut short. The cluster's start counts towards it, but is never cut short. */
   readonly realLimitMs?: number | undefined;
-  /** Whether to write `trace.jsonl`; only the simulator can. */
+  /** Whether to write `trace.jsonl`. Only the simulator can do that. */
   readonly trace?: boolean;
+  /** Interrupts the run. What was recorded until then is kept. */
   readonly signal?: AbortSignal;
+  /** Receives the progress lines. Default: none are shown. */
   readonly observer?: RunObserver;
 }
 
@@ -57,7 +67,7 @@ export interface WrittenRun {
   readonly record: RunRecord;
 }
 
-/** Rejects with an UnfinishedRun when the run could not be made. Other failures are in the results. */
+/** Makes the run and stores it. Rejects like `runTest`. A violation is not an error: it is part of the results. */
 export async function writeRun(
   scenario: Scenario,
   testbed: Testbed,
@@ -92,42 +102,57 @@ export async function writeRun(
     operations,
     trace,
     driver: options.driver,
-    provenCheckers: workload && options.wasChecked ? listCheckers(testbed, workload) : undefined,
+    inThreadCheckers: workload && options.wasChecked ? listCheckers(testbed, workload) : undefined,
   });
   return { directory, record };
 }
 
-const REPLAY = { name: 'replay' };
+const REPLAY_INVOCATION = { name: 'replay' };
 
+/** Builds the plan that is stored as `test.json`. */
 function buildStoredPlan(
   scenario: Scenario,
   testbed: Testbed,
-  { command, invocation = REPLAY, requested, version = ownVersion(), checkLimitMs }: WriteRunOptions,
+  {
+    command,
+    invocation = REPLAY_INVOCATION,
+    requested,
+    version = ownVersion(),
+    checkLimitMs,
+  }: WriteRunOptions,
   { directory, runId, started }: NewRun,
-  runtime: string,
+  runtimeName: string,
 ): TestPlan {
+  // A broken variant describes its deliberate bug in `mistake`.
   const mistake = testbed.target.variants?.[scenario.variant ?? '']?.mistake;
   const { settings, ...plan } = toTestPlan(scenario, {
     runId,
     targetName: testbed.target.name,
     ...defined({ mistake }),
-    runtime,
+    runtime: runtimeName,
     started,
     command: command ?? `npx splitbrain replay ${quoted(fromHere(directory))}`,
-    invocation: command === undefined ? REPLAY : invocation,
+    invocation: command === undefined ? REPLAY_INVOCATION : invocation,
     versions: { splitbrain: version, node: process.versions.node },
   });
-  const own = runtime === simRuntime.name && settings !== undefined ? { settings } : {};
-  return { ...plan, ...own, ...requested, ...defined({ checkLimitMs }), ...readOrigin(scenario.target) };
+  const simulatorSettings = runtimeName === simRuntime.name ? defined({ settings }) : {};
+  return {
+    ...plan,
+    ...simulatorSettings,
+    ...requested,
+    ...defined({ checkLimitMs }),
+    ...readOrigin(scenario.target),
+  };
 }
 
-/** The simulator, with this observer in the cluster of each run. */
+/** Returns a copy of the simulator runtime whose cluster reports its events to `trace`. */
 function withTracing(simulator: Runtime, trace: TraceWriter): Runtime {
   return {
     ...simulator,
     create(plan) {
       const cluster = simulator.create(plan);
       assertSimulated(cluster);
+      // The extra clusters that diagnose a failed start (start.ts) are not part of the run.
       if (plan.trial === undefined) cluster.world.observer = trace;
       return cluster;
     },

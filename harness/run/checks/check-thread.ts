@@ -1,23 +1,30 @@
 /**
- * Provides the thread in which checkers work. Starting its process costs more than checking a short run, so a thread
- * that has ended its work cleanly waits for the next run of the same target. It loads the user's files again for each
- * run, so their variables do not carry over.
+ * Starts the thread in which a run's checkers work, and defines the messages to and from it. check-run.ts is the
+ * caller, and check-worker.ts is the thread's code. Each thread has a process of its own.
+ *
+ * Starting that process costs more than checking a short run. So a process that has finished cleanly is kept as the
+ * *spare*, and checks the next run of the same target. It loads the user's files again for each run, so their variables
+ * do not carry over.
  */
 import { moduleBeside } from '../../base/module-url.ts';
 import { MIB, memoryLeft } from '../../base/threads/memory.ts';
 import { type ThreadApart, startThreadApart } from '../../base/threads/thread.ts';
 import type { CheckResult } from '../../store/results.ts';
 
+/** The message that tells a thread to check a run. */
 export interface CheckWork {
   /** The serialized PackedRequest. The process around the thread passes it on without decoding it. */
   readonly request: Uint8Array;
-  /** The index of the first checker to run. */
-  readonly first: number;
+  /** The thread skips the checkers before this index, because another thread has begun them. */
+  readonly firstCheckerIndex: number;
   readonly timeoutMs: number;
 }
 
-/** Each result is sent as it comes, so that it is not lost at the deadline. */
-type Progress =
+/**
+ * A thread first sends `plan` with the names of all checkers, and then `begun` and `result` for each checker. Each
+ * result is sent at once, so that it is not lost if the thread is ended at the deadline.
+ */
+type ProgressMessage =
   | { readonly kind: 'plan'; readonly checkers: readonly string[] }
   | { readonly kind: 'begun'; readonly checker: string }
   | {
@@ -29,14 +36,16 @@ type Progress =
       readonly isReusable: boolean;
     };
 
-export type CheckMessage = Progress | { readonly kind: 'crashed'; readonly why: string };
+export type CheckMessage = ProgressMessage | { readonly kind: 'crashed'; readonly why: string };
 
-interface Check {
+interface StartCheckOptions {
+  /** The URL of the target's module. A process is reused only for the same target. */
   readonly targetModule: string;
   readonly work: CheckWork;
-  /** The packed history. */
-  readonly blocks: readonly Uint8Array[];
-  readonly onMessage: (message: Progress) => void;
+  /** The packed history, which is written to the thread's input. */
+  readonly historyBlocks: readonly Uint8Array[];
+  readonly onMessage: (message: ProgressMessage) => void;
+  /** Called if the thread dies. */
   readonly onEnded: (why: string) => void;
 }
 
@@ -45,81 +54,95 @@ export interface CheckThread {
   release(): void;
 }
 
-/** Beyond this heap the checks are `unknown`. */
+/** The limit of the thread's heap. A checker that needs more kills the thread, and its verdict is `unknown`. */
 const HEAP_MIB = 4096;
-const YOUNG_MIB = 24;
-/** A waiting thread must not take memory that a run or its report needs. */
+/** The size of V8's young generation. A larger size trades memory for fewer garbage collections. */
+const YOUNG_GENERATION_MIB = 24;
+/** No spare is kept with less free memory than this, because the next run or its report may need the memory. */
 const FREE_BYTES_MIN = 1024 * MIB;
-/** Only a new process learns how much memory this one has taken, which matters for a long history. */
+/** A history beyond this size gets a new process, since only a new one learns how much memory the harness has taken. */
 const LONG_HISTORY_BYTES = MIB;
 
+/** The idle process that waits for the next run, if any. */
 let spare: CheckProcess | undefined;
 
+/** A process with a checker thread. It outlives a single check, so its listener can be replaced. */
 class CheckProcess {
-  readonly key: string;
+  /** The result of `currentReuseKey` when the process was started. */
+  readonly reuseKey: string;
   readonly thread: ThreadApart<CheckWork>;
   onMessage: (message: CheckMessage) => void = () => undefined;
 
-  constructor(key: string) {
-    this.key = key;
+  constructor(reuseKey: string) {
+    this.reuseKey = reuseKey;
     this.thread = startThreadApart<CheckWork, CheckMessage>(moduleBeside(import.meta.url, './check-worker'), {
       data: undefined,
       hasInput: true,
       heapMib: HEAP_MIB,
-      youngMib: YOUNG_MIB,
+      youngMib: YOUNG_GENERATION_MIB,
       onMessage: (message) => this.onMessage(message),
       onEnded: (why) => this.onMessage({ kind: 'crashed', why }),
     });
   }
 }
 
-export function startCheck({ targetModule, work, blocks, onMessage, onEnded }: Check): CheckThread {
-  // A new process would inherit the directory and the variables as they are now.
-  const key = JSON.stringify([targetModule, process.cwd(), process.env]);
-  const isLong = blocks.reduce((sum, { length }) => sum + length, 0) > LONG_HISTORY_BYTES;
-  if (spare?.key !== key || isLong || !hasRoom()) endSpare();
-  const reused = takeSpare();
-  let current = reused ?? new CheckProcess(key);
-  let last: CheckMessage | undefined;
+/** A spare may replace a new process only if it has the same target, and the directory and variables as they are. */
+function currentReuseKey(targetModule: string): string {
+  return JSON.stringify([targetModule, process.cwd(), process.env]);
+}
 
-  function begin(): void {
-    current.onMessage = take;
-    current.thread.post(work);
-    for (const bytes of blocks) current.thread.write(bytes);
+/** Begins to check a run, in the spare process if that fits, and otherwise in a new process. */
+export function startCheck(options: StartCheckOptions): CheckThread {
+  const { targetModule, work, historyBlocks, onMessage, onEnded } = options;
+  const reuseKey = currentReuseKey(targetModule);
+  const historyBytes = historyBlocks.reduce((sum, { length }) => sum + length, 0);
+  const doesSpareFit = spare?.reuseKey === reuseKey && historyBytes <= LONG_HISTORY_BYTES;
+  if (!doesSpareFit || !hasFreeMemory()) endSpare();
+  const reusedProcess = takeSpare();
+  let checkProcess = reusedProcess ?? new CheckProcess(reuseKey);
+  let lastMessage: CheckMessage | undefined;
+
+  function sendWork(): void {
+    checkProcess.onMessage = handleMessage;
+    checkProcess.thread.post(work);
+    for (const bytes of historyBlocks) checkProcess.thread.write(bytes);
   }
 
-  function take(message: CheckMessage): void {
-    // Some files cannot be loaded twice, such as one that registers a model with a package.
-    if (message.kind === 'crashed' && current === reused && last === undefined) {
-      void current.thread.end();
-      current = new CheckProcess(key);
-      begin();
+  function handleMessage(message: CheckMessage): void {
+    // Some files cannot be loaded twice, such as one that registers a model with a package. So if a reused process
+    // crashes before its first message, a new process gets the work.
+    const isFirstFromReused = checkProcess === reusedProcess && lastMessage === undefined;
+    if (message.kind === 'crashed' && isFirstFromReused) {
+      void checkProcess.thread.end();
+      checkProcess = new CheckProcess(reuseKey);
+      sendWork();
       return;
     }
-    last = message;
+    lastMessage = message;
     if (message.kind === 'crashed') onEnded(message.why);
     else onMessage(message);
   }
 
-  begin();
+  sendWork();
   return {
     release() {
-      if (last?.kind === 'result' && last.isReusable && hasRoom()) keepSpare(current);
-      else void current.thread.end();
+      const isReusable = lastMessage?.kind === 'result' && lastMessage.isReusable;
+      if (isReusable && hasFreeMemory()) keepAsSpare(checkProcess);
+      else void checkProcess.thread.end();
     },
   };
 }
 
-function hasRoom(): boolean {
+function hasFreeMemory(): boolean {
   return memoryLeft() > FREE_BYTES_MIN;
 }
 
-function keepSpare(done: CheckProcess): void {
+function keepAsSpare(finished: CheckProcess): void {
   endSpare();
-  spare = done;
-  // Without work, a thread can only report its crash.
-  done.onMessage = endSpare;
-  done.thread.idle();
+  spare = finished;
+  // The only message that an idle thread can send is its crash.
+  finished.onMessage = endSpare;
+  finished.thread.idle();
   process.on('beforeExit', endSpare);
 }
 

@@ -1,6 +1,10 @@
 /**
- * A thread in which a run's checkers work (see check-run.ts). It loads target and checkers by their URLs, and takes one
- * checker after another. Then it waits for the next run, until it is ended.
+ * The entry point of the thread in which a run's checkers work, so that a checker which hangs or runs out of memory can
+ * be ended from outside. check-run.ts decides what to check, and check-thread.ts starts the thread and defines its
+ * messages.
+ *
+ * For each run, the thread reads the history from its input, loads the target and the checkers by their URLs, and runs
+ * one checker after another. Then it waits for the next run, until it is ended.
  */
 import { flushCompileCache } from 'node:module';
 import { deserialize } from 'node:v8';
@@ -15,27 +19,30 @@ import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 import type { CheckRequest, PackedRequest } from './check-run.ts';
 import type { CheckMessage, CheckWork } from './check-thread.ts';
+import type { RunPart } from './early-violations.ts';
 import type { CheckResult } from '../../store/results.ts';
 
+/** A request with its history unpacked, and its target and workload loaded. */
 interface LoadedRun extends Omit<CheckRequest, 'workload'> {
   readonly history: History;
   readonly target: Target;
   readonly workload: Workload;
-  readonly deadline: number;
+  /** The time by `performance.now()` at which the checkers should stop. */
+  readonly deadlineMs: number;
 }
 
-/** A process that has grown beyond this is not kept for the next run. */
-const KEPT_BYTES_MAX = 384 * MIB;
+/** A process that has grown beyond this size is not reused, because it would hold that memory while it is idle. */
+const REUSABLE_BYTES_MAX = 384 * MIB;
 
 const { post, receive } = insideThread<undefined, CheckWork, CheckMessage>();
-// Sent as a message, because a thread's `error` event could overtake results that are still on their way.
+// The crash is sent as a message, because a thread's `error` event could overtake results that are still on their way.
 process.on('uncaughtException', (error) => {
   post({ kind: 'crashed', why: messageOf(error) });
   exitNow(1);
 });
+// This hook speeds up the loading of splitbrain's modules. Static imports would be resolved before it is installed.
 shortenOwnImports();
-// Static imports would be resolved before the shortcut is there.
-const { asJson, filterApplicable, runChecker } = await import('./check-run.ts');
+const { toStorableResult, filterApplicable, runChecker } = await import('./check-run.ts');
 const { collectCheckers, pickTargetContext } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../target/load-target.ts');
 const { checkPastKnown } = await import('./known-failures.ts');
@@ -44,17 +51,23 @@ const { isPrefixClosed } = await import('./online-checks.ts');
 const { unpack } = await import('../../history/formats/packed.ts');
 const { canReloadUserModules, forgetUserModules } = await import('../../base/loading/loader.ts');
 
-// The time of the first run includes the start of this thread.
-for (let spentMs = performance.now(); ; spentMs = 0) {
+// The start of this thread counts towards the time limit of the first run.
+let startupMs = performance.now();
+for (;;) {
   const work = await receive();
-  await checkAll({ ...work, timeoutMs: work.timeoutMs - spentMs });
+  await runAllCheckers({ ...work, timeoutMs: work.timeoutMs - startupMs });
   forgetUserModules();
+  startupMs = 0;
 }
 
-async function checkAll({ request: serialized, first, timeoutMs }: CheckWork): Promise<void> {
+async function runAllCheckers({
+  request: serialized,
+  firstCheckerIndex,
+  timeoutMs,
+}: CheckWork): Promise<void> {
   const { blockSizes, entryCount, ...request } = deserialize(serialized) as PackedRequest;
   const history = unpack(readBlocks(blockSizes), entryCount);
-  const deadline = performance.now() + timeoutMs;
+  const deadlineMs = performance.now() + timeoutMs;
   const target = await loadTarget(request.targetModule);
   const workload = findWorkload(target, request.workload);
   const { standardCheckers } = (await import(request.standardModule)) as {
@@ -62,39 +75,38 @@ async function checkAll({ request: serialized, first, timeoutMs }: CheckWork): P
   };
   const checkers = collectCheckers(target, workload, standardCheckers);
   post({ kind: 'plan', checkers: checkers.map(({ name }) => name) });
-  // Node.js writes its cache when it exits, but this process is killed.
+  // Node.js saves its cache of compiled modules when it exits, but this process will be killed instead.
   flushCompileCache();
-  process.on('beforeExit', reportUnsettled);
-  const run = { ...request, history, target, workload, deadline };
-  for (const checker of checkers.slice(first)) {
+
+  process.on('beforeExit', reportUnsettledPromise);
+  const run = { ...request, history, target, workload, deadlineMs };
+  for (const checker of checkers.slice(firstCheckerIndex)) {
     post({ kind: 'begun', checker: checker.name });
-    const result =
-      filterApplicable([checker], history, request.logs, request.watched).length === 0
-        ? undefined
-        : asJson(
-            await checkUnderClaims(checker, target.claims, run, (part) =>
-              check(checker, { ...run, ...part }),
-            ),
-          );
+    const applies = filterApplicable([checker], history, request.logs, request.watched).length > 0;
+    let result: CheckResult | undefined;
+    if (applies) {
+      const checkPart = (part: RunPart): Promise<CheckResult> =>
+        checkAllowingForGaps(checker, { ...run, ...part });
+      result = toStorableResult(await checkUnderClaims(checker, target.claims, run, checkPart));
+    }
     await flushOutput();
-    post({
-      kind: 'result',
-      checker: checker.name,
-      result,
-      isReusable: checker === checkers.at(-1) && isClean(),
-    });
+    const isLast = checker === checkers.at(-1);
+    post({ kind: 'result', checker: checker.name, result, isReusable: isLast && canCheckAnotherRun() });
   }
-  process.off('beforeExit', reportUnsettled);
+  process.off('beforeExit', reportUnsettledPromise);
 }
 
-/** A timer or a connection that a user's code has left would go on during the next run. */
-function isClean(): boolean {
+function canCheckAnotherRun(): boolean {
+  // A timer or a connection that the user's code has left would stay active during the next run.
   const isIdle = process.getActiveResourcesInfo().length === 0;
-  return isIdle && canReloadUserModules() && process.memoryUsage.rss() < KEPT_BYTES_MAX;
+  return isIdle && canReloadUserModules() && process.memoryUsage.rss() < REUSABLE_BYTES_MAX;
 }
 
-/** Ends the thread before Node.js does, which would print a warning about the `await` in this file. */
-function reportUnsettled(): void {
+/**
+ * If the event loop runs empty during a check, the checker has returned a promise that never settles. The thread then
+ * ends itself, because Node.js would print a misleading warning about the top-level `await` in this file.
+ */
+function reportUnsettledPromise(): void {
   post({ kind: 'crashed', why: NEVER_SETTLES });
   exitNow(1);
 }
@@ -103,40 +115,44 @@ function* readBlocks(sizes: readonly number[]): Iterable<Uint8Array> {
   for (const size of sizes) yield readInput(size);
 }
 
-/** The last result may end the process, and with it what a checker has printed but not yet delivered. */
+/** Waits until all that a checker has printed is delivered, because the process may be killed after the next result. */
 async function flushOutput(): Promise<void> {
   for (const stream of [process.stdout, process.stderr])
     if (stream.writableLength > 0) await new Promise((resolve) => stream.write('', resolve));
 }
 
-/** The checker's result, or `unknown` if a gap in the record may have caused it. */
-async function check(checker: Checker, work: LoadedRun): Promise<CheckResult> {
-  const { target, workload, deadline, startedMs, watched, misreports, gaps = [] } = work;
-  const read = new Set<string>();
-  const trackedLogs = new Proxy(work.logs, {
+/** Returns the checker's result, or `unknown` if incomplete logs or an incomplete history may have caused it. */
+async function checkAllowingForGaps(checker: Checker, run: LoadedRun): Promise<CheckResult> {
+  const { target, workload, deadlineMs, startedMs, watched, misreports, gaps = [] } = run;
+  // Incomplete logs matter only to a checker that reads them, which a proxy finds out.
+  const nodesWithReadLogs = new Set<string>();
+  const trackedLogs = new Proxy(run.logs, {
     get(logs, node: string) {
-      read.add(node);
+      nodesWithReadLogs.add(node);
       return logs[node];
     },
   });
-  const logs = gaps.includes('logs') ? trackedLogs : work.logs;
-  const timeoutMs = Math.max(1, deadline - performance.now());
-  const result = await checkPastKnown(checker, work, timeoutMs, (entries) =>
+  const logs = gaps.includes('logs') ? trackedLogs : run.logs;
+  const timeoutMs = Math.max(1, deadlineMs - performance.now());
+  const result = await checkPastKnown(checker, run, timeoutMs, (entries) =>
     runChecker(checker, entries, {
       logs,
       timeoutMs,
       startedMs,
       watched,
       misreports,
-      ...pickTargetContext(target, work.variant),
+      ...pickTargetContext(target, run.variant),
     }),
   );
-  if (result.valid === 'unknown' || (!result.valid && isPrefixClosed(checker))) return result;
-  if (read.size > 0) return markUnknown(result, "the nodes' logs are incomplete");
-  const lacksFinal = gaps.includes('history') && workload.finalGenerator !== undefined;
-  return lacksFinal && !result.valid
-    ? markUnknown(result, "the workload's final operations are missing")
-    : result;
+  if (result.valid === 'unknown') return result;
+  const hasFailed = !result.valid;
+  // Nothing that is missing from the record could undo a violation that a prefix-closed checker has found.
+  if (hasFailed && isPrefixClosed(checker)) return result;
+  if (nodesWithReadLogs.size > 0) return markUnknown(result, "the nodes' logs are incomplete");
+  const lacksFinalOperations = gaps.includes('history') && workload.finalGenerator !== undefined;
+  if (hasFailed && lacksFinalOperations)
+    return markUnknown(result, "the workload's final operations are missing");
+  return result;
 }
 
 function markUnknown(result: CheckResult, why: string): CheckResult {

@@ -1,4 +1,8 @@
-/** The checkers of a run. Results and claims name their checker, so each name occurs once. */
+/**
+ * Assembles the list of checkers for a run from three sources: the workload, the target, and the *standard checkers*,
+ * which run with every workload and look for crashes, errors in logs and the like. Results and claims refer to a
+ * checker by its name, so each name occurs only once in the list.
+ */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { findAudit } from '../../history/recovery.ts';
 import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
@@ -8,24 +12,28 @@ import { type Target, listNodesWithoutClients } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 
 /**
- * A target's checker replaces its workload's checker of the same name. A standard checker neither replaces one nor is
- * replaced: with `logPatterns([…])` of the user's, both must pass.
+ * Merges the checkers by name. A target's checker replaces its workload's checker of the same name. A standard checker
+ * is never replaced: if the user adds their own `logPatterns([…])`, both that and the standard one must pass.
+ *
+ * @param standardCheckers omitted by callers that only need names, or that check a history while it grows
  */
 export function collectCheckers(
   target: Pick<Target, 'checkers'>,
   workload: Pick<Workload, 'checkers'>,
-  standard: readonly Checker[] = [],
+  standardCheckers: readonly Checker[] = [],
 ): Checker[] {
-  const byName = new Map([...workload.checkers, ...(target.checkers ?? [])].map((each) => [each.name, each]));
-  if (standard.length > 0) for (const [name, checker] of byName) byName.set(name, hidingRepeats(checker));
-  for (const checker of standard) {
-    const own = byName.get(checker.name) ?? checker;
-    byName.set(checker.name, own === checker ? checker : both(own, checker));
+  const userCheckers = [...workload.checkers, ...(target.checkers ?? [])];
+  const byName = new Map(userCheckers.map((checker) => [checker.name, checker]));
+  const isForFinishedRun = standardCheckers.length > 0;
+  if (isForFinishedRun) for (const [name, checker] of byName) byName.set(name, hideAuditFrom(checker));
+  for (const standard of standardCheckers) {
+    const namesake = byName.get(standard.name) ?? standard;
+    byName.set(standard.name, namesake === standard ? standard : combineCheckers(namesake, standard));
   }
   return [...byName.values()];
 }
 
-/** The part of a checker's context that comes from the target. */
+/** Returns the part of a checker's context that comes from the target. */
 export function pickTargetContext(
   target: Target,
   variant: string | undefined,
@@ -38,11 +46,13 @@ export function pickTargetContext(
 }
 
 /**
- * The checker as it sees a run without the audit's repeats. They are not in the history, so the logs must not have them
- * either. The audit's entry goes too, because checkers look for the final reads after the last entry of the nemesis.
+ * Wraps a checker so that it does not see the recovery audit. At the end of a run, the audit repeats earlier operations
+ * to see whether they still work (drive/audit/). Those repeats are not in the history, so the wrapper also removes
+ * their entries from the nodes' logs. It removes the audit's own history entry too, because checkers look for the
+ * final reads after the last entry of the nemesis.
  */
-function hidingRepeats(checker: Checker): Checker {
-  // That checker reads the outcome of the audit.
+function hideAuditFrom(checker: Checker): Checker {
+  // The progress checker needs the outcome of the audit.
   if (checker.name === PROGRESS) return checker;
   const { name, prefixClosed = false, needsNoFinal = false } = checker;
   return {
@@ -52,24 +62,35 @@ function hidingRepeats(checker: Checker): Checker {
     ...(checker.online && { online: checker.online.bind(checker) }),
     applies: (history, logs, watched) => checker.applies?.(history, logs, watched) ?? true,
     check(history, context) {
-      const audit = findAudit(history);
-      if (audit === undefined) return checker.check(history, context);
-      const { repeatedNs = Infinity } = audit.value;
-      const endMs = (context.startedMs ?? Infinity) + repeatedNs / NANOS_PER_MS;
-      const logs = Object.entries(context.logs).map(
-        ([node, log]) => [node, log.slice(0, 1 + log.findLastIndex(({ time }) => time <= endMs))] as const,
-      );
-      return checker.check(history.slice(0, history.lastIndexOf(audit)), {
+      const auditEntry = findAudit(history);
+      if (auditEntry === undefined) return checker.check(history, context);
+      // If the audit has repeated nothing, or the start of the test is unknown, the logs stay complete.
+      const { repeatedNs: firstRepeatNs = Infinity } = auditEntry.value;
+      const firstRepeatMs = (context.startedMs ?? Infinity) + firstRepeatNs / NANOS_PER_MS;
+      const historyBeforeAudit = history.slice(0, history.lastIndexOf(auditEntry));
+      return checker.check(historyBeforeAudit, {
         ...context,
-        logs: Object.fromEntries(logs),
+        logs: truncateLogs(context.logs, firstRepeatMs),
       });
     },
   };
 }
 
-function both(...checkers: readonly [Checker, Checker]): Checker {
+/** Cuts each log after its last entry up to `endMs`, which is in milliseconds since the epoch. */
+function truncateLogs(logs: CheckContext['logs'], endMs: number): CheckContext['logs'] {
+  return Object.fromEntries(
+    Object.entries(logs).map(([node, log]) => {
+      const lastIndex = log.findLastIndex(({ time }) => time <= endMs);
+      return [node, log.slice(0, lastIndex + 1)];
+    }),
+  );
+}
+
+/** Returns a checker that runs two checkers of the same name, and gives the worse of their verdicts. */
+function combineCheckers(first: Checker, second: Checker): Checker {
+  const checkers = [first, second];
   return {
-    name: checkers[0].name,
+    name: first.name,
     prefixClosed: checkers.every(({ prefixClosed }) => prefixClosed === true),
     applies: (history, logs, watched) =>
       checkers.some((checker) => checker.applies?.(history, logs, watched) ?? true),
@@ -78,16 +99,18 @@ function both(...checkers: readonly [Checker, Checker]): Checker {
       for (const checker of checkers)
         if (checker.applies?.(history, context.logs, context.watched) ?? true)
           verdicts.push(requireEvidence(await checker.check(history, context)));
-      const deciding =
+      const worst =
         verdicts.find(({ valid }) => valid === false) ??
         verdicts.find(({ valid }) => valid !== true) ??
         verdicts[0];
+      // Notes, and the record of which invariants were tested, are kept whichever verdict they came with.
       const notes = verdicts.flatMap((verdict) => verdict.notes ?? []);
       const invariants = verdicts.find(({ examined }) => examined?.invariants)?.examined?.invariants;
       return {
-        ...deciding,
+        ...worst,
         ...(notes.length > 0 && { notes }),
-        ...(invariants && { examined: { judged: 1, ...deciding.examined, invariants } }),
+        // `judged` is mandatory. The default is 1, because 0 would turn a pass into `unknown`.
+        ...(invariants && { examined: { judged: 1, ...worst.examined, invariants } }),
       };
     },
   };

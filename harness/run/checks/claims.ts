@@ -1,6 +1,13 @@
 /**
- * The verdict on each claim of a target. Every claim gets one, so that a pass lists what it leaves open. A claim is
- * tested only if its checker ran, some operation succeeded, and everything that the claim needs has happened.
+ * Gives each claim of a target its verdict, from the results of the checkers. A claim (target/claim.ts) is a guarantee
+ * such as "linearizable under partitions and kills", and names the checker that tests it. verdicts.ts then derives the
+ * run's verdict from the claims.
+ *
+ * Two questions are answered for each claim:
+ *
+ * - Does the target make the claim in this run? Not if the run has a fault type that the claim does not cover.
+ * - Was the claim tested? Only if its checker ran, some operation succeeded, and each of its *needs* (events such as "a
+ *   shard has moved") occurred. An untested claim is reported with the reason, so that a pass shows what is left open.
  */
 import { describeThrown } from '../../base/mistake.ts';
 import { formatList } from '../../base/words.ts';
@@ -15,109 +22,141 @@ import type { Claim, Happenings, Need } from '../target/claim.ts';
 import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 
+/** The reason why no claim is tested in a run in which every operation failed. */
 export const NONE_SUCCEEDED = 'no client operation succeeded';
+/** The reason why a node program's claim is untested if it names the checker for an application's databases. */
 export const NO_DATABASE =
   `the check "${INVARIANTS}" reads only databases. To rely on a node program's invariants, name the checker ` +
   `"${ASSERTIONS}" in the claim, and write { ...randomOperations(…), checkers: [] }`;
 
-/** Whether the claim is untested for that reason. Results store the reason only as its words. */
+/** Whether the claim is untested because no operation succeeded. Results store the reason only as text. */
 export const lacksSuccess = ({ why }: ClaimResult): boolean => why === NONE_SUCCEEDED;
 
 const describeOtherFailure = (checker: string): string => `the check "${checker}" failed for another reason`;
 
+/** A checked run, with the target whose claims are judged. */
 export interface ClaimsRequest extends Happenings {
   readonly plan: Pick<TestPlan, 'nemesis' | 'claims' | 'leftOut' | 'workload' | 'progressLimitMs'>;
   readonly target: Pick<Target, 'system' | 'claims' | 'workloads' | 'checkers'>;
 }
 
 /**
- * Whether the target makes this claim under faults of all these families. `all` judges every claim under every fault.
+ * Whether the claim covers all of these fault families.
+ *
+ * @param claimsOption the value of `--claims`. With `all`, every claim counts under every fault.
  */
 export function isClaimed(
   { under }: Pick<Claim, 'under'>,
   families: readonly string[],
-  asked?: TestPlan['claims'],
+  claimsOption?: TestPlan['claims'],
 ): boolean {
-  if (asked === 'all' || under === 'any') return true;
+  if (claimsOption === 'all' || under === 'any') return true;
   return families.every((family) =>
     'except' in under ? !under.except.includes(family) : under.includes(family),
   );
 }
 
+/** Returns a result for every claim of the target, in the target's order. */
 export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
-  const { plan, target, checks, history } = run;
-  const families = familiesIn(plan.nemesis);
-  const hasSucceeded = history.some((entry) => entry.type === 'ok' && isClient(entry));
-  const unmet = new Map(target.claims.map((claim) => [claim, unmetNeed(claim, run)]));
-  return target.claims.map((claim) => {
-    const { property, checker } = claim;
-    const earlyChecks = checks.flatMap((check) =>
-      check.brokenEarly?.includes(property) ? check.checker : [],
+  const { target, checks, history } = run;
+  const hasAnySuccess = history.some((entry) => entry.type === 'ok' && isClient(entry));
+  const unmetNeeds = new Map(target.claims.map((claim) => [claim, describeUnmetNeed(claim, run)]));
+  // A violation is blamed on the claims whose needs the run has met. If there is no such claim, the violation must not
+  // get lost, so it is blamed on all claims that it could violate.
+  const violatesClaimWithMetNeeds = (check: CheckResult): boolean =>
+    target.claims.some(
+      (claim) => claim.checker === check.checker && isViolated(claim, check) && !unmetNeeds.get(claim),
     );
-    const isCovered = isClaimed(claim, families, plan.claims);
-    const known = {
-      property,
-      checker,
-      claimed: isCovered || earlyChecks.includes(checker) ? 'yes' : 'no',
-      ...(!isCovered && earlyChecks.length > 0 && { earlyChecks }),
-    } as const;
-    const untested = (why: string): ClaimResult => ({ ...known, valid: 'unknown', untested: true, why });
-    const check = checks.find((candidate) => candidate.checker === checker);
-    if (check === undefined) return untested(whyUnchecked(checker, run));
-    if (check.valid !== false && !hasSucceeded) return untested(NONE_SUCCEEDED);
+
+  return target.claims.map((claim) => {
+    const coverage = judgeCoverage(claim, run);
+    const untested = (why: string): ClaimResult => ({ ...coverage, valid: 'unknown', untested: true, why });
+    const check = checks.find(({ checker }) => checker === claim.checker);
+    if (check === undefined) return untested(explainMissingCheck(claim.checker, run));
+    const hasFailed = check.valid === false;
+    if (!hasFailed && !hasAnySuccess) return untested(NONE_SUCCEEDED);
     // A checker may stop at its first violation, so its silence about this claim proves nothing.
-    if (check.valid === false && !isViolated(claim, check)) return untested(describeOtherFailure(checker));
-    const why = unmet.get(claim);
-    // A violation breaks the claims whose needs the run met. If it met none, it breaks all claims of its kind.
-    const isBlamed =
-      check.valid === false &&
-      ![...unmet].some(([other, need]) => other.checker === checker && isViolated(other, check) && !need);
-    return why === undefined || isBlamed ? { ...known, valid: check.valid } : untested(why);
+    if (hasFailed && !isViolated(claim, check)) return untested(describeOtherFailure(claim.checker));
+    const unmetNeed = unmetNeeds.get(claim);
+    const isBlamedAnyway = hasFailed && !violatesClaimWithMetNeeds(check);
+    return unmetNeed === undefined || isBlamedAnyway
+      ? { ...coverage, valid: check.valid }
+      : untested(unmetNeed);
   });
 }
 
-/** The note about the default faults that the plan has left out. It names a claim that rules out each of them. */
+/**
+ * Decides whether the target makes the claim in this run. A claim that does not cover all faults is still made if it
+ * was violated before the first uncovered fault began (early-violations.ts).
+ */
+function judgeCoverage(
+  claim: Claim,
+  { plan, checks }: ClaimsRequest,
+): Pick<ClaimResult, 'property' | 'checker' | 'claimed' | 'earlyChecks'> {
+  const { property, checker } = claim;
+  const coversAllFaults = isClaimed(claim, familiesIn(plan.nemesis), plan.claims);
+  const earlyChecks = checks
+    .filter(({ brokenEarly }) => brokenEarly?.includes(property))
+    .map((check) => check.checker);
+  return {
+    property,
+    checker,
+    claimed: coversAllFaults || earlyChecks.includes(checker) ? 'yes' : 'no',
+    ...(!coversAllFaults && earlyChecks.length > 0 && { earlyChecks }),
+  };
+}
+
+/**
+ * The default faults omit the fault types that a claim does not cover (`plan.leftOut`). Returns a note that lists those
+ * types, each with such a claim. Returns no note if nothing was left out.
+ */
 export function describeLeftOut({ plan, target, checks }: ClaimsRequest): string[] {
   const wasChecked = (claim: Claim): boolean => checks.some(({ checker }) => checker === claim.checker);
-  const claims = [...target.claims.filter(wasChecked), ...target.claims];
-  const byClaim = Map.groupBy(plan.leftOut ?? [], (family) =>
-    claims.find((claim) => !isClaimed(claim, [family])),
+  const checkedClaimsFirst = [...target.claims.filter(wasChecked), ...target.claims];
+  const familiesByClaim = Map.groupBy(plan.leftOut ?? [], (family) =>
+    checkedClaimsFirst.find((claim) => !isClaimed(claim, [family])),
   );
-  const clauses = [...byClaim].flatMap(([claim, families]) =>
+  const clauses = [...familiesByClaim].flatMap(([claim, families]) =>
     claim === undefined ? [] : `${formatList(families)}, which the claim "${claim.property}" does not cover`,
   );
   return clauses.length === 0 ? [] : [`The default faults leave out ${clauses.join(', and ')}.`];
 }
 
+/** Whether a failed check has a kind of problem that violates the claim. One checker may test several claims. */
 export function isViolated({ violatedBy }: Claim, { problems }: CheckResult): boolean {
   return violatedBy === undefined || problems.some((problem) => violatedBy.includes(problemKind(problem)));
 }
 
 /**
- * The claims that held, or whose check has failed. An unknown run may have tested too little, so it has tested no
- * claim.
+ * Returns the names of the claims that the run has put to the test: those that held, and those whose check failed. A
+ * run with an unknown verdict may have tested too little, so it counts for no claim.
  */
 export function listTestedClaims({ valid, claims }: Pick<RunResults, 'valid' | 'claims'>): string[] {
   if (valid === 'unknown') return [];
-  const hasVerdict = (claim: ClaimResult): boolean =>
+  const wasTested = (claim: ClaimResult): boolean =>
     claim.valid !== 'unknown' || claim.why === describeOtherFailure(claim.checker);
   return claims
-    .filter((claim) => claim.claimed === 'yes' && hasVerdict(claim))
+    .filter((claim) => claim.claimed === 'yes' && wasTested(claim))
     .map(({ property }) => property);
 }
 
-/** The first need of the claim that the run has not met, in words. Users write needs, so they may throw. */
-function unmetNeed({ needs = [] }: Claim, run: Happenings): string | undefined {
-  let need: Need | undefined;
+/** Describes the first need of the claim that the run has not met. Undefined if all needs are met. */
+function describeUnmetNeed({ needs = [] }: Claim, run: Happenings): string | undefined {
+  let unmetNeed: Need | undefined;
   try {
-    need = needs.find((each) => !each.isMet(run));
+    unmetNeed = needs.find((need) => !need.isMet(run));
   } catch (error) {
+    // Users write `isMet`, and a bug in it must not lose the run's results.
     return `the claim's precondition threw: ${describeThrown(error)}`;
   }
-  return need && (need.remedy === undefined ? need.unmet : `${need.unmet}; ${need.remedy}`);
+  if (unmetNeed === undefined) return undefined;
+  const { unmet, remedy } = unmetNeed;
+  return remedy === undefined ? unmet : `${unmet}; ${remedy}`;
 }
 
-function whyUnchecked(checker: string, { plan, target, checks }: ClaimsRequest): string {
+/** Says why a claim's checker has no result in this run, with the remedy if there is one. */
+function explainMissingCheck(checker: string, { plan, target, checks }: ClaimsRequest): string {
+  // Users confuse these two checkers: `assertions` judges a node program's invariants, and `invariants` a database's.
   if (checker === INVARIANTS && target.system === undefined) return NO_DATABASE;
   if (checker === ASSERTIONS && checks.some((check) => check.checker === INVARIANTS))
     return `the check "${ASSERTIONS}" had no data to check; for invariants on a database, name "${INVARIANTS}"`;
@@ -125,9 +164,10 @@ function whyUnchecked(checker: string, { plan, target, checks }: ClaimsRequest):
     return (plan.progressLimitMs ?? 0) > 0
       ? 'the run never had a phase with a fault-free majority'
       : 'needs --progress-limit';
-  const runsIt = ({ checkers }: Workload): boolean => checkers.some(({ name }) => name === checker);
-  const others = target.workloads.filter(runsIt).map(({ name }) => name);
-  return others.length === 0 || others.includes(plan.workload)
-    ? `the check "${checker}" had no data to check`
-    : `needs --workload ${others.join(' or ')}`;
+  const hasChecker = ({ checkers }: Workload): boolean => checkers.some(({ name }) => name === checker);
+  const workloadNames = target.workloads.filter(hasChecker).map(({ name }) => name);
+  const needsOtherWorkload = workloadNames.length > 0 && !workloadNames.includes(plan.workload);
+  return needsOtherWorkload
+    ? `needs --workload ${workloadNames.join(' or ')}`
+    : `the check "${checker}" had no data to check`;
 }

@@ -1,10 +1,13 @@
 /**
- * A fault that a claim does not cover excuses only what follows it. So a checker also reads the part of the run before
- * the first such fault, and a violation in that part breaks the claim.
+ * A target's claim covers only some fault types, but an uncovered fault excuses only the violations that follow it.
+ * Suppose that a target claims "linearizable under partitions", and that a run has a partition at 2 s and a clock fault
+ * at 10 s. A stale read at 5 s still breaks the claim. So every checker runs through `checkUnderClaims`, which also
+ * checks the part of the run before the first uncovered fault.
  *
- * Only a check of that part proves that the violation was complete by then. The operations that a problem names do not,
- * and a checker may name only a later violation. The proof needs a `prefixClosed` checker, because any other may miss
- * something that was about to happen. If no such fault began, the part is the whole run, which any checker can judge.
+ * Only a check of that part proves that the violation was complete by then. The times of the operations that a problem
+ * names do not, and a checker may name only a later violation. The proof needs a *prefix-closed* checker: one whose
+ * violations cannot be undone by later events. Any other checker may miss something that was about to happen. If no
+ * uncovered fault began at all, the part is the whole run, which any checker can judge.
  */
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import type { CheckContext, Checker, LogEntry } from '../../history/checker.ts';
@@ -19,6 +22,7 @@ import { isPrefixClosed } from './online-checks.ts';
 /** The fields of a plan that say which claims a run makes, and until when. */
 export type ClaimedPlan = Pick<TestPlan, 'nemesis' | 'claims' | 'startTrouble' | 'habits' | 'runtime'>;
 
+/** The history and the nodes' logs of a run, up to some moment or to the end. */
 export type RunPart = { readonly history: History; readonly logs: CheckContext['logs'] };
 
 interface RecordedRun extends RunPart {
@@ -29,13 +33,17 @@ interface RecordedRun extends RunPart {
   readonly watched?: CheckContext['watched'];
 }
 
+/** A fault's family, and its start in nanoseconds since the start of the test. */
 type FaultStart = Pick<FaultRecord, 'family' | 'start'>;
 
-/** How far a log's time may lag: the simulator only rounds it, but a container has a clock of its own. */
+/** The start of a fault that is active before the test begins, so that no part of the run precedes it. */
+const BEFORE_THE_TEST = -Infinity;
+/** How far a log's times may lag behind the history's: the simulator only rounds, but a container has its own clock. */
 const LOG_LAG_MS = { simulated: 1, real: 250 };
 
 /**
- * The checker's result for a run. It has `brokenEarly` if a violation preceded the faults that a claim does not cover.
+ * Returns the checker's result for the run. Its field `brokenEarly` names the claims that do not cover all of the run's
+ * faults, but were violated before the first uncovered fault began.
  *
  * @param check runs the checker on the run, or on a part of it
  */
@@ -47,70 +55,90 @@ export async function checkUnderClaims(
 ): Promise<CheckResult> {
   const { plan } = run;
   if (plan === undefined) return check(run);
-  const governing = listClaimsOn(checker.name, claims);
-  const dropped = governing.filter((claim) => !isClaimed(claim, familiesIn(plan.nemesis), plan.claims));
-  if (dropped.length === 0) return check(run);
-  const starts = listFaultStarts(plan, run);
-  const findExcuse = (claim: Claim): FaultStart | undefined =>
-    starts.find(({ family }) => !isClaimed(claim, [family]));
-  const listBroken = (result: CheckResult, untilNs: number): string[] =>
-    dropped
-      .filter((claim) => result.valid === false && (findExcuse(claim)?.start ?? Infinity) >= untilNs)
-      .filter((claim) => claim.checker !== checker.name || isViolated(claim, result))
-      .map(({ property }) => property);
-  const excuses = starts.filter(
-    (fault) => fault.start > -Infinity && dropped.some((claim) => findExcuse(claim) === fault),
+  const relevantClaims = listClaimsOn(checker.name, claims);
+  const excusableClaims = relevantClaims.filter(
+    (claim) => !isClaimed(claim, familiesIn(plan.nemesis), plan.claims),
   );
-  // The parts come first, because a check of the whole run may use up the time.
-  for (const fault of isPrefixClosed(checker) ? excuses : []) {
-    const part = cutRun(run, plan, fault.start);
+  if (excusableClaims.length === 0) return check(run);
+
+  const faultStarts = listFaultStarts(plan, run);
+  const findFirstUncoveredFault = (claim: Claim): FaultStart | undefined =>
+    faultStarts.find(({ family }) => !isClaimed(claim, [family]));
+  /** Returns the names of the claims that a check of the run until `endNs` has broken, and that no fault excuses. */
+  const listBrokenClaims = (result: CheckResult, endNs: number): string[] => {
+    if (result.valid !== false) return [];
+    const isExcused = (claim: Claim): boolean => (findFirstUncoveredFault(claim)?.start ?? Infinity) < endNs;
+    // Some standard checkers borrow the claims of other checkers (`listClaimsOn`). Any failure breaks such a claim.
+    const isBroken = (claim: Claim): boolean => claim.checker !== checker.name || isViolated(claim, result);
+    return excusableClaims
+      .filter((claim) => !isExcused(claim) && isBroken(claim))
+      .map(({ property }) => property);
+  };
+  const excusingFaults = faultStarts.filter(
+    (fault) =>
+      fault.start > BEFORE_THE_TEST &&
+      excusableClaims.some((claim) => findFirstUncoveredFault(claim) === fault),
+  );
+
+  // The parts are checked first, because a check of the whole run may use up the time.
+  for (const fault of isPrefixClosed(checker) ? excusingFaults : []) {
+    const part = cutRunBefore(fault.start, run, plan);
     if (checker.applies?.(part.history, part.logs, run.watched) === false) continue;
-    const early = await check(part);
-    const brokenEarly = listBroken(early, fault.start);
+    const partResult = await check(part);
+    const brokenEarly = listBrokenClaims(partResult, fault.start);
     if (brokenEarly.length === 0) continue;
     // Later violations count too if another claim of this checker covers all faults of the run.
-    const whole = dropped.length < governing.length ? await check(run) : undefined;
-    const result = whole?.valid === false ? whole : early;
-    const notes = [...(result.notes ?? []), describeEarly(brokenEarly[0], fault)];
+    const hasCoveringClaim = excusableClaims.length < relevantClaims.length;
+    const fullResult = hasCoveringClaim ? await check(run) : undefined;
+    const result = fullResult?.valid === false ? fullResult : partResult;
+    const notes = [...(result.notes ?? []), describeEarlyViolation(brokenEarly[0], fault)];
     return { ...result, brokenEarly, notes };
   }
-  const whole = await check(run);
-  const brokenEarly = listBroken(whole, Infinity);
-  return brokenEarly.length === 0 ? whole : { ...whole, brokenEarly };
+
+  // An uncovered fault that was planned but never began excuses nothing.
+  const fullResult = await check(run);
+  const brokenEarly = listBrokenClaims(fullResult, Infinity);
+  return brokenEarly.length === 0 ? fullResult : { ...fullResult, brokenEarly };
 }
 
 /**
- * The planned faults that began, the earliest first. One that no probe confirmed may still have had an effect. The
- * history counts beside the records, because a run that was killed may lack the end of either.
+ * Returns the planned faults that began, the earliest first. A fault that no probe has confirmed counts, because it may
+ * still have had an effect. Both the history and the fault records are read, because a run that was killed may lack the
+ * end of either.
  */
 function listFaultStarts(plan: ClaimedPlan, { history, faults = [] }: RecordedRun): FaultStart[] {
   const { startTrouble, habits } = plan;
+  // A search can disturb the statements during an application's start, and make clients impatient or slow. Those count
+  // as faults of the families `statements` and `clients`, although they are not in the schedule.
   const disturbsClients = habits?.impatience !== undefined || (habits?.crowd?.slowMs ?? 0) > 0;
-  // A search lets these two families act from the start, outside the schedule.
-  const unscheduled = [...(startTrouble ? ['statements'] : []), ...(disturbsClients ? ['clients'] : [])];
-  const planned = familiesIn(plan.nemesis);
-  return [...unscheduled.map((family) => ({ family, start: -Infinity })), ...faultSpans(history), ...faults]
-    .filter(({ family }) => planned.includes(family))
+  const unscheduled: FaultStart[] = [];
+  if (startTrouble) unscheduled.push({ family: 'statements', start: BEFORE_THE_TEST });
+  if (disturbsClients) unscheduled.push({ family: 'clients', start: BEFORE_THE_TEST });
+  const plannedFamilies = familiesIn(plan.nemesis);
+  return [...unscheduled, ...faultSpans(history), ...faults]
+    .filter(({ family }) => plannedFamilies.includes(family))
     .sort((a, b) => a.start - b.start);
 }
 
-/** The history and the logs before this time. Each log ends at its last entry that is certain to be earlier. */
-function cutRun({ history, logs, startedMs }: RecordedRun, plan: ClaimedPlan, endNs: number): RunPart {
+/** Returns the history and the logs before `endNs`. Each log ends at its last entry that is certain to be earlier. */
+function cutRunBefore(endNs: number, { history, logs, startedMs }: RecordedRun, plan: ClaimedPlan): RunPart {
   const lagMs = plan.runtime === 'sim' ? LOG_LAG_MS.simulated : LOG_LAG_MS.real;
+  // Without `startedMs`, the logs cannot be aligned with the history, and no entry is certain to be earlier.
   const endMs = (startedMs ?? -Infinity) + endNs / NANOS_PER_MS - lagMs;
+  // An entry's `time` is by the node's clock, which clock faults change. A failed assertion also has a `trueTime`.
   const areClocksRight = !familiesIn(plan.nemesis).includes('clock');
   const isEarlier = ({ time, trueTime }: LogEntry): boolean =>
     typeof trueTime === 'number' ? trueTime < endMs : areClocksRight && time < endMs;
-  const firstLater = history.findIndex(({ time }) => time >= endNs);
+  const firstLaterIndex = history.findIndex(({ time }) => time >= endNs);
   return {
-    history: firstLater === -1 ? history : history.slice(0, firstLater),
+    history: firstLaterIndex === -1 ? history : history.slice(0, firstLaterIndex),
     logs: Object.fromEntries(
       Object.entries(logs).map(([node, log]) => [node, log.slice(0, log.findLastIndex(isEarlier) + 1)]),
     ),
   };
 }
 
-function describeEarly(property: string, { family, start }: FaultStart): string {
+function describeEarlyViolation(property: string, { family, start }: FaultStart): string {
   return (
     `The fault ${family} does not excuse the violation of "${property}", which was complete before that fault ` +
     `began at ${formatDuration(start / NANOS_PER_MS)}.`

@@ -1,13 +1,13 @@
 /**
- * Follows a run while it goes on, to stop it at the first violation (`--fail-fast`).
+ * A *follower* checks a run's history while it grows, so that the run can stop at the first violation (`--fail-fast`).
+ * It only saves time: the checkers still judge the whole history afterwards.
  *
- * A checker follows by its `online` check (online-checks.ts), or else by checks of prefixes (prefix-checks.ts). The
- * user is told of those that can do neither.
+ * A checker takes part through its incremental `online` check (online-checks.ts), or else through repeated checks of
+ * the history so far (prefix-checks.ts). The user gets a note about each checker that supports neither.
  *
- * In the simulator the checks see each entry as it is recorded, in the harness's own thread: the moment at which a run
- * stops is then part of the run, and the same for the same seed. On other runtimes the checks work in a thread of
- * their own, because clients must not wait for a slow check. The thread gets the next batch of entries when it has
- * taken the last one, so that a slow thread does not pile up copies of the history.
+ * There are two followers. In the simulator, the checks see each entry as it is recorded, in the harness's own thread.
+ * The moment at which a run stops is then the same for the same seed. On real runtimes, the checks work in another
+ * process (follow-worker.ts), because clients must not wait for a slow check.
  */
 import { runOnHost } from '../../simulator/guard/host.ts';
 import { standStill } from '../../simulator/world.ts';
@@ -16,159 +16,201 @@ import type { Operation } from '../../history/operation.ts';
 import type { Block, PackedHistory } from '../../history/formats/packed.ts';
 import { moduleBeside } from '../../base/module-url.ts';
 import { settledWithin } from '../../base/settle.ts';
-import { startThreadApart } from '../../base/threads/thread.ts';
-import { type Found, OnlineChecks } from './online-checks.ts';
+import { type ThreadApart, startThreadApart } from '../../base/threads/thread.ts';
+import { type FoundViolation, OnlineChecks } from './online-checks.ts';
 import { PrefixChecks } from './prefix-checks.ts';
 
-/** The checks that see a run's history while it grows. */
 export interface Follower {
   /** Aborts as soon as a violation is found. */
   readonly signal: AbortSignal;
-  readonly found: Found | undefined;
-  /** One sentence for each check that did not see the whole history. Complete once closed. */
+  /** The first violation. Undefined as long as there is none. */
+  readonly found: FoundViolation | undefined;
+  /** One sentence for each check that did not see the whole history. The list is complete after `close`. */
   readonly notes: readonly string[];
-  /** An entry was recorded. Never throws. */
+  /** Call this after each entry that was recorded in the history. Never throws. */
   add(entry: Operation): void;
-  /** The run is over. Never rejects. */
+  /** Call this when the run is over. Never rejects. */
   close(): Promise<void>;
 }
 
-/** The checks that the thread loads, by name. */
+/** Tells the worker which checkers to load. */
 export interface FollowTask {
-  /** URL of the module whose default export is the target. */
+  /** The URL of the module whose default export is the target. */
   readonly targetModule: string;
+  /** The name of the workload. */
   readonly workload: string;
+  /** The names of the checkers that follow the run. */
   readonly checkers: readonly string[];
 }
 
-/** Messages from the thread. `ready`: it has seen all entries that it was sent, and waits for the next batch. */
+/** A message from the worker. `ready` means that it has checked all entries so far, and waits for the next batch. */
 export type FollowMessage =
   | { readonly kind: 'ready' }
-  | { readonly kind: 'found'; readonly found: Found }
+  | { readonly kind: 'found'; readonly found: FoundViolation }
   | { readonly kind: 'note'; readonly note: string };
 
-type Say = (note: string) => void;
+/** Shows the user a note that is known before the run begins, such as which checkers cannot follow it. */
+type ShowNote = (note: string) => void;
 
+/** Limits the size of one message to a worker that has fallen behind. A block is a packed group of history entries. */
 const BATCH_BLOCKS_MAX = 16;
-/** How long the entries of a batch are collected, unless the thread is behind. Each batch has a fixed cost. */
-const BATCH_MS = 200;
-/** Time limits for the thread at the end of the run: to check the remaining entries, and to start if it has not yet. */
-const CATCH_UP_MS = 2000;
-const READY_MS = 15_000;
+/** How long the entries of a batch are collected, unless the worker is behind. Each batch has a fixed cost. */
+const BATCH_INTERVAL_MS = 200;
+/** At the end of the run: how long to wait for a worker that is still loading, as it may be after a very short run. */
+const START_LIMIT_MS = 15_000;
+/** At the end of the run: how long the worker gets for the remaining entries. The final check sees them anyway. */
+const CATCH_UP_LIMIT_MS = 2000;
+/** The limit of the worker's heap. A worker that exceeds it ends, and the run goes on with a note. */
 const HEAP_MIB = 2048;
 
-/** Follows in this thread, in step with the run. */
+/** Returns a follower that checks each entry in the calling thread, before the run goes on. */
 export async function followHere(
   checkers: readonly Checker[],
-  say: Say = () => undefined,
+  showNote: ShowNote = () => undefined,
 ): Promise<Follower> {
-  const checks = await OnlineChecks.start(checkers);
-  const prefixes = await PrefixChecks.start(checkers);
+  const onlineChecks = await OnlineChecks.start(checkers);
+  const prefixChecks = await PrefixChecks.start(checkers);
   const violated = new AbortController();
-  let found: Found | undefined;
-  const take = (violation: Found | undefined): void => {
+  let found: FoundViolation | undefined;
+  const stopIfViolated = (violation: FoundViolation | undefined): void => {
     found ??= violation;
     if (found !== undefined) violated.abort();
   };
-  for (const note of [...checks.notes, ...prefixes.notes]) say(note);
+  for (const note of [...onlineChecks.notes, ...prefixChecks.notes]) showNote(note);
   return {
     signal: violated.signal,
     get found() {
       return found;
     },
     get notes() {
-      return [...checks.notes, ...prefixes.notes];
+      return [...onlineChecks.notes, ...prefixChecks.notes];
     },
     add(entry) {
       if (found !== undefined) return;
-      take(runOnHost(undefined, () => checks.add(entry)));
-      if (violated.signal.aborted || !prefixes.add(entry)) return;
-      // A checker needs real time, also while the harness drives a simulated application.
-      void runOnHost(undefined, () => standStill(prefixes.check())).then(take);
+      // The caller may run on a simulated host, with a simulated clock and timers. `runOnHost(undefined, …)` gives the
+      // checkers the real ones.
+      stopIfViolated(runOnHost(undefined, () => onlineChecks.add(entry)));
+      if (violated.signal.aborted) return;
+      const isPrefixCheckDue = prefixChecks.add(entry);
+      // `standStill` stops the simulated time, so that the run does not depend on how long the check takes.
+      if (isPrefixCheckDue)
+        void runOnHost(undefined, () => standStill(prefixChecks.check())).then(stopIfViolated);
     },
     close: () => Promise.resolve(),
   };
 }
 
-/** Follows in another process, where a full heap cannot abort the run. The recorder appends to `history`. */
-export function followInThread(
+/**
+ * Returns a follower that checks in another process, where a full heap cannot abort the run.
+ *
+ * @param history the history to which the run's recorder appends
+ */
+export function followInOtherProcess(
   task: FollowTask,
   history: PackedHistory,
-  say: Say = () => undefined,
+  showNote: ShowNote = () => undefined,
 ): Follower {
-  const violated = new AbortController();
-  const started = Promise.withResolvers<undefined>();
-  const caughtUp = Promise.withResolvers<undefined>();
-  const notes: string[] = [];
-  const followed = `The run was checked live by ${task.checkers.map((name) => `"${name}"`).join(' and ')}`;
-  let state: 'starting' | 'following' | 'finished' = 'starting';
-  let isClosing = false;
-  let found: Found | undefined;
-  /** Number of entries that were sent, and of those that the thread says it has seen. */
-  let sent = 0;
-  let seen = 0;
-  let sentBlocks = 0;
-  let isBehind = false;
-  let timer: NodeJS.Timeout | undefined;
-  const finish = (note?: string): void => {
-    if (state !== 'finished' && note !== undefined) notes.push(note);
-    state = 'finished';
-    clearTimeout(timer);
-    started.resolve(undefined);
-    caughtUp.resolve(undefined);
-  };
-  const sendBatch = (): void => {
-    timer = undefined;
-    const batch = history.pack().slice(sentBlocks, sentBlocks + BATCH_BLOCKS_MAX);
-    sentBlocks += batch.length;
-    for (const { length } of batch) sent += length;
-    isBehind = sent < history.length;
-    if (batch.length > 0) thread.post(batch);
-    else if (isClosing) finish();
-    else timer = setTimeout(sendBatch, BATCH_MS);
-  };
-  const thread = startThreadApart<readonly Block[], FollowMessage>(
-    moduleBeside(import.meta.url, './follow-worker'),
-    {
-      data: task,
-      heapMib: HEAP_MIB,
-      onMessage(message) {
-        if (message.kind === 'note') {
-          notes.push(message.note);
-          if (state === 'starting') say(message.note);
-        } else if (message.kind === 'found') {
-          found = message.found;
-          violated.abort();
-          finish();
-        } else {
-          seen = sent;
-          state = 'following';
-          started.resolve(undefined);
-          timer = setTimeout(sendBatch, isBehind || isClosing ? 0 : BATCH_MS);
-        }
+  return new WorkerFollower(task, history, showNote);
+}
+
+/** Sends the next batch only when the worker has checked the last, so a slow worker piles up no copies of entries. */
+class WorkerFollower implements Follower {
+  readonly notes: string[] = [];
+  found: FoundViolation | undefined;
+  readonly #violated = new AbortController();
+  readonly signal = this.#violated.signal;
+  readonly #history: PackedHistory;
+  readonly #showNote: ShowNote;
+  readonly #worker: ThreadApart<readonly Block[]>;
+  /** The beginning of a note that says how much of the history was checked. */
+  readonly #noteOpening: string;
+  readonly #started = Promise.withResolvers<undefined>();
+  readonly #finished = Promise.withResolvers<undefined>();
+  #state: 'starting' | 'following' | 'finished' = 'starting';
+  #isClosing = false;
+  #sentBlocks = 0;
+  #sentEntries = 0;
+  #checkedEntries = 0;
+  /** Whether the last batch was too small for all entries that were waiting. */
+  #isBehind = false;
+  /** The timer for the next batch. Undefined while the worker is busy with a batch. */
+  #batchTimer: NodeJS.Timeout | undefined;
+
+  constructor(task: FollowTask, history: PackedHistory, showNote: ShowNote) {
+    this.#history = history;
+    this.#showNote = showNote;
+    this.#noteOpening = `The run was checked live by ${task.checkers.map((name) => `"${name}"`).join(' and ')}`;
+    this.#worker = startThreadApart<readonly Block[], FollowMessage>(
+      moduleBeside(import.meta.url, './follow-worker'),
+      {
+        data: task,
+        heapMib: HEAP_MIB,
+        onMessage: (message) => this.#handleMessage(message),
+        onEnded: (why) =>
+          this.#finish(`${this.#noteOpening} for its first ${this.#checkedEntries} entries only: ${why}.`),
       },
-      onEnded: (why) => finish(`${followed} for its first ${seen} entries only: ${why}.`),
-    },
-  );
-  return {
-    signal: violated.signal,
-    notes,
-    get found() {
-      return found;
-    },
-    // `sendBatch` polls the history.
-    add: () => undefined,
-    async close() {
-      isClosing = true;
-      if (state === 'following' && timer !== undefined) {
-        clearTimeout(timer);
-        sendBatch();
-      }
-      await settledWithin(started.promise, READY_MS);
-      if (state === 'following') await settledWithin(caughtUp.promise, CATCH_UP_MS);
-      const behind = `${followed}, which had looked at ${seen} of ${history.length} entries when it was over.`;
-      finish(seen < history.length ? behind : undefined);
-      await thread.end();
-    },
-  };
+    );
+  }
+
+  add(): void {
+    // There is nothing to do, because `#sendBatch` polls the history.
+  }
+
+  async close(): Promise<void> {
+    this.#isClosing = true;
+    if (this.#state === 'following' && this.#batchTimer !== undefined) {
+      clearTimeout(this.#batchTimer);
+      this.#sendBatch();
+    }
+    await settledWithin(this.#started.promise, START_LIMIT_MS);
+    if (this.#state === 'following') await settledWithin(this.#finished.promise, CATCH_UP_LIMIT_MS);
+    const checked = this.#checkedEntries;
+    const total = this.#history.length;
+    const note = `${this.#noteOpening}, which had looked at ${checked} of ${total} entries when it was over.`;
+    this.#finish(checked < total ? note : undefined);
+    await this.#worker.end();
+  }
+
+  #handleMessage(message: FollowMessage): void {
+    switch (message.kind) {
+      case 'note':
+        this.notes.push(message.note);
+        if (this.#state === 'starting') this.#showNote(message.note);
+        break;
+      case 'found':
+        this.found = message.found;
+        this.#violated.abort();
+        this.#finish();
+        break;
+      case 'ready':
+        this.#checkedEntries = this.#sentEntries;
+        this.#state = 'following';
+        this.#started.resolve(undefined);
+        this.#scheduleBatch(this.#isBehind || this.#isClosing ? 0 : BATCH_INTERVAL_MS);
+    }
+  }
+
+  #scheduleBatch(delayMs: number): void {
+    this.#batchTimer = setTimeout(() => this.#sendBatch(), delayMs);
+  }
+
+  #sendBatch(): void {
+    this.#batchTimer = undefined;
+    const batch = this.#history.pack().slice(this.#sentBlocks, this.#sentBlocks + BATCH_BLOCKS_MAX);
+    this.#sentBlocks += batch.length;
+    for (const block of batch) this.#sentEntries += block.length;
+    this.#isBehind = this.#sentEntries < this.#history.length;
+    if (batch.length > 0) this.#worker.post(batch);
+    else if (this.#isClosing) this.#finish();
+    else this.#scheduleBatch(BATCH_INTERVAL_MS);
+  }
+
+  /** Stops following, and ends the waits of `close`. Only the note of the first call is kept. */
+  #finish(note?: string): void {
+    if (this.#state !== 'finished' && note !== undefined) this.notes.push(note);
+    this.#state = 'finished';
+    clearTimeout(this.#batchTimer);
+    this.#started.resolve(undefined);
+    this.#finished.resolve(undefined);
+  }
 }

@@ -1,7 +1,10 @@
 /**
- * The checks that follow a history while it grows. They only save time, since the whole history is checked afterwards
- * in any case. Users write checks too, so one that throws, never starts or returns something invalid is dropped with a
- * note, and the run goes on.
+ * Stopping a run at its first violation (`--fail-fast`). The functions here decide which violations may stop a run, and
+ * `OnlineChecks` feeds the growing history to the checkers that have an `online` check: an incremental form of the
+ * checker that takes one entry at a time. follow.ts connects both to the run.
+ *
+ * Online checks only save time, since the whole history is checked afterwards in any case. So a user's check that
+ * throws, never starts or returns something invalid is dropped with a note, and the run goes on.
  */
 import { messageOf } from '../../base/errors.ts';
 import { timerMs } from '../../base/time.ts';
@@ -19,59 +22,69 @@ import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 import { keyText } from '../../history/words.ts';
 
-export interface Found extends Violation {
+/** A violation, with the name of the checker that has found it. */
+export interface FoundViolation extends Violation {
   readonly checker: string;
 }
 
-/** Time that a check gets to start: to load its model, for example. */
+/** The time that a check gets to start, for example to load its model. */
 const START_LIMIT_MS = 10_000;
-/** A program's assertions are part of all its claims. After a crash, a node is missing from the rest of the run. */
-const NEVER_WAITING = [ASSERTIONS, ...[UNCAUGHT, EXITED].map(findCrashChecker)];
+/**
+ * The checkers that may stop a run even if no claim names them. A program's assertions are part of all its claims.
+ * After a crash, a node is missing from the rest of the run, which then tests little.
+ */
+const URGENT_CHECKERS = [ASSERTIONS, findCrashChecker(UNCAUGHT), findCrashChecker(EXITED)];
 
 type ClaimsPlan = Pick<TestPlan, 'nemesis' | 'claims'>;
 
-/** The checkers of workload and target whose violation ends this run. */
+/** Returns the checkers of the workload and the target whose first violation should end this run. */
 export function selectStoppingCheckers(
   target: Pick<Target, 'checkers' | 'claims'>,
   workload: Pick<Workload, 'checkers'>,
   plan: ClaimsPlan,
 ): Checker[] {
-  return collectCheckers(target, workload).filter(({ name }) => mayStop(name, target.claims, plan));
+  return collectCheckers(target, workload).filter(({ name }) => mayStopRun(name, target.claims, plan));
 }
 
 /**
- * Whether a violation of this check may end the run. The check must count for the verdict. One that no claim names
- * counts, but it must wait while the target has claims under the run's faults, because those need the rest of the run,
- * such as its final reads.
+ * Whether a violation that this checker finds may end the run. The checker must count for the run's verdict. A checker
+ * that no claim names does count, but may not stop a run in which the target makes other claims. Those claims matter
+ * more, and need the rest of the run, such as its final reads.
  */
-function mayStop(checker: string, claims: Target['claims'], plan: ClaimsPlan): boolean {
+function mayStopRun(checker: string, claims: Target['claims'], plan: ClaimsPlan): boolean {
   const families = familiesIn(plan.nemesis);
-  const made = claims.map((claim) => ({
+  const claimResults = claims.map((claim) => ({
     checker: claim.checker,
     claimed: isClaimed(claim, families, plan.claims) ? ('yes' as const) : ('no' as const),
   }));
-  const deciding = made.filter(({ claimed }) => claimed === 'yes');
-  const mustWait = deciding.length > 0 && deciding.every((claim) => claim.checker !== checker);
-  return decides(checker, made) && (!mustWait || NEVER_WAITING.includes(checker));
+  if (!decides(checker, claimResults)) return false;
+  if (URGENT_CHECKERS.includes(checker)) return true;
+  const activeClaims = claimResults.filter(({ claimed }) => claimed === 'yes');
+  return activeClaims.length === 0 || activeClaims.some((claim) => claim.checker === checker);
 }
 
 /**
- * Whether a failure that the harness itself sees, such as a broken invariant, ends this run. It does if `mayStop`
- * allows it. A broken variant that names another checker goes on, because it exists to show that this checker finds its
- * bug. So does a run whose failure may be excused, and one that keeps going.
+ * Whether a failure that the harness itself notices during the run, such as a broken invariant, ends the run.
  *
- * @param name the failure's name, if it is certain. With `failFast`, only a known failure of this name excuses it
+ * @param checker the checker that will report the failure
+ * @param failureName the failure's name, if it is certain already. A fail-fast run stops at a failure of this name,
+ *   even if other failures are known.
  */
 export function stopsAtFailure(
   checker: string,
   { claims, variants }: Pick<Target, 'claims' | 'variants'>,
   plan: Pick<TestPlan, 'nemesis' | 'claims' | 'variant' | 'known' | 'keepsGoing' | 'failFast'>,
-  name?: string,
+  failureName?: string,
 ): boolean {
   const { known, keepsGoing, failFast } = plan;
-  const isNew = failFast === true && name !== undefined && !known?.some((one) => one.startsWith(name));
-  if (!isNew && (known !== undefined || keepsGoing === true)) return false;
-  return (variants?.[plan.variant ?? '']?.caughtBy ?? checker) === checker && mayStop(checker, claims, plan);
+  // A run with known failures goes on, because this failure may be one of them, and a new failure may follow.
+  const goesPastFailures = known !== undefined || keepsGoing === true;
+  const isCertainlyNew = failureName !== undefined && !known?.some((name) => name.startsWith(failureName));
+  const overridesGoingOn = failFast === true && isCertainlyNew;
+  if (goesPastFailures && !overridesGoingOn) return false;
+  // A broken variant exists to show that its `caughtBy` checker finds the bug, so no other checker may end its run.
+  const intendedChecker = variants?.[plan.variant ?? '']?.caughtBy ?? checker;
+  return intendedChecker === checker && mayStopRun(checker, claims, plan);
 }
 
 /** Whether a violation in a prefix of a history stays a violation, whatever follows. True of all online checks. */
@@ -79,69 +92,84 @@ export function isPrefixClosed(checker: Checker): boolean {
   return checker.online !== undefined || checker.prefixClosed === true;
 }
 
-/** The violation in words: `key 7 fails the check "linearizable" up to index 412`. */
-export function describeViolation({ checker, key, index }: Found, keyPrefix = ''): string {
-  const what = key === undefined ? 'the history' : `key ${keyPrefix}${keyText(key)}`;
-  return `${what} fails the check "${checker}" up to index ${index}`;
+/** Returns a clause such as `key 7 fails the check "linearizable" up to index 412`. */
+export function describeViolation({ checker, key, index }: FoundViolation, keyPrefix = ''): string {
+  const subject = key === undefined ? 'the history' : `key ${keyPrefix}${keyText(key)}`;
+  return `${subject} fails the check "${checker}" up to index ${index}`;
 }
 
+/** The online checks of one run. Checkers without an online check are ignored. */
 export class OnlineChecks {
   /** One sentence for each check that was dropped. */
   readonly notes: string[] = [];
+  /** The checks that are still active, by the name of their checker. */
   readonly #checks = new Map<string, OnlineCheck>();
 
   /** Resolves when every check has started or was dropped. Never rejects. */
   static async start(checkers: readonly Checker[], limitMs = START_LIMIT_MS): Promise<OnlineChecks> {
     const checks = new OnlineChecks();
-    for (const checker of checkers) await checks.#start(checker, limitMs);
+    for (const checker of checkers) await checks.#startCheck(checker, limitMs);
     return checks;
   }
 
   /** Shows the next entry to each check; returns the first violation that one of them finds. */
-  add(entry: Operation): Found | undefined {
+  add(entry: Operation): FoundViolation | undefined {
     for (const [checker, check] of this.#checks) {
-      const found = this.#ask(checker, entry, () => check.add(entry));
+      const found = this.#callCheck(checker, entry, () => check.add(entry));
       if (found !== undefined) return found;
     }
     return undefined;
   }
 
-  /** Like `add` for at least one entry, which saves some checks much work. A run calls only one of the two. */
-  addBatch(entries: History): Found | undefined {
-    const violations = [...this.#checks].flatMap(([checker, check]) => {
-      if (check.addBatch !== undefined)
-        return this.#ask(checker, entries[0], () => check.addBatch?.(entries)) ?? [];
-      for (const entry of entries) {
-        const found = this.#ask(checker, entry, () => check.add(entry));
-        if (found !== undefined || !this.#checks.has(checker)) return found ?? [];
-      }
-      return [];
-    });
+  /**
+   * Shows several entries to each check, which saves some checks much work. Returns the earliest violation. `entries`
+   * must not be empty, and a run must use either this method or `add`.
+   */
+  addBatch(entries: History): FoundViolation | undefined {
+    const violations = [...this.#checks].flatMap(
+      ([checker, check]) => this.#addBatchTo(checker, check, entries) ?? [],
+    );
     return violations.sort((a, b) => a.index - b.index).at(0);
   }
 
-  #ask(checker: string, { index }: Operation, add: () => Violation | undefined): Found | undefined {
+  #addBatchTo(checker: string, check: OnlineCheck, entries: History): FoundViolation | undefined {
+    if (check.addBatch !== undefined)
+      return this.#callCheck(checker, entries[0], () => check.addBatch?.(entries));
+    for (const entry of entries) {
+      const found = this.#callCheck(checker, entry, () => check.add(entry));
+      const wasDropped = !this.#checks.has(checker);
+      if (found !== undefined || wasDropped) return found;
+    }
+    return undefined;
+  }
+
+  /** Returns the violation that `call` reports for this entry. Drops the check if it throws or returns nonsense. */
+  #callCheck(
+    checker: string,
+    entry: Operation,
+    call: () => Violation | undefined,
+  ): FoundViolation | undefined {
     try {
-      const violation = add();
+      const violation = call();
       if (violation === undefined) return undefined;
-      requireViolation(violation);
+      assertViolation(violation);
       return { checker, ...violation };
     } catch (error) {
-      this.#drop(checker, `failed at entry ${index}: ${messageOf(error)}`);
+      this.#drop(checker, `failed at entry ${entry.index}: ${messageOf(error)}`);
       return undefined;
     }
   }
 
-  async #start(checker: Checker, limitMs: number): Promise<void> {
+  async #startCheck(checker: Checker, limitMs: number): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<never>((_, reject) => {
+    const timeout = new Promise<never>((_, reject) => {
       timer = setTimeout(
         () => reject(new Error(`it was not ready after ${limitMs / 1000} s`)),
         timerMs(limitMs),
       );
     });
     try {
-      const check = await Promise.race([checker.online?.(), late]);
+      const check = await Promise.race([checker.online?.(), timeout]);
       if (check !== undefined) this.#checks.set(checker.name, check);
     } catch (error) {
       this.#drop(checker.name, `could not begin: ${messageOf(error)}`);
@@ -156,10 +184,10 @@ export class OnlineChecks {
   }
 }
 
-/** An invalid answer must not stop a run. */
-function requireViolation(answer: unknown): asserts answer is Violation {
-  if (isJsonObject(answer) && Number.isInteger(answer['index'])) return;
+/** Throws a TypeError unless an online check has returned a well-formed violation. */
+function assertViolation(result: unknown): asserts result is Violation {
+  if (isJsonObject(result) && Number.isInteger(result['index'])) return;
   throw new TypeError(
-    `expected the online check to return { index } or undefined; got ${JSON.stringify(answer)}`,
+    `expected the online check to return { index } or undefined; got ${JSON.stringify(result)}`,
   );
 }

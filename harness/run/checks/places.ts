@@ -1,9 +1,12 @@
 /**
- * Leads from a problem to a line of the target's code. Checkers read no files, so they only hand over a stack.
+ * Gives problems a `place`: the line of the user's code at which an assertion failed or an error was thrown, with the
+ * lines around it. Checkers read no files, so they only hand over a stack trace, and run.ts calls `addCodeLocations`
+ * after the checks.
  *
- * A stack comes from the system under test, and reports get published. So a frame counts only if its file is a script
- * that the target imports, or for an uncaught error one of an installed package. No other file is opened. Finding these
- * scripts takes a moment, which a run spends only if it has a problem with a stack.
+ * A stack trace comes from the system under test, and could name any file, while reports get published. So a file is
+ * opened only if it is one of the *target's scripts* (its modules, and the files that they import), a built-in target,
+ * or for an uncaught error a script of an installed package. Finding the target's scripts takes a moment, which a run
+ * spends only if it has a problem with a stack trace.
  */
 import { resolve } from 'node:path';
 import type { Plugin } from 'esbuild';
@@ -26,118 +29,138 @@ export interface TargetCode {
   readonly targetModule: string;
 }
 
-const scriptsByTarget = new WeakMap<TargetCode['target'], Promise<ReadonlySet<string>>>();
+interface RunWithCode extends TargetCode {
+  /** The run's start time shows whether a file has changed since. */
+  readonly plan: Pick<TestPlan, 'started'>;
+}
 
-/** The checks with a `place` for each problem that has one, and without their stacks. */
+/** A frame of a stack trace with its line break. It ends like `file.ts:3:7)`, or with ` {` if the error has fields. */
+const FRAME_LINE = /\n +at .*[\d)](?= \{$|$)/gm;
+
+/** The absolute paths of each target's scripts. */
+const scriptsByTarget = new WeakMap<Target, Promise<ReadonlySet<string>>>();
+
+/** Returns the checks with a `place` for each problem whose line is known. The field `stack` is removed. */
 export async function addCodeLocations(
   checks: readonly CheckResult[],
-  run: TargetCode & { readonly plan: Pick<TestPlan, 'started'> },
+  run: RunWithCode,
 ): Promise<CheckResult[]> {
-  const placed = async ({ stack, ...problem }: Problem, checker: string): Promise<Problem> => {
-    if (stack !== undefined && (problem.kind === UNCAUGHT_KIND || checker === STARTUP))
-      return { ...(await placeUncaught(stack, run)), ...problem };
-    const frames = stack === undefined ? invariantOf(problem, run) : await ownFrames(stack, run);
-    if (frames.length === 0) return problem;
-    const place = placeAt(frames[0], Date.parse(run.plan.started));
-    return { place, ...problem, explanation: withOnly(frames, problem.explanation) };
-  };
   return Promise.all(
     checks.map(async (check) => ({
       ...check,
-      problems: await Promise.all(check.problems.map((one) => placed(one, check.checker))),
+      problems: await Promise.all(check.problems.map((problem) => addPlace(problem, check.checker, run))),
     })),
   );
 }
 
-/**
- * Where an instance or a driver threw: in one of the target's scripts, or in an installed package. The frames of the
- * libraries are the finding here, so they stay in the explanation.
- */
-async function placeUncaught(
-  stack: string,
-  run: TargetCode & { readonly plan: Pick<TestPlan, 'started'> },
-): Promise<Pick<Problem, 'place'>> {
-  const scripts = await findScripts(run);
-  const frame = listScriptFrames(stack).find((one) => scripts.has(one.file) || isOfPackage(one));
-  if (frame === undefined) return {};
-  return { place: withoutPasswords(placeAt(frame, Date.parse(run.plan.started))) };
+/** A `place` that the problem has already is kept. */
+async function addPlace({ stack, ...problem }: Problem, checker: string, run: RunWithCode): Promise<Problem> {
+  const isCrash = problem.kind === UNCAUGHT_KIND || checker === STARTUP;
+  // The frames of libraries are part of such a finding, so they stay in the explanation.
+  if (stack !== undefined && isCrash) return { ...(await findPlaceOfCrash(stack, run)), ...problem };
+  const frames =
+    stack === undefined ? findInvariantDefinition(problem, run) : await findTargetFrames(stack, run);
+  if (frames.length === 0) return problem;
+  const place = placeAt(frames[0], Date.parse(run.plan.started));
+  return { place, ...problem, explanation: removeOtherFrames(problem.explanation, frames) };
 }
 
+/** Finds where an application's instance has thrown: in one of the target's scripts, or in an installed package. */
+async function findPlaceOfCrash(stack: string, run: RunWithCode): Promise<Pick<Problem, 'place'>> {
+  const scripts = await getTargetScripts(run);
+  const innermost = listScriptFrames(stack).find((frame) => scripts.has(frame.file) || isOfPackage(frame));
+  if (innermost === undefined) return {};
+  return { place: withoutPasswords(placeAt(innermost, Date.parse(run.plan.started))) };
+}
+
+/** Returns the frames that name a line of a JavaScript or TypeScript file outside the harness, innermost first. */
 function listScriptFrames(stack: string): StackFrame[] {
-  return framesIn(stack).filter(
-    (frame) =>
-      frame.line > 0 && SCRIPT.test(frame.file) && frame.file === resolve(frame.file) && !isOfHarness(frame),
-  );
+  // A relative path, or a path with `..`, could pass for a file in a trusted folder.
+  const isScriptPath = (file: string): boolean => SCRIPT.test(file) && file === resolve(file);
+  return framesIn(stack).filter((frame) => frame.line > 0 && isScriptPath(frame.file) && !isOfHarness(frame));
 }
 
-function findScripts(code: TargetCode): Promise<ReadonlySet<string>> {
-  return getOrInsert(scriptsByTarget, code.target, () => scriptsOf(code));
-}
-
-/** Where the target defines the invariant over all nodes that this problem is about. */
-function invariantOf({ title }: Problem, { target }: TargetCode): StackFrame[] {
+/**
+ * A node program's broken invariant has no stack trace, so its place is where the target defines the invariant. Returns
+ * that one frame, or no frame if the problem is about something else.
+ */
+function findInvariantDefinition({ title }: Problem, { target }: TargetCode): StackFrame[] {
   const invariants = Object.entries<unknown>(target.invariants ?? {});
-  const code = invariants.find(([name]) => brokenTitle(name) === title)?.[1];
-  const frame = typeof code === 'function' ? definitionOf(code) : undefined;
+  const [, invariant] = invariants.find(([name]) => brokenTitle(name) === title) ?? [];
+  const frame = typeof invariant === 'function' ? definitionOf(invariant) : undefined;
   return frame === undefined ? [] : [frame];
 }
 
-/** The text without the frames of other files, which would bury the target's own. The node's log has them all. */
-function withOnly(frames: readonly StackFrame[], text: string): string {
-  const files = new Set(frames.map(({ file }) => file));
-  return text.replaceAll(/\n +at .*[\d)](?= \{$|$)/gm, (line) =>
-    framesIn(line).some(({ file }) => files.has(file)) ? line : '',
+/** Removes the frames of other files from a text, where they would bury `keptFrames`. The node's log has all frames. */
+function removeOtherFrames(text: string, keptFrames: readonly StackFrame[]): string {
+  const keptFiles = new Set(keptFrames.map(({ file }) => file));
+  return text.replaceAll(FRAME_LINE, (line) =>
+    framesIn(line).some(({ file }) => keptFiles.has(file)) ? line : '',
   );
+}
+
+/** Whether the file belongs to a built-in target, or to the library on which users' node programs build. */
+function isBuiltIn({ file }: Pick<StackFrame, 'file'>): boolean {
+  return file.startsWith(STOCK);
 }
 
 /**
- * The frames of a stack in the target's own code, innermost first. Frames of stock code count only if there is none of
- * a user's, because users can mend only their own.
+ * Returns the frames of a stack trace that are in a node program's code, innermost first. Frames in built-in code count
+ * only if there is none in the user's code, because users can fix only their own code.
  */
-export async function ownFrames(stack: string, code: TargetCode): Promise<StackFrame[]> {
-  // An outside system runs none of the target's scripts, which may hold its passwords.
+export async function findTargetFrames(stack: string, code: TargetCode): Promise<StackFrame[]> {
+  // An external system does not fail inside the target's scripts, and those may hold the system's passwords.
   if (code.target.system !== undefined) return [];
   const frames = listScriptFrames(stack);
-  const stock = frames.filter(({ file }) => file.startsWith(STOCK));
-  if (stock.length === frames.length) return stock;
-  const scripts = await findScripts(code);
-  const own = frames.filter(({ file }) => scripts.has(file) && !file.startsWith(STOCK));
-  return own.length > 0 ? own : stock;
+  const builtInFrames = frames.filter(isBuiltIn);
+  if (builtInFrames.length === frames.length) return builtInFrames;
+  const scripts = await getTargetScripts(code);
+  const userFrames = frames.filter((frame) => scripts.has(frame.file) && !isBuiltIn(frame));
+  return userFrames.length > 0 ? userFrames : builtInFrames;
 }
 
-/** The target's modules and the files that they import, except installed packages and splitbrain. */
-async function scriptsOf({ target, targetModule }: TargetCode): Promise<ReadonlySet<string>> {
-  const programs = [target, ...Object.values(target.variants ?? {})].flatMap(
+function getTargetScripts(code: TargetCode): Promise<ReadonlySet<string>> {
+  return getOrInsert(scriptsByTarget, code.target, () => findTargetScripts(code));
+}
+
+/**
+ * Returns the paths of the target's modules and of the files that they import, except installed packages and
+ * splitbrain. It lets esbuild follow the imports, which runs no code, and discards the bundle.
+ */
+async function findTargetScripts({ target, targetModule }: TargetCode): Promise<ReadonlySet<string>> {
+  const programUrls = [target, ...Object.values(target.variants ?? {})].flatMap(
     ({ nodeModule }) => nodeModule ?? [],
   );
-  const modules = [targetModule, ...programs]
+  const entryPoints = [targetModule, ...programUrls]
     .filter((url) => URL.parse(url)?.protocol === 'file:')
     .map(pathOf);
-  const scripts = new Set(modules);
-  const noting: Plugin = {
-    name: 'noting',
+  const scripts = new Set(entryPoints);
+  const collectScripts: Plugin = {
+    name: 'collect-scripts',
     setup(bundler) {
       bundler.onLoad({ filter: /./ }, ({ path: file }) => {
-        if (isOfPackage({ file }) || isOfHarness({ file }) || file.startsWith(STOCK)) return { contents: '' };
+        const isLibrary = isOfPackage({ file }) || isOfHarness({ file }) || isBuiltIn({ file });
+        // With empty contents, esbuild does not follow the library's imports.
+        if (isLibrary) return { contents: '' };
         scripts.add(file);
         return undefined;
       });
     },
   };
   const { build } = await import('esbuild');
-  // Only the walk through the imports matters, and it goes on after an error.
+  // Errors are ignored: only the walk through the imports matters, and esbuild continues it after an error.
   await build({
-    entryPoints: modules,
+    entryPoints,
     bundle: true,
     write: false,
-    // The default is the directory in which the process loaded esbuild, which may be gone.
+    // Any existing directory will do. The default is the one in which the process loaded esbuild, which may be gone.
     absWorkingDir: STOCK,
     outdir: STOCK,
     platform: 'node',
     format: 'esm',
     external: ['splitbrain'],
     logLevel: 'silent',
-    plugins: [noting],
+    plugins: [collectScripts],
   }).catch(() => undefined);
   return scripts;
 }

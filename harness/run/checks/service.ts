@@ -1,10 +1,13 @@
 /**
- * Whether the system worked while it was attacked. Checkers can only judge the operations that succeeded, so a system
- * that was stalled for most of its run has hardly been tested. The rule counts time and not operations: a slow machine
- * serves fewer operations, but it serves them all the time.
+ * Judges whether the system served its clients well enough for a pass to mean something. Checkers can only judge the
+ * operations that succeeded, so a system that fails every request violates nothing. verdicts.ts makes such a run
+ * `unknown`, for one of three reasons:
  *
- * Nor is a system tested that turns nearly every request away. But a shop that is sold out and a lock that is held
- * refuse because of their data, and such a refusal is a test of that data.
+ * - Some operation was *stalled* (clients tried it, and it never succeeded) for most of the run. This rule counts time
+ *   and not operations: a slow machine serves fewer operations, but it serves them all the time.
+ * - Some operation was nearly always refused, for example by a rate limit. A refusal because of the data is different:
+ *   when a shop is sold out or a lock is held, the refusal is itself a test of that data.
+ * - Nothing succeeded after the first fault began.
  */
 import { formatCount } from '../../base/words.ts';
 import { isRefusal } from '../../history/errors.ts';
@@ -15,18 +18,20 @@ import { MAY_FAIL, Stalls, type Streak, stallThresholdMs } from '../../history/s
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import type { FaultRecord, Service, TestPlan } from '../../store/results.ts';
 
-/** Each function (read, write, …) must have been free of stalls for this share of the time limit. */
-const SERVED_MIN = 1 / 3;
-/** A function may be turned away this many times for each success. */
-const TURNED_AWAY_MAX = 10;
-/** So many successes of a function are enough, whatever else was refused. */
+/** Each operation (`read`, `write`, …) must have been free of stalls for this share of the time limit. */
+const SERVED_SHARE_MIN = 1 / 3;
+/** An operation may be refused this many times for each success. Refusals because of the data do not count. */
+const REFUSALS_PER_SUCCESS_MAX = 10;
+/** An operation with this many successes was tested, however often it was refused. */
 const SUCCESSES_ENOUGH = 100;
-/** A run with fewer successes of all functions together has hardly changed the data. */
-const SUCCESSES_FEW = 10;
-/** A rate limit or a missing login stops a request before it reaches the data. */
+/** With fewer successes of all operations together, the data has hardly changed, and so explains few refusals. */
+const SUCCESSES_TO_CHANGE_DATA = 10;
+/** An error by which a missing login (401, 407) or a rate limit (429) stops a request before it reaches the data. */
 const NOT_ADMITTED = /^status (?:40[17]|429)\b|rate.?limit|too many requests|throttl/i;
-/** These statuses say that the data has refused the request. */
-const CONFLICT = /^status 4(?:09|12|23)\b/;
+/** An error by which the data refuses a request: Conflict (409), Precondition Failed (412) or Locked (423). */
+const REFUSED_BY_DATA = /^status 4(?:09|12|23)\b/;
+/** The key under which `Stalls` tracks the periods in which no operation of any name succeeded. */
+const ALL_OPERATIONS = undefined;
 
 export interface ServiceRequest {
   readonly plan: Pick<
@@ -35,109 +40,163 @@ export interface ServiceRequest {
   >;
   readonly history: History;
   readonly faults: readonly FaultRecord[];
+  /** The workload's list of operations that a healthy system may refuse for a long time. */
   readonly mayFail: readonly string[] | undefined;
 }
 
-/** Measures how well the system served clients. If that is too poor for a pass, `doubt` gives reason and remedy. */
-export function judgeService(run: ServiceRequest): { readonly service: Service; readonly doubt?: string } {
-  const { plan, history } = run;
-  const limitNs = plan.timeLimitMs * NANOS_PER_MS;
-  const endNs = waitsIn(history).at(-1)?.value.limit ?? limitNs;
-  const struck = run.faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
-  const stalls = new Stalls(plan.stallMs ?? stallThresholdMs(plan), run.mayFail);
-  for (const entry of history) stalls.add(entry);
-  const stalled = stalledTimes(stalls, plan, endNs);
-  const successes = successesOf(history, struck);
-  const service = {
-    successes,
-    stalledNs: Math.max(...stalled.values()),
-    prolongedNs: plan.steps === undefined ? Math.round(endNs - limitNs) : 0,
-  };
-  const thin = findExcessiveStall(stalls, plan, endNs);
-  if (thin !== undefined) {
-    const [f = 'operation', stalledNs] = thin;
-    const [lost, whole] = [stalledNs, endNs].map((ns) => formatDuration(ns / NANOS_PER_MS));
-    const remedy =
-      struck.length === 0
-        ? 'see the errors of those operations'
-        : 'give the system fewer faults, or more time between them';
-    return {
-      service,
-      doubt: `the run tested too little: no ${f} succeeded for ${lost} of ${whole}; ${remedy}`,
-    };
-  }
-  const refused = describeExcessiveRefusals(run);
-  if (refused !== undefined) return { service, doubt: refused };
-  if (struck.length === 0 || successes.during + successes.between + successes.after > 0) return { service };
-  const doubt = 'no operation succeeded after the first fault began; let the clients run for longer';
-  return { service, doubt };
+export interface ServiceJudgement {
+  /** The measurements, which are stored with the run's results. */
+  readonly service: Service;
+  /** Present if the service was too poor for a pass: the reason and the remedy, as a clause. */
+  readonly unknownReason?: string | undefined;
 }
 
-/** The doubt about a function that was nearly always refused, and not because of the data. */
+interface Stall {
+  /** The name of the stalled operation, or `ALL_OPERATIONS`. */
+  readonly operation: string | undefined;
+  /** The total time for which it was stalled. */
+  readonly stalledNs: number;
+}
+
+export function judgeService(run: ServiceRequest): ServiceJudgement {
+  const { plan, history } = run;
+  const plannedEndNs = plan.timeLimitMs * NANOS_PER_MS;
+  // A run is prolonged while it waits for the system to recover, and each wait records the new limit.
+  const endNs = waitsIn(history).at(-1)?.value.limit ?? plannedEndNs;
+  // The progress check also takes nodes away, but only after the workload.
+  const confirmedFaults = run.faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
+  const hadFaults = confirmedFaults.length > 0;
+  const stalls = new Stalls(plan.stallMs ?? stallThresholdMs(plan), run.mayFail);
+  for (const entry of history) stalls.add(entry);
+  const successes = countSuccessesByPhase(history, confirmedFaults);
+  const service = {
+    successes,
+    stalledNs: Math.max(...sumStalledTimes(stalls, plan, endNs).values()),
+    prolongedNs: plan.steps === undefined ? Math.round(endNs - plannedEndNs) : 0,
+  };
+
+  const stall = findExcessiveStall(stalls, plan, endNs);
+  if (stall !== undefined) return { service, unknownReason: describeStall(stall, { endNs, hadFaults }) };
+  const refusals = describeExcessiveRefusals(run);
+  if (refusals !== undefined) return { service, unknownReason: refusals };
+  if (!hadFaults || successes.during + successes.between + successes.after > 0) return { service };
+  const unknownReason = 'no operation succeeded after the first fault began; let the clients run for longer';
+  return { service, unknownReason };
+}
+
+function describeStall(
+  { operation = 'operation', stalledNs }: Stall,
+  { endNs, hadFaults }: { readonly endNs: number; readonly hadFaults: boolean },
+): string {
+  const stalledTime = formatDuration(stalledNs / NANOS_PER_MS);
+  const totalTime = formatDuration(endNs / NANOS_PER_MS);
+  const remedy = hadFaults
+    ? 'give the system fewer faults, or more time between them'
+    : 'see the errors of those operations';
+  return `the run tested too little: no ${operation} succeeded for ${stalledTime} of ${totalTime}; ${remedy}`;
+}
+
+const isSuccess = ({ type }: Operation): boolean => type === 'ok';
+
+/** Describes the first operation that was nearly always refused, and not because of the data. Undefined if none was. */
 function describeExcessiveRefusals({ history, mayFail = [] }: ServiceRequest): string | undefined {
-  const ends = history.filter((entry) => isClient(entry) && entry.type !== 'invoke');
-  const isOk = ({ type }: Operation): boolean => type === 'ok';
-  const hasFewSuccesses = ends.filter(isOk).length < SUCCESSES_FEW;
-  for (const [f, own] of Map.groupBy(ends, (entry) => entry.f)) {
-    const successes = own.filter(isOk).length;
-    if (successes >= SUCCESSES_ENOUGH || [...MAY_FAIL, ...mayFail].includes(f)) continue;
-    // After the last success, the data may have run out.
-    const lastSuccess = own.findLastIndex(isOk);
-    const reasons = own.flatMap((entry, at) => {
-      const reason = isRefusal(entry) && typeof entry.error === 'string' ? entry.error : '';
-      const isUnexplained = hasFewSuccesses && at < lastSuccess && reason !== '' && !CONFLICT.test(reason);
-      return isUnexplained || NOT_ADMITTED.test(reason) ? reason : [];
-    });
-    if (reasons.length <= TURNED_AWAY_MAX * Math.max(1, successes)) continue;
+  const allCompletions = history.filter((entry) => isClient(entry) && entry.type !== 'invoke');
+  const hasDataChanged = allCompletions.filter(isSuccess).length >= SUCCESSES_TO_CHANGE_DATA;
+  for (const [name, completions] of Map.groupBy(allCompletions, ({ f }) => f)) {
+    const successCount = completions.filter(isSuccess).length;
+    if (successCount >= SUCCESSES_ENOUGH || [...MAY_FAIL, ...mayFail].includes(name)) continue;
+    const errors = listUnexplainedRefusals(completions, { hasDataChanged });
+    if (errors.length <= REFUSALS_PER_SUCCESS_MAX * Math.max(1, successCount)) continue;
     return (
-      `the run tested too little: ${successes} of ${formatCount(own.length)} operations "${f}" succeeded, and most ` +
-      `were refused, as with "${reasons[0]}"; lift the limit for tests, or send requests that the system accepts. ` +
-      `If these refusals are what you test, list "${f}" in the workload's mayFail`
+      `the run tested too little: ${successCount} of ${formatCount(completions.length)} operations "${name}" ` +
+      `succeeded, and most were refused, as with "${errors[0]}"; lift the limit for tests, or send requests that the ` +
+      `system accepts. If these refusals are what you test, list "${name}" in the workload's mayFail`
     );
   }
   return undefined;
 }
 
-/** A function that makes the run too thin if it ends at `endNs`, and how long that function has stalled. */
+/** Returns the error of each refusal of one operation that the state of the data cannot explain. */
+function listUnexplainedRefusals(
+  completions: readonly Operation[],
+  { hasDataChanged }: { readonly hasDataChanged: boolean },
+): string[] {
+  const lastSuccessIndex = completions.findLastIndex(isSuccess);
+  return completions.flatMap((entry, index) => {
+    const error = isRefusal(entry) && typeof entry.error === 'string' ? entry.error : '';
+    if (error === '') return [];
+    if (NOT_ADMITTED.test(error)) return error;
+    // After the last success, the data may have run out, as in a shop that is sold out.
+    const mayHaveRunOut = index > lastSuccessIndex;
+    const mayBeDueToData = hasDataChanged || mayHaveRunOut || REFUSED_BY_DATA.test(error);
+    return mayBeDueToData ? [] : error;
+  });
+}
+
+/**
+ * Returns an operation that was stalled for too much of a run that ends at `endNs`, or undefined if there is none. A
+ * live run also calls this, to decide whether it needs more time (phases/recovery.ts).
+ */
 export function findExcessiveStall(
   stalls: Stalls,
   plan: ServiceRequest['plan'],
   endNs: number,
-): readonly [f: Streak['f'], ns: number] | undefined {
-  const limitNs = plan.steps === undefined ? plan.timeLimitMs * NANOS_PER_MS : endNs;
-  return [...stalledTimes(stalls, plan, endNs)].find(([, ns]) => endNs - ns < SERVED_MIN * limitNs);
+): Stall | undefined {
+  // A run in steps has no planned length, so its actual length counts.
+  const plannedNs = plan.steps === undefined ? plan.timeLimitMs * NANOS_PER_MS : endNs;
+  for (const [operation, stalledNs] of sumStalledTimes(stalls, plan, endNs)) {
+    const servedNs = endNs - stalledNs;
+    if (servedNs < SERVED_SHARE_MIN * plannedNs) return { operation, stalledNs };
+  }
+  return undefined;
 }
 
-/** How long clients stalled before `endNs`, by function. The key `undefined` stands for all functions together. */
-function stalledTimes(stalls: Stalls, plan: ServiceRequest['plan'], endNs: number): Map<Streak['f'], number> {
-  const stallMs = plan.stallMs ?? stallThresholdMs(plan);
-  const lengthOf = ({ since, until }: Streak): number => Math.max(0, Math.min(until, endNs) - since);
+/** Returns the nanoseconds of stalls before `endNs`, by operation name. The Map always has `ALL_OPERATIONS`. */
+function sumStalledTimes(
+  stalls: Stalls,
+  plan: ServiceRequest['plan'],
+  endNs: number,
+): Map<Stall['operation'], number> {
+  const thresholdNs = (plan.stallMs ?? stallThresholdMs(plan)) * NANOS_PER_MS;
+  // A streak is a series of failures without a success.
+  const measureNs = ({ since, until }: Streak): number => Math.max(0, Math.min(until, endNs) - since);
+  // A run in steps consists of failovers, and goes on only when the system serves again. So its past stalls are normal.
+  const pastStalls =
+    plan.steps === undefined ? stalls.ended.filter((streak) => measureNs(streak) >= thresholdNs) : [];
   // Failures that last to the end of the run always count, even if they are too short to be a stall.
-  const counted = [
-    // A run in steps consists of failovers, and goes on only while the system serves between them.
-    ...stalls.ended.filter((each) => plan.steps === undefined && lengthOf(each) >= stallMs * NANOS_PER_MS),
-    ...stalls.open,
-  ];
-  const times = new Map<Streak['f'], number>([[undefined, 0]]);
-  // Runs of older versions were not prolonged for stalls. They keep their verdict, unless one outage took most of the
-  // time.
-  if (plan.recoveryLimitMs === undefined)
-    return times.set(undefined, Math.max(0, ...counted.filter(({ f }) => f === undefined).map(lengthOf)));
-  for (const streak of counted) times.set(streak.f, (times.get(streak.f) ?? 0) + lengthOf(streak));
-  return times;
+  const streaks = [...pastStalls, ...stalls.open];
+
+  // A run without a recovery limit, such as one of an older release, is not prolonged for stalls. So only its longest
+  // complete outage counts.
+  if (plan.recoveryLimitMs === undefined) {
+    const outagesNs = streaks.filter(({ f }) => f === ALL_OPERATIONS).map(measureNs);
+    return new Map([[ALL_OPERATIONS, Math.max(0, ...outagesNs)]]);
+  }
+  const totals = new Map<Stall['operation'], number>([[ALL_OPERATIONS, 0]]);
+  for (const streak of streaks) totals.set(streak.f, (totals.get(streak.f) ?? 0) + measureNs(streak));
+  return totals;
 }
 
-/** @param faults in order of their starts */
-function successesOf(history: History, faults: readonly FaultRecord[]): Service['successes'] {
+/**
+ * Counts the successful operations before the first fault, during a fault, between two faults, and after the last.
+ *
+ * @param faults in the order of their starts
+ */
+function countSuccessesByPhase(history: History, faults: readonly FaultRecord[]): Service['successes'] {
   const successes = { before: 0, during: 0, between: 0, after: 0 };
-  let [begun, inForceUntil] = [0, 0];
+  let begunFaultCount = 0;
+  let allHealedNs = 0;
   for (const entry of history) {
-    if (entry.type !== 'ok' || !isClient(entry)) continue;
-    for (; begun < faults.length && faults[begun].start <= entry.time; begun++)
-      inForceUntil = Math.max(inForceUntil, faults[begun].end ?? Infinity);
-    if (begun === 0) successes.before++;
-    else if (entry.time < inForceUntil) successes.during++;
-    else successes[begun < faults.length ? 'between' : 'after']++;
+    if (!isSuccess(entry) || !isClient(entry)) continue;
+    while (begunFaultCount < faults.length && faults[begunFaultCount].start <= entry.time) {
+      // A fault without an end was never healed.
+      allHealedNs = Math.max(allHealedNs, faults[begunFaultCount].end ?? Infinity);
+      begunFaultCount++;
+    }
+    if (begunFaultCount === 0) successes.before++;
+    else if (entry.time < allHealedNs) successes.during++;
+    else if (begunFaultCount < faults.length) successes.between++;
+    else successes.after++;
   }
   return successes;
 }

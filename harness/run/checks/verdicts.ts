@@ -1,16 +1,16 @@
 /**
- * The verdict on a run, and the one rule behind it for every command and report: a pass needs evidence. The verdict is
- * the worst one of the checks that decide, and the target's claims say which checks those are. What would be a pass is
- * `unknown` as long as there is a doubt:
+ * Decides the verdict of a run: pass, fail or `unknown`. Tests, searches and checks of stored runs all end here.
  *
- * - a checker judged nothing, or left out too much (history/examined.ts has made its verdict `unknown` already);
+ * The verdict is the worst verdict among the *deciding* checks. A check decides unless the target makes none of that
+ * check's claims (guarantees) under the run's faults. Beyond that, a pass needs evidence, so a run in which no check
+ * has failed is still `unknown` if:
+ *
+ * - a checker examined nothing, or left out too much (history/examined.ts has made its verdict `unknown` already);
  * - no claim was tested (claims.ts), or no check of the workload decides;
- * - the system hardly worked under faults (service.ts);
- * - a fault was injected, and no probe confirmed it;
+ * - the system hardly served its clients (service.ts), or did not recover;
+ * - a fault was injected or healed, and no probe confirmed that;
  * - the run has not shown what its plan requires (requirements.ts);
  * - the run was cut short (drive/cut.ts), or the harness had a problem.
- *
- * The summary says all this in a sentence.
  */
 import { defined } from '../../base/json.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
@@ -33,20 +33,11 @@ import {
   judgeClaims,
   lacksSuccess,
 } from './claims.ts';
-import { hasOnlyKnown } from './known-failures.ts';
+import { hasOnlyKnownFailures } from './known-failures.ts';
 import { listNotes } from './notes.ts';
+import { Checklist, describeMissing, runRequirements } from './requirements.ts';
+import { addCompleteness, collectRunEvidence } from './run-evidence.ts';
 import {
-  Checklist,
-  describeMissing,
-  addCompleteness,
-  runRequirements,
-  collectRunEvidence,
-} from './requirements.ts';
-import {
-  describeViolations,
-  decides,
-  claimedProperties,
-  findDecidingCheck,
   type CheckResult,
   type ClaimResult,
   type EarlyStop,
@@ -55,22 +46,20 @@ import {
   type Service,
   type Shown,
   type TestPlan,
-  formatProblem,
+  decides,
 } from '../../store/results.ts';
-import { type ServiceRequest, judgeService } from './service.ts';
+import { type ServiceJudgement, type ServiceRequest, judgeService } from './service.ts';
+import { summarize } from './summary.ts';
 import { findKind } from '../kind.ts';
 import type { Target } from '../target/target.ts';
 
-/**
- * Everything that counts for the verdict, from a run that has just ended, was simulated, or was read from its
- * directory.
- */
+/** Everything that counts for the verdict. The run may have just ended, or may have been read from its directory. */
 export interface Evidence {
   readonly plan: ClaimsRequest['plan'] &
     ServiceRequest['plan'] &
     RunKindSettings &
     Pick<TestPlan, 'scheduleFile' | 'requires' | 'known' | 'runtime' | 'nodes'> & {
-      /** False if shrinking has removed the final operations. */
+      /** False if shrinking has removed the final operations, which read the data back after the faults. */
       readonly final?: boolean;
     };
   readonly target: Pick<Target, 'system' | 'name' | 'claims' | 'workloads' | 'checkers'>;
@@ -80,7 +69,7 @@ export interface Evidence {
   readonly faults: readonly FaultRecord[];
   /** Present if the run was stopped at a violation. */
   readonly stopped?: EarlyStop | undefined;
-  /** Failures of the harness. */
+  /** Failures of the harness, such as logs that could not be collected. */
   readonly problems: readonly Problem[];
   /** Notes that matter only if the run passes. */
   readonly passNotes?: readonly string[] | undefined;
@@ -88,7 +77,7 @@ export interface Evidence {
 
 export interface Judgement {
   readonly valid: Validity;
-  /** The first check that failed is the headline. So a broken invariant comes first, and a known failure last. */
+  /** In the order for reports, which take their headline from the first failed check. */
   readonly checks: readonly CheckResult[];
   readonly claims: readonly ClaimResult[];
   /** Failures of the harness, and a violation that the final check did not confirm. */
@@ -97,120 +86,90 @@ export interface Judgement {
   readonly doubts: readonly string[];
   /** What a reader must know to trust the verdict (notes.ts). */
   readonly notes: readonly string[];
+  /** How well the system has served its clients. */
   readonly service: Service;
+  /** The requirements that the run has met, for the checklist of a search or a suite (requirements.ts). */
   readonly shown: Shown;
 }
 
-const NO_CLIENTS: ReturnType<typeof judgeService> = {
+const SERVICE_WITHOUT_CLIENTS: ServiceJudgement = {
   service: { successes: { before: 0, during: 0, between: 0, after: 0 }, stalledNs: 0, prolongedNs: 0 },
 };
 
-/**
- * Judges a run. A check does not count if the target makes none of its claims under the run's faults, unless its
- * violation precedes those faults (early-violations.ts).
- */
+/** Judges a run whose checkers have finished. It only reads `evidence`, so a stored run can be judged again. */
 export function judgeRun(evidence: Evidence): Judgement {
   const { plan, target, history, faults, stopped } = evidence;
   const cut = findCut(history);
-  const hadFinalReads = plan.final !== false && stopped === undefined && cut === undefined;
+  const ranToItsEnd = stopped === undefined && cut === undefined;
+  const hadFinalReads = ranToItsEnd && plan.final !== false;
   const checks = hadFinalReads ? evidence.checks.map(requireReadBack) : evidence.checks;
   const workload = target.workloads.find(({ name }) => name === plan.workload);
+  // A search for races has no clients, and so neither claims nor service to judge.
   const { hasClients } = findRunTraits(plan);
-  const claims = hasClients
-    ? judgeClaims({ ...evidence, checks, faults: faults.filter(({ confirmed }) => confirmed) })
-    : [];
-  const { service, doubt: poorService } = hasClients
+  const confirmedFaults = faults.filter(({ confirmed }) => confirmed);
+  const claims = hasClients ? judgeClaims({ ...evidence, checks, faults: confirmedFaults }) : [];
+  const { service, unknownReason: poorServiceReason } = hasClients
     ? judgeService({ plan, history, faults, mayFail: workload?.mayFail })
-    : NO_CLIENTS;
-  const targetCheckers = collectCheckers(target, workload ?? { checkers: [] }).map(({ name }) => name);
-  const unproven = findUnconfirmedStop(stopped, checks);
-  const isKnown = evidence.problems.some(({ title }) => title === unproven?.title);
-  const problems = unproven === undefined || isKnown ? evidence.problems : [...evidence.problems, unproven];
-  const counts = countOutcomes(history);
-  const occurred = collectRunEvidence({
-    history,
-    faults,
-    checks,
-    claims,
-    counts,
-    workload: plan.workload,
-    nodes: plan.nodes,
-  });
-  const { missing } = new Checklist(runRequirements(plan), []).add(occurred);
-  const doubts = [
+    : SERVICE_WITHOUT_CLIENTS;
+  const problems = listHarnessProblems(evidence, checks);
+  const runEvidence = collectRunEvidence({ plan, history, faults, checks, claims });
+
+  const targetCheckerNames = collectCheckers(target, workload ?? { checkers: [] }).map(({ name }) => name);
+  const unknownReasons = [
     cut?.why,
     ...describeUnconfirmedFaults(faults),
-    missing.length === 0 ? undefined : describeMissing(missing, suggestFaultRemedy(plan)),
-    explainNothingTested(evidence, claims, targetCheckers),
-    poorService,
+    describeUnmetRequirements(plan, runEvidence),
+    explainNothingTested(evidence, claims, targetCheckerNames),
+    poorServiceReason,
     explainNoRecovery(checks, claims),
-  ].filter((doubt) => doubt !== undefined);
-  const deciding = checks.filter((check) => decides(check.checker, claims));
-  const doubt =
-    problems.at(0)?.title ?? deciding.find(({ valid }) => valid === 'unknown')?.summary ?? doubts.at(0);
-  const valid = worst([...deciding.map((check) => check.valid), doubt === undefined || 'unknown']);
-  // Only a system that serves again can be asked for its data.
-  const isServing = checks.every(({ checker, valid }) => checker !== RECOVERY || valid === true);
-  const unread = deciding.find((check) => check.valid !== false && check.examined?.unread !== undefined);
-  const wasAsked = hadFinalReads && isServing && problems.length === 0;
-  const shown = addCompleteness(
-    occurred,
-    stopped?.why ?? doubt,
-    wasAsked ? unread?.examined?.unread : undefined,
-  );
-  const rank = (check: CheckResult): number => {
-    if (hasOnlyKnown(check, plan.known, faults)) return 1;
-    const hasBroken = plan.known === undefined ? stopped?.checker === ASSERTIONS : check.valid === false;
-    return check.checker === ASSERTIONS && hasBroken ? -1 : 0;
-  };
+  ].filter((reason) => reason !== undefined);
+  const decidingChecks = checks.filter((check) => decides(check.checker, claims));
+  const unknownCheck = decidingChecks.find(({ valid }) => valid === 'unknown');
+  const whyNoPass = problems.at(0)?.title ?? unknownCheck?.summary ?? unknownReasons.at(0);
+  const bestPossible = whyNoPass === undefined ? true : 'unknown';
+  const valid = worst([...decidingChecks.map((check) => check.valid), bestPossible]);
+
+  // Writes that were not read back count against a whole search, but only if this run had the chance to read them.
+  const couldReadBack = hadFinalReads && hasRecovered(checks) && problems.length === 0;
+  const shown = addCompleteness(runEvidence, {
+    whyIncomplete: stopped?.why ?? whyNoPass,
+    whyNotReadBack: couldReadBack ? findUnreadWrites(decidingChecks) : undefined,
+  });
+  const notes = [
+    ...(valid === true ? (evidence.passNotes ?? []) : []),
+    ...listNotes(evidence, valid),
+    ...(valid === false ? [] : describeLeftOut(evidence)),
+  ];
   return {
     valid,
-    checks: checks.toSorted((a, b) => rank(a) - rank(b) || rankCheck(a) - rankCheck(b)),
+    checks: sortForHeadline(checks, evidence),
     claims,
     problems,
-    doubts,
-    notes: [
-      ...(valid === true ? (evidence.passNotes ?? []) : []),
-      ...listNotes(evidence, valid),
-      ...(valid === false ? [] : describeLeftOut(evidence)),
-    ],
+    doubts: unknownReasons,
+    notes,
     service,
     shown,
   };
 }
 
-/** A check of durability does not pass while acknowledged writes were not read back, because they may be lost. */
-function requireReadBack(check: CheckResult): CheckResult {
-  const summary = check.examined?.unread;
-  if (check.valid !== true || summary === undefined) return check;
-  const problem = {
-    title: 'Acknowledged writes were not read back',
-    sentence: summary,
-    explanation: 'The acknowledged writes may be lost.',
-  };
-  return { ...check, valid: 'unknown', summary, problems: [problem] };
-}
+/** The facts about a run that its results only pass on. */
+type RunDetails = Pick<
+  RunResults,
+  'startedMs' | 'watched' | 'misreports' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'
+>;
 
-function suggestFaultRemedy({ scheduleFile }: Evidence['plan']): string {
-  return scheduleFile === undefined
-    ? 'raise --time-limit, or name other faults in --nemesis'
-    : `change the faults in ${scheduleFile}`;
-}
-
-/** The results of a run: its verdict, its evidence, and the facts in `more`. */
+/** Judges the run, and returns the content of its `results.json`. */
 export function buildResults(
   evidence: Evidence & { readonly plan: TestPlan },
-  more: Pick<
-    RunResults,
-    'startedMs' | 'watched' | 'misreports' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'
-  >,
+  details: RunDetails,
 ): RunResults {
-  const { plan, history, faults } = evidence;
-  const { valid, checks, claims, problems, doubts, service, shown, ...judged } = judgeRun(evidence);
-  const { startedMs, watched, misreports, leaders, stopped, gaps = [], keyPrefix = '' } = more;
-  const notes = [...new Set([...(more.notes ?? []), ...judged.notes])];
-  const canSimulate =
-    valid === false && plan.runtime !== 'sim' && findKind(evidence.target).prefersSimulator === true;
+  const { plan, target, history, faults } = evidence;
+  const judgement = judgeRun(evidence);
+  const { valid, checks, claims, service, shown } = judgement;
+  const { startedMs, watched, misreports, leaders, stopped, gaps = [], keyPrefix = '' } = details;
+  const notes = [...new Set([...(details.notes ?? []), ...judgement.notes])];
+  const hasFailedOnRealNodes = valid === false && plan.runtime !== 'sim';
+  const canSimulate = hasFailedOnRealNodes && findKind(target).prefersSimulator === true;
   const results = {
     valid,
     claims,
@@ -226,41 +185,97 @@ export function buildResults(
     ...(gaps.length > 0 && { gaps }),
     ...(keyPrefix !== '' && { keyPrefix }),
     ...(canSimulate && { canSimulate }),
-    harnessProblems: problems,
+    harnessProblems: judgement.problems,
   };
-  return { ...results, summary: summarize(plan, results, doubts) };
+  return { ...results, summary: summarize(plan, results, judgement.doubts) };
+}
+
+/** Turns a pass into `unknown` if acknowledged writes were not read back, because those writes may be lost. */
+function requireReadBack(check: CheckResult): CheckResult {
+  const summary = check.examined?.unread;
+  if (check.valid !== true || summary === undefined) return check;
+  const problem = {
+    title: 'Acknowledged writes were not read back',
+    sentence: summary,
+    explanation: 'The acknowledged writes may be lost.',
+  };
+  return { ...check, valid: 'unknown', summary, problems: [problem] };
+}
+
+/** Returns a checker's message about acknowledged writes that were not read back. A failed check does not count. */
+function findUnreadWrites(checks: readonly CheckResult[]): string | undefined {
+  return checks.find(({ valid, examined }) => valid !== false && examined?.unread !== undefined)?.examined
+    ?.unread;
+}
+
+/** Whether the system has served again after the faults. True if the run did not check that. */
+function hasRecovered(checks: readonly CheckResult[]): boolean {
+  return checks.every(({ checker, valid }) => checker !== RECOVERY || valid === true);
+}
+
+/** Lower numbers come first. `rankCheck` orders the checks within each group. */
+const HEADLINE_GROUP = { brokenAssertion: 0, ordinary: 1, knownFailure: 2 };
+
+/** A broken assertion or invariant is closest to the bug, so it comes first. A known failure is of least interest. */
+function sortForHeadline(checks: readonly CheckResult[], { plan, faults, stopped }: Evidence): CheckResult[] {
+  const findGroup = (check: CheckResult): number => {
+    if (hasOnlyKnownFailures(check, plan.known, faults)) return HEADLINE_GROUP.knownFailure;
+    if (check.checker !== ASSERTIONS) return HEADLINE_GROUP.ordinary;
+    // A run with known failures does not stop at a broken invariant, so there the check's verdict tells.
+    const isBroken = plan.known === undefined ? stopped?.checker === ASSERTIONS : check.valid === false;
+    return isBroken ? HEADLINE_GROUP.brokenAssertion : HEADLINE_GROUP.ordinary;
+  };
+  return checks.toSorted((a, b) => findGroup(a) - findGroup(b) || rankCheck(a) - rankCheck(b));
+}
+
+/** Says what the plan requires and the run has not shown, with the remedy. Undefined if nothing is missing. */
+function describeUnmetRequirements(plan: Evidence['plan'], runEvidence: Shown): string | undefined {
+  // The checklist has no preconditions, because whether the run is complete is still being decided.
+  const { missing } = new Checklist(runRequirements(plan), []).add(runEvidence);
+  if (missing.length === 0) return undefined;
+  const remedy =
+    plan.scheduleFile === undefined
+      ? 'raise --time-limit, or name other faults in --nemesis'
+      : `change the faults in ${plan.scheduleFile}`;
+  return describeMissing(missing, remedy);
 }
 
 /**
- * Why the run tested nothing, or undefined if it tested something. A pass needs a tested claim that the target makes
- * under the run's faults. It also needs a deciding check of the target or its workload, because the standard checks
- * only show that the nodes were alive.
+ * Says why the run tested nothing, or returns undefined if it tested something. A pass needs a tested claim that the
+ * target makes under the run's faults. It also needs a deciding check of the target or its workload, because the
+ * standard checks only show that the nodes were alive. A target without claims, or without checkers, is exempt from the
+ * respective rule.
  *
- * @param targetCheckers the names of the checks of the target and its workload
+ * @param targetCheckerNames the checkers of the target and its workload, without the standard checkers
  */
 function explainNothingTested(
   { plan, checks, target }: Evidence,
   claims: readonly ClaimResult[],
-  targetCheckers: readonly string[],
+  targetCheckerNames: readonly string[],
 ): string | undefined {
   const { search } = findRunTraits(plan);
   if (search !== undefined) return checks.length > 0 ? undefined : search.words.noReport;
-  const hasClaim =
-    claims.length === 0 || claims.some(({ claimed, untested }) => claimed === 'yes' && !untested);
-  const ran = checks.filter(({ checker }) => targetCheckers.includes(checker));
-  if (hasClaim && (targetCheckers.length === 0 || ran.some(({ checker }) => decides(checker, claims))))
-    return undefined;
+  const testedClaims = claims.filter(({ untested }) => !untested);
+  const meetsClaimRule = claims.length === 0 || testedClaims.some(({ claimed }) => claimed === 'yes');
+  const targetChecks = checks.filter(({ checker }) => targetCheckerNames.includes(checker));
+  const meetsCheckRule =
+    targetCheckerNames.length === 0 || targetChecks.some(({ checker }) => decides(checker, claims));
+  if (meetsClaimRule && meetsCheckRule) return undefined;
+
+  // The rest looks for the most helpful reason.
   if (claims.some(lacksSuccess)) return `${NONE_SUCCEEDED}, so no claim was tested`;
-  const none = hasClaim ? "no check of the system's responses counts for the verdict" : 'no claim was tested';
-  if (claims.some(({ claimed, untested }) => claimed === 'no' && !untested)) {
-    const made = `the target makes ${hasClaim ? 'no such claim' : 'none'} under the faults ${plan.nemesis}`;
-    return `${none}, because ${made} (--claims all checks them anyway)`;
+  const lack = meetsClaimRule
+    ? "no check of the system's responses counts for the verdict"
+    : 'no claim was tested';
+  if (testedClaims.some(({ claimed }) => claimed === 'no')) {
+    const reason = `the target makes ${meetsClaimRule ? 'no such claim' : 'none'} under the faults ${plan.nemesis}`;
+    return `${lack}, because ${reason} (--claims all checks them anyway)`;
   }
-  const lacksDatabase = target.system === undefined && targetCheckers.includes(INVARIANTS);
-  if (lacksDatabase && ran.length === 0) return `${none}: ${NO_DATABASE}`;
-  const untested = claims.find(({ why }) => why !== undefined);
-  if (untested === undefined) return `${none}, because none of them applies to this history`;
-  return `${none}; "${untested.property}": ${untested.why}`;
+  const checksDatabaseOfProgram = target.system === undefined && targetCheckerNames.includes(INVARIANTS);
+  if (checksDatabaseOfProgram && targetChecks.length === 0) return `${lack}: ${NO_DATABASE}`;
+  const untestedClaim = claims.find(({ why }) => why !== undefined);
+  if (untestedClaim === undefined) return `${lack}, because none of them applies to this history`;
+  return `${lack}; "${untestedClaim.property}": ${untestedClaim.why}`;
 }
 
 /** A target that does not claim to recover violates no claim by staying down, but it does not pass either. */
@@ -276,90 +291,51 @@ function explainNoRecovery(
 }
 
 /**
- * One clause for each fault that no probe confirmed, since it may have done nothing, and for each whose healing no
- * probe saw, since it may have gone on. The fault of the progress phase is left to the progress checker.
+ * Returns one clause for each fault whose effect no probe has confirmed, since it may have done nothing, and for each
+ * fault whose healing no probe has confirmed, since it may have gone on.
  */
 function describeUnconfirmedFaults(faults: readonly FaultRecord[]): string[] {
   return faults.flatMap(({ family, kind, start, end, confirmed, masked, evidence, healed, healEvidence }) => {
-    const which = `the fault ${family}:${kind} at ${formatDuration(start / NANOS_PER_MS)}`;
-    if (!confirmed && masked !== true && family !== PROGRESS)
-      return [`${which} was injected, but no probe confirmed that it took effect: ${evidence}`];
+    const fault = `the fault ${family}:${kind} at ${formatDuration(start / NANOS_PER_MS)}`;
+    // Other faults have hidden a masked fault from every probe. The progress checker judges its own fault.
+    const needsConfirmation = masked !== true && family !== PROGRESS;
+    if (needsConfirmation && !confirmed)
+      return [`${fault} was injected, but no probe confirmed that it took effect: ${evidence}`];
     if (end !== undefined && !healed)
-      return [`${which} was healed, but no probe confirmed that its effect ended: ${healEvidence}`];
+      return [`${fault} was healed, but no probe confirmed that its effect ended: ${healEvidence}`];
     return [];
   });
 }
 
-/**
- * The problem when a run was stopped at a violation that the check of the whole history does not find. One of the two
- * checks is wrong, and a run that was cut short proves nothing.
- */
-function findUnconfirmedStop(
-  stopped: EarlyStop | undefined,
+/** Returns the failures of the harness, including a stop at a violation that the final check has not confirmed. */
+function listHarnessProblems(
+  { problems, stopped }: Evidence,
   checks: readonly CheckResult[],
-): Problem | undefined {
-  const check = checks.find(({ checker }) => checker === stopped?.checker);
-  if (stopped === undefined || check?.valid === false || (check && findClientBug(check))) return undefined;
-  const found = check === undefined ? 'was not run.' : `says: ${check.summary}`;
+): readonly Problem[] {
+  const unconfirmedStop = stopped && findUnconfirmedStop(stopped, checks);
+  if (unconfirmedStop === undefined) return problems;
+  // A stored run that is judged again has this problem already.
+  const isListed = problems.some(({ title }) => title === unconfirmedStop.title);
+  return isListed ? problems : [...problems, unconfirmedStop];
+}
+
+/**
+ * Returns a problem if the run was stopped at a violation that the check of the whole history does not find. One of the
+ * two checks is wrong then, and a run that was stopped early proves nothing.
+ */
+function findUnconfirmedStop(stopped: EarlyStop, checks: readonly CheckResult[]): Problem | undefined {
+  const check = checks.find(({ checker }) => checker === stopped.checker);
+  // The final check may also have found the violation, and blamed it on the user's client.
+  const isConfirmed = check !== undefined && (check.valid === false || findClientBug(check) !== undefined);
+  if (isConfirmed) return undefined;
+  const finalOutcome = check === undefined ? 'was not run.' : `says: ${check.summary}`;
+  // A broken invariant stops a run even without the flag.
   const remedy = stopped.checker === ASSERTIONS ? '' : ' Without --fail-fast the run continues to its end.';
   return {
     title: 'The run was stopped at a violation that was not confirmed',
     explanation:
       `At ${formatDuration(stopped.time / NANOS_PER_MS)} the live check reported that ${stopped.why}; ` +
-      `the check of the whole history ${found}${remedy}`,
+      `the check of the whole history ${finalOutcome}${remedy}`,
     operations: [stopped.operation],
   };
-}
-
-/**
- * The verdict in one or two sentences, the first line of every report: what was tested, which claim was kept or
- * broken, and under how many faults.
- */
-export function summarize(
-  plan: TestPlan,
-  results: Omit<RunResults, 'summary'>,
-  doubts: readonly string[] = [],
-): string {
-  const isBroken = plan.mistake !== undefined;
-  const variant = isBroken ? 'broken variant' : 'variant';
-  const name =
-    plan.variant === undefined ? plan.targetName : `${plan.targetName} (${variant} ${plan.variant})`;
-  const words = findRunTraits(plan).search?.words;
-  if (words !== undefined && results.valid !== 'unknown')
-    return `${results.valid ? words.passed : words.failed} in ${name}. ${results.checks[0].summary}`;
-  if (results.valid === true) return summarizePass(name, isBroken, results);
-  if (results.valid === 'unknown')
-    return `The verdict is unknown for ${name}: ${explainUnknown(results, doubts)}`;
-  const [first, ...others] = describeViolations(results);
-  const lead = `${name} ${first} ${describeFaultCount(results)}${describeEarlyStop(results)}.`;
-  const rest = others.map((other) => `It also ${other}.`);
-  return [lead, findDecidingCheck(results, false)?.summary, ...rest].filter(Boolean).join(' ');
-}
-
-/** The summary of a pass. For a broken variant it suggests other seeds, because the bug is still there. */
-function summarizePass(name: string, isBroken: boolean, results: Omit<RunResults, 'summary'>): string {
-  const kept = claimedProperties(results, true);
-  const properties = kept.length === 0 ? '' : ` (${kept.join(', ')})`;
-  const sentence = `${name} satisfied its claims${properties} ${describeFaultCount(results)}.`;
-  if (!isBroken) return sentence;
-  return `This run did not trigger the bug; different seeds may (--runs 10 --fail-fast). ${sentence}`;
-}
-
-function describeFaultCount({ faults }: Pick<RunResults, 'faults'>): string {
-  const confirmed = faults.filter((fault) => fault.confirmed).length;
-  if (faults.length === 0) return 'with no faults injected';
-  return `under ${confirmed} confirmed ${confirmed === 1 ? 'fault' : 'faults'}`;
-}
-
-function describeEarlyStop({ stopped }: Pick<RunResults, 'stopped'>): string {
-  return stopped === undefined ? '' : ` and was stopped after ${formatDuration(stopped.time / NANOS_PER_MS)}`;
-}
-
-function explainUnknown(results: Omit<RunResults, 'summary'>, doubts: readonly string[]): string {
-  const problem = results.harnessProblems.at(0);
-  if (problem !== undefined) return formatProblem(problem);
-  const unknownSummary = findDecidingCheck(results, 'unknown')?.summary;
-  if (unknownSummary !== undefined) return unknownSummary;
-  const more = doubts.length > 1 ? ` (and ${doubts.length - 1} more)` : '';
-  return `${doubts.at(0) ?? 'the checks do not say why'}${more}.`;
 }

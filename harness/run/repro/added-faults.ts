@@ -1,23 +1,47 @@
 /**
- * Shrinking does not only remove faults. It adds a delay that widens a race, and tries other kinds of a family. The
- * original run failed without those, so no report may call them its cause.
+ * Finds the faults that shrinking has added to a failing run. Shrinking mostly removes faults, but it also adds a delay
+ * that widens a race, and tries other kinds of a fault family. The original run failed without those faults, so no
+ * report may call them the cause of the failure.
+ *
+ * A fault has a family and a kind, written `kill:leader` or `statements:delay`.
  */
 import { type FaultPlan, plannedAim } from '../../cluster/fault.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 
-/** The kinds of the other families without an aim only choose nodes, as `kill:one` and `kill:leader` do. */
-const WITH_DISTINCT_KINDS = ['hunt', 'scenario', 'membership'];
+/**
+ * The families whose kinds do different things although they have no `aim` parameter. In other families without that
+ * parameter, the kind only chooses the nodes: `kill:one` is a simpler form of `kill:leader`.
+ */
+const FAMILIES_WITH_DISTINCT_KINDS = ['hunt', 'scenario', 'membership'];
 
-/** The faults of a shrunk run that are not simpler forms of the original ones, as `family:kind`. */
+/** Returns the faults of a shrunk run that are not simpler forms of any original fault, each as `family:kind`. */
 export function listAdded(shrunk: readonly ScheduledFault[], original: readonly ScheduledFault[]): string[] {
-  const added = shrunk.filter(({ plan }) => !original.some((own) => isFormOf(plan, own.plan)));
+  const isOriginal = (plan: FaultPlan): boolean => original.some((fault) => isSimplerForm(plan, fault.plan));
+  const added = shrunk.filter(({ plan }) => !isOriginal(plan));
   return [...new Set(added.map(({ plan }) => `${plan.family}:${plan.kind}`))];
 }
 
-function isFormOf(plan: FaultPlan, original: FaultPlan): boolean {
-  const kindMatters = plannedAim(plan) !== undefined || WITH_DISTINCT_KINDS.includes(plan.family);
-  if (plan.family !== original.family || (kindMatters && plan.kind !== original.kind)) return false;
-  // Most runs of an application have delays of their own, which shrinking only ever makes milder.
-  const [after, before] = [plan, original].map((one) => Object(one.parameters) as Record<string, number>);
-  return !(after['delayMs'] > 0 && ['delayMs', 'share'].some((field) => after[field] > before[field]));
+/** Whether the shrunk fault is the original fault, or a simplification of it. */
+function isSimplerForm(shrunk: FaultPlan, original: FaultPlan): boolean {
+  if (shrunk.family !== original.family) return false;
+  const kindMatters =
+    plannedAim(shrunk) !== undefined || FAMILIES_WITH_DISTINCT_KINDS.includes(shrunk.family);
+  if (kindMatters && shrunk.kind !== original.kind) return false;
+  return !isStrongerDelay(shrunk, original);
+}
+
+/**
+ * Whether the shrunk fault delays for longer than the original, or delays a larger share of the statements. Most runs
+ * of an application have delays of their own, which shrinking only makes milder. So a stronger delay was added.
+ */
+function isStrongerDelay(shrunk: FaultPlan, original: FaultPlan): boolean {
+  const after = readDelay(shrunk);
+  const before = readDelay(original);
+  return after.delayMs > 0 && (after.delayMs > before.delayMs || after.share > before.share);
+}
+
+/** A parameter that the fault lacks is NaN, so every comparison with it is false. */
+function readDelay({ parameters }: FaultPlan): { delayMs: number; share: number } {
+  const { delayMs = NaN, share = NaN } = Object(parameters) as { delayMs?: number; share?: number };
+  return { delayMs, share };
 }

@@ -1,28 +1,37 @@
 /**
- * A recipe is a repro for real clusters that lists no operations: its workload generates them. Some races need load,
- * and a list of thousands of operations repeats them no better, because their timing differs in every run.
+ * Repros of failures on real clusters. A repro stores a scenario (scenario.ts), which usually lists every operation. A
+ * *recipe* is a scenario without that list: its workload generates the operations again. Some races need load, and a
+ * list of thousands of operations repeats them no better than a recipe, because the timing differs in every run.
+ *
+ * For the same reason, such a repro fails only in some runs. So this file also computes how often it must be repeated.
  */
 import type { History } from '../../history/operation.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import type { Share } from './repro.ts';
-import { type Scenario, asItRan } from './scenario.ts';
+import { type Scenario, toRealReplay } from './scenario.ts';
 
-/** The longest list of operations that replaces a recipe. */
+/** A run with more operations than this is stored as a recipe. */
 export const LISTED_MAX = 1000;
-/** The accepted chance that all repetitions miss a bug, and the most repetitions. */
-const REPEATS = { miss: 0.05, most: 30 };
+/** The accepted chance that all repetitions of a repro pass although its bug is still there. */
+const ACCEPTED_MISS_CHANCE = 0.05;
+/** Real runs are slow, so a very rare failure gets only this many repetitions, at a higher chance of a miss. */
+const REPEATS_MAX = 30;
+const MS_PER_TENTH_SECOND = 100;
 
+/** Whether the scenario lists its operations, and few enough of them for a repro. */
 export function isShortList({ operations }: Scenario): boolean {
   return operations !== undefined && operations.length <= LISTED_MAX;
 }
 
-/** The repro of a real run: its operations if they are few, or if it had no generator. */
+/** Returns the scenario to store as the repro of a real run: a list of its operations if they are few, or a recipe. */
 export function asListOrRecipe(scenario: Scenario, history: History): Scenario {
-  const listed = asItRan(scenario, history);
-  return isShortList(listed) || (scenario.operations ?? scenario.steps) !== undefined ? listed : scenario;
+  const replay = toRealReplay(scenario, history);
+  // A scenario that came with a list, or whose steps choose the operations, has no plain generator to fall back on.
+  const canBeRecipe = scenario.operations === undefined && scenario.steps === undefined;
+  return canBeRecipe && !isShortList(replay) ? scenario : replay;
 }
 
-/** Undefined if the scenario lists its operations. */
+/** Returns the numbers by which reports describe a recipe. Undefined if the scenario lists its operations. */
 export function summarizeRecipe(scenario: Scenario): Recipe | undefined {
   const { operations, workload, concurrency: clients, rate = null, timeLimitMs, faults } = scenario;
   if (operations !== undefined) return undefined;
@@ -30,19 +39,24 @@ export function summarizeRecipe(scenario: Scenario): Recipe | undefined {
     workload,
     clients,
     rate,
-    seconds: Math.round(timeLimitMs / 100) / 10,
+    seconds: Math.round(timeLimitMs / MS_PER_TENTH_SECOND) / 10,
     faults: faults.length,
     ...(scenario.steps && { isInSteps: true }),
   };
 }
 
-/** The runs that all miss a failure only by this chance. A few measured runs never count as always, or as never. */
-export function countRunsToFail({ times, of }: Share, miss: number): number {
-  return Math.ceil(Math.log(miss) / Math.log(1 - (times + 0.5) / (of + 1)));
+/**
+ * Returns how many runs it takes until the chance that all of them pass is at most `missChance`. For example, a repro
+ * that failed in 3 of 10 runs needs 8 runs for a `missChance` of 0.05.
+ */
+export function countRunsToFail({ times: failures, of: runs }: Share, missChance: number): number {
+  // The extra half failure in one extra run keeps a few measured runs from counting as "always" or "never".
+  const failureChance = (failures + 0.5) / (runs + 1);
+  return Math.ceil(Math.log(missChance) / Math.log(1 - failureChance));
 }
 
-/** How often a repro must pass before its bug counts as fixed. */
-export function countRepeats(fails: Share | undefined, least: number): number {
-  if (fails === undefined) return least;
-  return Math.max(least, Math.min(REPEATS.most, countRunsToFail(fails, REPEATS.miss)));
+/** Returns how often a repro must pass before its bug counts as fixed. `failureRate` is undefined if not measured. */
+export function countRepeats(failureRate: Share | undefined, repeatsMin: number): number {
+  if (failureRate === undefined) return repeatsMin;
+  return Math.max(repeatsMin, Math.min(REPEATS_MAX, countRunsToFail(failureRate, ACCEPTED_MISS_CHANCE)));
 }

@@ -1,16 +1,15 @@
 /**
- * `repro.json`: a failure that another person can repeat, in one readable file with one operation or fault per line.
- * Beside that of a simulated run lies a mocha test that fails until the bug is mended.
+ * Reads and writes `repro.json`, the file from which `splitbrain replay` repeats a failure. It holds a scenario (the
+ * run's seed, faults and operations, see scenario.ts) and what is known about the failure. Users commit these files as
+ * regressions, so the text is laid out for reading and diffing, with one operation or fault per line, and the files of
+ * all earlier releases must stay readable.
  */
-import module from 'node:module';
-import { basename, dirname, join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { readJson } from '../../base/files/json-file.ts';
 import { defined } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
-import { printable } from '../../base/words.ts';
 import { decodeFinding, encodeRelated, type KeptFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { isPath } from '../target/load-target.ts';
@@ -22,52 +21,64 @@ import type { Failure } from '../../store/results.ts';
 import { relatedNamesShape } from '../../store/shapes.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { RUN_FILES } from '../../store/directory.ts';
+import { writeMochaFile } from './mocha-file.ts';
 import { parseScenario, type Scenario } from './scenario.ts';
 
-const REPRO_FILE = RUN_FILES.repro;
-/** The command that repeats the file in the working directory. */
-const REPEAT = `npx splitbrain replay ${REPRO_FILE}`;
+/** The command that repeats the repro in the working directory. */
+const REPLAY_COMMAND = `npx splitbrain replay ${RUN_FILES.repro}`;
 
-/** Raise this when an older version could not read the file. Files of all versions must stay readable. */
-const VERSION = 1;
+/** Raise this when an older release could not read the file. */
+const FORMAT_VERSION = 1;
 
-/** A number of failures, and the number of runs in which they were counted. */
+/** How often a repro has failed: in `times` out of `of` runs. The field names are stored in the file. */
 export interface Share {
   readonly times: number;
   readonly of: number;
 }
 
+/** The content of a `repro.json`. `shrunk` summarises the shrinking that has produced it, if any. */
 export interface Repro extends Pick<RunRepro, 'shrunk'> {
   readonly scenario: Scenario;
+  /** The check that the scenario fails. */
   readonly failure: Failure;
-  /** Where it is repeated. Default: the simulator for a node program, and its usual runtime for another system. */
+  /** The runtime to repeat the run on. Default: the simulator for a node program, or else the system's usual one. */
   readonly runtime?: string | undefined;
-  /** How often it failed on fresh clusters of that runtime. */
+  /** How often the scenario has failed on fresh clusters of that runtime. Absent if that was not measured. */
   readonly fails?: Share;
-  /**
-   * The event after which nearly all reruns fail: its node, nanoseconds since the start of the test, and how many
-   * events of that node precede it in the same nanosecond. Older files may have `isAnswer`: the events are then the
-   * node's responses as they reach their clients.
-   */
+  /** The event after which the failure is certain: nearly all reruns from there fail. The debugger stops at it. */
   readonly certain?: {
     readonly node: string;
+    /** Nanoseconds since the start of the test. */
     readonly time: number;
+    /** How many events of the node precede this event in the same nanosecond. */
     readonly tied?: number;
+    /** Only in older files. If true, the events are the node's responses as they reach their clients. */
     readonly isAnswer?: boolean;
-    /** In an application: the line that sends the deciding statement. */
+    /** In an application: the line of code that sends the deciding statement. */
     readonly line?: number;
   };
-  /** Of a search. The file has their requests in `findings`, and the rest in `details`, both by name. */
+  /**
+   * The distinct failures that a search for races has found. The file stores the requests of each under `findings`, and
+   * its other fields under `details`, both keyed by the finding's name.
+   */
   readonly findings?: readonly KeptFinding[] | undefined;
-  /** In a regression: the name of its failure, and the requirements that the failing run met. */
+  /**
+   * Present if `splitbrain keep` has made the repro a regression. It has the name of the failure, and the requirements
+   * (checks/requirements.ts) that the failing run met.
+   */
   readonly kept?: { readonly failure: string; readonly met?: readonly string[] };
+  /** The versions that have written the file. */
   readonly versions: { readonly splitbrain: string; readonly node: string };
 }
 
-/** A repro before it is written, which adds the versions. */
+/** A repro as a caller provides it. `prepareRepro` completes it. */
 export type KeptRepro = Omit<Repro, 'versions'>;
 
-const shape = z.looseObject({
+/** A finding is about one request, or about a pair of requests. */
+const REQUESTS_PER_FINDING_MAX = 2;
+
+/** The schema of the file. `parseScenario` validates the scenario. */
+const fileShape = z.looseObject({
   splitbrainRepro: z.number(),
   failure: z.object({ checker: z.string(), summary: z.string() }),
   versions: z.object({ splitbrain: z.string(), node: z.string() }),
@@ -107,8 +118,8 @@ const shape = z.looseObject({
     })
     .optional(),
   findings: z
-    .record(z.string(), z.array(z.string()).max(2))
-    .refine((all) => Object.keys(all).length > 0, 'expected at least one finding')
+    .record(z.string(), z.array(z.string()).max(REQUESTS_PER_FINDING_MAX))
+    .refine((findings) => Object.keys(findings).length > 0, 'expected at least one finding')
     .optional(),
   details: z
     .record(z.string(), relatedNamesShape.extend({ tables: z.array(z.string()).optional() }))
@@ -117,54 +128,49 @@ const shape = z.looseObject({
   scenario: z.unknown(),
 });
 
-/** The `runtime` in the repro of a simulated run. */
+/** Returns the `runtime` for the repro of a simulated run: undefined if the simulator is the target's default. */
 export function nameSimulator(target: Target): Repro['runtime'] {
   return findKind(target).prefersSimulator ? undefined : 'sim';
 }
 
-export function reproFor(directory: string, { scenario, ...found }: KeptRepro): Repro {
-  // Relative to the file, so that both can be moved and committed with the project.
+/** Completes a repro for a file in `directory`: adds the versions, and makes the target's path relative. */
+export function reproFor(directory: string, { scenario, ...otherFields }: KeptRepro): Repro {
+  // With a path relative to the file, both the file and the target can be moved and committed with the project.
   const target = isPath(scenario.target) ? targetFrom(directory, resolve(scenario.target)) : scenario.target;
   const versions = { splitbrain: version(), node: process.versions.node };
-  return { ...found, versions, scenario: { ...scenario, target } };
+  return { ...otherFields, versions, scenario: { ...scenario, target } };
 }
 
-/** Writes `repro.json` into the directory, with a test if it is simulated; returns the path of the first. */
-export function writeRepro(directory: string, found: KeptRepro): string {
-  const home = resolve(directory);
-  const repro = reproFor(home, found);
-  const file = join(home, REPRO_FILE);
-  writeRunFile(home, REPRO_FILE, reproText(repro));
-  if ((repro.runtime ?? 'sim') !== 'sim') return file;
-  const test = testNameBeside(file);
-  writeRunFile(home, test, testText(repro, test));
-  return file;
+/** Writes `repro.json` into the directory, and returns its path. A simulated repro also gets a mocha test. */
+export function writeRepro(directory: string, draft: KeptRepro): string {
+  const absoluteDirectory = resolve(directory);
+  const repro = reproFor(absoluteDirectory, draft);
+  writeRunFile(absoluteDirectory, RUN_FILES.repro, reproText(repro));
+  const { scenario, failure, versions, runtime } = repro;
+  if (runtime === undefined || runtime === 'sim')
+    writeMochaFile(absoluteDirectory, {
+      scenario,
+      failure,
+      splitbrainVersion: versions.splitbrain,
+      replayCommand: REPLAY_COMMAND,
+      isNodeProgram: runtime === undefined,
+    });
+  return join(absoluteDirectory, RUN_FILES.repro);
 }
 
-/**
- * Name of the test beside a `repro.json`. The test is an ES module. Where the nearest package.json does not say
- * `"type": "module"`, as after `npm init`, Node.js needs the extension `.mts` to know that.
- */
-function testNameBeside(file: string): string {
-  const manifest = module.findPackageJSON(pathToFileURL(file));
-  const { type } = (manifest === undefined ? {} : readJson(manifest)) as { readonly type?: unknown };
-  return type === 'module' ? 'repro.test.ts' : 'repro.test.mts';
-}
-
-/** Reads the file, with a target's path made absolute. Throws a UsageError that names the file and the field. */
+/** Reads the file, and makes the target's path absolute. Throws a UsageError that names the file and the field. */
 export function readRepro(file: string): Repro {
-  const value = readJson(file);
-  const { data, error } = shape.safeParse(value);
+  const { data, error } = fileShape.safeParse(readJson(file));
   if (data === undefined) {
     const [issue] = error.issues;
     throw new UsageError(
-      `${file}: ${issue.path.join('.')}: ${issue.message}; expected a ${REPRO_FILE} written by splitbrain ` +
+      `${file}: ${issue.path.join('.')}: ${issue.message}; expected a ${RUN_FILES.repro} written by splitbrain ` +
         'explore or splitbrain shrink',
     );
   }
-  if (data.splitbrainRepro !== VERSION) {
+  if (data.splitbrainRepro !== FORMAT_VERSION) {
     throw new UsageError(
-      `${file}: splitbrainRepro: this splitbrain reads format version ${VERSION}, but the file has version ` +
+      `${file}: splitbrainRepro: this splitbrain reads format version ${FORMAT_VERSION}, but the file has version ` +
         `${data.splitbrainRepro}; use splitbrain ${data.versions.splitbrain}, which wrote it`,
     );
   }
@@ -177,30 +183,35 @@ export function readRepro(file: string): Repro {
       requests,
       tables: details?.[name]?.tables,
     }));
-  // A regression is committed beside its target, so another file of that name must not stand in.
-  const locate =
-    kept === undefined ? locateReproTarget : (path: string, home: string): string => resolve(home, path);
+  // A regression is committed beside its target, so a file of the same name elsewhere must not take the target's place.
+  const locateTargetFile = (): string =>
+    kept === undefined ? locateReproTarget(target, dirname(file)) : resolve(dirname(file), target);
   return {
-    scenario: { target: isPath(target) ? locate(target, dirname(file)) : target, ...scenario },
+    scenario: { target: isPath(target) ? locateTargetFile() : target, ...scenario },
     failure: { kind: data.failure.checker, summary: data.failure.summary },
     versions: data.versions,
     ...defined({ runtime, fails, certain, findings, kept, shrunk }),
   };
 }
 
-export function repeatOn(runtime = 'sim'): string {
-  return runtime === 'sim' ? REPEAT : `${REPEAT} --runtime ${runtime}`;
+/** Returns the command that repeats the repro in the working directory on this runtime. */
+export function formatReplayCommand(runtime = 'sim'): string {
+  return runtime === 'sim' ? REPLAY_COMMAND : `${REPLAY_COMMAND} --runtime ${runtime}`;
 }
 
-export function reproText(repro: Repro, command = repeatOn(repro.runtime)): string {
+/**
+ * Returns the text of a `repro.json`: JSON with one line for each field, and one line for each fault and operation.
+ *
+ * @param command stored as `repeat`, to tell a person who opens the file how to run it
+ */
+export function reproText(repro: Repro, command = formatReplayCommand(repro.runtime)): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
-  const byName = (pick: (finding: KeptFinding) => unknown): object | undefined =>
+  const mapFindingsByName = (pick: (finding: KeptFinding) => unknown): object | undefined =>
     repro.findings &&
     Object.fromEntries(repro.findings.map((finding) => [formatName(finding.key), pick(finding)]));
-  const findings = byName(({ requests }) => requests);
-  const details = byName((finding) => ({ tables: finding.tables, ...encodeRelated(finding) }));
-  const { operations, faults, ...rest } = scenario;
-  const about = defined({
+  const findings = mapFindingsByName(({ requests }) => requests);
+  const details = mapFindingsByName((finding) => ({ tables: finding.tables, ...encodeRelated(finding) }));
+  const metadata = defined({
     repeat: command,
     runtime,
     shrunk,
@@ -211,56 +222,30 @@ export function reproText(repro: Repro, command = repeatOn(repro.runtime)): stri
     kept,
     versions,
   });
-  const lists = operations === undefined ? { faults } : { faults, operations };
   return [
     '{',
-    `  "splitbrainRepro": ${VERSION},`,
+    `  "splitbrainRepro": ${FORMAT_VERSION},`,
     `  "failure": ${JSON.stringify({ checker: failure.kind, summary: failure.summary })},`,
-    ...Object.entries(about).map(([name, value]) => `  "${name}": ${JSON.stringify(value)},`),
+    ...Object.entries(metadata).map(([name, value]) => `  "${name}": ${JSON.stringify(value)},`),
     '  "scenario": {',
-    [...Object.entries(rest).flatMap(field), ...Object.entries(lists).map(list)].join(',\n'),
+    formatScenarioFields(scenario).join(',\n'),
     '  }',
     '}',
     '',
   ].join('\n');
 }
 
-function field([name, value]: [string, unknown]): string[] {
-  return value === undefined ? [] : [`    "${name}": ${JSON.stringify(value)}`];
+/** Returns the text of each field of the scenario. The two long lists come last. */
+function formatScenarioFields({ operations, faults, ...shortFields }: Scenario): string[] {
+  return [
+    ...Object.entries(defined(shortFields)).map(([name, value]) => `    "${name}": ${JSON.stringify(value)}`),
+    formatListField('faults', faults),
+    ...(operations === undefined ? [] : [formatListField('operations', operations)]),
+  ];
 }
 
-function list([name, items]: [string, readonly unknown[]]): string {
+function formatListField(name: string, items: readonly unknown[]): string {
   if (items.length === 0) return `    "${name}": []`;
   const lines = items.map((item) => `      ${JSON.stringify(item)}`);
   return `    "${name}": [\n${lines.join(',\n')}\n    ]`;
-}
-
-function testText({ scenario, failure, versions, runtime }: Repro, name: string): string {
-  // Only an application names its runtime, and its runs cost far more.
-  const timeout = runtime === undefined ? '60_000' : '600_000';
-  const variant = scenario.variant === undefined ? '' : `, variant ${scenario.variant}`;
-  const target = isPath(scenario.target) ? basename(scenario.target) : scenario.target;
-  return `/**
- * Fails until this bug is fixed: ${commented(failure.summary)}
- * Found by splitbrain ${versions.splitbrain}.
- * Run it with \`npx mocha ${name}\`; \`${REPEAT}\` shows more.
- */
-import { assertMended } from 'splitbrain/explore';
-
-describe(${quoted(`${target}${variant}`)}, function () {
-  this.timeout(${timeout});
-
-  it(${quoted(`should pass the checker "${failure.kind}" in the run of ${REPRO_FILE}`)}, async () => {
-    await assertMended(new URL(${quoted(`./${REPRO_FILE}`)}, import.meta.url));
-  });
-});
-`;
-}
-
-function commented(text: string): string {
-  return printable(text.replaceAll(/\s+/g, ' ')).replaceAll('*/', '* /');
-}
-
-function quoted(text: string): string {
-  return `'${text.replaceAll('\\', '\\\\').replaceAll("'", "\\'").replaceAll('\n', ' ')}'`;
 }

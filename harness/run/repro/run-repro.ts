@@ -1,6 +1,7 @@
 /**
- * The repro that a failing run hands to its reports, so that the page alone is enough to repeat the failure. It is the
- * `repro.json` in the run's directory, which shrinking leaves, or else the whole run as a scenario.
+ * Gives the reports of a failing run a repro to embed: the text of a `repro.json` (repro.ts), so that the report's page
+ * alone is enough to repeat the failure. If shrinking has left a `repro.json` in the run's directory, that file is
+ * used. Otherwise the repro describes the complete run.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,72 +11,87 @@ import type { History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { targetFrom } from '../checkout.ts';
 import type { RunOutline } from '../../store/load.ts';
-import type { RunRecord } from '../../store/reporter.ts';
+import type { RunRecord, RunRepro } from '../../store/reporter.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { familyInLabel } from '../../store/fault-record.ts';
 import { listAdded } from './added-faults.ts';
-import { type Repro, readRepro, repeatOn, reproText } from './repro.ts';
+import { type Repro, readRepro, formatReplayCommand, reproText } from './repro.ts';
 import { toScenario } from './scenario.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
-const ENTRIES_MAX = 10_000;
+const HISTORY_ENTRIES_MAX = 10_000;
 
-/** The repro as part of a run's record. Empty if the run did not fail, or if its plan lacks the faults. */
+type JudgedRun = Pick<RunRecord, 'plan' | 'results'>;
+
+/** Returns the field `repro` of a run's record. It is absent if the run did not fail, or if its plan is malformed. */
 export function loadRunRepro(
   directory: string,
-  { plan, results, history }: Pick<RunRecord, 'plan' | 'results'> & { readonly history?: History },
+  { plan, results, history }: JudgedRun & { readonly history?: History },
 ): Pick<RunRecord, 'repro'> {
   const failure = findDecidingCheck(results, false);
   if (failure === undefined) return {};
-  const beside = storedRepro(directory);
-  // Shrinking in the simulator may find another failure than this run's. Ignore such a repro.
-  const stored = beside?.failure.kind === failure.kind ? beside : undefined;
-  const short = history !== undefined && history.length <= ENTRIES_MAX ? history : undefined;
-  const scenario = stored?.scenario ?? unlessMalformed(() => toScenario(plan, RUN_FILES.plan, short));
+  const reproOnDisk = storedRepro(directory);
+  // Shrinking in the simulator may find another failure than this run's. Such a repro is ignored.
+  const stored = reproOnDisk?.failure.kind === failure.kind ? reproOnDisk : undefined;
+  const shortHistory = history !== undefined && history.length <= HISTORY_ENTRIES_MAX ? history : undefined;
+  const scenario = stored?.scenario ?? unlessMalformed(() => toScenario(plan, RUN_FILES.plan, shortHistory));
   if (scenario === undefined) return {};
-  const target = targetFrom(plan.cwd ?? process.cwd(), plan.target);
-  // Without its runtime, a simulated application would be repeated on processes.
-  const whole = {
+
+  const metadata = stored ?? {
     failure,
     versions: plan.versions,
+    // Without its runtime, a simulated application would be repeated on real processes.
     runtime: plan.runtime === 'sim' ? plan.runtime : undefined,
   };
-  const text = reproText({ ...(stored ?? whole), scenario: { ...scenario, target } });
-  const command = repeatOn((stored ?? plan).runtime);
-  const added = stored?.shrunk && unlessMalformed(() => findAdded(stored, { plan, results }));
-  // Older releases list a progress check that was planned, even if it took no node away.
-  const lacksRemoval = results.diagnosis?.faults.every(({ family }) => family !== PROGRESS) === true;
-  const shrunk = stored?.shrunk && {
-    ...stored.shrunk,
-    faults: stored.shrunk.faults.filter((label) => !lacksRemoval || familyInLabel(label) !== PROGRESS),
-    ...(added !== undefined && added.length > 0 && { added }),
-  };
+  const target = targetFrom(plan.cwd ?? process.cwd(), plan.target);
+  const text = reproText({ ...metadata, scenario: { ...scenario, target } });
+  const command = formatReplayCommand((stored ?? plan).runtime);
+  const shrunk = stored && summarizeShrinking(stored, { plan, results });
   return { repro: { text, command, ...defined({ shrunk, fails: stored?.fails }) } };
 }
 
-/** A run may stop at its failure, so only the families that occurred count. No schedule has the progress check. */
-function findAdded({ scenario, shrunk }: Repro, run: Pick<RunRecord, 'plan' | 'results'>): string[] {
-  const before = new Set(run.results.faults.map(({ family }) => family));
-  const after = new Set(shrunk?.faults.map(familyInLabel));
-  const added = listAdded(
-    scenario.faults.filter(({ plan }) => after.has(plan.family)),
-    toScenario(run.plan, RUN_FILES.plan).faults.filter(({ plan }) => before.has(plan.family)),
-  );
-  return shrunk?.finished && after.has(PROGRESS) && !before.has(PROGRESS) ? [...added, PROGRESS] : added;
+/**
+ * Returns the repro's summary of its shrinking, with the faults that shrinking has added. Undefined if the repro was
+ * not shrunk. The summary lists the progress check (`PROGRESS`) as a fault, because that check takes nodes away.
+ */
+function summarizeShrinking(repro: Repro, run: JudgedRun): RunRepro['shrunk'] {
+  const { shrunk } = repro;
+  if (shrunk === undefined) return undefined;
+  const added = unlessMalformed(() => findAddedFaults(repro, run)) ?? [];
+  // Older releases list a progress check that was planned, even if it took no node away.
+  const tookNoNodeAway = run.results.diagnosis?.faults.every(({ family }) => family !== PROGRESS) === true;
+  const faults = shrunk.faults.filter((label) => !tookNoNodeAway || familyInLabel(label) !== PROGRESS);
+  return { ...shrunk, faults, ...(added.length > 0 && { added }) };
 }
 
+/** Returns the faults of the shrunk repro that the original run did not have (added-faults.ts). */
+function findAddedFaults({ scenario, shrunk }: Repro, original: JudgedRun): string[] {
+  // A run may stop at its failure, before its last scheduled faults. So only the families that occurred count.
+  const originalFamilies = new Set(original.results.faults.map(({ family }) => family));
+  const shrunkFamilies = new Set(shrunk?.faults.map(familyInLabel));
+  const added = listAdded(
+    scenario.faults.filter(({ plan }) => shrunkFamilies.has(plan.family)),
+    toScenario(original.plan, RUN_FILES.plan).faults.filter(({ plan }) => originalFamilies.has(plan.family)),
+  );
+  // The progress check is in no schedule, so it is compared separately.
+  const isProgressCheckNew = shrunkFamilies.has(PROGRESS) && !originalFamilies.has(PROGRESS);
+  return shrunk?.finished && isProgressCheckNew ? [...added, PROGRESS] : added;
+}
+
+/** Adds the repro to a run that was loaded from its directory. A run without results stays as it is. */
 export function withRepro<Run extends RunOutline>(run: Run): Run & Pick<RunRecord, 'repro'> {
   const { directory, results } = run;
   return results === undefined ? run : { ...run, ...loadRunRepro(directory, { ...run, results }) };
 }
 
+/** Reads the `repro.json` in a run's directory. Undefined if the file is missing or malformed. */
 export function storedRepro(directory: string): Repro | undefined {
   const file = join(directory, RUN_FILES.repro);
   return existsSync(file) ? unlessMalformed(() => readRepro(file)) : undefined;
 }
 
-/** A malformed file must not prevent the report. `splitbrain replay` names its mistake. */
+/** Returns undefined for a malformed file, which must not prevent the report. `splitbrain replay` shows the error. */
 function unlessMalformed<T>(read: () => T): T | undefined {
   try {
     return read();

@@ -1,6 +1,16 @@
 /**
- * A scenario holds everything that a simulated run depends on, as plain data. The same scenario gives the same run,
- * byte for byte. A search draws scenarios, shrinking simplifies one, and `repro.json` stores one.
+ * A scenario holds everything that a run depends on, as plain data. In the simulator, the same scenario gives the same
+ * run, byte for byte. A search generates scenarios, shrinking simplifies one, and `repro.json` stores one. This file
+ * defines and validates scenarios, converts between them and stored plans, and derives them from recorded runs.
+ *
+ * Operations and faults are not always fixed in advance:
+ *
+ * - Without `operations`, the workload's generator produces the operations.
+ * - With `steps`, the run injects a fault, waits until some node serves, sends a few operations, and repeats that. It
+ *   chooses the times and nodes of its faults as it goes.
+ * - A run may pause its faults to wait for a failover or for the system's recovery, which moves all later faults.
+ *
+ * `withRecordedOperations` replaces all these choices with what a run has really done.
  */
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
@@ -32,23 +42,23 @@ export interface Scenario extends RunFields {
   readonly operations?: readonly ScheduledOperation[];
   /** Whether the workload's final operations run after the faults are healed. */
   readonly final: boolean;
-  /** The time within which a healthy majority must make progress after the faults. 0 disables this check. */
+  /** The time nestedPath which a healthy majority must make progress after the faults. 0 disables this check. */
   readonly progressLimitMs: number;
 }
 
-/** The fields that the options fix for all runs of a plan. */
+/** The fields that the user's options fix for all runs of a command. The other fields may differ from run to run. */
 export type FixedFields = Omit<
   Scenario,
   'workload' | 'seed' | 'nodes' | 'concurrency' | 'settings' | 'faults'
 >;
 
-/** The faults as the user asked for them. A scenario only lists the ones that its seed has picked. */
+/** The faults as the user asked for them. A scenario lists only the faults that its seed has picked. */
 export type RequestedFaults = Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'requires'>;
 
-const ms = z.number().min(0);
+const milliseconds = z.number().min(0);
 const json = z.json();
 
-const shape = z.strictObject({
+const scenarioShape = z.strictObject({
   ...runFieldShapes,
   nodes: runFieldShapes.nodes
     .min(1)
@@ -61,8 +71,8 @@ const shape = z.strictObject({
   concurrency: runFieldShapes.concurrency.max(...atMost(LIMITS.clients)),
   rate: z.number().positive().exactOptional(),
   rules: runnableRulesShape.exactOptional(),
-  timeLimitMs: ms.max(...atMost(LIMITS.duration)),
-  operationTimeoutMs: ms,
+  timeLimitMs: milliseconds.max(...atMost(LIMITS.duration)),
+  operationTimeoutMs: milliseconds,
   settings: z.custom<JsonObject>(
     (value) => typeof value === 'object' && value !== null,
     'expected an object',
@@ -70,8 +80,8 @@ const shape = z.strictObject({
   faults: z.array(
     z.strictObject({
       id: z.int(),
-      start: ms,
-      end: ms,
+      start: milliseconds,
+      end: milliseconds,
       trigger: triggerShape.exactOptional(),
       until: untilShape.exactOptional(),
       standIn: z.int().min(0).exactOptional(),
@@ -83,7 +93,7 @@ const shape = z.strictObject({
   operations: z
     .array(
       z.strictObject({
-        at: ms,
+        at: milliseconds,
         thread: z.int().min(0),
         f: z.string(),
         value: json,
@@ -93,24 +103,24 @@ const shape = z.strictObject({
     )
     .exactOptional(),
   final: z.boolean(),
-  progressLimitMs: ms,
+  progressLimitMs: milliseconds,
 } satisfies FieldShapes<Omit<Scenario, 'settings'> & { settings: JsonObject }>);
 
 /**
- * Parses a value that was read from this file. Throws a UsageError that names the file and the field.
+ * Validates a value that was read from `file`. Throws a UsageError that names the file and the field.
  *
- * @param called names that the file uses for fields, where they differ from those here
+ * @param namesInFile what the file calls a field of the scenario, where that differs: `{ faults: 'schedule' }`
  */
 export function parseScenario(
   value: unknown,
   file: string,
-  called: Readonly<Record<string, string>> = {},
+  namesInFile: Readonly<Record<string, string>> = {},
 ): Scenario {
-  const result = shape.safeParse(value);
+  const result = scenarioShape.safeParse(value);
   if (!result.success) {
     const [issue] = result.error.issues;
-    const [field = '', ...within] = issue.path.map(String);
-    const path = [called[field] ?? field, ...within].join('.');
+    const [field = '', ...nestedPath] = issue.path.map(String);
+    const path = [namesInFile[field] ?? field, ...nestedPath].join('.');
     const where = path === '' ? file : `${file}: ${path}`;
     throw new UsageError(`${where}: ${issue.message}`);
   }
@@ -118,20 +128,20 @@ export function parseScenario(
 }
 
 export function isScenario(value: unknown): boolean {
-  return shape.safeParse(value).success;
+  return scenarioShape.safeParse(value).success;
 }
 
-/** The test plan of a scenario, for reports and for other runtimes than the simulator. */
+/** Converts a scenario to a test plan, which reports and runtimes read. `identity` has what a scenario lacks. */
 export function toTestPlan(
   scenario: Scenario,
-  about: Pick<TestPlan, 'runId' | 'targetName' | 'runtime' | 'started' | 'command' | 'versions'> &
+  identity: Pick<TestPlan, 'runId' | 'targetName' | 'runtime' | 'started' | 'command' | 'versions'> &
     Partial<Pick<TestPlan, 'mistake' | 'invocation'>>,
 ): TestPlan {
-  const { faults, settings, operations: _operations, final: _final, ...same } = scenario;
+  const { faults, settings, operations: _operations, final: _final, ...sharedFields } = scenario;
   const families = [...new Set(faults.map(({ plan }) => plan.family))];
   return {
-    ...same,
-    ...about,
+    ...sharedFields,
+    ...identity,
     nemesis: families.length === 0 ? 'none' : families.join(','),
     // The faults are given one by one, so there is no mean interval.
     intervalMs: 0,
@@ -144,129 +154,168 @@ type StoredPlan = Omit<TestPlan, 'runId' | 'started' | 'command'> &
   Partial<Pick<Scenario, 'operations' | 'final'> & { schedule: Scenario['faults'] }>;
 
 /**
- * A stored plan as a scenario. A simulated run generates the same operations again; other runs take them from their
- * history, if it is given. Throws like `parseScenario`.
+ * Converts a stored plan to the scenario that repeats its run. A simulated run generates the same operations again.
+ * A real run does not, so its operations are taken from `history`, if that is given. Throws like `parseScenario`.
  */
 export function toScenario(plan: StoredPlan, file: string, history?: History): Scenario {
-  const simulated = plan.runtime === 'sim';
+  const isSimulated = plan.runtime === 'sim';
   const { schedule, final = true, progressLimitMs = 0, operations } = plan;
   if (schedule === undefined)
     throw new UsageError(
       `${file}: schedule: is missing, so the run's faults cannot be repeated; run the test again`,
     );
-  const fields = Object.entries<unknown>({
+  const scenarioFields = Object.entries<unknown>({
     ...plan,
     rate: operations === undefined ? plan.rate : undefined,
-    settings: simulated ? (plan.settings ?? {}) : {},
+    settings: isSimulated ? (plan.settings ?? {}) : {},
     faults: schedule,
     final,
     progressLimitMs,
-  }).filter(([field, value]) => Object.hasOwn(shape.shape, field) && value !== undefined);
-  const scenario = parseScenario(Object.fromEntries(fields), file, { faults: 'schedule' });
-  return simulated || history === undefined ? scenario : asItRan(scenario, history);
+  }).filter(([field, value]) => Object.hasOwn(scenarioShape.shape, field) && value !== undefined);
+  const scenario = parseScenario(Object.fromEntries(scenarioFields), file, { faults: 'schedule' });
+  return isSimulated || history === undefined ? scenario : toRealReplay(scenario, history);
 }
 
-/** The scenario that repeats a run on real nodes. */
-export function asItRan(scenario: Scenario, history: History): Scenario {
+/** Returns the scenario that best repeats a run on real nodes, given the history of that run. */
+export function toRealReplay(scenario: Scenario, history: History): Scenario {
   if (!findRunTraits(scenario).hasClients) return scenario;
   // Listed operations and faults would name the leaders of this run, but steps follow any leader.
   if (scenario.steps !== undefined) return withoutFaultsAfter(Infinity, scenario, history);
-  // A run that never recovered keeps its generator: recorded operations cannot go on until the system recovers.
-  const isStuck = waitsIn(history).some(({ value }) => value.stuck !== undefined);
-  return isStuck ? scenario : asRecorded(scenario, history);
+  // A run that never recovered keeps its generator, because a list would end before the wait for recovery does.
+  const hasNeverRecovered = waitsIn(history).some(({ value }) => value.stuck !== undefined);
+  return hasNeverRecovered ? scenario : asRecorded(scenario, history);
 }
 
 /**
- * The scenario with only the faults that had begun at that time of its run. A run in steps then takes all its steps.
+ * Returns the scenario with only the faults that had begun by `timeNs` in the history. With `Infinity`, it drops only
+ * the faults that never began. A scenario in steps is made to take every step that remains.
  */
 export function withoutFaultsAfter(timeNs: number, scenario: Scenario, history: History): Scenario {
-  const begun = new Set(faultSpans(history).flatMap(({ id, start }) => (start <= timeNs ? id : [])));
-  const faults = scenario.faults.filter(({ id }) => begun.has(id));
+  const begunIds = new Set(faultSpans(history).flatMap(({ id, start }) => (start <= timeNs ? id : [])));
+  const faults = scenario.faults.filter(({ id }) => begunIds.has(id));
   const { steps } = scenario;
   return { ...scenario, faults, ...(steps && { steps: { ...steps, stepsMin: groupSteps(faults).length } }) };
 }
 
-/** The scenario without the fields that only shape generated operations. The habits that concern requests stay. */
-export function withoutGenerator({ rate: _rate, habits, ...rest }: Scenario): Scenario {
-  if (habits === undefined) return rest;
-  const { contention: _contention, keyLife: _life, mixMs: _mix, bursts: _bursts, ...kept } = habits;
-  return (kept.crowd ?? kept.impatience ?? kept.patienceMs) === undefined ? rest : { ...rest, habits: kept };
+/**
+ * Returns the scenario without the fields that only shape generated operations. Of the clients' `habits` (unusual
+ * behaviours), those that affect how a request is sent remain, because they also apply to listed operations.
+ */
+export function withoutGenerator({ rate: _rate, habits, ...scenario }: Scenario): Scenario {
+  if (habits === undefined) return scenario;
+  const {
+    contention: _contention,
+    keyLife: _keyLife,
+    mixMs: _mixMs,
+    bursts: _bursts,
+    ...requestHabits
+  } = habits;
+  const { crowd, impatience, patienceMs } = requestHabits;
+  const hasRequestHabits = [crowd, impatience, patienceMs].some((habit) => habit !== undefined);
+  return hasRequestHabits ? { ...scenario, habits: requestHabits } : scenario;
 }
 
-/** Whether the scenario lists operations with their nodes, as that of a recorded run in steps does. */
+/** Whether the scenario's operations say which node they go to. That is so if it was recorded from a run in steps. */
 export function namesNodes({ operations = [] }: Scenario): boolean {
   return operations.some(({ node }) => node !== undefined);
 }
 
-export function withoutAudit({ audit: _audit, ...rest }: Scenario): Scenario {
-  return rest;
-}
-
-/** With any seed, the audit then does what it did in this run. */
-function withAuditAsItRan(scenario: Scenario, history: History): Scenario {
-  const { audit } = scenario;
-  const result = findAudit(history)?.value;
-  if (audit === undefined || result === undefined) return withoutAudit(scenario);
-  return { ...scenario, audit: { ...audit, removalShare: Number(result.hadRemoval) } };
-}
-
-/** A real nemesis can be this late without any wait. */
-const JITTER_NS = 100 * NANOS_PER_MS;
-
-/** How long the first fault has waited for the first response. A run that stops early has no other trace of that. */
-function findFirstDelayNs({ faults, stallMs }: Scenario, history: History): number {
-  const first = listRequestedFaults(history).at(0);
-  const planned = faults.find(({ id, trigger }) => id === first?.id && trigger === undefined);
-  if (stallMs === undefined || first === undefined || planned === undefined) return 0;
-  const delayNs = first.start - planned.start * NANOS_PER_MS;
-  return delayNs > JITTER_NS ? delayNs : 0;
-}
-
-/** The end of the clients' work in a run whose faults waited for events, if no wait for recovery marks it. */
-function findPacedEndNs({ recoveryLimitMs = 0 }: Scenario, history: History): number {
-  // A run that should have had such a wait was stopped early, so it has no final operations.
-  const last = history.findLast(({ f }) => recoveryLimitMs > 0 || f.startsWith('stop-'));
-  return (last?.time ?? 0) + 1;
+/** Removes the recovery audit, which tests at the end of a run that all that worked before the faults works again. */
+export function withoutAudit({ audit: _audit, ...scenario }: Scenario): Scenario {
+  return scenario;
 }
 
 /**
- * The scenario with its run's recorded operations in place of the workload's generator. If waits moved the faults and
- * the time limit, they get their actual times, so that the operations meet the same faults again.
+ * The seed decides whether the audit takes a minority of the nodes away. Returns a scenario in which the audit does
+ * what it did in the history, under any seed.
+ */
+function withRecordedAudit(scenario: Scenario, history: History): Scenario {
+  const { audit } = scenario;
+  const auditResult = findAudit(history)?.value;
+  if (audit === undefined || auditResult === undefined) return withoutAudit(scenario);
+  return { ...scenario, audit: { ...audit, removalShare: auditResult.hadRemoval ? 1 : 0 } };
+}
+
+/**
+ * Returns the scenario with the recorded operations of its run in place of the workload's generator. If waits have
+ * moved the faults and the time limit, both get their actual times, so that the operations meet the same faults again.
  */
 export function asRecorded(scenario: Scenario, history: History): Scenario {
+  // These fields let a run wait or choose, and the recorded times replace them.
   const {
-    stallMs: _stall,
-    toleratedMs: _tolerated,
+    stallMs: _stallMs,
+    toleratedMs: _toleratedMs,
     overtimes: _overtimes,
-    recoveryLimitMs: _limit,
-    awaitsInjections: _awaits,
-    steps,
-    ...rest
-  } = withoutGenerator(withAuditAsItRan(scenario, history));
+    recoveryLimitMs: _recoveryLimitMs,
+    awaitsInjections: _awaitsInjections,
+    steps: _steps,
+    ...fixed
+  } = withoutGenerator(withRecordedAudit(scenario, history));
   // No fault and no operation has had a part in a failed start.
   if (findFailedStart(history) !== undefined)
-    return { ...rest, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
-  const last = waitsIn(history).at(-1);
-  const delayNs = findFirstDelayNs(scenario, history);
-  const isPaced =
-    steps !== undefined ||
-    scenario.awaitsInjections === true ||
-    scenario.faults.some(({ until }) => until !== undefined);
-  const plannedNs = steps === undefined ? scenario.timeLimitMs * NANOS_PER_MS + delayNs : 0;
-  const unmarkedNs = isPaced ? Math.max(plannedNs, findPacedEndNs(scenario, history)) : plannedNs;
-  const endNs = last === undefined ? unmarkedNs : Math.max(last.time, last.value.limit);
-  // Listed operations may end before the time limit. The final ones that follow must not join the list: shrinking would
-  // move them into a fault, or ahead of the time that the system gets to settle.
+    return { ...fixed, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
+
+  const { endNs, hasMoved } = findEndOfWorkload(scenario, history);
+  // Listed operations may end before the time limit. The final operations that follow must not join the list: shrinking
+  // would move them into a fault, or ahead of the time that the system gets to settle.
   const operations = operationsOf(history, scenario.concurrency, endNs).slice(0, scenario.operations?.length);
-  if (last === undefined && delayNs === 0 && !isPaced) return { ...rest, operations };
+  if (!hasMoved) return { ...fixed, operations };
   const timeLimitMs = Math.ceil(endNs / NANOS_PER_MS);
-  const spans = new Map(faultSpans(history).map((span) => [span.id, span]));
-  const faults = scenario.faults.flatMap(({ id, plan, standIn }) => {
-    const { start, stop = Infinity, parameters = null } = spans.get(id) ?? {};
-    if (start === undefined) return [];
-    const end = Math.min(stop / NANOS_PER_MS, timeLimitMs);
-    const aimed = steps === undefined ? plan : { ...plan, parameters };
-    return [{ id, start: start / NANOS_PER_MS, end, ...defined({ standIn }), plan: aimed }];
+  return { ...fixed, timeLimitMs, faults: listRecordedFaults(scenario, history, timeLimitMs), operations };
+}
+
+/**
+ * Finds the time at which the workload's ordinary operations ended in the history. `hasMoved` is true if a wait may
+ * have moved that time, and the faults, away from what the scenario says.
+ */
+function findEndOfWorkload(scenario: Scenario, history: History): { endNs: number; hasMoved: boolean } {
+  const lastRecoveryWait = waitsIn(history).at(-1);
+  if (lastRecoveryWait !== undefined)
+    return { endNs: Math.max(lastRecoveryWait.time, lastRecoveryWait.value.limit), hasMoved: true };
+
+  const delayNs = findFirstFaultDelayNs(scenario, history);
+  // A run in steps has no planned end.
+  const plannedEndNs = scenario.steps === undefined ? scenario.timeLimitMs * NANOS_PER_MS + delayNs : 0;
+  if (!hasFaultsThatWait(scenario)) return { endNs: plannedEndNs, hasMoved: delayNs !== 0 };
+
+  // A run with a recovery limit but no wait for recovery was stopped early, so it has no final operations. In any other
+  // run, the final operations follow the last healing of a fault.
+  const wasStoppedEarly = (scenario.recoveryLimitMs ?? 0) > 0;
+  const lastEntry = wasStoppedEarly ? history.at(-1) : history.findLast(({ f }) => f.startsWith('stop-'));
+  const justAfterNs = (lastEntry?.time ?? 0) + 1;
+  return { endNs: Math.max(plannedEndNs, justAfterNs), hasMoved: true };
+}
+
+/** Whether the times of the faults depend on events in the run, such as a failover or the end of an injection. */
+function hasFaultsThatWait({ steps, awaitsInjections, faults }: Scenario): boolean {
+  return steps !== undefined || awaitsInjections === true || faults.some(({ until }) => until !== undefined);
+}
+
+/** On real nodes, a fault can begin this late without having waited for anything. */
+const FAULT_JITTER_NS = 100 * NANOS_PER_MS;
+
+/**
+ * With `stallMs`, the faults wait until the system has responded for the first time. Returns how long they waited. In a
+ * run that stopped early, the only trace of that wait is that the first fault began late.
+ */
+function findFirstFaultDelayNs({ faults, stallMs }: Scenario, history: History): number {
+  const recorded = listRequestedFaults(history).at(0);
+  if (stallMs === undefined || recorded === undefined) return 0;
+  const planned = faults.find(({ id, trigger }) => id === recorded.id && trigger === undefined);
+  if (planned === undefined) return 0;
+  const delayNs = recorded.start - planned.start * NANOS_PER_MS;
+  return delayNs > FAULT_JITTER_NS ? delayNs : 0;
+}
+
+/** Returns the scenario's faults that began in the history, with their actual times. None ends after `timeLimitMs`. */
+function listRecordedFaults(scenario: Scenario, history: History, timeLimitMs: number): ScheduledFault[] {
+  const spansById = new Map(faultSpans(history).map((span) => [span.id, span]));
+  return scenario.faults.flatMap(({ id, plan, standIn }) => {
+    const { start: startNs, stop: stopNs = Infinity, parameters = null } = spansById.get(id) ?? {};
+    if (startNs === undefined) return [];
+    const end = Math.min(stopNs / NANOS_PER_MS, timeLimitMs);
+    // A run in steps has chosen the fault's nodes itself, and the history has that choice.
+    const recordedPlan = scenario.steps === undefined ? plan : { ...plan, parameters };
+    return [{ id, start: startNs / NANOS_PER_MS, end, ...defined({ standIn }), plan: recordedPlan }];
   });
-  return { ...rest, timeLimitMs, faults, operations };
 }

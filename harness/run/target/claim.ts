@@ -1,9 +1,15 @@
-/** What a target guarantees, and what a run must show for that to count as tested. checks/claims.ts applies it. */
+/**
+ * A claim is a guarantee that a target (the system under test) states, such as "linearizable under partitions and
+ * kills". It names the checker that tests it, and may list *needs*: events without which a run has not tested it. For
+ * example, a claim about moving shards needs a run in which a shard has moved.
+ *
+ * Users write these types in their targets. checks/claims.ts gives each claim its verdict.
+ */
 import type { CheckContext } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
 import type { CheckResult, FaultRecord } from '../../store/results.ts';
 
-/** What happened in a run. */
+/** What happened in a run. A `Need` reads it to decide whether its event occurred. */
 export interface Happenings {
   /** All operations of the run. */
   readonly history: History;

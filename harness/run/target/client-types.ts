@@ -1,172 +1,248 @@
 /**
- * The type of an outside system's client, as the target's workloads declare it (define-workload.ts). These types refuse
- * only what cannot be right. A result that may fit passes, such as `unknown` or `Json`, and the run checks it.
+ * The types with which `defineTarget` (define-target.ts) checks an external system's client against the target's
+ * workloads. A client has one function per operation. A workload made by `defineWorkload` declares a *signature* for
+ * each operation: the `value` that the function receives, and what the function `returns`. For example, with
+ * `read: { returns: is.number }`, a client whose `read` returns a boolean does not compile.
+ *
+ * These types reject only what cannot be right. A result that may fit, such as `unknown` or `Json`, passes here, and is
+ * checked at run time (client/results.ts).
+ *
+ * Throughout the file, `Declared` is the result of `DeclaredSignatures`, `F` is the name of an operation, and `Client`
+ * is the type of the client as the user has written it. A rule that is met evaluates to `unknown`, which adds nothing
+ * to an intersection. A rule that is broken evaluates to the expected type, so that the compiler's error shows it.
  */
 import type { Json, JsonObject } from '../../base/json.ts';
 import type { TypeOf } from '../../client/signature.ts';
 import type { TagsOf } from '../../history/tag.ts';
 import type { Perform } from '../../external/clients/client.ts';
 
-/** The signatures of each workload, and `undefined` for one without any. Only a list that is written out counts. */
-export type DeclaredBy<Workloads extends readonly unknown[]> = number extends Workloads['length']
+/**
+ * A union with one member per workload: an object of its signatures by operation name, or `undefined` if it declares
+ * none. It is only `undefined` unless the list is a tuple, because an array's type does not say what it holds.
+ */
+export type DeclaredSignatures<Workloads extends readonly unknown[]> = number extends Workloads['length']
   ? undefined
-  : SignaturesOf<Workloads[number]>;
+  : WorkloadSignatures<Workloads[number]>;
 
-type SignaturesOf<Workload> = Workload extends { generator: infer Generator; checkers: infer Checkers }
+/**
+ * `defineWorkload` tags the types of the generator and the checkers (history/tag.ts), and the generator's tag holds the
+ * signatures. They apply only while both tags are there, and so not to a copy that replaces either field.
+ */
+type WorkloadSignatures<Workload> = Workload extends { generator: infer Generator; checkers: infer Checkers }
   ? string extends TagsOf<Generator> | TagsOf<Checkers>
     ? undefined
     : NonNullable<Generator[keyof Generator]>
   : undefined;
 
-type NamesIn<Declared> = Declared extends object ? keyof Declared : never;
+/** The names of the operations that any of the workloads declares. */
+type OperationNames<Declared> = Declared extends object ? keyof Declared : never;
 
-/** The type of a part of the signatures of `F`, in any of the workloads. */
-type PartOf<Declared, F, Part extends string, Default> = Declared extends object
+/** The type that the workloads declare in this field of the signature of `F`, or `Default` where they omit it. */
+type SignatureField<Declared, F, Field extends string, Default> = Declared extends object
   ? F extends keyof Declared
-    ? Declared[F] extends Record<Part, infer Shape>
+    ? Declared[F] extends Record<Field, infer Shape>
       ? TypeOf<Shape>
       : Default
     : never
   : never;
 
-type ResultOf<Declared, F> = PartOf<Declared, F, 'returns', unknown>;
+type DeclaredResult<Declared, F> = SignatureField<Declared, F, 'returns', unknown>;
 
-/** A workload without signatures may use the same names for other values. */
-type ValueOf<Declared, F> = F extends (undefined extends Declared ? never : NamesIn<Declared>)
-  ? PartOf<Declared, F, 'value', null>
-  : F extends 'cas'
-    ? readonly [expected: Json, next: Json]
-    : Json;
+/**
+ * The type of the value that the function `F` receives. If any workload has no signatures, the declarations are
+ * ignored, because that workload may send other values under the same names.
+ */
+type DeclaredValue<Declared, F> = F extends (undefined extends Declared ? never : OperationNames<Declared>)
+  ? SignatureField<Declared, F, 'value', null>
+  : UndeclaredValue<F>;
 
-/** The value with another type for its numbers. */
-type With<Value, Numbers> = Value extends number
-  ? Numbers
+type UndeclaredValue<F> = F extends 'cas' ? readonly [expected: Json, next: Json] : Json;
+
+/** `Value` with `Replacement` in place of each number, also inside arrays and tuples. */
+type ReplaceNumbers<Value, Replacement> = Value extends number
+  ? Replacement
   : Value extends unknown[]
-    ? { [At in keyof Value]: With<Value[At], Numbers> }
+    ? { [Index in keyof Value]: ReplaceNumbers<Value[Index], Replacement> }
     : Value;
 
 /**
- * A number that allows `value as string`, as the `Json` of untyped workloads does. No value has the second type.
- * `NoInfer` keeps the compiler from dropping it.
+ * A number that users may cast with `value as string`, as they can the `Json` values of untyped workloads. No value has
+ * the union's second type, which only permits that cast. `NoInfer` keeps the compiler from simplifying it away.
  */
-type NumberValue = number | (number & NoInfer<string & { readonly 'is text': never }>);
+type CastableNumber = number | (number & NoInfer<string & { readonly 'is text': never }>);
 
 /**
- * Gives each function the type of its value. A function with a type of its own passes here, and `Fits` checks it. The
- * compiler resolves a conditional type before it has read `connect`, so the functions stand outside of one. The last
- * part only keeps `Others` from giving types to the known names too.
+ * Gives the parameter of each client function its type, so that users need no annotations. A function that annotates
+ * its parameter passes here as a `CallableFunction`, and `RequireMatchingTypes` checks it.
+ *
+ * The compiler resolves a conditional type before it has inferred `Connection` from the target's `connect`, so the
+ * functions stand outside of any conditional type. The last part of the intersection only keeps `OtherFunctions` from
+ * giving types to the declared names too.
  */
-export type Takes<Declared, Connection, Port extends string> = {
-  readonly [F in string & (NamesIn<Declared> | 'cas')]?:
-    | Perform<With<ValueOf<Declared, F>, NumberValue>, Connection, Port>
-    | (F extends NamesIn<Declared> ? CallableFunction : never);
-} & Others<Connection, Port> &
-  ([Declared] extends [unknown] ? Partial<Record<NamesIn<Declared> | 'cas', unknown>> : never);
+export type TypedFunctions<Declared, Connection, Port extends string> = {
+  readonly [F in string & (OperationNames<Declared> | 'cas')]?:
+    | Perform<ReplaceNumbers<DeclaredValue<Declared, F>, CastableNumber>, Connection, Port>
+    | (F extends OperationNames<Declared> ? CallableFunction : never);
+} & OtherFunctions<Connection, Port> &
+  ([Declared] extends [unknown] ? Partial<Record<OperationNames<Declared> | 'cas', unknown>> : never);
 
-type Others<Connection, Port extends string> = Readonly<
+/** The functions for operations without a signature. They receive any JSON value. */
+type OtherFunctions<Connection, Port extends string> = Readonly<
   Record<string, Perform<Json, Connection, Port> | undefined>
 >;
 
 /**
- * Requires the right type of each function whose value or result can only be wrong. The condition makes the compiler
- * infer all results first. Otherwise a result would depend on its own check.
+ * The rule that no function of the target's client, or of a variant's client, contradicts its signature. The outer
+ * condition makes the compiler infer all results first. Otherwise a result's type would depend on its own check.
+ *
+ * `VariantClients` has the type of each variant's client, by the variant's name.
  */
-export type Fits<Declared, Client, Own> = [WrongIn<Declared, Client | Own[keyof Own]>] extends [never]
+export type RequireMatchingTypes<Declared, Client, VariantClients> = [
+  MismatchedNames<Declared, Client | VariantClients[keyof VariantClients]>,
+] extends [never]
   ? unknown
   : {
-      readonly client?: Mended<Declared, Client>;
-      readonly variants?: { readonly [Name in keyof Own]: { readonly client?: Mended<Declared, Own[Name]> } };
+      readonly client?: ExpectedFunctions<Declared, Client>;
+      readonly variants?: {
+        readonly [Name in keyof VariantClients]: {
+          readonly client?: ExpectedFunctions<Declared, VariantClients[Name]>;
+        };
+      };
     };
 
-type Mended<Declared, Client> = {
-  readonly [F in WrongIn<Declared, Client>]: Client[F & keyof Client] extends (
+/** The type that each mismatched function should have. An asynchronous function stays asynchronous. */
+type ExpectedFunctions<Declared, Client> = {
+  readonly [F in MismatchedNames<Declared, Client>]: Client[F & keyof Client] extends (
     call: infer Call,
   ) => infer Result
     ? (
-        call: Omit<Call, 'value'> & { value: ValueOf<Declared, F> },
-      ) => Result extends Promise<unknown> ? Promise<ResultOf<Declared, F>> : ResultOf<Declared, F>
+        call: Omit<Call, 'value'> & { value: DeclaredValue<Declared, F> },
+      ) => Result extends Promise<unknown>
+        ? Promise<DeclaredResult<Declared, F>>
+        : DeclaredResult<Declared, F>
     : never;
 };
 
-type WrongIn<Declared, Client> = undefined extends Declared
+/**
+ * The names of the client's functions that contradict their signatures. There are none if a workload has no signatures,
+ * or if the client's type does not name its functions. `Client extends unknown` checks each client of a union alone.
+ */
+type MismatchedNames<Declared, Client> = undefined extends Declared
   ? never
   : Client extends unknown
     ? string extends keyof Client
       ? never
       : {
-          [F in keyof Client & NamesIn<Declared>]: false extends IsRight<
+          [F in keyof Client & OperationNames<Declared>]: false extends MatchesSignature<
             Client[F],
-            ValueOf<Declared, F>,
-            ResultOf<Declared, F>
+            DeclaredValue<Declared, F>,
+            DeclaredResult<Declared, F>
           >
             ? F
             : never;
-        }[keyof Client & NamesIn<Declared>]
+        }[keyof Client & OperationNames<Declared>]
     : never;
 
-/**
- * Includes false if the function cannot take the value, or cannot return the result. It may declare a number as text,
- * because drivers convert it. If it may say no by a `Refusal`, it may say yes by anything.
- */
-type IsRight<Code, Value, Wanted> = Code extends (call: infer Call) => infer Result
-  ? | (Call extends { value: infer Taken } ? MayBe<Taken, Value | With<Value, number | string>> : true)
-    | MayReturn<Awaited<Result>, undefined extends Wanted ? Wanted | number | string | object : Wanted>
+/** A union that includes `false` if the function cannot receive `Value`, or cannot return `Expected`. */
+type MatchesSignature<Func, Value, Expected> = Func extends (call: infer Call) => infer Result
+  ? MayReceive<Call, Value> | MayReturn<Awaited<Result>, AcceptedResult<Expected>>
   : true;
 
-/** A function that only throws passes. One that never returns anything passes only if nothing is wanted. */
-type MayReturn<Given, Wanted> = unknown extends Given
+/** A function may annotate a number as a string, because database drivers convert between the two. */
+type MayReceive<Call, Value> = Call extends { value: infer Annotated }
+  ? MayBe<Annotated, Value | ReplaceNumbers<Value, number | string>>
+  : true;
+
+/**
+ * An operation that need not return anything reports a failure by throwing, for example a `Refusal`. So nearly any
+ * result means success, such as the response object of a driver.
+ */
+type AcceptedResult<Expected> = undefined extends Expected ? Expected | number | string | object : Expected;
+
+/**
+ * Whether a function with the result type `Actual` may return an `Expected`. A function that only throws (`never`)
+ * passes. A function that returns nothing (`void`) passes only if no result is required.
+ */
+type MayReturn<Actual, Expected> = unknown extends Actual
   ? true
-  : [Given] extends [never]
+  : [Actual] extends [never]
     ? true
-    : [Given] extends [Nothing]
-      ? undefined extends Wanted
+    : [Actual] extends [Void]
+      ? undefined extends Expected
         ? true
         : false
-      : MayBe<Given, Wanted>;
+      : MayBe<Actual, Expected>;
 
-type Nothing = ReturnType<() => void>;
+/** The type `void`, which the linter allows only as a return type. */
+type Void = ReturnType<() => void>;
 
-/** Whether a value of the given type can be of the wanted one. Null tells us nothing: most results may be null. */
-type MayBe<Given, Wanted, Telling = Exclude<Given, null | Nothing>> = unknown extends Given
+/**
+ * Whether some value of the type `Actual` can be an `Expected`. Null and undefined are ignored: most results may be
+ * null, so `boolean | null` would otherwise pass for `number | null`.
+ */
+type MayBe<Actual, Expected, NonNull = Exclude<Actual, null | Void>> = unknown extends Actual
   ? true
-  : [Telling] extends [never]
+  : [NonNull] extends [never]
     ? true
-    : true extends Overlap<Telling, Wanted>
+    : true extends Overlaps<NonNull, Expected>
       ? true
       : false;
 
-/** `JsonObject` is what the HTTP helpers return by default, whatever the answer is. */
-type Overlap<Given, Wanted> = Given extends Wanted
+/**
+ * Includes `true` if a member of the union `Actual` has a value in common with `Expected`. `JsonObject` always passes,
+ * because the HTTP helpers return that type by default, whatever the response is. An object with `toJSON`, such as a
+ * Date, counts as what the history stores for it.
+ */
+type Overlaps<Actual, Expected> = Actual extends Expected
   ? true
-  : Wanted extends Given
+  : Expected extends Actual
     ? true
-    : JsonObject extends Given
+    : JsonObject extends Actual
       ? true
-      : Given extends { toJSON(): infer Stored }
-        ? MayBe<Stored, Wanted>
-        : PartsOverlap<Given, Wanted>;
+      : Actual extends { toJSON(): infer Stored }
+        ? MayBe<Stored, Expected>
+        : ContentsOverlap<Actual, Expected>;
 
-type PartsOverlap<Given, Wanted> = Wanted extends readonly (infer Item)[]
-  ? Given extends readonly (infer GivenItem)[]
-    ? MayBe<GivenItem, Item>
+/** Compares two arrays by their items, and two objects by their fields. */
+type ContentsOverlap<Actual, Expected> = Expected extends readonly (infer ExpectedItem)[]
+  ? Actual extends readonly (infer ActualItem)[]
+    ? MayBe<ActualItem, ExpectedItem>
     : false
-  : [Given, Wanted] extends [object, object]
-    ? Given extends Iterable<unknown>
-      ? false
-      : (string extends keyof Wanted ? never : keyof Wanted) extends keyof Given
-        ? MayBe<Given[keyof Given & keyof Wanted], Wanted[keyof Wanted]>
-        : false
+  : [Actual, Expected] extends [object, object]
+    ? FieldsOverlap<Actual, Expected>
     : false;
 
-/** Requires a function for each operation, unless the client's type does not name its functions. */
-export type Complete<Declared, Client> =
-  IsOpen<Client> extends true ? unknown : Readonly<Record<NamesIn<Declared>, unknown>>;
+/** `Actual` must have every field that `Expected` names. An array, a Map or a Set is not an object with fields. */
+type FieldsOverlap<Actual, Expected> =
+  Actual extends Iterable<unknown>
+    ? false
+    : (string extends keyof Expected ? never : keyof Expected) extends keyof Actual
+      ? MayBe<Actual[keyof Actual & keyof Expected], Expected[keyof Expected]>
+      : false;
 
-/** Refuses a function of a variant that replaces nothing. */
-export type Replacing<Declared, Client, Own> = true extends IsOpen<Client> | IsOpen<Own>
+/** The rule that the target's client has a function for each declared operation. */
+export type RequireAllFunctions<Declared, Client> =
+  MayHaveAnyFunction<Client> extends true ? unknown : Readonly<Record<OperationNames<Declared>, unknown>>;
+
+/** The rule that each function of a variant's client is a declared operation, or replaces a function of `Client`. */
+export type RejectUnknownFunctions<Declared, Client, VariantClient> = true extends
+  | MayHaveAnyFunction<Client>
+  | MayHaveAnyFunction<VariantClient>
   ? unknown
   : undefined extends Declared
     ? unknown
-    : { readonly [F in Exclude<keyof Own, keyof Client | NamesIn<Declared>>]: 'the name of no operation' };
+    : {
+        readonly [
+          F in Exclude<keyof VariantClient, keyof Client | OperationNames<Declared>>
+        ]: 'the name of no operation';
+      };
 
-type IsOpen<Client> = string extends keyof Client ? true : 'is open' extends keyof Client ? true : false;
+/**
+ * Whether the client's type does not list its functions, so that rules about their names cannot apply. A spread of
+ * `Operations` (external/clients/client.ts) loses the index signature, but keeps the marker `'is open'`.
+ */
+type MayHaveAnyFunction<Client> = string extends keyof Client
+  ? true
+  : 'is open' extends keyof Client
+    ? true
+    : false;

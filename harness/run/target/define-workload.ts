@@ -1,9 +1,11 @@
 /**
- * Workloads that declare what their operations take and return. The compiler checks an outside system's client against
- * the declaration (client-types.ts), and so does the run (harness/client/results.ts).
+ * `defineWorkload`, with which a workload declares a *signature* for each operation: the value that the operation takes
+ * and the result that it returns. An external system's client is checked against the signatures by the compiler
+ * (client-types.ts), and again during the run (client/results.ts).
  *
- * The generator decides the values, and the checkers decide what a result must be. So the declaration does not hold for
- * a copy that replaces either, such as `{ ...register, generator }`.
+ * Users often copy a workload and replace a part, as in `{ ...register, generator }`. The generator decides the values,
+ * and the checkers decide what a result must be, so the signatures do not hold for a copy that replaces either. A field
+ * would be copied along. So the signatures are kept in a WeakMap, together with the generator that they describe.
  */
 import type { Signatures } from '../../client/signature.ts';
 import type { Checker } from '../../history/checker.ts';
@@ -18,16 +20,20 @@ export type TypedWorkload<Name extends string, Declared, Checkers extends string
   readonly checkers: Workload['checkers'] & Tag<Checkers>;
 };
 
+/** The argument of `defineWorkload`: a workload whose `operations` are signatures, and not just descriptions. */
 interface Declaration<Name, Declared, Checkers> extends Omit<Workload, 'name' | 'operations' | 'checkers'> {
   readonly name: Name;
   readonly operations: Declared;
   readonly checkers: Checkers;
 }
 
-/** By the list of checkers. Each workload has a list of its own. */
-const declarations = new WeakMap<object, { readonly generator: unknown; readonly signatures: Signatures }>();
-/** The generator that each list of `repeatable` operations was first declared with. */
-const repeatableWith = new WeakMap<object, unknown>();
+/** The signatures of each defined workload, with their generator. The key is the workload's `checkers` array. */
+const declarationsByCheckers = new WeakMap<
+  object,
+  { readonly generator: unknown; readonly signatures: Signatures }
+>();
+/** For each `repeatable` array, the generator of the first workload that was defined with it. */
+const generatorsByRepeatable = new WeakMap<object, unknown>();
 
 /**
  * Defines a workload with typed operations.
@@ -52,25 +58,31 @@ export function defineWorkload<
   declaration: Declaration<Name, Declared, Checkers>,
 ): TypedWorkload<Name, Declared, TagsOf<Checkers[number]['name']>> {
   const { generator, repeatable, operations: signatures } = declaration;
+  // The copy gives this workload a key of its own, even if several workloads share one array of checkers.
   const checkers = [...declaration.checkers];
-  declarations.set(checkers, { generator, signatures });
-  if (repeatable !== undefined && !repeatableWith.has(repeatable)) repeatableWith.set(repeatable, generator);
+  declarationsByCheckers.set(checkers, { generator, signatures });
+  if (repeatable !== undefined && !generatorsByRepeatable.has(repeatable))
+    generatorsByRepeatable.set(repeatable, generator);
   const operations = Object.fromEntries(Object.entries(signatures).map(([f, { does }]) => [f, does]));
   const workload: Workload = { ...declaration, operations, checkers };
   return workload as TypedWorkload<Name, Declared, TagsOf<Checkers[number]['name']>>;
 }
 
-/** Undefined unless `defineWorkload` has made both the generator and the checkers of the workload. */
+/** Returns undefined if the workload was not made by `defineWorkload`, or has other checkers or another generator. */
 export function getSignatures(workload: Workload): Signatures | undefined {
-  const declared = declarations.get(workload.checkers);
+  const declared = declarationsByCheckers.get(workload.checkers);
   if (declared === undefined) return undefined;
   return declared.generator === workload.generator ? declared.signatures : undefined;
 }
 
-/** Empty for a copy that has only inherited the list, and whose own generator may send values that work only once. */
+/**
+ * Returns the operations that may be sent again with the same key and value (`Workload.repeatable`). Empty for a copy
+ * that has inherited the list but replaced the generator, because the new generator's values may work only once.
+ */
 export function listRepeatable({
   repeatable = [],
   generator,
 }: Pick<Workload, 'repeatable' | 'generator'>): readonly string[] {
-  return (repeatableWith.get(repeatable) ?? generator) === generator ? repeatable : [];
+  const originalGenerator = generatorsByRepeatable.get(repeatable) ?? generator;
+  return originalGenerator === generator ? repeatable : [];
 }

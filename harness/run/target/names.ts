@@ -1,8 +1,10 @@
 /**
- * Types that check the names of faults and checkers where a user writes them out. A value of the type `string` passes,
- * and load-target.ts checks it before a run.
+ * Types that catch a misspelt name of a fault type or a checker at compile time, such as `nemesis: 'partiton,kill'`.
+ * `defineTarget` and the configuration of suites use them. Each exported check takes the literal type that the user has
+ * written, and evaluates to that same type if it is valid. Otherwise it evaluates to what is expected, so that the
+ * compiler's error lists the known names. A plain `string` always passes, and is validated before the run.
  *
- * The harness may not import the registries, so their names are listed here. A test compares the lists with them.
+ * This layer may not import the registry of faults, so the names are listed here. A test compares the two.
  */
 import type { STANDARD_CHECKER_NAMES } from '../../history/checker.ts';
 import type { SEARCH_NAMES } from '../../history/external/run-traits.ts';
@@ -16,52 +18,72 @@ export const FAULT_NAMES = [
 
 type FaultName = (typeof FAULT_NAMES)[number];
 
+/** The checkers that a claim may name although no workload lists them. */
 export type StandardCheckerName = (typeof STANDARD_CHECKER_NAMES | typeof SEARCH_NAMES)[number];
 
-/** The given name if it is known. Otherwise the known names, which the compiler then offers. */
-export type Among<Given extends string, Known extends string> = string extends Given
+/** Checks that `Given` is one of the `Known` names. */
+export type CheckedName<Given extends string, Known extends string> = string extends Given
   ? Given
   : Given extends Known
     ? Given
     : NoInfer<Known>;
 
 /**
- * A text as after `--nemesis`, or else what the compiler should say is expected. With `MayBeOwn`, a name may be that of
- * the user's own family, so only a misspelt stock name is wrong.
+ * Checks a text in the format of `--nemesis`, such as `partition,kill:leader`. With `AllowsCustom`, a name may belong
+ * to a fault type that the user has defined, so only a near miss of a built-in name is an error.
+ *
+ * `Given extends unknown` checks each member of a union separately.
  */
-export type Faults<Given extends string, MayBeOwn = false> = Given extends unknown
-  ? [Wrong<FamiliesIn<Given>, MayBeOwn>] extends [never]
+export type CheckedFaults<Given extends string, AllowsCustom = false> = Given extends unknown
+  ? [InvalidName<FaultNamesIn<Given>, AllowsCustom>] extends [never]
     ? Given
-    : NoInfer<
-        Given extends FamiliesIn<Given>
-          ? FaultName
-          : `there is no fault ${Wrong<FamiliesIn<Given>, MayBeOwn>}`
-      >
+    : NoInfer<ExpectedFaults<Given, AllowsCustom>>
   : never;
+
+/** For a single wrong name, the compiler offers all known names. For a longer text, it shows which name is wrong. */
+type ExpectedFaults<Given extends string, AllowsCustom> =
+  Given extends FaultNamesIn<Given>
+    ? FaultName
+    : `there is no fault ${InvalidName<FaultNamesIn<Given>, AllowsCustom>}`;
 
 /** Fault types as `--nemesis` takes them, such as `partition,kill`, or a list of such strings. */
 export type EachFaults<Given> = Given extends string
-  ? Faults<Given>
+  ? CheckedFaults<Given>
   : Given extends readonly string[]
-    ? readonly Faults<Given[number]>[]
+    ? readonly CheckedFaults<Given[number]>[]
     : string | readonly string[];
 
-type FamiliesIn<Text extends string> = Text extends `${infer First},${infer Rest}`
-  ? FamiliesIn<First> | FamiliesIn<Rest>
+/** For `'partition,kill:leader'`, this is `'partition' | 'kill'`. */
+type FaultNamesIn<Text extends string> = Text extends `${infer First},${infer Rest}`
+  ? FaultNamesIn<First> | FaultNamesIn<Rest>
   : Text extends `${infer Family}:${string}`
     ? Family
     : Text;
 
-type Wrong<Name extends string, MayBeOwn> = Name extends FaultName | 'none'
+/** `Name` if it is certainly wrong, and otherwise `never`. */
+type InvalidName<Name extends string, AllowsCustom> = Name extends FaultName | 'none'
   ? never
-  : // A record over `string`, or over a pattern such as `k${string}`, requires no field.
-    Partial<Record<Name, unknown>> extends Record<Name, unknown>
+  : IsLiteral<Name> extends false
     ? never
-    : [MayBeOwn, Shortened<Name> & Shortened<FaultName>] extends [true, never]
+    : [AllowsCustom, ResemblesFaultName<Name>] extends [true, false]
       ? never
       : Name;
 
-/** The word, also without any one of its letters. Two words share one of these if they differ by a slip of the hand. */
-type Shortened<Word extends string> = Word extends `${infer First}${infer Rest}`
-  ? Rest | `${First}${Shortened<Rest>}`
+/** False for `string`, and for a pattern such as `k${string}`: a record with such keys requires no field. */
+type IsLiteral<Name extends string> =
+  Partial<Record<Name, unknown>> extends Record<Name, unknown> ? false : true;
+
+/**
+ * Whether one letter is missing, extra, wrong or swapped, compared to a built-in name. Dropping at most one letter from
+ * each word then makes the two equal: `kll` and `kill` both give `kll`.
+ */
+type ResemblesFaultName<Name extends string> = [DropOneLetter<Name> & DropOneLetter<FaultName>] extends [
+  never,
+]
+  ? false
+  : true;
+
+/** The word itself, and the word without any one of its letters. For `'abc'`, this is `'abc' | 'bc' | 'ac' | 'ab'`. */
+type DropOneLetter<Word extends string> = Word extends `${infer First}${infer Rest}`
+  ? Rest | `${First}${DropOneLetter<Rest>}`
   : Word;

@@ -1,6 +1,9 @@
 /**
- * The options of a target that a search draws. Limits that suit people are far above what a short run produces, so the
- * code for a second page or an evicted session would never run. Draws therefore favour small values.
+ * Picks random values for a node program's options in a search. A target or a workload lists the allowed values under
+ * `searchOptions`, such as `{ 'raft.maxBatch': { least: 1, most: 16 } }`, and each run overrides some of the options.
+ *
+ * Limits that suit production are far above what a short run reaches, so the code for a second page or an evicted
+ * session would never run. The random values therefore favour the low end of a range.
  */
 import { z } from 'zod';
 import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
@@ -14,9 +17,11 @@ export type OptionRange =
 /** The ranges from which a search picks the values of a node program's options, by option name. */
 export type OptionRanges = Readonly<Record<string, OptionRange>>;
 
+/** The ranges that apply under each workload, by the workload's name. */
 export type RangesByWorkload = Readonly<Partial<Record<string, OptionRanges>>>;
 
-interface Declaring {
+/** A target or a workload. */
+interface RangeOwner {
   readonly name: string;
   readonly searchOptions?: OptionRanges;
 }
@@ -31,43 +36,51 @@ const rangeShape = z.union(
   'expected { least, most } with non-negative integers, or { oneOf: [...] }',
 );
 
+/** The schema of `searchOptions`. */
 export const optionRangesShape = z.record(z.string(), rangeShape);
 
-/** A workload's own ranges replace those of the target. */
+/** Merges the target's ranges with each workload's ranges. If both name an option, the workload's range wins. */
 export function rangesByWorkload(
-  target: Declaring & { readonly workloads: readonly Declaring[] },
+  target: RangeOwner & { readonly workloads: readonly RangeOwner[] },
 ): RangesByWorkload {
   return Object.fromEntries(
     target.workloads.map(({ name, searchOptions }) => [name, { ...target.searchOptions, ...searchOptions }]),
   );
 }
 
-/** Values for about this share of the options, by their names in `ranges`. */
+/** Picks each option with the probability `share`, and returns a random value for each picked option, by its name. */
 export function drawOptions(ranges: OptionRanges, share: number, random: Random): JsonObject {
   return Object.fromEntries(
     Object.entries(ranges).flatMap(([name, range]) => {
-      const own = random.fork(name);
-      return own.chance(share) ? [[name, valueIn(range, own)]] : [];
+      // With a random stream for each option, adding an option does not change the values of the other options.
+      const optionRandom = random.fork(name);
+      return optionRandom.chance(share) ? [[name, pickValue(range, optionRandom)]] : [];
     }),
   );
 }
 
-/** Each order of magnitude of the distance from `least` is equally likely. */
-function valueIn(range: OptionRange, random: Random): Json {
+/** Integers are spread logarithmically: in the range from 1 to 999, one, two and three digits are equally likely. */
+function pickValue(range: OptionRange, random: Random): Json {
   if ('oneOf' in range) return random.pick(range.oneOf);
   const { least, most } = range;
-  return least - 1 + Math.floor((most - least + 2) ** random.next());
+  const count = most - least + 1;
+  // The exponent is at least 0 and below 1, so the position is between 1 and `count`.
+  const position = Math.floor((count + 1) ** random.next());
+  return least + position - 1;
 }
 
-/** The options with drawn values in place. A name with dots, such as `raft.maxBatch`, is a path. */
-export function withDrawn(options: JsonObject, drawn: JsonObject): JsonObject {
-  return Object.entries(drawn).reduce(
-    (all, [name, value]) => withValue(all, name.split('.'), value),
+/** Returns a copy of `options` with the overrides applied. A name with dots, such as `raft.maxBatch`, is a path. */
+export function overrideOptions(options: JsonObject, overrides: JsonObject): JsonObject {
+  return Object.entries(overrides).reduce(
+    (result, [name, value]) => withValueAtPath(result, name.split('.'), value),
     options,
   );
 }
 
-function withValue(within: Json | undefined, [name, ...rest]: readonly string[], value: Json): JsonObject {
-  const fields = isJsonObject(within) ? within : {};
-  return { ...fields, [name]: rest.length === 0 ? value : withValue(fields[name], rest, value) };
+/** Returns a copy of `parent` with the value at this path. Creates the objects that are missing on the way. */
+function withValueAtPath(parent: Json | undefined, path: readonly string[], value: Json): JsonObject {
+  const [name, ...nestedPath] = path;
+  const fields = isJsonObject(parent) ? parent : {};
+  const fieldValue = nestedPath.length === 0 ? value : withValueAtPath(fields[name], nestedPath, value);
+  return { ...fields, [name]: fieldValue };
 }

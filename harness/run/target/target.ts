@@ -1,6 +1,12 @@
 /**
  * The contract of a target: the system under test, with its client, workloads (workload.ts), claims (claim.ts) and
- * broken variants. Users write a target with define-target.ts, and docs/guides/node-programs.md describes each part.
+ * variants. A target describes one of two things:
+ *
+ * - a *node program*, which is written against splitbrain's `NodeContext`, and is named by `nodeModule`;
+ * - an *external system*, which is an unchanged server or application, and is described by `system`.
+ *
+ * Users write a target with `defineTarget` (define-target.ts), and docs/guides/node-programs.md describes each part.
+ * The comments on `DefinedTarget` are the users' reference.
  */
 import type { JsonObject } from '../../base/json.ts';
 import type { ClientFactory } from '../../client/client.ts';
@@ -15,7 +21,7 @@ import type { Claim } from './claim.ts';
 import type { OptionRanges } from './search-options.ts';
 import type { Workload } from './workload.ts';
 
-/** A condition on the statuses of all nodes at one moment. A node that is down has none. */
+/** A condition on the statuses of all nodes at one moment. A node that is down has no status. */
 export type Invariant = (statuses: Readonly<Record<NodeId, NodeStatus>>) => boolean;
 
 /** A version of the target with a deliberate bug. */
@@ -123,7 +129,7 @@ export interface DefinedTarget {
 }
 
 /** The fields that node programs and external systems have in common. */
-export type OfBothKinds =
+export type CommonField =
   | 'name'
   | 'nodesMin'
   | 'mayMiss'
@@ -133,47 +139,52 @@ export type OfBothKinds =
   | 'checkers'
   | 'allowedErrors';
 
+/** The target of a node program. */
 export interface ProgramTarget extends DefinedTarget {
   readonly system?: never;
 }
 
-/** A server or an application, as `defineTarget` makes it. */
+/** The fields that the target of an external system has after `defineTarget` has filled in the defaults. */
 interface ExternalFields extends Pick<
   DefinedTarget,
-  OfBothKinds | 'summary' | 'nodes' | 'claims' | 'client' | 'requests' | 'ignore'
+  CommonField | 'summary' | 'nodes' | 'claims' | 'client' | 'requests' | 'ignore'
 > {
   readonly system: System;
   readonly invariants?: Readonly<Record<string, DataInvariant>>;
   readonly variants?: Readonly<Record<string, Partial<Variant>>>;
 }
 
+/** The target of an external system. Fields of node programs are `never`, so they can be read from any `Target`. */
 export type ExternalTarget = ExternalFields &
   Partial<Record<Exclude<keyof DefinedTarget, keyof ExternalFields>, never>>;
 
 /**
- * A loaded target. The package exports `DefinedTarget` under this name, because users' programs extend that interface,
- * which a union would not allow.
+ * A loaded target of either kind. Test `system` to tell the kinds apart. The package's public type `Target` is
+ * `DefinedTarget` instead, because users extend that interface, which a union would not allow.
  */
 export type Target = ProgramTarget | ExternalTarget;
 
-/** The URL of the module that the nodes run. Undefined for an external system. */
+/** Returns the URL of the module that the nodes run in this variant. Undefined for an external system. */
 export function findProgram(target: Target, variant = ''): string | undefined {
-  // The external targets of earlier releases may have an empty one.
+  // The external targets of earlier releases may have an empty string as their `nodeModule`.
   return (target.variants?.[variant]?.nodeModule ?? target.nodeModule) || undefined;
 }
 
-/** The external system that runs. Undefined for a node program. */
+/** Returns the external system that runs in this variant. Undefined for a node program. */
 export function findSystem(target: Target, variant = ''): System | undefined {
   return target.variants?.[variant]?.system ?? target.system;
 }
 
-/** The nodes whose role serves no clients. No workload can demand a read from them. */
+/** Returns the nodes whose role serves no clients, such as databases. No check may demand a read from those nodes. */
 export function listNodesWithoutClients(target: Target, variant?: string): NodeId[] {
   const system = findSystem(target, variant);
   return system?.kind === 'roles' ? listNodes(placeRoles(system), ({ clients }) => clients !== true) : [];
 }
 
-/** The invariants of an external system. They share their field with those of a node program. */
-export function listDataInvariants(target: Target): [string, DataInvariant][] {
+/**
+ * Returns an external system's conditions on the data in its databases. Empty for a node program, whose field
+ * `invariants` holds conditions on the nodes' statuses instead.
+ */
+export function listDataInvariants(target: Target): [name: string, invariant: DataInvariant][] {
   return target.system === undefined ? [] : Object.entries({ ...target.invariants });
 }

@@ -1,4 +1,10 @@
-/** The contract of a workload. It names no system, so that one workload can test many targets. */
+/**
+ * The contract of a workload: the operations that clients perform, such as reads and writes of registers, together with
+ * the checkers that judge the recorded history. A workload names no system, so one workload can test many targets. Each
+ * target's client maps the operations to its own system.
+ *
+ * The built-in workloads are in targets/workloads. Users write theirs with `defineWorkload` (define-workload.ts).
+ */
 import type { Json } from '../../base/json.ts';
 import type { ClientFactory } from '../../client/client.ts';
 import type { Generator } from '../../generator/generator.ts';
@@ -25,7 +31,10 @@ export interface WorkloadOptions {
    * search has time for only a few runs there.
    */
   readonly varies?: boolean | undefined;
-  /** True if refused operations should not use up a key. A search in steps sets it, so that keys outlast failovers. */
+  /**
+   * True if operations that the system refuses should not count towards a key's number of operations. A search in steps
+   * sets it, so that the same keys are still in use after a failover.
+   */
   readonly sparesKeys?: boolean | undefined;
   /** True outside the simulator. Runs take real time there, so a generator should not leave rare cases to chance. */
   readonly isReal?: boolean | undefined;
@@ -44,26 +53,27 @@ export interface Background {
   readonly backlog?: {
     /** Returns the amount of work that is left. */
     count(history: History): number;
-    /** The run gives up when the amount has not fallen for this long. */
+    /** The run stops waiting when the amount has not fallen for this long. */
     readonly patienceMs: number;
-    /** Whether the run goes on for `patienceMs` after the work is done, because some of it may yet come again. */
+    /** Whether the run goes on for `patienceMs` after the work is done, because finished work may be repeated. */
     mayRecur?(history: History): boolean;
   };
   /** Present if each instance is a device that syncs data, such as a phone. The default faults take devices offline. */
   readonly devices?: {
-    /** The operation that returns a device's state. Its value is null, and in the final read the device's name. */
+    /** The operation that returns a device's state. Its argument is null, or the device's name in the final read. */
     readonly read: string;
-    /** Whether the latest reads leave nothing to wait for. */
+    /** Whether the devices' latest reads show that syncing is complete, so that the run can stop waiting. */
     isSettled(history: History): boolean;
     /** How long the devices may take to catch up after the faults. */
     readonly settleMs: number;
-    /** How long the run goes on after that. Default: 100 s in the simulator, and otherwise 30 s. */
+    /** How long to wait for late changes after the devices have caught up. Default: 100 s if simulated, else 30 s. */
     readonly watchMs?: number | undefined;
-    /** The restarts that lose nothing. The default faults depend on them. */
+    /** Whether a device, and the server, keep their data across a restart. The default faults depend on this. */
     readonly survives: Readonly<Record<'device' | 'server', boolean>>;
   };
 }
 
+/** The settings of a workload whose instances are devices that sync data. */
 export type Devices = NonNullable<Background['devices']>;
 
 /** The operations that clients perform, and the checks that the history must pass. */

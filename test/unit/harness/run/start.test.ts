@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { realTime } from '../../../../harness/base/time.ts';
+import type { ClusterPlan } from '../../../../harness/cluster/cluster.ts';
 import { NotStarted } from '../../../../harness/cluster/not-started.ts';
 import { memoryRecorder } from '../../../../harness/history/recorder.ts';
 import { startCluster } from '../../../../harness/run/start.ts';
@@ -13,9 +14,9 @@ const UP = undefined;
 function scripted(script, { simulates = false } = {}) {
   const events = [];
   let count = 0;
-  const create = ({ trial }) => {
+  const create = ({ trial: attempt }: ClusterPlan) => {
     const step = script[Math.min(count++, script.length - 1)];
-    const name = trial === undefined ? 'run' : (trial.alone ?? 'all');
+    const name = attempt === undefined ? 'run' : (attempt.alone ?? 'all');
     return {
       time: realTime(),
       stop: async () => void events.push(`stop ${name}`),
@@ -56,7 +57,7 @@ describe('the start of a cluster', () => {
     'an instance that never starts': [[LOCKED], 'UsageError'],
     'an instance that hangs while another one starts': [[HANGS, UP], 'finding'],
     'an instance that is slow while another one starts': [[{ ...HANGS, isSlow: true }, UP], 'HarnessError'],
-    'an instance that hangs, but had to stop for the trial': [
+    'an instance that hangs, but had to stop for the start attempt': [
       [{ ...HANGS, isExclusive: true }, UP],
       'HarnessError',
     ],
@@ -77,7 +78,7 @@ describe('the start of a cluster', () => {
     assert.equal(await scripted([TIMES_OUT, UP], { simulates: true }).run(), 'finding');
   });
 
-  it('should stop each trial, and the failed cluster only if it is in their way', async () => {
+  it('should stop each start attempt, and the failed cluster only if it is in their way', async () => {
     const beside = scripted([LOCKED, LOCKED, UP]);
     await beside.run();
     assert.deepEqual(beside.events, ['start run', 'start app-2', 'stop app-2', 'start all', 'stop all']);

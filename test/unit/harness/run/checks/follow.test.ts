@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { memoryRecorder, type Recorder } from '../../../../../harness/history/recorder.ts';
 import { moduleBeside } from '../../../../../harness/base/module-url.ts';
-import { followInThread, type Follower, followHere } from '../../../../../harness/run/checks/follow.ts';
+import { followInOtherProcess, type Follower, followHere } from '../../../../../harness/run/checks/follow.ts';
 import { following, WRONG_FROM } from '../../../../fixtures/targets/followed-target.ts';
 
 const MODULE = moduleBeside(import.meta.url, '../../../../fixtures/targets/followed-target');
@@ -24,7 +24,7 @@ function apart(workload: string): { readonly follower: Follower; readonly record
   const checkers = (workload.split(':')[0] ?? '').split('+');
   return {
     recorder,
-    follower: followInThread({ targetModule: MODULE, workload, checkers }, recorder.packed),
+    follower: followInOtherProcess({ targetModule: MODULE, workload, checkers }, recorder.packed),
   };
 }
 
@@ -89,7 +89,7 @@ describe('online checks in a thread', () => {
   it('should survive a thread that cannot start', async () => {
     const recorder = memoryRecorder();
     const task = { targetModule: `${MODULE}.missing`, workload: 'content', checkers: ['content'] };
-    const follower = followInThread(task, recorder.packed);
+    const follower = followInOtherProcess(task, recorder.packed);
     record(follower, recorder, WRONG_FROM);
     await follower.close();
     assert.match(

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Operation } from '../../../../../harness/history/operation.ts';
 import {
   selectStoppingCheckers,
-  type Found,
+  type FoundViolation,
   describeViolation,
   OnlineChecks,
   stopsAtFailure,
@@ -19,12 +19,14 @@ const entry = (index: number): Operation => ({
   value: null,
 });
 
-async function follow(...names: string[]): Promise<{ found: Found | undefined; notes: readonly string[] }> {
+async function follow(
+  ...names: string[]
+): Promise<{ found: FoundViolation | undefined; notes: readonly string[] }> {
   const checks = await OnlineChecks.start(
     names.map((name) => following(name)),
     50,
   );
-  let found: Found | undefined;
+  let found: FoundViolation | undefined;
   for (let index = 0; index < 2 * WRONG_FROM && found === undefined; index++)
     found = checks.add(entry(index));
   return { found, notes: checks.notes };

@@ -59,7 +59,7 @@ describe('addCodeLocations', () => {
       const first = process.cwd();
       process.chdir('..');
       fs.rmdirSync(first);
-      console.log(String((await (await import(places)).ownFrames(stack, run)).length));`;
+      console.log(String((await (await import(places)).findTargetFrames(stack, run)).length));`;
     const modules = [resolve('harness/run/checks/places.ts'), import.meta.resolve('esbuild')];
     const given = JSON.stringify([...modules, `${home}/a (b)/c.ts:1`, run]);
     assert.equal(execFileSync(process.execPath, ['-e', program, given], { cwd, encoding: 'utf8' }), '1\n');

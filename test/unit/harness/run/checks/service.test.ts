@@ -5,7 +5,7 @@ import { judgeService } from '../../../../../harness/run/checks/service.ts';
 const PLAN = { timeLimitMs: 10_000, intervalMs: 2000, operationTimeoutMs: 3000, recoveryLimitMs: 8000 };
 
 /** Calls of `buy` throughout the run. Those that do not succeed are refused with the error, from the start. */
-function findDoubt({ error, succeeds = (at) => at % 100 === 99, calls = 314, mayFail = [] }) {
+function findUnknownReason({ error, succeeds = (at) => at % 100 === 99, calls = 314, mayFail = [] }) {
   const history = [
     { process: 'nemesis', type: 'info', f: ANSWER, time: 0, value: refusalKind({ f: 'buy', error }) },
   ];
@@ -16,7 +16,7 @@ function findDoubt({ error, succeeds = (at) => at % 100 === 99, calls = 314, may
       { ...call, ...(succeeds(at) ? { type: 'ok' } : { type: 'fail', error }) },
     );
   }
-  return judgeService({ plan: PLAN, history, faults: [], mayFail }).doubt;
+  return judgeService({ plan: PLAN, history, faults: [], mayFail }).unknownReason;
 }
 
 describe('judgeService', () => {
@@ -24,25 +24,25 @@ describe('judgeService', () => {
 
   for (const error of ['status 429: slow down', 'status 401: log in', 'Rate limit exceeded'])
     it(`should doubt a run that was nearly always refused with "${error}"`, () => {
-      for (const doubt of [findDoubt({ error }), findDoubt({ error, succeeds: atFirst })]) {
-        assert.match(doubt, /3 of 314 operations "buy" succeeded.*list "buy" in the workload's mayFail/);
-        assert.ok(doubt.includes(error));
+      for (const reason of [findUnknownReason({ error }), findUnknownReason({ error, succeeds: atFirst })]) {
+        assert.match(reason, /3 of 314 operations "buy" succeeded.*list "buy" in the workload's mayFail/);
+        assert.ok(reason.includes(error));
       }
     });
 
   it('should accept a rate limit that lets enough through, or that the workload expects', () => {
     const error = 'status 429: slow down';
-    assert.equal(findDoubt({ error, succeeds: (at) => at % 5 === 0 }), undefined);
-    assert.equal(findDoubt({ error, calls: 10_000 }), undefined);
-    assert.equal(findDoubt({ error, mayFail: ['buy'] }), undefined);
+    assert.equal(findUnknownReason({ error, succeeds: (at) => at % 5 === 0 }), undefined);
+    assert.equal(findUnknownReason({ error, calls: 10_000 }), undefined);
+    assert.equal(findUnknownReason({ error, mayFail: ['buy'] }), undefined);
   });
 
   it('should doubt bad requests between a few successes, but not a shop that is sold out', () => {
     for (const error of ['status 400: no such item', 'slow down'])
-      assert.match(findDoubt({ error }), /3 of 314/);
-    assert.equal(findDoubt({ error: 'status 400: sold out', succeeds: atFirst }), undefined);
+      assert.match(findUnknownReason({ error }), /3 of 314/);
+    assert.equal(findUnknownReason({ error: 'status 400: sold out', succeeds: atFirst }), undefined);
   });
 
   for (const error of ['status 409: locked', 'status 412: stale version'])
-    it(`should accept the conflict "${error}"`, () => assert.equal(findDoubt({ error }), undefined));
+    it(`should accept the conflict "${error}"`, () => assert.equal(findUnknownReason({ error }), undefined));
 });

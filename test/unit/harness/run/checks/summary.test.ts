@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Validity } from '../../../../../harness/history/checker.ts';
 import type { CheckResult, ClaimResult, RunResults } from '../../../../../harness/store/results.ts';
-import { summarize } from '../../../../../harness/run/checks/verdicts.ts';
+import { summarize } from '../../../../../harness/run/checks/summary.ts';
 import { sampleRecord } from '../../../../support/run-record.ts';
 
 const { plan, results } = sampleRecord({ valid: true, operations: 10 });

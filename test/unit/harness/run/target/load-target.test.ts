@@ -173,7 +173,7 @@ describe('loadTarget', () => {
   });
 });
 
-describe('targetModuleOf', () => {
+describe('resolveTargetModule', () => {
   it('should accept a registered name, or the path of a module', () => {
     assert.equal(targetModuleOf('raft', REGISTERED), 'file:///registered.ts');
     const path = new URL(import.meta.url).pathname;

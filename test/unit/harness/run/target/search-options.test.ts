@@ -5,7 +5,7 @@ import {
   drawOptions,
   optionRangesShape,
   rangesByWorkload,
-  withDrawn,
+  overrideOptions,
 } from '../../../../../harness/run/target/search-options.ts';
 
 const draws = (ranges) =>
@@ -47,7 +47,7 @@ describe('search options', () => {
 
   it('should put values at their paths, in a copy', () => {
     const options = { raft: { batch: 64, lease: false }, size: 9 };
-    assert.deepEqual(withDrawn(options, { 'raft.batch': 1, 'new.limit': 2 }), {
+    assert.deepEqual(overrideOptions(options, { 'raft.batch': 1, 'new.limit': 2 }), {
       raft: { batch: 1, lease: false },
       size: 9,
       new: { limit: 2 },
