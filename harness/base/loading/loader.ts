@@ -36,6 +36,9 @@ if (!('registerHooks' in module))
 
 export type Exports = Readonly<Record<string, unknown>>;
 
+/** What must stay at the start of esbuild's output: the shebang, and directives such as "use strict". */
+const PROLOGUE = /^(?:#!.*\n)?(?:\n?"use \w+";)*/;
+
 /** The users' modules by URL. A module that Node.js runs as it is has no code here. */
 const modules = new Map<string, Compiled | undefined>();
 /** The code that Node.js got from the hook. It lacks the modules that a test runner had loaded before. */
@@ -134,10 +137,20 @@ export function registerLoader(): void {
       const code = modules.get(url);
       if (code === undefined) return next(url, context);
       module.setSourceMapsSupport(true, module.getSourceMapsSupport());
-      loaded.set(url, code.source);
-      return { ...code, shortCircuit: true };
+      const source = code.format === 'commonjs' && isImport(context) ? useRealRequire(code) : code.source;
+      loaded.set(url, source);
+      return { format: code.format, source, shortCircuit: true };
     },
   });
+}
+
+/**
+ * If a hook supplies the code of an imported CommonJS module, Node 22 gives it a `require` that ignores the hooks, and
+ * so finds neither splitbrain nor TypeScript files. The replacement adds no line, so the source map stays valid.
+ */
+function useRealRequire({ source }: Compiled): string {
+  const assignment = "require = globalThis.process.getBuiltinModule('module').createRequire(__filename);";
+  return source.replace(PROLOGUE, `$&${assignment}`);
 }
 
 const resolve: ResolveHookSync = (specifier, context, next) => {
@@ -160,7 +173,7 @@ const resolve: ResolveHookSync = (specifier, context, next) => {
   }
 };
 
-function isImport({ conditions }: ResolveHookContext): boolean {
+function isImport({ conditions }: Pick<ResolveHookContext, 'conditions'>): boolean {
   return [...conditions].includes('import');
 }
 
