@@ -27,7 +27,7 @@ export async function until(condition: () => unknown): Promise<void> {
  * counts round trips on another connection, which a busy machine slows down just as much.
  */
 export async function drainLoopback(): Promise<void> {
-  // Not `await using`: Node 22 loads this file too.
+  // Not `await using`: fixtures load this file outside Mocha, where Node 22 cannot parse that.
   const server = createServer((peer) => peer.on('error', () => undefined).pipe(peer)).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
