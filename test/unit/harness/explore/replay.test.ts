@@ -1,6 +1,6 @@
 /** Reads an earlier run as a scenario, and compares its history with the recorded one. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DEFAULT_SETTINGS } from '../../../../harness/simulator/options.ts';
@@ -88,13 +88,13 @@ describe('reading an earlier run', () => {
     assert.match(notes.join(), /recorded on docker: .* not recorded/);
   });
 
-  it('should read the directory through its test.json or a link, and use the name that the user gave', async () => {
+  it('should read the directory through its test.json or a link, and return its real path', async () => {
     write({});
     const link = `${directory}-latest`;
     symlinkSync(directory, link);
     try {
       for (const path of [join(directory, 'test.json'), link])
-        assert.equal((await readStoredRun(path)).path, directory);
+        assert.equal((await readStoredRun(path)).path, realpathSync(directory));
     } finally {
       rmSync(link);
     }
