@@ -1,6 +1,5 @@
 /** The fault `clients` on an outside system: real sockets through the proxies, with the first request struck. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -14,7 +13,7 @@ import { collectAbilities, parseNemesis } from '../../../../harness/run/faults/n
 import { simRuntime } from '../../../../harness/simulator/runtime.ts';
 import { clients } from '../../../../nemesis/index.ts';
 import { clientOn, listening, release } from '../../../fixtures/external/loopback.ts';
-import { requirePrograms } from '../../../support/programs.ts';
+import { createCertificate } from '../../../support/certificate.ts';
 
 const PROXIES = new Set(['client-proxy']);
 const POSTING = { client: { post: ({ post, value }) => post('client', '/', value) } };
@@ -186,10 +185,7 @@ describe('lost answers', () => {
   }
 
   it("should keep the node's name for TLS, and cut the answer behind the handshake", async function () {
-    requirePrograms(this, 'openssl');
-    const request =
-      'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -subj /CN=localhost';
-    const pem = execFileSync('openssl', request.split(' '), { encoding: 'utf8', stdio: 'pipe' });
+    const pem = createCertificate(this, 'localhost');
     const hosts = [];
     const server = createTlsServer(
       { cert: pem, key: pem, maxVersion: 'TLSv1.2' },

@@ -1,6 +1,5 @@
 /** A client of an outside system says `fail` only if the operation cannot have had an effect. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -8,7 +7,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { NeverSent, Refusal, hostAndPort, running } from '../../../../../harness/index.ts';
 import { clientOn, listening, release } from '../../../../fixtures/external/loopback.ts';
-import { requirePrograms } from '../../../../support/programs.ts';
+import { createCertificate } from '../../../../support/certificate.ts';
 import { FakeClock } from '../../../../support/clock.ts';
 
 async function answer(request, response) {
@@ -157,9 +156,7 @@ describe('client of an outside system', () => {
   });
 
   it('should send credentials over mutual TLS, and only to a node that it trusts', async function () {
-    requirePrograms(this, 'openssl');
-    const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -subj /CN=db';
-    const pem = execFileSync('openssl', request.split(' '), { encoding: 'utf8', stdio: 'pipe' });
+    const pem = createCertificate(this, 'db');
     const own = { ca: pem, cert: pem, key: pem };
     const client = await listening(createTlsServer({ ...own, requestCert: true }, answer));
     async function who(tls) {

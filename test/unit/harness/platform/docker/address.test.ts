@@ -1,6 +1,5 @@
 /** Finds the engine that the environment names, with the contexts that the `docker` command stores. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findAddress, remedyForNamed } from '../../../../../harness/platform/docker/address.ts';
 import { findEngine } from '../../../../../harness/platform/docker/engine.ts';
-import { requirePrograms } from '../../../../support/programs.ts';
+import { createCertificate } from '../../../../support/certificate.ts';
 
 describe('address of the docker engine', () => {
   const names = [
@@ -66,11 +65,7 @@ describe('address of the docker engine', () => {
   describe('with TLS', () => {
     let pem, server, address;
     beforeEach(async function () {
-      requirePrograms(this, 'openssl');
-      const request =
-        'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -subj /CN=engine';
-      const words = [...request.split(' '), '-addext', 'subjectAltName=IP:127.0.0.1'];
-      pem = execFileSync('openssl', words, { encoding: 'utf8', stdio: 'pipe' });
+      pem = createCertificate(this, 'engine', '-addext', 'subjectAltName=IP:127.0.0.1');
       const options = { ca: pem, cert: pem, key: pem, requestCert: true };
       server = createServer(options, (_, response) => response.end('{"Version":"29.0.0"}'));
       await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -80,7 +80,7 @@ describe('simulator: files of an application', () => {
   }
 
   it('should give the results and errors of Linux for random calls in all three styles', async function () {
-    if (process.platform !== 'linux') this.skip();
+    if (process.platform !== 'linux') skip(this, 'they compare with the file system of Linux');
     for (let seed = 0; seed < 10; seed++) await assertAsReal(() => callAtRandom(seed));
   });
 
