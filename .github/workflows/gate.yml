@@ -11,7 +11,7 @@ permissions:
   contents: read
 jobs:
   gate:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: ${{ github.event_name == 'schedule' && 300 || 30 }}
     env:
       # A pull request is checked out as a merge commit. Its base is the first parent; the event's can lag behind.

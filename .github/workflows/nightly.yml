@@ -9,7 +9,7 @@ permissions:
   contents: read
 jobs:
   test:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     strategy:
       fail-fast: false
@@ -20,9 +20,9 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: sudo --preserve-env=PATH,CI bash .ci/run --all --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+      - run: bash .ci/on-github --all --shard ${{ matrix.shard }}/${{ strategy.job-total }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: runs-${{ matrix.shard }}-attempt-${{ github.run_attempt }}
           path: store/

@@ -12,7 +12,7 @@ jobs:
   test:
     uses: ./.github/workflows/nightly.yml
   pack:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v5
@@ -53,7 +53,7 @@ jobs:
   # Only this job may write to the repository, and it runs none of the project's code or packages.
   release:
     needs: [test, pack]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 5
     permissions:
       contents: write
