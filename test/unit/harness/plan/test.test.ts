@@ -74,7 +74,7 @@ describe('plan', () => {
       nemesis.map(({ kinds }) => kinds),
       [['one'], ['leader']],
     );
-    assert.match(command('7'), /--workload kv --schedule \S+given\.json --nodes 5/);
+    assert.match(command('7'), /--workload kv --schedule (\S+given\.json|'[^']+given\.json') --nodes 5/);
     await assert.rejects(
       prepare('raft', { ...options, timeLimit: '50ms' }),
       /\[0\]\.start: must be before the end/,

@@ -135,7 +135,7 @@ describe("Maelstrom's flags", () => {
     assert.deepEqual([options.nemesis, notes.length], ['partition:one+halves', 1]);
     assert.match(
       repeat,
-      /^npx splitbrain maelstrom test --bin \S+ --node-count 2 --nemesis partition --seed 7 -- first 'a b'$/,
+      /^npx splitbrain maelstrom test --bin (\S+|'[^']+') --node-count 2 --nemesis partition --seed 7 -- first 'a b'$/,
     );
   });
 
@@ -162,9 +162,9 @@ describe("Maelstrom's flags", () => {
       ['--username root', /--username: .* SSH settings are not supported/],
       ['--leave-db-running', /--leave-db-running: nodes cannot keep running/],
       ['--bin missing-program', /--bin: .*missing-program does not exist/],
-      [`--bin ${fileOf('', 'plain')}`, /--bin: .*plain is not executable/],
     ];
     for (const [line, words] of REFUSALS) assert.throws(() => parse(line), words);
+    assert.throws(() => parse('--bin', fileOf('', 'plain')), /--bin: .*plain is not executable/);
     assert.equal(parse('--rate 0.5 --availability total --no-ssh').options.rate, 0.5);
   });
 });
