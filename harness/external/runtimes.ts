@@ -34,7 +34,7 @@ function listServiceMakers(
     );
   const makePods: ServiceMaker = async (given, target) => {
     const { serviceInPods } = await import('./pods/service.ts');
-    return serviceInPods(withInstancePrograms(given, target, 'docker'), findBase(target));
+    return serviceInPods(withInstancePrograms(given, target, 'docker', machine?.platform), findBase(target));
   };
   const inPods: Maker = (target) => withMigration(system, target, 'docker', makePods);
   // The `command` of instances that have an image may be meant for that image, so Docker then takes all nodes.

@@ -39,6 +39,7 @@ export function withInstancePrograms(
   system: Service | Roles,
   target: TargetSource,
   runtime: 'process' | 'docker',
+  platform = process.platform,
 ): Service | Roles {
   if (!('roles' in system)) return system;
   const withProgram = (role: Role, name: string): Role => {
@@ -49,7 +50,7 @@ export function withInstancePrograms(
       ...role,
       ...(runtime === 'process'
         ? { command: process.execPath }
-        : inContainer(role, name, target.targetModule)),
+        : inContainer(role, name, target.targetModule, platform)),
       args: [MAIN],
       env: (node) => ({
         ...defined({ NODE_COMPILE_CACHE: cache }),
@@ -62,12 +63,12 @@ export function withInstancePrograms(
   return { roles: Object.fromEntries(roles) };
 }
 
-function inContainer(role: Role, name: string, targetModule: string): Partial<Role> {
+function inContainer(role: Role, name: string, targetModule: string, platform: string): Partial<Role> {
   const { image = { debian: [] }, volumes, start } = role;
-  if (process.platform !== 'linux')
+  if (platform !== 'linux')
     throw new UsageError(
       `${start === undefined ? name : 'system.start'}: a container cannot load this machine's packages, which were ` +
-        `installed for ${process.platform}; use --runtime process, or replace the function by an image`,
+        `installed for ${platform}; use --runtime process, or replace the function by an image`,
     );
   const all = [fileURLToPath(targetModule), MAIN].flatMap((file) =>
     listProjects(dirname(realpathSync(file))),

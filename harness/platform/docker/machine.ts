@@ -1,4 +1,7 @@
-/** The facts about this machine that tell where Docker publishes its ports. reach.ts takes them as an argument. */
+/**
+ * The facts about this machine that tell what containers can do, such as where Docker publishes their ports. Other
+ * modules take them as an argument.
+ */
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -6,6 +9,8 @@ import { tryReadFile } from '../../base/attempt.ts';
 import { findAddress } from './address.ts';
 
 export interface Machine {
+  /** Only on Linux can a container load the packages that are installed here. */
+  readonly platform: NodeJS.Platform;
   /** The address of Docker's machine, if the user has set it. */
   readonly hostOverride: string | undefined;
   readonly gateway: string | undefined;
@@ -20,6 +25,7 @@ export async function inspectMachine(address = findAddress()): Promise<Machine> 
   const hostOverride = process.env.TESTCONTAINERS_HOST_OVERRIDE;
   const socket = /^unix:\/\/(.+)$/.exec(address)?.[1];
   return {
+    platform: process.platform,
     hostOverride: hostOverride === '' ? undefined : hostOverride,
     gateway: readDefaultGateway(),
     isContainer: existsSync('/.dockerenv'),

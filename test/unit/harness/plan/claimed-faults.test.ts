@@ -10,7 +10,7 @@ import type { Target } from '../../../../harness/run/target/target.ts';
 
 const PROGRAM = './test/fixtures/targets/ailing-target.ts';
 const SERVER = './test/fixtures/external/tally/target.ts';
-const APPLICATION = './test/fixtures/external/app/tickets.ts';
+const APPLICATION = './test/fixtures/external/app/in-image.ts';
 const SEEDS = Array.from({ length: 60 }, (_, at) => String(at + 1));
 
 /** The target, with a claim about its first checker for each of these lists. */

@@ -6,7 +6,13 @@ import { SYSTEM } from '../../../../../harness/external/shape.ts';
 
 const start = () => ({});
 const store = (more = {}) => service({ image: 'store', ports: ['http'], ...more });
-const LAPTOP = { gateway: '192.0.2.1', isContainer: false, hasBridge: true, lacksDocker: false };
+const LAPTOP = {
+  platform: 'linux',
+  gateway: '192.0.2.1',
+  isContainer: false,
+  hasBridge: true,
+  lacksDocker: false,
+};
 /** A job of a pipeline that was given the socket of its host's Docker. */
 const JOB = { ...LAPTOP, isContainer: true, hasBridge: false };
 const runtimeOf = (options, name = undefined, machine = LAPTOP) =>
@@ -67,6 +73,13 @@ describe('a service of an application', () => {
     assert.equal(await findPlace({ uses, image: 'shop', command: 'sh' }), 'docker');
     assert.equal(await findPlace({ uses, image: 'shop', command: 'sh' }, 'process'), 'process db');
     assert.equal(await findPlace({ uses, start }, 'docker'), 'docker');
+  });
+
+  it('should be the only container on macOS, if a function starts the instances', async () => {
+    const mac = { ...LAPTOP, platform: 'darwin', hasBridge: false };
+    const options = { uses: { db: store() }, start };
+    assert.equal((await runtimeOf(options, undefined, mac)).name, 'process');
+    await assert.rejects(runtimeOf(options, 'docker', mac), /system\.start: .* installed for darwin/);
   });
 
   it('should not be a container beside processes if Docker is on another machine', async () => {
