@@ -13,7 +13,7 @@ import { collectAbilities, parseNemesis } from '../../../../harness/run/faults/n
 import { simRuntime } from '../../../../harness/simulator/runtime.ts';
 import { clients } from '../../../../nemesis/index.ts';
 import { clientOn, listening, release } from '../../../fixtures/external/loopback.ts';
-import { createCertificate } from '../../../support/certificate.ts';
+import { createCertificate } from '../../../fixtures/external/certificate.ts';
 
 const PROXIES = new Set(['client-proxy']);
 const POSTING = { client: { post: ({ post, value }) => post('client', '/', value) } };

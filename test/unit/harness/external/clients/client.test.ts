@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { NeverSent, Refusal, hostAndPort, running } from '../../../../../harness/index.ts';
 import { clientOn, listening, release } from '../../../../fixtures/external/loopback.ts';
-import { createCertificate } from '../../../../support/certificate.ts';
+import { createCertificate } from '../../../../fixtures/external/certificate.ts';
 import { FakeClock } from '../../../../support/clock.ts';
 
 async function answer(request, response) {

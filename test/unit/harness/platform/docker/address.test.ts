@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findAddress, remedyForNamed } from '../../../../../harness/platform/docker/address.ts';
 import { findEngine } from '../../../../../harness/platform/docker/engine.ts';
-import { createCertificate } from '../../../../support/certificate.ts';
+import { createCertificate } from '../../../../fixtures/external/certificate.ts';
 
 describe('address of the docker engine', () => {
   const names = [

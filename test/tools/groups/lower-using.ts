@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire, getSourceMapsSupport, registerHooks, setSourceMapsSupport } from 'node:module';
 
-const TESTS = new URL('..', import.meta.url).href;
+const TESTS = new URL('../..', import.meta.url).href;
 const DECLARATION = /^\s*(?:await )?using \w+ =/m;
 
 function compile(url: string, text: string): string {
