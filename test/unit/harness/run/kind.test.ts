@@ -72,11 +72,15 @@ describe('the target of an external system', () => {
 /** Users keep seeds in commands and suites. `npm run tool -- scenarios` compares many more, with another checkout. */
 describe('the scenarios of 200 seeds', () => {
   const RECORDED = [
-    ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', 'ec8aefef73b3']],
+    ['a node program in the simulator', 'raft', { runtime: 'sim' }, ['f39f239df7c6', 'b49879c4904d']],
     ['a node program on processes', 'raft', { runtime: 'process' }, ['b39d7ebbf214', '3035d8fa1f71']],
     ['a server', TALLY, { runtime: 'process' }, ['1f7fe1ef965f', '4b719525ff45']],
     ['an application', ...COMPOSED, ['8f644ec2bf27', '6a035d1bdabd']],
   ];
+
+  /** The last bit of a power depends on the version of Node.js and on the C library (see `logBetween`). */
+  const roundFractions = (_key, value) =>
+    typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(10)) : value;
 
   for (const [what, target, choice, recorded] of RECORDED)
     it(`should stay as they are in tests and searches of ${what}`, async () => {
@@ -87,12 +91,10 @@ describe('the scenarios of 200 seeds', () => {
         const digest = createHash('sha256');
         for (let seed = 1; seed <= 200; seed++)
           digest.update(
-            JSON.stringify({
-              ...createScenario(String(seed)),
-              target: '',
-              followsLeader: undefined,
-              audit: undefined,
-            }),
+            JSON.stringify(
+              { ...createScenario(String(seed)), target: '', followsLeader: undefined, audit: undefined },
+              roundFractions,
+            ),
           );
         return digest.digest('hex').slice(0, 12);
       });

@@ -14,7 +14,7 @@ describe('the warning of a missing barrier', () => {
   function list(files, shell = {}) {
     for (const [name, text] of Object.entries({ 'package.json': '{}', ...files }))
       writeFileSync(join(project.path, name), text);
-    return listAddresses(project.path, shell).map((line) => line.replace(/\(\S*\/compose/, '(compose'));
+    return listAddresses(project.path, shell).map((line) => line.replace(/\(.*\/compose/, '(compose'));
   }
 
   it('should list the addresses of the shell, of all env files and of Compose, without their logins', () => {

@@ -176,7 +176,7 @@ describe('loadTarget', () => {
 describe('resolveTargetModule', () => {
   it('should accept a registered name, or the path of a module', () => {
     assert.equal(targetModuleOf('raft', REGISTERED), 'file:///registered.ts');
-    const path = new URL(import.meta.url).pathname;
+    const path = import.meta.filename;
     assert.equal(targetModuleOf(path, REGISTERED), pathToFileURL(path).href);
   });
 

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { UsageError } from '../../../../../../harness/base/errors.ts';
+import { quoted } from '../../../../../../harness/base/shell.ts';
 import { listenOnLoopback } from '../../../../../../harness/cluster/ports.ts';
 import { HttpClient } from '../../../../../../harness/external/http/client.ts';
 import { processStart } from '../../../../../../harness/platform/owner.ts';
@@ -83,7 +84,7 @@ describe('recordRequests', () => {
     const done = join(directory.path, 'done');
     const announced = Promise.withResolvers();
     const say = (line) => announced.resolve(/http:[^;]+/.exec(line)?.[0]);
-    const command = `until [ -e ${done} ]; do sleep 0.02; done; exit ${exitCode}`;
+    const command = `until [ -e ${quoted(done)} ]; do sleep 0.02; done; exit ${exitCode}`;
     const sending = announced.promise.then(send).finally(() => writeFileSync(done, ''));
     return (await Promise.all([record(command, { say, ...options }), sending]))[0];
   }
@@ -251,8 +252,8 @@ describe('recordRequests', () => {
   it('ends the command with the signal, and a child that ignores SIGTERM', async () => {
     const file = join(directory.path, 'pid');
     const stop = new AbortController();
-    const child = `trap "" TERM; echo $$ > ${file}.new; mv ${file}.new ${file}; exec sleep 600`;
-    const recording = record(`sh -c '${child}' & wait`, { signal: stop.signal });
+    const child = 'trap "" TERM; echo $$ > "$0.new"; mv "$0.new" "$0"; exec sleep 600';
+    const recording = record(`sh -c '${child}' ${quoted(file)} & wait`, { signal: stop.signal });
     await until(() => existsSync(file));
     const pid = Number(readFileSync(file, 'utf8'));
     assert.notEqual(processStart(pid), undefined);
