@@ -1,12 +1,10 @@
 /**
- * The strategy for applications, whose runs take turns. A long fault takes nearly half of a run, so not every run has
- * one. Some runs have only deaths of nodes: what follows a death, such as the end of a lease, comes seconds later, and
- * other faults would hide it. Some repeat one fault of connections and restart nothing, so that a slow leak drains its
- * pool. Some begin with a long calm, in which nothing excuses a failure or slows the clients. Some disturb the start.
- * Some pause one node after another, so that leases end while their holders sleep and the others go on.
+ * The search strategy for applications, real or simulated: it turns a seed into a scenario, which describes one run.
+ * The runs follow a fixed list of *turns* (application-turn-lists.ts). A turn says which faults a run has, how long the
+ * run is, and how hard its clients work. The seed selects the turn and the workload, so that every workload gets every
+ * turn, and it picks the details at random.
  *
- * A real run costs its length, and a simulated one its requests. So the simulator begins with runs of a few seconds,
- * whose failures are also quick to shrink, and most of its long runs have few requests.
+ * `parts` are the faults that the search may use: each part is a fault type (`family`) with its allowed kinds.
  */
 import { fnv1a } from '../../base/fnv.ts';
 import { defined } from '../../base/json.ts';
@@ -18,62 +16,67 @@ import type { StartTrouble } from '../../history/external/startup.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import { classifyFault, generateDeviceStretches, generateStretches } from '../../run/faults/stretches.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { type SimSettings, parseSettings } from '../../simulator/options.ts';
-import { drawClients, drawFastClients } from './draw-clients.ts';
+import { parseSettings } from '../../simulator/options.ts';
 import {
-  type SearchSpace,
-  type Strategy,
-  drawSegments,
-  forkSearch,
-  listParts,
-  planStalls,
-  rotateFamilies,
-} from './strategy.ts';
-import { type ApplicationTurn, WEIGHTS } from './weights.ts';
+  APPLICATION_TURNS,
+  type ApplicationTurn,
+  DEVICE_TURNS,
+  type FaultSelection,
+} from './application-turn-lists.ts';
+import { drawClients, drawFullSpeedClients } from './draw-clients.ts';
+import { drawApplicationNetwork } from './draw-settings.ts';
+import { createSearchRandom, pickPartnerIndex, planStalls, withTimeLimit } from './scenario-helpers.ts';
+import { type SearchSpace, type Strategy, listParts } from './strategy.ts';
+import { WEIGHTS } from './weights.ts';
+
+/**
+ * The kinds of the fault type `statements` that break a connection, in the order in which turns use them. `reply` comes
+ * first, because it can hit any statement, and so reach any code that handles errors.
+ */
+const BREAKING_KINDS = ['reply', 'transaction', 'commit'] as const;
+const PAUSES_OF_ONE_NODE = ['pause:one', 'steps:pause'];
+/** The longest delay of a statement while the instances start is picked from this range. */
+const START_DELAY_MS = { low: 30, high: 400 };
+/** The mean time between two faults, for a turn that states none. */
+const DEFAULT_INTERVAL_MS = { low: 1500, high: 5000 };
+/** A run that omits the search's long faults gets this share of the time limit, since it needs no room for them. */
+const SHORT_RUN_SHARE = 0.6;
+/** A seed that is an integer which a `number` holds exactly. The seed of a suite's entry may be any text. */
+const NUMERIC_SEED = /^\d{1,15}$/;
+
+/** What a seed selects without chance. */
+interface Position {
+  readonly workload: string;
+  readonly turn: ApplicationTurn;
+  /** The number of earlier turns with the faults `repeated`. It selects the kind, so that each kind gets a turn. */
+  readonly earlierRepeatedTurns: number;
+  /** The number of earlier turns with the start `broken`, for the same purpose. */
+  readonly earlierBrokenStarts: number;
+}
 
 export function createApplicationTurns(
   space: SearchSpace,
   nodes: readonly NodeId[],
   isSimulated: boolean,
 ): Strategy {
-  const { workloads, parts: usual, rareParts = [] } = space;
   const turns = listTurns(space, isSimulated);
   const draw = (seed: string): Scenario => {
-    const random = forkSearch(seed);
-    const isIncluded = (): boolean => random.chance(WEIGHTS.faults.rare.each / rareParts.length);
-    const parts = [...usual, ...rareParts.filter(isIncluded)];
-    // The seed of a suite's entry may be any text.
-    const number = /^\d{1,15}$/.test(seed) ? Number(seed) : fnv1a(seed);
-    const position = rotateFamilies(number, workloads.length, turns.length);
-    const place = (position + turns.length - 1) % turns.length;
-    const turn = turns[place];
-    // How often a turn of this sort has come before, so that each kind of fault gets one.
-    const countEarlier = (isAlike: (other: ApplicationTurn) => boolean): number =>
-      Math.floor(Math.max(0, number - 1) / (turns.length * workloads.length)) * turns.filter(isAlike).length +
-      turns.slice(0, place).filter(isAlike).length;
-    const repeats = countEarlier(({ faults }) => faults === 'repeated');
-    const breaks = countEarlier(({ start }) => start === 'broken');
-    const startTrouble = drawStartTrouble(
-      turn,
-      space.isPartlyClaimed ? [] : usual,
-      breaks,
-      random.fork('start'),
-    );
-    const workload = workloads[number % workloads.length];
-    const { faults, timeLimitMs } = scheduleTurn(
-      turn,
-      {
-        parts: turn.faults === 'repeated' ? pickRepeated(parts, turn, repeats) : parts,
-        nodes,
-        space,
-      },
-      random,
-    );
+    const random = createSearchRandom(seed);
+    const position = findPosition(seed, space.workloads, turns);
+    const { workload, turn } = position;
+    const parts = drawParts(space, position, random);
+    const startTrouble = drawStartTrouble(space, position, random.fork('start'));
+    const { faults, timeLimitMs } = scheduleTurn(turn, { parts, nodes, space }, random);
     const rate = space.rate ?? (turn.rate && Math.round(logBetween(random.fork('rate'), turn.rate)));
-    const own = { ...space, fixed: { ...space.fixed, timeLimitMs }, rate, isTimely: true };
-    const network = isSimulated && drawNetwork(random, space);
+    // `isTimely` keeps the habits of clients from losing requests. Only faults lose them.
+    const runSpace = { ...withTimeLimit(space, timeLimitMs), rate, isTimely: true };
+    const network = isSimulated ? drawApplicationNetwork(space, random) : {};
+    const clients =
+      turn.isFullSpeed === true
+        ? drawFullSpeedClients(runSpace, { workload, nodes }, random.fork('clients'))
+        : drawClients(runSpace, nodes, random.fork('clients'), WEIGHTS.clients.application);
     return {
-      ...own.fixed,
+      ...runSpace.fixed,
       seed,
       workload,
       nodes,
@@ -81,123 +84,147 @@ export function createApplicationTurns(
       faults,
       failFast: true,
       ...defined({ startTrouble }),
-      ...(turn.isFullSpeed === true
-        ? drawFastClients(own, { workload, nodes }, random.fork('clients'))
-        : drawClients(own, nodes, random.fork('clients'), WEIGHTS.clients.ofApplication)),
-      ...planStalls(faults, own),
+      ...clients,
+      ...planStalls(faults, runSpace),
     };
   };
-  return { turns: workloads.length * turns.length, draw, hasFewRuns: true };
+  return { turns: space.workloads.length * turns.length, draw, hasFewRuns: true };
 }
 
-/** A brief run has no room for other faults than its own, so the simulator skips it if the search lacks those. */
+/** The simulator skips a turn whose faults the search lacks, because a brief turn has no room for other faults. */
 function listTurns(space: SearchSpace, isSimulated: boolean): readonly ApplicationTurn[] {
   const parts = listParts(space);
-  const { turns, simulatedTurns } = WEIGHTS.faults[space.hasDevices ? 'devices' : 'application'];
-  if (!isSimulated) return turns;
-  return simulatedTurns.filter((turn) => parts.length === 0 || selectFaults(parts, turn).length > 0);
+  const { real, simulated } = space.hasDevices ? DEVICE_TURNS : APPLICATION_TURNS;
+  if (!isSimulated) return real;
+  return simulated.filter((turn) => parts.length === 0 || selectFaults(parts, turn.faults).length > 0);
 }
 
-/** The one kind of fault whose turn it is. All parts if none fits. */
-function pickRepeated(
-  parts: readonly NemesisPart[],
-  turn: ApplicationTurn,
-  count: number,
+function findPosition(
+  seed: string,
+  workloads: readonly string[],
+  turns: readonly ApplicationTurn[],
+): Position {
+  const runNumber = NUMERIC_SEED.test(seed) ? Number(seed) : fnv1a(seed);
+  // Seeds count from 1, so the index moves back by one to give seed 1 the first turn.
+  const turnIndex =
+    (pickPartnerIndex(runNumber, workloads.length, turns.length) + turns.length - 1) % turns.length;
+  const finishedCycles = Math.floor(Math.max(0, runNumber - 1) / (turns.length * workloads.length));
+  const countEarlier = (matches: (turn: ApplicationTurn) => boolean): number =>
+    finishedCycles * turns.filter(matches).length + turns.slice(0, turnIndex).filter(matches).length;
+  return {
+    workload: workloads[runNumber % workloads.length],
+    turn: turns[turnIndex],
+    earlierRepeatedTurns: countEarlier(({ faults }) => faults === 'repeated'),
+    earlierBrokenStarts: countEarlier(({ start }) => start === 'broken'),
+  };
+}
+
+/** The faults from which the run chooses: the search's regular faults, and now and then a rare fault type. */
+function drawParts(
+  { parts, rareParts = [] }: SearchSpace,
+  { turn, earlierRepeatedTurns }: Position,
+  random: Random,
 ): readonly NemesisPart[] {
-  const order: readonly string[] = WEIGHTS.faults.application.breaks;
-  const rank = ({ kinds: [kind] }: NemesisPart): number => order.toReversed().indexOf(splitKind(kind).kind);
-  const singles = selectFaults(parts, turn)
-    .flatMap(({ family, kinds }) => kinds.map((kind) => ({ family, kinds: [kind] })))
-    .toSorted((a, b) => rank(b) - rank(a));
-  return singles.length === 0 ? parts : [singles[count % singles.length]];
+  const rareChance = WEIGHTS.faults.rare.chanceEach / rareParts.length;
+  const available = [...parts, ...rareParts.filter(() => random.chance(rareChance))];
+  return turn.faults === 'repeated' ? pickRepeatedKind(available, earlierRepeatedTurns) : available;
 }
 
-/** The start suffers only those kinds of `statements` that the search has. */
+/** The single kind of fault that this turn repeats. Returns all parts if none of them breaks connections. */
+function pickRepeatedKind(parts: readonly NemesisPart[], earlierTurns: number): readonly NemesisPart[] {
+  const lowestFirst: readonly string[] = BREAKING_KINDS.toReversed();
+  // A kind that is not listed gets -1, and comes last.
+  const priority = ({ kinds: [kind] }: NemesisPart): number => lowestFirst.indexOf(splitKind(kind).kind);
+  const singleKinds = selectFaults(parts, 'repeated')
+    .flatMap(({ family, kinds }) => kinds.map((kind) => ({ family, kinds: [kind] })))
+    .toSorted((a, b) => priority(b) - priority(a));
+  return singleKinds.length === 0 ? parts : [singleKinds[earlierTurns % singleKinds.length]];
+}
+
+/**
+ * The faults while the instances start, or undefined for an undisturbed start. Only kinds of `statements` that the
+ * search has are used. If some claims exclude the search's faults, the start stays undisturbed, because claims can
+ * only exclude the faults of the schedule.
+ */
 function drawStartTrouble(
-  { start }: ApplicationTurn,
-  parts: readonly NemesisPart[],
-  count: number,
+  { parts, isPartlyClaimed }: SearchSpace,
+  { turn: { start }, earlierBrokenStarts }: Position,
   random: Random,
 ): StartTrouble | undefined {
-  if (start === undefined) return undefined;
-  const { breaks, startDelayMs } = WEIGHTS.faults.application;
-  const { kinds = [] } = parts.find(({ family }) => family.name === 'statements') ?? {};
-  const allowed = start === 'broken' ? breaks.filter((kind) => kinds.includes(kind)) : [];
+  if (start === undefined || isPartlyClaimed === true) return undefined;
+  const kinds = parts.find(({ family }) => family.name === 'statements')?.kinds ?? [];
+  const breakingKinds = start === 'broken' ? BREAKING_KINDS.filter((kind) => kinds.includes(kind)) : [];
   const trouble = {
-    ...(kinds.includes('delay') && { delayMs: Math.round(logBetween(random, startDelayMs)) }),
-    ...(allowed.length > 0 && { breaks: allowed[count % allowed.length] }),
+    ...(kinds.includes('delay') && { delayMs: Math.round(logBetween(random, START_DELAY_MS)) }),
+    ...(breakingKinds.length > 0 && { breaks: breakingKinds[earlierBrokenStarts % breakingKinds.length] }),
   };
   return Object.keys(trouble).length === 0 ? undefined : trouble;
 }
 
-function drawNetwork(search: Random, { hasDevices }: SearchSpace): Partial<SimSettings> {
-  const { worse, applicationLatencyMs, deviceLatencyMs, segments } = WEIGHTS.simulator;
-  const { least, mean } = hasDevices ? deviceLatencyMs : applicationLatencyMs;
-  const random = search.fork('settings');
-  return {
-    ...(random.chance(worse) && { latencyMs: { exponential: { least, mean: logBetween(random, mean) } } }),
-    ...drawSegments(search, segments.ofApplication),
-  };
-}
-
-/** No run exceeds the time limit of the search. */
+/** The faults of a run and its length, which never exceeds the time limit of the search. */
 function scheduleTurn(
   turn: ApplicationTurn,
   { parts, nodes, space }: { parts: readonly NemesisPart[]; nodes: readonly NodeId[]; space: SearchSpace },
   random: Random,
 ): Pick<Scenario, 'faults' | 'timeLimitMs'> {
-  const { application } = WEIGHTS.faults;
-  const limitMs = space.fixed.timeLimitMs;
-  const fitting = selectFaults(parts, turn);
-  const chosen = fitting.length > 0 ? fitting : parts;
-  const isShort = parts.some(isLong) && !chosen.some(isLong);
-  const usualMs = Math.round(limitMs * (isShort ? application.shortRun : 1));
+  const searchLimitMs = space.fixed.timeLimitMs;
+  const matching = selectFaults(parts, turn.faults);
+  // If the search has none of the turn's faults, the run falls back on all faults.
+  const chosen = matching.length > 0 ? matching : parts;
+  const omitsLongFaults = parts.some(isLong) && !chosen.some(isLong);
+  const defaultMs = Math.round(searchLimitMs * (omitsLongFaults ? SHORT_RUN_SHARE : 1));
   // A turn that has fallen back on long faults needs the whole run for them.
-  const { ms = usualMs, calm = 0 } = fitting.length === 0 && chosen.some(isLong) ? {} : turn;
-  const timeLimitMs = Math.min(limitMs, ms);
-  const intervalMs = logBetween(random, turn.intervalMs ?? application.intervalMs);
-  const calmMs = Math.floor(timeLimitMs * calm);
-  const times = { limitMs: timeLimitMs - calmMs, intervalMs };
+  const needsFullLength = matching.length === 0 && chosen.some(isLong);
+  const { timeLimitMs: wantedMs = defaultMs, faultFreeShare = 0 } = needsFullLength ? {} : turn;
+  const timeLimitMs = Math.min(searchLimitMs, wantedMs);
+  const intervalMs = logBetween(random, turn.intervalMs ?? DEFAULT_INTERVAL_MS);
+  const offsetMs = Math.floor(timeLimitMs * faultFreeShare);
+  const times = { limitMs: timeLimitMs - offsetMs, intervalMs };
   const generate = space.hasDevices ? generateDeviceStretches : generateStretches;
   const faults = generate(chosen, nodes, random.fork('stretches'), times);
   return {
-    faults: faults.map((fault) => ({ ...fault, start: fault.start + calmMs, end: fault.end + calmMs })),
+    faults: faults.map((fault) => ({ ...fault, start: fault.start + offsetMs, end: fault.end + offsetMs })),
     timeLimitMs,
   };
 }
 
-const isLong = ({ family }: NemesisPart): boolean => family.lastsMs !== undefined;
-const isDeath = ({ family }: NemesisPart, kind: string): boolean =>
-  requiredAbilities(family, kind).some((one) => one === 'kill' || one === 'terminate');
-const isMild = ({ family }: NemesisPart, kind: string): boolean =>
-  MILD_FAULTS.includes(`${family.name}:${splitKind(kind).kind}`);
-
-function selectFaults(parts: readonly NemesisPart[], { faults }: ApplicationTurn): NemesisPart[] {
-  const fits = (part: NemesisPart, kind: string, place: number): boolean => {
-    switch (faults) {
+/** The parts with only the kinds that the selection allows. A part without such a kind is left out. */
+function selectFaults(parts: readonly NemesisPart[], selection: FaultSelection): NemesisPart[] {
+  const isAllowed = (part: NemesisPart, kind: string, kindIndex: number): boolean => {
+    const name = `${part.family.name}:${splitKind(kind).kind}`;
+    switch (selection) {
       case 'delays':
-        return isMild(part, kind);
+        return MILD_FAULTS.includes(name);
       case 'repeated':
-        return classifyFault([part, kind]) === 'ofConnections' && !isMild(part, kind);
+        return classifyFault([part, kind]) === 'ofConnections' && !MILD_FAULTS.includes(name);
       case 'connections':
         return classifyFault([part, kind]) === 'ofConnections';
-      case 'deaths':
-        return !isLong(part) && isDeath(part, kind);
+      case 'short-restarts':
+        return !isLong(part) && restartsNode(part, kind);
       case 'restarts':
-        return isDeath(part, kind);
+        return restartsNode(part, kind);
       case 'no-restarts':
-        return !isDeath(part, kind);
+        return !restartsNode(part, kind);
       case 'pauses':
-        return ['pause:one', 'steps:pause'].includes(`${part.family.name}:${splitKind(kind).kind}`);
+        return PAUSES_OF_ONE_NODE.includes(name);
       case 'short':
         return !isLong(part);
-      case 'first':
-        return !isLong(part) || place === 0;
+      case 'short-and-common-long':
+        return !isLong(part) || kindIndex === 0;
       case 'any':
         return true;
     }
   };
   return parts
-    .map((part) => ({ ...part, kinds: part.kinds.filter((kind, place) => fits(part, kind, place)) }))
+    .map((part) => ({ ...part, kinds: part.kinds.filter((kind, index) => isAllowed(part, kind, index)) }))
     .filter(({ kinds }) => kinds.length > 0);
+}
+
+/** Whether the faults of this type must last long, as an outage of a database does. */
+function isLong({ family }: NemesisPart): boolean {
+  return family.lastsMs !== undefined;
+}
+
+function restartsNode({ family }: NemesisPart, kind: string): boolean {
+  return requiredAbilities(family, kind).some((ability) => ability === 'kill' || ability === 'terminate');
 }

@@ -1,7 +1,11 @@
 /**
- * Attacks on the leader. An attack is an ordinary cut, pause or kill that is held until another node has taken over
- * (run/faults/pace.ts), so claims, reports and shrinking treat it like any other fault. Tests and simulated searches
- * begin with one such attack. On real clusters, a search attacks in steps (draw-real-steps.ts).
+ * Plans *attacks* on the leader, which make sure that a test has seen a failover. An attack is an ordinary partition,
+ * pause, kill or power loss that is held until another node has taken over (run/faults/pace.ts). So claims, reports and
+ * shrinking treat it like any other fault. The clock of the schedule stops during that wait, which is why the planned
+ * times here can be so short.
+ *
+ * Tests (plan/test.ts) and simulated searches (swarm.ts) begin with the *first attacks* of this file, which meet the
+ * requirement `FAILOVER` for a pass. A search on real clusters attacks in steps instead (draw-real-steps.ts).
  */
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../node/program.ts';
@@ -10,106 +14,111 @@ import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 
-const LEADER = 'leader';
-/** Only a part with this kind may hit other nodes than the leader. The user may have named its kinds. */
-const ANY_NODE = 'one';
-/** The families that can take the leader away. A cut comes first, because its victim goes on serving. */
-const FAMILIES = ['partition', 'pause', 'kill', 'power'];
-const FIRST_ATTACK_MS = 400;
+/** The kinds of a fault that hit the leader, and any one node. */
+const LEADER_KIND = 'leader';
+const ANY_NODE_KIND = 'one';
+/** The fault types that can take the leader away. A partition is preferred, because its victim goes on serving. */
+const ATTACK_FAMILIES = ['partition', 'pause', 'kill', 'power'];
+/** The planned length of an attack, and of the rest before and after it, unless the time limit is too short. */
+const SLOT_MS_MAX = 400;
 
 export interface AttackRequest {
+  /** The fault types that may be used, each with its allowed kinds. */
   readonly parts: readonly NemesisPart[];
   readonly nodes: readonly NodeId[];
-  /** Whether the target has a `leads` function. If not, an attack that finds no leader takes each node in turn. */
+  /** Whether the target has a `leads` function. If not, the leader may stay unknown, and each node is attacked. */
   readonly namesLeader?: boolean;
+  /** True if the system never replaces its leader. */
   readonly hasNoElections?: boolean | undefined;
 }
 
 export interface Attacks {
   readonly faults: ScheduledFault[];
-  /** The planned time at which the last fault has ended, and the system has had a rest. */
+  /** The planned time at which the last attack has ended and the system has had a rest. */
   readonly endMs: number;
 }
 
-/** The parts with which the leader can be attacked. Empty if no other node could take over. */
+/** The faults with which the leader can be attacked, the preferred first. Empty if no other node could take over. */
 export function listAttackParts({ parts, nodes, hasNoElections }: AttackRequest): NemesisPart[] {
   if (nodes.length < 2 || hasNoElections === true) return [];
-  return FAMILIES.flatMap((name) =>
-    parts.filter(({ family, kinds }) => family.name === name && kinds.includes(LEADER)),
-  );
-}
-
-/** A user who names the seeds has chosen the faults. If those runs have no attack, a pass needs no attack. */
-export function dropUnplannedAttack(
-  requirements: readonly Requirement[],
-  draw: (run: number) => Pick<Scenario, 'faults' | 'steps'>,
-  runs: number,
-): readonly Requirement[] {
-  if (!requirements.includes(FAILOVER)) return requirements;
-  for (let run = 0; run < runs; run++) if (attacksLeader(draw(run))) return requirements;
-  return requirements.filter((requirement) => requirement !== FAILOVER);
-}
-
-/**
- * Whether the run can meet the requirement `FAILOVER`. Only steps on real nodes have `stepsMin`, and hold their faults.
- */
-export function attacksLeader({ faults, steps }: Pick<Scenario, 'faults' | 'steps'>): boolean {
-  return steps?.stepsMin === undefined
-    ? hasFirstAttacks(faults)
-    : faults.some(({ keepsLength }) => !keepsLength);
-}
-
-export function hasFirstAttacks(faults: readonly ScheduledFault[]): boolean {
-  return faults.some(
-    ({ until, plan }) => until !== undefined && until.unitMs === undefined && plan.kind === LEADER,
+  return ATTACK_FAMILIES.flatMap((name) =>
+    parts.filter(({ family, kinds }) => family.name === name && kinds.includes(LEADER_KIND)),
   );
 }
 
 /**
- * The attack that a pass needs (run/checks/requirements.ts). It is repeated for each node if the leader may stay
- * unknown. Empty if the leader cannot be attacked.
+ * One attack on the leader, or one for each node if the leader may stay unknown. There are no faults if the leader
+ * cannot be attacked. The time is divided into equal slots: rest, attack, rest, attack, and so on, ending with a rest.
  */
 export function planFirstAttacks(request: AttackRequest, limitMs: number, random: Random): Attacks {
   const part = listAttackParts(request).at(0);
   if (part === undefined) return { faults: [], endMs: 0 };
-  const count = request.namesLeader === true ? 1 : request.nodes.length;
-  const stepMs = Math.min(FIRST_ATTACK_MS, Math.floor(limitMs / (2 * count + 2)));
-  const faults = Array.from({ length: count }, (_, id) => ({
-    id,
-    start: (2 * id + 1) * stepMs,
-    end: (2 * id + 2) * stepMs + 1,
-    ...planAttack(part, request, id, random),
-  }));
-  return { faults, endMs: (2 * count + 1) * stepMs };
+  const knowsLeader = request.namesLeader === true;
+  const attackCount = knowsLeader ? 1 : request.nodes.length;
+  const slotCount = 2 * attackCount + 1;
+  // One more slot stays free, so that the attacks end before the time limit.
+  const slotMs = Math.min(SLOT_MS_MAX, Math.floor(limitMs / (slotCount + 1)));
+  // If an attack finds no leader, it hits the node with the index `standIn`. The user's kinds must allow that.
+  const needsStandIn = !knowsLeader && part.kinds.includes(ANY_NODE_KIND);
+  const faults = Array.from({ length: attackCount }, (_, id): ScheduledFault => {
+    const slot = 2 * id + 1;
+    return {
+      id,
+      start: slot * slotMs,
+      // The extra millisecond puts the end after the start even if `slotMs` is 0.
+      end: (slot + 1) * slotMs + 1,
+      plan: part.family.plan(LEADER_KIND, request.nodes, random),
+      until: { event: 'failover' },
+      ...(needsStandIn && { standIn: id }),
+    };
+  });
+  return { faults, endMs: slotCount * slotMs };
 }
 
-/** @param turn the number of earlier attacks */
-export function planAttack(
-  { family, kinds }: NemesisPart,
-  { nodes, namesLeader }: Omit<AttackRequest, 'parts'>,
-  turn: number,
-  random: Random,
-): Pick<ScheduledFault, 'plan' | 'until' | 'standIn'> {
-  const plan = family.plan(LEADER, nodes, random);
-  return {
-    plan,
-    until: { event: 'failover' },
-    ...(namesLeader !== true && kinds.includes(ANY_NODE) && { standIn: turn }),
-  };
-}
-
-/** The first faults, and then those of the later ones that begin before `limitMs`. */
+/** A schedule of the attacks and then the later faults. The later faults are postponed, and cut off at `limitMs`. */
 export function followWith(
-  first: Attacks,
-  later: readonly ScheduledFault[],
+  attacks: Attacks,
+  laterFaults: readonly ScheduledFault[],
   limitMs: number,
 ): ScheduledFault[] {
-  const moved = later
+  const postponed = laterFaults
     .map((fault) => ({
       ...fault,
-      start: fault.start + first.endMs,
-      end: Math.min(limitMs, fault.end + first.endMs),
+      start: fault.start + attacks.endMs,
+      end: Math.min(limitMs, fault.end + attacks.endMs),
     }))
     .filter(({ start }) => start < limitMs);
-  return [...first.faults, ...moved].map((fault, id) => ({ ...fault, id }));
+  return [...attacks.faults, ...postponed].map((fault, id) => ({ ...fault, id }));
+}
+
+/** Whether the schedule has an attack like those of `planFirstAttacks`. */
+export function hasFirstAttacks(faults: readonly ScheduledFault[]): boolean {
+  return faults.some(({ until, plan }) => {
+    // A fault with `unitMs` is one link in a chain of failovers, and not a single attack.
+    const isHeldAlone = until !== undefined && until.unitMs === undefined;
+    return isHeldAlone && plan.kind === LEADER_KIND;
+  });
+}
+
+/** Whether the run can meet the requirement `FAILOVER`. */
+export function attacksLeader({ faults, steps }: Pick<Scenario, 'faults' | 'steps'>): boolean {
+  // Only steps on real nodes have `stepsMin`. They hold each fault without a fixed length until a failover.
+  const hasRealSteps = steps?.stepsMin !== undefined;
+  return hasRealSteps ? faults.some(({ keepsLength }) => !keepsLength) : hasFirstAttacks(faults);
+}
+
+/**
+ * Removes the requirement `FAILOVER` if none of the runs attacks the leader. A user who names the seeds has thereby
+ * chosen the faults, and can pass without an attack.
+ *
+ * @param draw returns the scenario of the run with this index, from 0
+ */
+export function dropUnplannedAttack(
+  requirements: readonly Requirement[],
+  draw: (runIndex: number) => Pick<Scenario, 'faults' | 'steps'>,
+  runCount: number,
+): readonly Requirement[] {
+  if (!requirements.includes(FAILOVER)) return requirements;
+  for (let index = 0; index < runCount; index++) if (attacksLeader(draw(index))) return requirements;
+  return requirements.filter((requirement) => requirement !== FAILOVER);
 }

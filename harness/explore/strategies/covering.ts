@@ -1,122 +1,157 @@
 /**
- * Partitions that are chosen to cover a goal. Most bugs under partitions need only a few nodes to be separated in a
- * certain way: two nodes, a leader from its majority, or a minority from the others. A small set of partitions covers
- * all these cases for all nodes (Majumdar and Niksic, "Why is random testing effective for partition tolerance bugs?",
- * POPL 2018). Independently drawn partitions need many more to cover the same.
+ * Picks a small set of network partitions that together separate the nodes in every way of a certain sort. The swarm
+ * uses it for the partitions of some runs (draw-faults.ts).
+ *
+ * Most bugs under partitions need only a few nodes to be separated, but nobody knows which nodes. A *goal* is a sort of
+ * separation, such as "any two nodes". A partition *covers* a separation if it keeps those nodes apart. For four nodes,
+ * `n1-n2/n3-n4` and `n1-n3/n2-n4` cover all six pairs. Independent random partitions need many more tries for that
+ * (Majumdar and Niksic, "Why is random testing effective for partition tolerance bugs?", POPL 2018).
  */
 import type { NodeId } from '../../node/program.ts';
 import type { Random } from '../../base/random.ts';
 
-/** Groups of nodes that can reach only their own group. */
+/** Groups of nodes. A node reaches only the nodes of its own group. */
 export type Partition = readonly (readonly NodeId[])[];
 
-/** The goals, in the paper's terms; the numbers are its k and l. */
-export const GOALS = ['2-splitting', '3-splitting', '1,2-separation', 'minority-isolation'] as const;
+/** The goals, named as in the paper. */
+export const GOALS = [
+  // Any two nodes are in different groups.
+  '2-splitting',
+  // Any three nodes are in three different groups.
+  '3-splitting',
+  // Any node is apart from any two other nodes.
+  '1,2-separation',
+  // Any largest minority is a group by itself.
+  'minority-isolation',
+] as const;
 
 export type Goal = (typeof GOALS)[number];
 
-/** How many random partitions to compare for each one that is chosen. */
-const CANDIDATES = 8;
-/** The most cases to cover. If a cluster has more, this many are sampled. */
-const GOALS_MAX = 100;
-/** Two nodes can be separated in only one way. */
+/** One case of a goal. */
+interface Separation {
+  /** No group may have nodes from two of these sets. */
+  readonly sets: readonly (readonly NodeId[])[];
+  /** Whether the first set must also be exactly one group. */
+  readonly isFirstSetAlone: boolean;
+}
+
+/** The number of random partitions from which the best is chosen. More would give smaller sets, and take longer. */
+const CANDIDATE_COUNT = 8;
+/** If a cluster has more subsets of nodes than this, a random sample of this size is covered. It bounds the work. */
+const SUBSETS_MAX = 100;
+/** Two nodes can be separated in only one way, so there is nothing to choose. */
 const NODES_MIN = 3;
 
-/** Up to `most` partitions that together cover the goal, the most useful first. Empty for too few nodes. */
-export function coveringFamily(
+/**
+ * Partitions that together cover the goal, or the first `countMax` of them. Each is chosen greedily, as the candidate
+ * that covers the most remaining separations. Empty if there are too few nodes.
+ */
+export function drawCoveringPartitions(
   goal: Goal,
   nodes: readonly NodeId[],
   random: Random,
-  most = Infinity,
+  countMax = Infinity,
 ): Partition[] {
   if (nodes.length < NODES_MIN) return [];
-  let open = separationsOf(goal, nodes, random);
-  const family: Partition[] = [];
-  while (open.length > 0 && family.length < most) {
-    const candidates = Array.from({ length: CANDIDATES }, () => drawPartition(goal, nodes, random));
-    // Add a candidate that is built for an uncovered case, so that each round makes progress.
-    candidates.push(partitionFor(open[0], nodes));
-    const best = candidates
-      .map((partition) => ({ partition, left: open.filter((one) => !covers(partition, one)) }))
-      .reduce((a, b) => (b.left.length < a.left.length ? b : a));
-    family.push(best.partition);
-    open = best.left;
+  let uncovered = listSeparations(goal, nodes, random);
+  const chosen: Partition[] = [];
+  while (uncovered.length > 0 && chosen.length < countMax) {
+    const candidates = Array.from({ length: CANDIDATE_COUNT }, () => drawPartition(goal, nodes, random));
+    // This candidate covers at least one separation, so the loop always makes progress.
+    candidates.push(buildPartition(uncovered[0], nodes));
+    const results = candidates.map((partition) => ({
+      partition,
+      remaining: uncovered.filter((separation) => !covers(partition, separation)),
+    }));
+    const best = results.reduce((a, b) => (b.remaining.length < a.remaining.length ? b : a));
+    chosen.push(best.partition);
+    uncovered = best.remaining;
   }
-  return family;
+  return chosen;
 }
 
-/** The text for `--nemesis`: `n1-n2/n3-n4-n5`. */
-export function partitionText(partition: Partition): string {
+/** The partition as `--nemesis` takes it: `n1-n2/n3-n4-n5`. */
+export function formatPartition(partition: Partition): string {
   return partition.map((group) => group.join('-')).join('/');
 }
 
-/** Sets of nodes that must be in different groups. `alone`: the first set must have a group to itself. */
-interface Separation {
-  readonly sets: readonly (readonly NodeId[])[];
-  readonly alone: boolean;
-}
-
-function covers(partition: Partition, { sets, alone }: Separation): boolean {
-  const homes = sets.map((set) => partition.filter((group) => group.some((node) => set.includes(node))));
-  const apart = new Set(homes.flat()).size === homes.flat().length;
-  if (!apart || !alone) return apart;
-  const [first = []] = sets;
+function covers(partition: Partition, { sets, isFirstSetAlone }: Separation): boolean {
+  // A group that has nodes from two sets appears twice in this list.
+  const touchedGroups = sets.flatMap((set) =>
+    partition.filter((group) => group.some((node) => set.includes(node))),
+  );
+  if (new Set(touchedGroups).size < touchedGroups.length) return false;
+  if (!isFirstSetAlone) return true;
+  const [firstSet] = sets;
   return partition.some(
-    (group) => group.length === first.length && group.every((node) => first.includes(node)),
+    (group) => group.length === firstSet.length && group.every((node) => firstSet.includes(node)),
   );
 }
 
-function separationsOf(goal: Goal, nodes: readonly NodeId[], random: Random): Separation[] {
-  const some = (size: number): NodeId[][] => subsets(nodes, size, random);
-  const singles = (set: readonly NodeId[]): Separation => ({ sets: set.map((node) => [node]), alone: false });
+/** The separations that make up the goal, in random order. */
+function listSeparations(goal: Goal, nodes: readonly NodeId[], random: Random): Separation[] {
+  const subsetsOfSize = (size: number): NodeId[][] => sampleSubsets(nodes, size, random);
+  const separateAll = (subset: readonly NodeId[]): Separation => ({
+    sets: subset.map((node) => [node]),
+    isFirstSetAlone: false,
+  });
+  const separateEachFromItsPeers = (subset: readonly NodeId[]): Separation[] =>
+    subset.map((node) => ({
+      sets: [[node], subset.filter((peer) => peer !== node)],
+      isFirstSetAlone: false,
+    }));
   switch (goal) {
     case '2-splitting':
-      return some(2).map(singles);
+      return subsetsOfSize(2).map(separateAll);
     case '3-splitting':
-      return some(3).map(singles);
+      return subsetsOfSize(3).map(separateAll);
     case '1,2-separation':
-      return some(3).flatMap((set) =>
-        set.map((one) => ({ sets: [[one], set.filter((other) => other !== one)], alone: false })),
-      );
+      return subsetsOfSize(3).flatMap(separateEachFromItsPeers);
     case 'minority-isolation':
-      return some(minorityOf(nodes)).map((set) => ({ sets: [set], alone: true }));
+      return subsetsOfSize(countLargestMinority(nodes)).map((set) => ({
+        sets: [set],
+        isFirstSetAlone: true,
+      }));
   }
 }
 
-/** The largest minority. */
-function minorityOf(nodes: readonly NodeId[]): number {
+function countLargestMinority(nodes: readonly NodeId[]): number {
   return Math.ceil(nodes.length / 2) - 1;
 }
 
-/** Groups of nearly equal size: on average, even partitions cover most. */
+/** A random partition for the goal. Its groups have nearly equal sizes, since such partitions cover most on average. */
 function drawPartition(goal: Goal, nodes: readonly NodeId[], random: Random): Partition {
-  const order = random.shuffle(nodes);
+  const shuffled = random.shuffle(nodes);
   if (goal === 'minority-isolation') {
-    const size = minorityOf(nodes);
-    return [order.slice(0, size), order.slice(size)];
+    const size = countLargestMinority(nodes);
+    return [shuffled.slice(0, size), shuffled.slice(size)];
   }
-  const count = goal === '3-splitting' ? 3 : 2;
-  return Array.from({ length: count }, (_, group) => order.filter((_node, index) => index % count === group));
+  const groupCount = goal === '3-splitting' ? 3 : 2;
+  return Array.from({ length: groupCount }, (_, group) =>
+    shuffled.filter((_node, index) => index % groupCount === group),
+  );
 }
 
-function partitionFor({ sets }: Separation, nodes: readonly NodeId[]): Partition {
-  const rest = nodes.filter((node) => !sets.flat().includes(node));
-  return [...sets, rest].filter((group) => group.length > 0);
+/** A partition that covers this separation: each set is a group, and the remaining nodes are another group. */
+function buildPartition({ sets }: Separation, nodes: readonly NodeId[]): Partition {
+  const remainingNodes = nodes.filter((node) => !sets.flat().includes(node));
+  return [...sets, remainingNodes].filter((group) => group.length > 0);
 }
 
-/** All subsets of this size in a drawn order, or as many as the limit allows. */
-function subsets<T>(items: readonly T[], size: number, random: Random): T[][] {
-  if (numberOfSubsets(items.length, size) <= GOALS_MAX) return random.shuffle(every(items, size));
-  return Array.from({ length: GOALS_MAX }, () => random.shuffle(items).slice(0, size));
+/** All subsets of this size in random order, or `SUBSETS_MAX` random subsets if there are more. */
+function sampleSubsets<T>(items: readonly T[], size: number, random: Random): T[][] {
+  if (countSubsets(items.length, size) <= SUBSETS_MAX) return random.shuffle(listSubsets(items, size));
+  return Array.from({ length: SUBSETS_MAX }, () => random.shuffle(items).slice(0, size));
 }
 
-function numberOfSubsets(count: number, size: number): number {
-  return size === 0 ? 1 : (numberOfSubsets(count - 1, size - 1) * count) / size;
+/** The binomial coefficient. */
+function countSubsets(itemCount: number, size: number): number {
+  return size === 0 ? 1 : (countSubsets(itemCount - 1, size - 1) * itemCount) / size;
 }
 
-function every<T>(items: readonly T[], size: number): T[][] {
+function listSubsets<T>(items: readonly T[], size: number): T[][] {
   if (size === 0) return [[]];
   return items.flatMap((item, index) =>
-    every(items.slice(index + 1), size - 1).map((rest) => [item, ...rest]),
+    listSubsets(items.slice(index + 1), size - 1).map((tail) => [item, ...tail]),
   );
 }

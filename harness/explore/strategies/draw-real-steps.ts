@@ -1,7 +1,11 @@
 /**
- * Draws the faults of a run in steps on real nodes (run/drive/steps/real/loop.ts). A minute has about twenty such
- * steps, which is too few to leave them to chance. So each step has a single fault, and the faults are dealt from a
- * deck.
+ * Picks the faults of a run in steps on real nodes, for rounds.ts. A *step* is a fault, a wait until some node serves,
+ * and operations that would show damage. run/drive/steps/real/loop.ts takes the steps.
+ *
+ * A minute holds about twenty real steps, which is too few to leave their faults to chance. So each step has a single
+ * fault, which a *card* names. The run plays the cards of a *deck* (see weights.ts) in order, and then shuffles the
+ * deck until the time limit is filled. Most cards are *attacks*, which take the leader away until another node has
+ * taken over. In the planned faults, the cluster's first node is a placeholder for the leader.
  */
 import { defined } from '../../base/json.ts';
 import type { Random } from '../../base/random.ts';
@@ -10,7 +14,14 @@ import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, createDealer } from '../../run/faults/schedule.ts';
 import type { StepSettings } from '../../store/step-settings.ts';
-import { type StepFault, type Wanted, drawStepSettings, planFault } from './draw-steps.ts';
+import { INTERVAL_PER_FAULT_DURATION } from './draw-faults.ts';
+import {
+  type FaultDuration,
+  type FaultRequest,
+  type StepFault,
+  drawStepSettings,
+  planIfAllowed,
+} from './draw-steps.ts';
 import { WEIGHTS, familyWeights } from './weights.ts';
 
 export type Deck = keyof typeof WEIGHTS.realSteps.decks;
@@ -18,46 +29,47 @@ type Card = (typeof WEIGHTS.realSteps.decks)[Deck][number];
 
 export interface StepsRequest {
   readonly deck: Deck;
-  /** The families that can take the leader away. */
+  /** The fault types that can take the leader away, each with its allowed kinds. */
   readonly attacks: readonly NemesisPart[];
-  /** The families that take turns between the attacks. */
+  /** The fault types that the card `any` goes through. */
   readonly parts: readonly NemesisPart[];
+}
+
+interface RunShape {
+  readonly nodes: readonly NodeId[];
+  readonly limitMs: number;
+  /** Whether the workload generates operations at its own rate, instead of the steps choosing them. */
+  readonly isSteady: boolean;
 }
 
 /** A run takes this many steps even if its failovers are so slow that they outlast its time limit. */
 const STEPS_MIN = 3;
-/** Each damage hits another file, and only a few files hold the clients' data. */
-const DAMAGES_MIN = 8;
+/** The same for the deck `damaging`. Each step damages another file, and only a few files hold the clients' data. */
+const DAMAGING_STEPS_MIN = 8;
 
 export function drawRealSteps(
   request: StepsRequest,
-  run: { readonly nodes: readonly NodeId[]; readonly limitMs: number; readonly isSteady: boolean },
+  run: RunShape,
   random: Random,
 ): { faults: ScheduledFault[]; steps: StepSettings } {
   const { stepMs } = WEIGHTS.steps;
   const { decks, burstShare, bulkShare } = WEIGHTS.realSteps;
-  const { deck, parts } = request;
-  const { nodes } = run;
-  const planTurn = createTurns(parts, nodes, random);
-  const dealPart = createDealer(parts, random);
-  const play = (card: Card): StepFault[] => {
-    if (card !== 'turn') return planCard(card, request, nodes, random);
-    return parts.length === 0
-      ? []
-      : [{ ...planTurn(dealPart()), ...(deck === 'damaging' && { lastsMs: 0 }) }];
-  };
-  const planned = decks[deck].flatMap(play);
+  const { deck } = request;
+  const planner = createCardPlanner(request, run.nodes, random);
+
+  const planned = decks[deck].flatMap(planner.play);
+  // The first run of a search tries every fault type, even if that takes longer than its time limit.
   if (deck === 'opening')
-    for (const part of parts)
-      if (!planned.some(({ plan }) => plan.family === part.family.name)) planned.push(planTurn(part));
-  const lastNewFamily = planned.findLastIndex(
-    ({ plan }, index) => planned.findIndex((other) => other.plan.family === plan.family) === index,
-  );
+    for (const part of request.parts)
+      if (!planned.some(({ plan }) => plan.family === part.family.name)) planned.push(planner.planNext(part));
+  const stepsMin = countRequiredSteps(deck, planned);
+
   const dealCard = createDealer<Card>(decks[deck], random);
-  // Without a known leader, a pass needs an attack on each node.
+  // If no leader is known, a pass needs an attack on each node. Attacks are the faults without a fixed duration.
   const lacksAttacks = (): boolean =>
-    deck !== 'damaging' && planned.filter(({ lastsMs }) => lastsMs === undefined).length < nodes.length;
-  while (planned.length * stepMs < run.limitMs || lacksAttacks()) planned.push(...play(dealCard()));
+    deck !== 'damaging' && planned.filter(({ lastsMs }) => lastsMs === undefined).length < run.nodes.length;
+  while (planned.length * stepMs < run.limitMs || lacksAttacks()) planned.push(...planner.play(dealCard()));
+
   return {
     faults: planned.map(({ plan, lastsMs, keepsNodes }, id) => ({
       id,
@@ -67,63 +79,86 @@ export function drawRealSteps(
       ...defined({ keepsNodes }),
       plan,
     })),
+    // store/step-settings.ts explains these fields.
     steps: {
-      ...drawStepSettings(run.isSteady || deck === 'lagging', random),
+      ...drawStepSettings({ isSteady: run.isSteady || deck === 'lagging' }, random),
       burstShare,
-      bulkShare,
-      stepsMin: deck === 'opening' ? Math.max(STEPS_MIN, lastNewFamily + 1) : STEPS_MIN,
-      ...(deck === 'damaging' && { bulkShare: 1, stepsMin: DAMAGES_MIN }),
+      bulkShare: deck === 'damaging' ? 1 : bulkShare,
+      stepsMin,
+      // The victim of the step that starts at time 0 stays away until it needs a snapshot.
       ...(deck === 'lagging' && { longStep: 0 }),
     },
   };
 }
 
-/** An attack that the search lacks is replaced by another attack. Any other card is then left out. */
-function planCard(
-  card: Exclude<Card, 'turn'>,
-  { attacks }: StepsRequest,
+/** The number of steps that the run takes even after its time limit. `planned` has the first pass through the deck. */
+function countRequiredSteps(deck: Deck, planned: readonly StepFault[]): number {
+  if (deck === 'damaging') return DAMAGING_STEPS_MIN;
+  if (deck !== 'opening') return STEPS_MIN;
+  const families = planned.map(({ plan }) => plan.family);
+  const lastNewFamilyIndex = families.findLastIndex((family, index) => families.indexOf(family) === index);
+  return Math.max(STEPS_MIN, lastNewFamilyIndex + 1);
+}
+
+interface CardPlanner {
+  /** Returns the fault for a card, or an empty list if the search has no suitable fault. */
+  readonly play: (card: Card) => StepFault[];
+  /** Returns the next fault of this type. Each of its kinds comes once before any kind comes again. */
+  readonly planNext: (part: NemesisPart) => StepFault;
+}
+
+function createCardPlanner(
+  { deck, attacks, parts }: StepsRequest,
+  nodes: readonly NodeId[],
+  random: Random,
+): CardPlanner {
+  const kindDealers = parts.map(({ kinds }) => createDealer(kinds, random));
+  const dealPart = createDealer(parts, random);
+  const planNext = (part: NemesisPart): StepFault => {
+    const { family } = part;
+    const dealKind = kindDealers[parts.indexOf(part)];
+    const { kind, aim } = splitKind(dealKind());
+    const { intervalMsMin = 0 } = familyWeights(family);
+    const lastsMs = Math.max(WEIGHTS.realSteps.faultMs, intervalMsMin / INTERVAL_PER_FAULT_DURATION);
+    return { plan: family.plan(kind, nodes, random, aim), lastsMs, keepsNodes: true };
+  };
+  const play = (card: Card): StepFault[] => {
+    if (card !== 'any') return planNamedCard(card, attacks, nodes, random);
+    if (parts.length === 0) return [];
+    const fault = planNext(dealPart());
+    return [deck === 'damaging' ? { ...fault, lastsMs: 0 } : fault];
+  };
+  return { play, planNext };
+}
+
+/** An attack that the search does not allow is replaced by another attack. Any other such card gives an empty list. */
+function planNamedCard(
+  card: Exclude<Card, 'any'>,
+  attacks: readonly NemesisPart[],
   nodes: readonly NodeId[],
   random: Random,
 ): StepFault[] {
   const [leader, ...followers] = nodes;
-  const planFirst = (choices: readonly Wanted[], length = {}): StepFault[] =>
-    choices.flatMap((wanted) => planFault({ parts: attacks, nodes, random }, wanted, length)).slice(0, 1);
-  if (card === 'strand') {
-    const spelled = random
-      .shuffle(followers)
-      .slice(0, Math.floor(nodes.length / 2) + 1)
-      .join('-');
-    return planFirst([{ family: 'pause', kind: 'majority', spelled }], { lastsMs: WEIGHTS.realSteps.turnMs });
+  const planFirstAllowed = (choices: readonly FaultRequest[], duration?: FaultDuration): StepFault[] =>
+    choices
+      .flatMap((choice) => planIfAllowed({ parts: attacks, nodes, random }, choice, duration))
+      .slice(0, 1);
+  if (card === 'pause-majority') {
+    const majority = random.shuffle(followers).slice(0, Math.floor(nodes.length / 2) + 1);
+    const pause = { family: 'pause', kind: 'majority', exactKind: majority.join('-') };
+    return planFirstAllowed([pause], { lastsMs: WEIGHTS.realSteps.faultMs });
   }
-  if (card === 'blackout' || card === 'restart') {
-    const families = card === 'blackout' ? ['power', 'kill'] : ['kill', 'power'];
-    return planFirst(
-      families.map((family) => ({ family, kind: 'all' })),
-      { lastsMs: 0 },
-    );
+  if (card === 'power-all' || card === 'kill-all') {
+    const families = card === 'power-all' ? ['power', 'kill'] : ['kill', 'power'];
+    const restarts = families.map((family) => ({ family, kind: 'all' }));
+    return planFirstAllowed(restarts, { lastsMs: 0 });
   }
   const families = [card, ...random.shuffle(attacks).map(({ family }) => family.name)];
-  // The user may have named only the kind `leader`.
-  return planFirst(
+  return planFirstAllowed(
     families.flatMap((family) => [
-      { family, kind: 'one', spelled: leader },
+      { family, kind: 'one', exactKind: leader },
+      // The user may have allowed only the kind `leader`.
       { family, kind: 'leader' },
     ]),
   );
-}
-
-/** Returns a function that plans the next fault of a family. The kinds of each family take turns too. */
-function createTurns(
-  parts: readonly NemesisPart[],
-  nodes: readonly NodeId[],
-  random: Random,
-): (part: NemesisPart) => StepFault {
-  const dealers = parts.map(({ kinds }) => createDealer(kinds, random));
-  return (part) => {
-    const { family } = part;
-    const { kind, aim } = splitKind(dealers[parts.indexOf(part)]());
-    // In a schedule, a fault lasts half of its interval on average.
-    const lastsMs = Math.max(WEIGHTS.realSteps.turnMs, (familyWeights(family).intervalMsMin ?? 0) / 2);
-    return { plan: family.plan(kind, nodes, random, aim), lastsMs, keepsNodes: true };
-  };
 }

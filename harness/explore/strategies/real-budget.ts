@@ -1,66 +1,95 @@
 /**
- * Fits the runs of a search on real clusters into its budget. A run that is cut short has no verdict, so the last run
- * ends its clients' work early enough for the recovery, the audit and the checks.
+ * Fits the runs of a search on real clusters into its time budget, for tasks/search/real.ts.
+ *
+ * A run has two phases. During its *work*, clients send operations and faults are injected. During its *closing*, the
+ * system recovers, is audited, and the history is checked. A run that is aborted cannot pass. So the last run must end
+ * its work early enough to close within the budget, and the slowest closing so far predicts how early that is.
+ *
+ * A run whose faults follow a schedule needs its full time limit. A run in *steps* (a fault, a wait, some operations)
+ * can end its work at any moment, so it can use the rest of a budget.
  */
 import type { Scenario } from '../../run/repro/scenario.ts';
 
-/** What a run may need besides twice its time limit: slow failovers, its recovery and its audit. */
+/** The allowance for slow failovers, the recovery and the audit of one run. */
 const OVERHEAD_MS = 120_000;
-/** A run that hangs may take this share of the budget, if that is more. */
-const FAIR_SHARE = 1 / 3;
+/** A run's work is stopped after this multiple of its time limit plus the overhead, since it probably hangs. */
+const HUNG_TIME_LIMIT_FACTOR = 2;
+/** If this share of the budget is longer than that, the work is stopped after this share. */
+const HUNG_BUDGET_SHARE = 1 / 3;
 /** The least work for which a run in steps is worth its start. */
-const WORK_MS_MIN = 8000;
-/** The time that is set aside for the end of the last run: at first, and at most as a share of the budget. */
-const CLOSING = { firstMs: 3000, shareMax: 1 / 4 };
+const STEPS_WORK_MS_MIN = 8000;
+/** The time that is reserved for a closing before any has been measured. */
+const INITIAL_CLOSING_MS = 3000;
+/** At most this share of the budget is reserved for a closing, so that one slow recovery does not end the search. */
+const CLOSING_SHARE_MAX = 1 / 4;
 /** How long a last run with a schedule may outlast the budget. */
 const GRACE_MS = 15_000;
 
 type Run = Pick<Scenario, 'steps' | 'timeLimitMs' | 'recoveryLimitMs'>;
 
+/** The time limits of one run. Both count from the moment at which its nodes are ready. */
+interface RunLimits {
+  /** After this time, the run ends its work and begins to close. */
+  readonly workMs: number;
+  /** After this time, the run is aborted. */
+  readonly allMs: number;
+}
+
 export class RealBudget {
   readonly #budgetMs: number;
+  readonly #workloadCount: number;
   readonly #now: () => number;
-  readonly #endMs: number;
-  #closingMs = CLOSING.firstMs;
-  readonly #workloads: number;
-  #runs = 0;
+  readonly #deadlineMs: number;
+  /** The time that is reserved for the closing of the next run. */
+  #closingMs = INITIAL_CLOSING_MS;
+  #startedRuns = 0;
 
-  constructor(budgetMs: number, workloads: number, now = (): number => performance.now()) {
+  /** The budget begins at once. `now` returns the time in milliseconds. */
+  constructor(budgetMs: number, workloadCount: number, now = (): number => performance.now()) {
     this.#budgetMs = budgetMs;
-    this.#workloads = workloads;
+    this.#workloadCount = workloadCount;
     this.#now = now;
-    this.#endMs = now() + budgetMs;
+    this.#deadlineMs = now() + budgetMs;
   }
 
-  /** Whether a further run has enough time. Steps can end at any moment, but a schedule needs its time limit. */
+  /** Whether the rest of the budget is enough for this run. */
   fits(scenario: Run): boolean {
-    return this.#endMs - this.#closingMs - this.#now() > findLeastWorkMs(scenario);
+    return this.#deadlineMs - this.#closingMs - this.#now() > findLeastWorkMs(scenario);
   }
 
-  /** Call when the run's nodes are ready. The first run gets its work and its verdict, however slow its start was. */
-  limitRun(scenario: Run): { workMs: number; allMs: number } {
+  /** Call once for each run, when its nodes are ready. The first run gets its work, however slow its start was. */
+  limitRun(scenario: Run): RunLimits {
     const { steps, timeLimitMs, recoveryLimitMs = 0 } = scenario;
-    const fairMs = Math.max(FAIR_SHARE * this.#budgetMs, 2 * timeLimitMs + OVERHEAD_MS);
-    const isFirst = this.#runs === 0;
-    // A pass needs a run of each workload, and the workloads take turns.
-    const dueRuns = steps === undefined ? 1 : Math.max(1, this.#workloads - this.#runs);
-    const shareMs = (this.#endMs - this.#now()) / dueRuns - this.#closingMs;
-    const leastMs = isFirst && steps === undefined ? fairMs : findLeastWorkMs(scenario);
-    const workMs = Math.min(fairMs, Math.max(shareMs, leastMs));
-    const lastMs = Math.max(workMs + this.#closingMs, this.#endMs - this.#now()) + GRACE_MS;
-    // A run in steps has ended its work in time. It is late only if the system is slow to recover, which may be a bug.
-    const mayBeLate = isFirst || steps !== undefined;
-    const allMs = Math.min(workMs + OVERHEAD_MS + recoveryLimitMs, mayBeLate ? Infinity : lastMs);
-    this.#runs++;
+    const isInSteps = steps !== undefined;
+    const isFirst = this.#startedRuns === 0;
+    const remainingMs = this.#deadlineMs - this.#now();
+
+    // A pass needs a run of each workload, so a run in steps leaves time for the workloads that have had none.
+    const runsToFit = isInSteps ? Math.max(1, this.#workloadCount - this.#startedRuns) : 1;
+    const availableWorkMs = remainingMs / runsToFit - this.#closingMs;
+    const workMsMax = Math.max(
+      HUNG_BUDGET_SHARE * this.#budgetMs,
+      HUNG_TIME_LIMIT_FACTOR * timeLimitMs + OVERHEAD_MS,
+    );
+    const workMsMin = isFirst && !isInSteps ? workMsMax : findLeastWorkMs(scenario);
+    const workMs = Math.min(workMsMax, Math.max(availableWorkMs, workMsMin));
+
+    // A run in steps ends its work in time. It is late only if the system is slow to recover, which may be a bug.
+    const mayOutlastBudget = isFirst || isInSteps;
+    const budgetLimitMs = mayOutlastBudget
+      ? Infinity
+      : Math.max(workMs + this.#closingMs, remainingMs) + GRACE_MS;
+    const allMs = Math.min(workMs + OVERHEAD_MS + recoveryLimitMs, budgetLimitMs);
+    this.#startedRuns++;
     return { workMs, allMs };
   }
 
-  /** @param ms the time from the end of a run's work to its verdict */
-  noteClosing(ms: number): void {
-    this.#closingMs = Math.max(this.#closingMs, Math.min(ms, CLOSING.shareMax * this.#budgetMs));
+  /** Call after each run, with the time from the end of its work to its verdict. */
+  noteClosing(closingMs: number): void {
+    this.#closingMs = Math.max(this.#closingMs, Math.min(closingMs, CLOSING_SHARE_MAX * this.#budgetMs));
   }
 }
 
 function findLeastWorkMs({ steps, timeLimitMs }: Run): number {
-  return steps === undefined ? timeLimitMs : Math.min(timeLimitMs, WORK_MS_MIN);
+  return steps === undefined ? timeLimitMs : Math.min(timeLimitMs, STEPS_WORK_MS_MIN);
 }

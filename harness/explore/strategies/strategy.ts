@@ -1,86 +1,81 @@
 /**
- * A search has a space, which is all that the options leave open, and a strategy, which picks a run from that space for
- * each seed. The strategies are swarm.ts, rounds.ts and application-turns.ts, and weights.ts has their probabilities.
+ * The contract between the planning of a search (plan/search.ts) and its strategies. The *search space* is everything
+ * that the user's options leave open. A *strategy* picks a scenario from that space for each seed, and a *scenario*
+ * describes one run completely. The strategies are swarm.ts for the simulator, rounds.ts for real clusters, and
+ * application-turns.ts for applications.
+ *
+ * The faults of a space are called `parts`, as in the parts of `--nemesis`. Each part is a fault type (`family`) with
+ * the kinds of it that the search may use.
  */
+import { sum } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
-import { type Random, createRandom, logBetween } from '../../base/random.ts';
-import { stallThresholdMs } from '../../history/stalls.ts';
 import { FAILOVER, type Requirement, requiredFaults, underFault } from '../../run/checks/requirements.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
-import { findLongestFaultMs } from '../../run/faults/stretches.ts';
 import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../run/target/search-options.ts';
-import type { SimSettings } from '../../simulator/options.ts';
 import { type AttackRequest, attacksLeader } from './attacks.ts';
-import { WEIGHTS } from './weights.ts';
+import { createSearchRandom } from './scenario-helpers.ts';
 
 export interface SearchSpace {
+  /** The fields that the options set for all scenarios, such as the target and the time limit. */
   readonly fixed: FixedFields;
   readonly workloads: readonly string[];
-  /** Numbers of nodes, the usual one first. */
+  /** The possible sizes of the cluster. The first is the default size, and any others are smaller. */
   readonly nodeCounts: readonly number[];
+  /** The faults that runs regularly use. */
   readonly parts: readonly NemesisPart[];
-  /** Families that are drawn rarely, because the target drops some claims under them, which then go untested. */
+  /** The faults that few runs use, because the target drops some claims under them, which then go untested. */
   readonly rareParts?: readonly NemesisPart[];
-  /** True: some claims do not cover `parts`, so those act only in the schedule, where claims can exclude them. */
+  /**
+   * True if some claims do not cover `parts`. The faults then occur only in the schedule, where claims can exclude
+   * them, and not through the habits of clients or during the start of an application.
+   */
   readonly isPartlyClaimed?: boolean;
-  /** The number of clients for a number of nodes; default: drawn. */
+  /** Returns the number of clients that the user wants for a number of nodes. Default: picked at random. */
   readonly concurrency?: ((nodes: number) => number) | undefined;
-  /** Operations per simulated second; default: drawn. */
+  /** The operations per second that the user wants. Default: picked at random. */
   readonly rate?: number | undefined;
-  /** The rates of the workloads that limit theirs. */
+  /** The operations per second to which a workload limits itself, by the workload's name. */
   readonly rates?: Readonly<Record<string, number | undefined>>;
-  /** Replaces the longest mean time between two faults of a family. */
+  /** The upper bound for the mean time between two faults of a type. Default: the bound in weights.ts. */
   readonly intervalMsMax?: number;
   /** Whether some clients may wait longer than the operation timeout. */
   readonly allowsPatience?: boolean;
   /** Whether a run in steps on a real cluster may be longer than the time limit. */
   readonly allowsLongRuns?: boolean;
-  /** Whether the instances of an application are devices. */
+  /** Whether the instances of an application are devices, which keep their own data and synchronize it. */
   readonly hasDevices?: boolean;
-  /** True: messages always arrive in time, except under faults, because the target's claims depend on it. */
+  /** True if only faults may delay or lose messages, for example because the target's claims depend on that. */
   readonly isTimely?: boolean | undefined;
-  /** True: no run has a sequence of faults alone that waits for elections. */
+  /** True if the system elects no new leader. No run then consists of a fault sequence that waits for elections. */
   readonly hasNoElections?: boolean | undefined;
-  /** How the leader may be attacked. Default: not at all. */
+  /** How the leader may be attacked (attacks.ts). Default: not at all. */
   readonly attacks?: Omit<AttackRequest, 'nodes'> | undefined;
-  /** Settings of the simulator that are given rather than drawn. */
+  /** The settings of the simulator that the user has given. They replace the settings that are picked at random. */
   readonly settings?: JsonObject;
-  /** The target's options that are drawn, for each workload. */
+  /** The ranges from which the target's own options are picked, by the workload's name. */
   readonly options?: RangesByWorkload;
 }
 
 export interface Strategy {
-  /** After this many seeds, the turns begin again. They begin at seed 1, as the seeds of `--runs` do. */
+  /** The number of seeds after which the strategy repeats its order of runs. That order begins at seed 1. */
   readonly turns: number;
+  /** Returns the scenario for a seed. The same seed always gives the same scenario. */
   readonly draw: (seed: string) => Scenario;
-  /** Whether chance could leave out a workload, so that a pass needs evidence of each. */
+  /** Whether a search has so few runs that it could miss a workload. A pass then needs evidence for each workload. */
   readonly hasFewRuns: boolean;
-  /** Each fault meets each workload once. So with `--keep-going`, no run may end early or leave out a fault. */
+  /** True if each fault meets each workload only once. `--keep-going` must then not end runs early or omit faults. */
   readonly needsWholeRuns?: boolean;
-  /** The families that are certain to meet this workload, even if they are rare. */
+  /** Returns the faults that the strategy is certain to combine with this workload, including rare faults. */
   readonly listPlanned?: (workload: string) => readonly NemesisPart[];
 }
 
-/** A strategy draws the conditions of a run first, and then the load that suits them. */
+/** The part of a scenario that a strategy picks first. */
 export type Conditions = Pick<Scenario, 'workload' | 'nodes' | 'settings' | 'faults' | 'probesAside'>;
+/** The remaining fields of a scenario, mainly its clients, which are picked to suit the conditions. */
 export type Load = Pick<Scenario, 'concurrency'> & Partial<Scenario>;
 
-export function forkSearch(seed: string): Random {
-  return createRandom(seed).fork('explore');
-}
-
-/** With this chance each, TCP splits and joins some writes of ordinary programs. */
-export function drawSegments(search: Random, chance: number): Partial<SimSettings> {
-  const random = search.fork('segments');
-  const draw = (): number => Number(logBetween(random, WEIGHTS.simulator.segments.share).toPrecision(2));
-  return {
-    ...(random.chance(chance) && { splits: draw() }),
-    ...(random.chance(chance) && { joins: draw() }),
-  };
-}
-
+/** All faults of a space, both regular and rare. */
 export function listParts({
   parts,
   rareParts = [],
@@ -89,8 +84,8 @@ export function listParts({
 }
 
 /**
- * A strategy that picks one of the spaces for each seed. It picks at random, because turns would keep in step with the
- * turns inside each space.
+ * A strategy that uses one of several spaces for each seed. It picks the space at random. Going through the spaces in
+ * order could keep in step with the order of runs inside a space, and so always skip the same runs.
  */
 export function mixStrategies(
   spaces: readonly SearchSpace[],
@@ -99,66 +94,38 @@ export function mixStrategies(
   const strategies = spaces.map(create);
   return {
     ...strategies[0],
-    turns: strategies.reduce((sum, { turns }) => sum + turns, 0),
-    draw: (seed) => forkSearch(seed).fork('claims').pick(strategies).draw(seed),
+    turns: sum(strategies.map((strategy) => strategy.turns)),
+    draw: (seed) => createSearchRandom(seed).fork('claims').pick(strategies).draw(seed),
     listPlanned: (workload) =>
       spaces.flatMap(({ workloads, parts }) => (workloads.includes(workload) ? parts : [])),
   };
 }
 
 /**
- * What the runs of a search must show together.
+ * What the runs of a search must show together before the search can pass (run/checks/requirements.ts).
  *
- * @param nemesis the user's option
- * @param calm the workloads whose claims hold only without faults
+ * @param nemesis the value of `--nemesis`, or undefined if the search uses its default faults
+ * @param faultlessWorkloads the workloads whose claims hold only without faults
  */
 export function listRequirements(
   space: SearchSpace,
   strategy: Strategy,
   nemesis: string | undefined,
-  calm: readonly string[] = [],
+  faultlessWorkloads: readonly string[] = [],
 ): Requirement[] {
-  // Claims that rule out every possible fault do not pass without one, unless they are about no fault at all.
-  const hasFaults = listParts(space).length > 0 || space.fixed.leftOut !== undefined;
-  const faults = hasFaults && calm.length < space.workloads.length ? requiredFaults(nemesis) : [];
-  const each = (strategy.hasFewRuns ? space.workloads : []).map((name) =>
-    faults.length === 0 || calm.includes(name) ? `workload ${name}` : underFault(`workload ${name}`),
-  );
+  // `leftOut` lists the faults that the claims exclude. A search that has left out every fault must not pass.
+  const couldHaveFaults = listParts(space).length > 0 || space.fixed.leftOut !== undefined;
+  const needsFaults = couldHaveFaults && faultlessWorkloads.length < space.workloads.length;
+  const faults = needsFaults ? requiredFaults(nemesis) : [];
+  const requireWorkload = (name: string): Requirement =>
+    faults.length === 0 || faultlessWorkloads.includes(name)
+      ? `workload ${name}`
+      : underFault(`workload ${name}`);
+  const workloads = strategy.hasFewRuns ? space.workloads.map(requireWorkload) : [];
   // Brief runs alone say nothing about devices that come back after a long time.
-  const long = space.hasDevices ? space.parts.filter(({ family }) => family.lastsMs !== undefined) : [];
-  return [
-    ...new Set([...faults, ...long.flatMap(({ family }) => requiredFaults(family.name))]),
-    ...(nemesis === undefined && attacksLeader(strategy.draw('1')) ? [FAILOVER] : []),
-    ...each,
-  ];
-}
-
-/**
- * The index of the family whose turn it is. Workloads and families both advance with the seed, so their pairs would
- * repeat after the least common multiple of their numbers. The families move on by one more then, so that any
- * `workloads * families` consecutive seeds have each pair. Rounds begin at 1, as `--runs` does.
- */
-export function rotateFamilies(seed: number, workloads: number, families: number): number {
-  const pairs = workloads * families;
-  let period = families;
-  while (period % workloads !== 0) period += families;
-  return (seed + Math.floor(((seed - 1 + pairs) % pairs) / period)) % families;
-}
-
-/** A fault that waits for an event keeps its length anyway. */
-export function mergeFaults(faults: readonly ScheduledFault[]): ScheduledFault[] {
-  return faults
-    .toSorted((a, b) => a.start - b.start)
-    .map((fault, id) => ({ ...fault, id, ...(fault.until === undefined && { keepsLength: true }) }));
-}
-
-/** The stall threshold exceeds the longest fault, so a lone fault is never cut short. */
-export function planStalls(faults: readonly ScheduledFault[], { fixed }: SearchSpace): Partial<Scenario> {
-  if (fixed.recoveryLimitMs === undefined) return {};
-  const { tolerated, overtimes } = WEIGHTS.stalls;
-  return {
-    stallMs: stallThresholdMs({ ...fixed, intervalMs: findLongestFaultMs(faults) }),
-    toleratedMs: tolerated * fixed.timeLimitMs,
-    overtimes,
-  };
+  const longParts = space.hasDevices ? space.parts.filter(({ family }) => family.lastsMs !== undefined) : [];
+  const longFaults = longParts.flatMap(({ family }) => requiredFaults(family.name));
+  // A strategy that attacks the leader does so in its first run.
+  const needsFailover = nemesis === undefined && attacksLeader(strategy.draw('1'));
+  return [...new Set([...faults, ...longFaults]), ...(needsFailover ? [FAILOVER] : []), ...workloads];
 }

@@ -1,194 +1,124 @@
 /**
- * All weights of a search, simulated or real. A number is a probability unless its name says otherwise. From a list,
- * one entry is picked. Between `low` and `high`, each order of magnitude is equally likely.
+ * The probabilities and ranges by which the strategies (strategy.ts) pick the runs of a search. They are tuning: a
+ * change makes some bugs quicker to find and others slower, and gives the seeds other runs.
+ *
+ * How to read the values:
+ * - A *chance* is a probability, and a *share* is a fraction of a whole. Both are between 0 and 1.
+ * - From a list of alternatives, a run picks one entry at random. So `[0, 0, 0.4]` means 0 in two runs of three.
+ * - From `{ low, high }`, a run picks a number so that each order of magnitude is equally likely.
+ *
+ * A *family* is a fault type such as `partition`, and a *kind* is a variation of a family, such as `partition:bridge`.
+ * The runs of applications are listed in application-turn-lists.ts.
  */
-import type { LogRange } from '../../base/random.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 
 type FamilyWeights = Pick<FaultFamily, 'searchShare' | 'intervalMsMin'>;
 
-/** One kind of run in the search of an application. */
-export interface ApplicationTurn {
-  /**
-   * Only delays; all faults of connections; only deaths; all short faults; those and a long one of its family's first
-   * and most common kind; all short faults and any long one; one kind that breaks connections, again and again;
-   * only pauses of one node; all faults that restart a node, also long ones; all that do not.
-   */
-  readonly faults:
-    | 'delays'
-    | 'connections'
-    | 'deaths'
-    | 'short'
-    | 'first'
-    | 'any'
-    | 'repeated'
-    | 'pauses'
-    | 'restarts'
-    | 'no-restarts';
-  /** The share of the run that passes before its first fault. */
-  readonly calm?: number;
-  /** Whether statements are delayed while the instances start, or connections are broken too. */
-  readonly start?: 'delayed' | 'broken';
-  /** Whether many clients work without a rate limit. */
-  readonly isFullSpeed?: boolean;
-  /** The length of a brief run. */
-  readonly ms?: number;
-  readonly intervalMs?: LogRange;
-  /** Operations in a second, if they are fewer than usual. */
-  readonly rate?: LogRange;
-}
+/**
+ * The weights of the built-in families, by name. `searchShare` is the least share of the runs that have the family, and
+ * `intervalMsMin` is the least mean time between two of its faults.
+ */
+const FAMILIES: Readonly<Partial<Record<string, FamilyWeights>>> = {
+  'crash-point': { searchShare: 0.7, intervalMsMin: 1500 },
+  partition: { searchShare: 0.6 },
+  kill: { searchShare: 0.5 },
+  clients: { searchShare: 0.3 },
+  membership: { searchShare: 0.3, intervalMsMin: 3000 },
+  // A shorter fault ends before a delayed request has received its delayed response.
+  'slow-link': { searchShare: 0.3, intervalMsMin: 2500 },
+  // A shorter fault ends before the second election.
+  hunt: { searchShare: 0.25, intervalMsMin: 3000 },
+  pause: { searchShare: 0.25 },
+  maintenance: { intervalMsMin: 4000 },
+  packets: { intervalMsMin: 4000 },
+  'restart-storm': { intervalMsMin: 4000 },
+  scenario: { intervalMsMin: 4000 },
+};
 
-const BRIEF = { intervalMs: { low: 600, high: 1500 } };
-const LIGHT = { rate: { low: 8, high: 20 } };
-/** A fault breaks at most ten connections in a second. A leak must drain the pools of all instances to show. */
-const REPEATED = { faults: 'repeated', intervalMs: { low: 15_000, high: 15_000 } } as const;
-const SIMULATED_REPEATED = { ...REPEATED, rate: { low: 25, high: 35 } };
-const SPARSE = { rate: { low: 1, high: 3 } };
-const AFTER_START = { faults: 'connections', ms: 1000, ...BRIEF } as const;
-const REAL_STEPS = {
-  // A restart would clear what a node has got wrong in its memory.
-  alive: ['partition', 'pause', 'partition', 'pause', 'pause', 'strand'],
-  crashing: ['kill', 'restart', 'power', 'blackout', 'pause'],
-  mixed: ['pause', 'turn', 'partition', 'kill', 'turn', 'pause', 'restart'],
+/** The faults of simulated runs that follow a schedule (swarm.ts, draw-faults.ts). */
+const FAULTS = {
+  /** The families without a `searchShare`. A run has few of them, because many faults at once stall a system. */
+  unweighted: {
+    /** The chance that a run has a given family of this sort, if the search has at most `fewMax` of them. */
+    chanceMax: 0.5,
+    fewMax: 4,
+    /** If the search has more of these families: the mean number of them in the run. */
+    meanCounts: [0, 1, 1, 2, 2, 4, 8],
+  },
+  /** The families under which the target drops some claims: the chance of each, and the limit on their sum. */
+  rare: { chanceEach: 0.1, chanceSumMax: 0.4 },
+  /** The chance that a run uses a given kind of one of its families. */
+  kindChance: 0.5,
+  /** The mean time between two faults of a family. Below `low`, a fault ends before the system has noticed it. */
+  intervalMs: { low: 400, high: 8000 },
+  /** With this chance, a scheduled run of a server has a shorter time limit, and its faults come faster. */
+  shortServerRun: { chance: 0.75, timeLimitMs: 7000 },
+  /** The chance that a server's run stays without faults after all families were left out by chance. */
+  faultlessServerChance: 0.1,
+  /** The chance that a run has only one kind of fault, which is a sequence such as a rolling restart. */
+  sequenceChance: 0.25,
+  /** Runs with only long crashes in the middle of a protocol. `aims` are the nodes that crash. */
+  outages: { chance: 0.25, aims: ['leader', 'leader', 'one'], intervalMs: 7000 },
+  /** The chance that the partitions of a run are chosen to cover a goal (covering.ts). */
+  coveringChance: 0.5,
+  /** One run in `everyRuns` tests one pair of workload and family, together with a few weighted families. */
+  focus: { everyRuns: 4, extraFamilyCounts: [0, 1, 1, 2] },
 } as const;
 
-export const WEIGHTS = {
-  /** A small cluster reaches more states in the same time: it loses quorum and splits votes sooner. */
-  smallCluster: { size: 3, share: 0.7 },
-  /** `FaultFamily` explains the two fields. */
-  families: {
-    'crash-point': { searchShare: 0.7, intervalMsMin: 1500 },
-    partition: { searchShare: 0.6 },
-    kill: { searchShare: 0.5 },
-    clients: { searchShare: 0.3 },
-    membership: { searchShare: 0.3, intervalMsMin: 3000 },
-    // A shorter fault ends before a late request has got its late response.
-    'slow-link': { searchShare: 0.3, intervalMsMin: 2500 },
-    // A shorter hunt ends before the second election.
-    hunt: { searchShare: 0.25, intervalMsMin: 3000 },
-    pause: { searchShare: 0.25 },
-    maintenance: { intervalMsMin: 4000 },
-    packets: { intervalMsMin: 4000 },
-    'restart-storm': { intervalMsMin: 4000 },
-    scenario: { intervalMsMin: 4000 },
-  } as Readonly<Partial<Record<string, FamilyWeights>>>,
-  faults: {
-    /** The most for a family without a `searchShare`, and the probability of each kind within a family. */
-    included: 0.5,
-    /** The mean number of such families in a run, if there are more than `few`. Many at once stall a system. */
-    others: { counts: [0, 1, 1, 2, 2, 4, 8], few: 4 },
-    /** The probability of one rare family, and the limit on the sum over all of them. */
-    rare: { each: 0.1, all: 0.4 },
-    /** Time between two faults of a family. Below the lower bound, a fault ends before the system has noticed it. */
-    intervalMs: { low: 400, high: 8000 },
-    /** Most other runs of a simulated server are this short, and their faults follow each other faster. */
-    shortServer: { share: 0.75, ms: 7000 },
-    /** A simulated server's run that has got no family stays without faults. */
-    calmServer: 0.1,
-    /** A run has one sequence of faults and nothing else. */
-    sequence: 0.25,
-    /** Long crashes in the middle of a protocol, and their share of the runs without a sequence. */
-    outages: { aims: ['leader', 'leader', 'one'], intervalMs: 7000, share: 0.25 },
-    /** The partitions of a run are chosen to cover a goal (covering.ts). */
-    covering: 0.5,
-    /** One simulated run in `every` has the pair of workload and family whose turn it is, and `others` main ones. */
-    focus: { every: 4, others: [0, 1, 1, 2] },
-    /** An application's runs (application-turns.ts). One without a long fault is shorter. */
-    application: {
-      turns: [
-        { faults: 'first' },
-        { faults: 'deaths', ms: 10_000, calm: 0.7, isFullSpeed: true, start: 'delayed', ...BRIEF },
-        { faults: 'deaths' },
-        { ...REPEATED, ms: 18_000, start: 'broken' },
-        { faults: 'any' },
-        { faults: 'short', start: 'delayed' },
-      ],
-      simulatedTurns: [
-        { faults: 'delays', ms: 1000, ...BRIEF },
-        { faults: 'connections', ms: 2000, ...BRIEF },
-        { faults: 'first', ...LIGHT },
-        { faults: 'connections', ms: 4000, ...BRIEF },
-        { faults: 'deaths', ...LIGHT },
-        { faults: 'short', ms: 4000, ...BRIEF },
-        { faults: 'any', ...LIGHT },
-        { faults: 'connections', ms: 2000, ...BRIEF },
-        { faults: 'any', rate: { low: 20, high: 60 } },
-        { ...AFTER_START, start: 'delayed' },
-        SIMULATED_REPEATED,
-        { ...AFTER_START, start: 'broken' },
-        { faults: 'connections', ms: 20_000, calm: 0.9, start: 'delayed', ...BRIEF, ...LIGHT },
-        SIMULATED_REPEATED,
-        { ...AFTER_START, start: 'delayed' },
-        { faults: 'pauses', ms: 30_000, intervalMs: { low: 2500, high: 4000 }, rate: { low: 6, high: 12 } },
-      ],
-      /** In the order of their turns. A cut reply can meet any statement, and so any code that handles errors. */
-      breaks: ['reply', 'transaction', 'commit'],
-      startDelayMs: { low: 30, high: 400 },
-      shortRun: 0.6,
-      intervalMs: { low: 1500, high: 5000 },
-    },
-    /** The turns if the instances are devices. Most restart nothing: a restart excuses losses, and reconnects. */
-    devices: {
-      turns: [
-        { faults: 'no-restarts', ...LIGHT },
-        { faults: 'any', ...LIGHT },
-      ],
-      simulatedTurns: [
-        { faults: 'connections', ms: 8000, ...LIGHT },
-        { faults: 'no-restarts', ...SPARSE },
-        { faults: 'connections', ms: 4000, ...BRIEF, rate: { low: 30, high: 80 } },
-        { faults: 'restarts', intervalMs: { low: 4000, high: 12_000 }, ...SPARSE },
-        { faults: 'short', ms: 15_000, ...LIGHT },
-        { faults: 'no-restarts', ...SPARSE },
-      ],
-    },
+/** Simulated runs in steps (draw-steps.ts). A step is a fault, a wait until some node serves, and a few operations. */
+const STEPS = {
+  /** The chance that an eligible run of a node program goes in steps. It is low, since steps use few of the faults. */
+  programChance: 0.1,
+  /** The planned length of a step. A run has one step for each `stepMs` of its time limit. */
+  stepMs: 400,
+  /** A run takes the main faults of all its steps from one of these lists. draw-steps.ts explains the names. */
+  mainFaults: [
+    ['isolate'],
+    ['isolate'],
+    ['kill', 'power'],
+    ['isolate', 'kill', 'pause'],
+    ['isolate', 'pause'],
+    ['lag', 'mute'],
+    ['lag', 'mute'],
+    ['mute', 'deafen', 'bridge'],
+    ['isolate', 'pause', 'slow', 'bridge'],
+  ],
+  /** The chance that the main fault hits the node that has just served. */
+  servingNodeChance: 0.65,
+  /** For each extra fault: the chance that a step has it in addition to the main fault. */
+  extraChances: {
+    delay: [0, 0.5, 1, 1],
+    lateLink: [0, 0, 0.4],
+    freeze: [0, 0, 0.3],
+    reset: [0, 0, 0.3, 0.8],
+    restart: [0, 0, 0.15, 0.5, 0.9],
+    unsynced: [0, 0, 0.6],
+    crash: [0, 0, 0, 0.3],
+    disk: [0, 0, 0, 0.15],
+    clock: [0, 0, 0.15],
+    maintenance: [0, 0.3, 0.6],
+    membership: [0, 0, 0.15],
   },
-  /** Runs in steps (draw-steps.ts). store/step-settings.ts explains the settings from `dwell` on. */
-  steps: {
-    /** Of the runs without a focus. A server takes steps in all of them, but a node program has many more faults. */
-    shareOfProgram: 0.1,
-    /** A run has one step for each such part of its time limit. */
-    stepMs: 400,
-    /** A run takes its main faults from one of these lists. */
-    mains: [
-      ['isolate'],
-      ['isolate'],
-      ['kill', 'power'],
-      ['isolate', 'kill', 'pause'],
-      ['isolate', 'pause'],
-      ['lag', 'mute'],
-      ['lag', 'mute'],
-      ['mute', 'deafen', 'bridge'],
-      ['isolate', 'pause', 'slow', 'bridge'],
-    ],
-    /** The main fault hits the node that has just served. */
-    serverShare: 0.65,
-    extras: {
-      delay: [0, 0.5, 1, 1],
-      lateLink: [0, 0, 0.4],
-      freeze: [0, 0, 0.3],
-      reset: [0, 0, 0.3, 0.8],
-      restart: [0, 0, 0.15, 0.5, 0.9],
-      unsynced: [0, 0, 0.6],
-      crash: [0, 0, 0, 0.3],
-      disk: [0, 0, 0, 0.15],
-      clock: [0, 0, 0.15],
-      maintenance: [0, 0.3, 0.6],
-      membership: [0, 0, 0.15],
-    },
-    crashes: [
-      ['crash-point', 'then-restart'],
-      ['crash-point', 'then-recovery'],
-      ['power', 'then-others'],
-    ],
-    delayMs: [
-      { low: 10, high: 100 },
-      { low: 10, high: 500 },
-    ],
-    lagMs: { low: 300, high: 2000 },
-    freezeMs: { low: 100, high: 4000 },
-    maintenanceEveryMs: { low: 20, high: 400 },
-    diskMs: { low: 60, high: 500 },
+  /** The alternatives for the extra fault `crash`. */
+  crashes: [
+    { family: 'crash-point', kind: 'then-restart' },
+    { family: 'crash-point', kind: 'then-recovery' },
+    { family: 'power', kind: 'then-others' },
+  ],
+  /** The delay of a link under the faults `slow` and `delay`. */
+  delayMs: [
+    { low: 10, high: 100 },
+    { low: 10, high: 500 },
+  ],
+  /** The delay of the messages to the victim under the fault `lag`. */
+  lagMs: { low: 300, high: 2000 },
+  /** The durations of the extra faults `freeze` and `disk`. */
+  freezeMs: { low: 100, high: 4000 },
+  diskMs: { low: 60, high: 500 },
+  /** The time between two maintenance actions, such as compactions. */
+  maintenanceEveryMs: { low: 20, high: 400 },
+  /** The alternatives for the fields of `StepSettings`, which store/step-settings.ts explains. */
+  settings: {
     dwell: [0.02, 0.02, 0.02, 0.3, 0.3, 2],
     earlyShare: [0, 0, 0.4, 0.9],
     overlapShare: [0, 0.5],
@@ -196,131 +126,178 @@ export const WEIGHTS = {
     burstShare: [0, 0, 0.1, 0.3],
     bulkShare: [0, 0, 0, 0, 0.15],
   },
-  /** Runs in steps on real clusters (draw-real-steps.ts). */
-  realSteps: {
-    /**
-     * A run plays its deck in this order, and then shuffles it. A fault type attacks the leader. `strand` pauses the
-     * leader's majority, `blackout` and `restart` end all nodes at once, and `turn` is any fault of the search.
-     */
-    decks: {
-      // A pause comes first, because it shows how long a failover takes even if no leader is known.
-      opening: ['pause', 'partition', 'blackout', 'strand', 'kill'],
-      long: [...REAL_STEPS.alive, ...REAL_STEPS.crashing, ...REAL_STEPS.mixed],
-      mixed: REAL_STEPS.mixed,
-      // The first victim falls far behind under the workload's own load, and the later steps make it the leader.
-      lagging: ['partition', 'pause', 'partition'],
-      // All keys are read back after each damage, because the next damage may make the node repair its files.
-      damaging: ['turn'],
-    },
-    /** The length of the deck `long`, in time limits. The end of each run costs seconds without a fault. */
-    longFactor: 5,
-    turnMs: 1000,
-    burstShare: 0.7,
-    bulkShare: 0.3,
-    clients: { perNode: 16, most: 64 },
-  },
-  /** The runs on real clusters (rounds.ts). Lengths are shares of the time limit. */
-  round: {
-    /** Replicas hide what a crash has lost. So this run has the smallest cluster, and all of it loses power. */
-    crashes: [
-      { family: 'crash-point', kind: 'at-sync', length: 0.3, isLong: true },
-      { family: 'power', kind: 'all' },
-      { family: 'kill' },
-    ],
-    /** The next runs, each as its stretches. Then comes a run without faults, and then all other families. */
-    first: [
-      [{ family: 'disk', kind: 'stuck-sync@leader', length: 0.45, isLong: true }, { family: 'pause' }],
-      [{ family: 'bit-flip', kind: 'restart', length: 0.8 }],
-      [{ family: 'scenario', kind: 'rolling-upgrade', length: 0.6, isLong: true }],
-    ],
-    /**
-     * Only for a cluster that takes no steps. The first of these runs follows the crashes, and the others come last.
-     */
-    long: [
-      [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
-      [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],
-      [{ family: 'pause', kind: 'leader', length: 0.6, isLong: true }],
-    ],
-    /** These destroy a replica's data. Two of them in one run could destroy a majority's. */
-    alone: ['bit-flip', 'membership', 'files'],
-    aloneLength: 0.5,
-    /** These get no inner faults: the recovery from a crash often repairs the damage, and so hides it. */
-    undisturbed: ['bit-flip', 'files'],
-    inner: ['kill', 'pause', 'partition', 'crash-point', 'clients', 'slow-link'],
-    /** The part of the outer fault that an inner one takes. */
-    nested: { chance: 0.4, from: [0.6, 0.85], to: 0.95 },
-    beside: ['maintenance'],
-    besideChance: 0.6,
-    short: 0.2,
-    stretchesMax: 4,
-    intervalMs: { low: 800, high: 2500 },
-    /** Before the first fault, clients connect and write. After the last, nodes catch up under load. */
-    margin: { before: 0.08, after: 0.1 },
-    /** A shorter run is not worth the start of a cluster. */
-    runMsMin: 10_000,
-  },
+} as const;
+
+/** Faults for steps. The first list restarts no node, because a restart would clear a wrong state in its memory. */
+const NO_RESTART_CARDS = ['partition', 'pause', 'partition', 'pause', 'pause', 'pause-majority'] as const;
+const CRASH_CARDS = ['kill', 'kill-all', 'power', 'power-all', 'pause'] as const;
+const MIXED_CARDS = ['pause', 'any', 'partition', 'kill', 'any', 'pause', 'kill-all'] as const;
+
+/** Runs in steps on real clusters (draw-real-steps.ts). */
+const REAL_STEPS = {
   /**
-   * The share of the time limit that stalls may cost before they prolong a run, and how often a run goes on when its
-   * verdict would be unknown. A new run is worth more than a long one.
+   * A deck lists the faults of a run, one card for each step. The run plays the cards in this order, and then shuffles
+   * them. A card with the name of a family attacks the leader. `pause-majority` pauses a majority without the leader,
+   * `power-all` and `kill-all` restart all nodes at once, and `any` is the next of all families of the search.
    */
-  stalls: { tolerated: 0.5, overtimes: 3 },
-  simulator: {
-    /** For each of latency, loss, duplicates and syncs. */
-    worse: 0.5,
-    latencyMs: { least: 0.2, constant: [0.2, 10], uniform: [2, 50], exponential: [1, 20] },
-    /** An application is close to its database, and each of its requests has many round trips. */
-    applicationLatencyMs: { least: 0.05, mean: { low: 0.1, high: 3 } },
-    /** A device reaches its server over the internet. */
-    deviceLatencyMs: { least: 1, mean: { low: 5, high: 50 } },
-    /** For each of splits and joins: the runs that have them, and the share of the writes. Drivers get them right. */
-    segments: { ofServer: 0.25, ofApplication: 0.05, share: { low: 0.01, high: 0.5 } },
-    syncMs: { least: 0.1, mean: [1, 30] },
-    loss: { low: 0.001, high: 0.1 },
-    duplicates: { low: 0.001, high: 0.2 },
+  decks: {
+    // A pause comes first, because it shows how long a failover takes even if no leader is known.
+    opening: ['pause', 'partition', 'power-all', 'pause-majority', 'kill'],
+    long: [...NO_RESTART_CARDS, ...CRASH_CARDS, ...MIXED_CARDS],
+    mixed: MIXED_CARDS,
+    // The first victim falls far behind under the workload's own load, and the later steps make it the leader.
+    lagging: ['partition', 'pause', 'partition'],
+    // All keys are read back after each damage to files, because the next damage may make the node repair them.
+    damaging: ['any'],
   },
-  /** Rules for late messages (simulator/late.ts). A late copy stalls nothing, so there can be many more. */
+  /** The deck `long` gets this multiple of the time limit, because the end of each run costs seconds without faults. */
+  longFactor: 5,
+  /** The least duration of the faults for the cards `any` and `pause-majority`. */
+  faultMs: 1000,
+  /** The values for these two fields of `StepSettings` (store/step-settings.ts). */
+  burstShare: 0.7,
+  bulkShare: 0.3,
+  clients: { perNode: 16, countMax: 64 },
+} as const;
+
+/**
+ * Runs with a schedule on real clusters (plan-round.ts, schedule-stretches.ts). Such a run is a list of *stretches*,
+ * which are periods with faults of one family. `length` is a share of the time limit, and `isLong` asks for a single
+ * fault that fills the stretch.
+ */
+const ROUND = {
+  /** Replicas hide what a crash has lost. So this run has the smallest cluster, and all of its nodes lose power. */
+  crashRun: [
+    { family: 'crash-point', kind: 'at-sync', length: 0.3, isLong: true },
+    { family: 'power', kind: 'all' },
+    { family: 'kill' },
+  ],
+  /** The runs that follow `crashRun` at the start of a round. */
+  earlyRuns: [
+    [{ family: 'disk', kind: 'stuck-sync@leader', length: 0.45, isLong: true }, { family: 'pause' }],
+    [{ family: 'bit-flip', kind: 'restart', length: 0.8 }],
+    [{ family: 'scenario', kind: 'rolling-upgrade', length: 0.6, isLong: true }],
+  ],
+  /** Only for a system that gets no runs in steps. The first run follows `crashRun`, and the others end the round. */
+  longFaultRuns: [
+    [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
+    [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],
+    [{ family: 'pause', kind: 'leader', length: 0.6, isLong: true }],
+  ],
+  /** Each of these families destroys a replica's data, and gets its own run. Two could destroy a majority's data. */
+  soloFamilies: ['bit-flip', 'membership', 'files'],
+  /** The length of the stretch of a solo family, and that of a stretch which states no length. */
+  soloLength: 0.5,
+  defaultLength: 0.2,
+  /** These families get no nested faults: the recovery from a crash often repairs damaged files, and hides the bug. */
+  fileDamageFamilies: ['bit-flip', 'files'],
+  /** The families whose faults may occur inside a fault of a stretch. */
+  nestedFamilies: ['kill', 'pause', 'partition', 'crash-point', 'clients', 'slow-link'],
+  /** The chance that a stretch has a nested fault, and when that begins and ends, as shares of the outer fault. */
+  nested: { chance: 0.4, startBetween: [0.6, 0.85], end: 0.95 },
+  /** The families that go on during all stretches of a run, each with the chance `backgroundChance`. */
+  backgroundFamilies: ['maintenance'],
+  backgroundChance: 0.6,
+  /** The most stretches in a run of the families that the lists above leave out. */
+  stretchesMax: 4,
+  /** The mean time between two faults of a stretch. */
+  intervalMs: { low: 800, high: 2500 },
+  /** Lengths without faults. Before the first fault, clients connect and write. After the last, nodes catch up. */
+  margin: { before: 0.08, after: 0.1 },
+  /** A shorter run is not worth the start of a cluster. */
+  runMsMin: 10_000,
+} as const;
+
+/** The simulated network and disks (draw-settings.ts). simulator/options.ts explains the settings. */
+const SIMULATOR = {
+  /** The chance that a run replaces a default, separately for latency, loss, duplicates and syncs. */
+  degradeChance: 0.5,
+  /** The least latency, and for each distribution the range of its value, its upper bound or its mean. */
+  latencyMs: { least: 0.2, constant: [0.2, 10], uniform: [2, 50], exponential: [1, 20] },
+  /** An application is close to its database, and each of its requests has many round trips. */
+  applicationLatencyMs: { least: 0.05, mean: { low: 0.1, high: 3 } },
+  /** A device reaches its server over the internet. */
+  deviceLatencyMs: { least: 1, mean: { low: 5, high: 50 } },
+  /**
+   * The chance that TCP splits writes in a run, which is also the chance that it joins writes, and the share of the
+   * writes. Applications rarely get this, because their database drivers handle it correctly.
+   */
+  segments: { serverChance: 0.25, applicationChance: 0.05, share: { low: 0.01, high: 0.5 } },
+  syncMs: { least: 0.1, mean: [1, 30] },
+  /** The shares of the messages that are lost, and that arrive twice. */
+  loss: { low: 0.001, high: 0.1 },
+  duplicates: { low: 0.001, high: 0.2 },
+  /** The rules for messages that arrive seconds late. Each rule is a `LateRule` of simulator/options.ts. */
   late: {
-    rules: [0, 0, 1, 1, 2],
-    copies: 0.5,
-    types: [0.2, 0.5, 1],
-    chance: { low: 0.05, high: 1 },
+    ruleCounts: [0, 0, 1, 1, 2],
+    /** The chance that a rule delivers messages in time and adds late copies, instead of holding them back. */
+    copiesChance: 0.5,
+    /** The share of the message types to which a rule applies. */
+    typeShares: [0.2, 0.5, 1],
+    messageChance: { low: 0.05, high: 1 },
+    /** The least mean time between two late messages of a type. A late copy stalls nothing, so there can be more. */
     everyMs: { held: { low: 100, high: 3000 }, copies: { low: 20, high: 1000 } },
-    mostMs: { low: 100, high: 15_000 },
-  },
-  /** The share of a program's `rarely` points that a run opens. */
-  rarePaths: [0, 0, 0.25, 0.5, 1],
-  /** The share of a target's options that a run changes. Not always all, since one small limit can hide another. */
-  options: [0, 0.6, 0.3, 0.3, 0.6, 0.6, 0.6, 0.6, 1, 1],
-  clients: {
-    /** At least three, because a workload may reserve clients for roles. At a low rate, they work one at a time. */
-    counts: [3, 3, 3, 5, 5, 5, 10, 10, 10, 20, 20, 50],
-    rate: { low: 15, high: 140 },
-    /** Operations of one client in a second. A slower client would lose every lease between two of its steps. */
-    rateEachMin: 2,
-    ofFailovers: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 90 } },
-    /** A fault of connections lasts about a second and holds up some clients. It needs other requests in that time. */
-    ofApplication: { counts: [5, 10, 10, 20], rate: { low: 80, high: 160 }, countAtFullSpeed: 40 },
-    /**
-     * Most races of a server need load. Many servers refuse a hundredth connection. A workload that limits its rate has
-     * final operations that grow with the work, so it gets a multiple of that rate.
-     */
-    ofServer: { fullSpeed: 0.85, counts: [10, 20, 30, 30, 50, 64], countMinInLongFault: 30, rateFactor: 10 },
-  },
-  habits: {
-    contention: { share: 0.5, factors: [0.2, 0.5, 2, 2, 4] },
-    keyLife: { share: 0.4, factors: [0.1, 0.3, 3] },
-    /** The mix changes within a run, so that no function is rare in all of it and goes untested. */
-    mix: { share: 0.35, everyMs: { low: 500, high: 5000 } },
-    /** A rest can outlast a lease or a session. It is too short to look like a stall (history/stalls.ts). */
-    bursts: { share: 0.35, restMs: { low: 50, high: 3000 }, workPerRest: { low: 0.1, high: 2 } },
-    crowd: { share: 0.25, slow: 0.5, slowMs: { low: 5, high: 200 } },
-    /** Drivers retry after many seconds, when a client with the usual timeout has closed its connection. */
-    patience: { share: 0.5, timeoutMs: 30_000 },
-    impatience: { share: 0.4, givenUp: { low: 0.01, high: 0.2 }, lateMs: { low: 50, high: 10_000 } },
+    longestDelayMs: { low: 100, high: 15_000 },
   },
 } as const;
 
-/** A user's family can bring weights of its own. */
+/** The number of clients, and their rate in operations per second for all clients together (draw-clients.ts). */
+const CLIENTS = {
+  /** A run has at least three clients, because a workload may reserve clients for roles. */
+  standard: { counts: [3, 3, 3, 5, 5, 5, 10, 10, 10, 20, 20, 50], rate: { low: 15, high: 140 } },
+  /** The least rate of one client. A slower client would lose every lease between two of its operations. */
+  rateEachMin: 2,
+  /** For simulated runs in steps, and runs that attack the leader. */
+  failover: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 90 } },
+  /** A fault of connections lasts about a second and holds up some clients. It needs other requests in that time. */
+  application: { counts: [5, 10, 10, 20], rate: { low: 80, high: 160 }, countAtFullSpeed: 40 },
+  /** For real servers. Most of their races need load, but many servers refuse a hundredth connection. */
+  server: {
+    fullSpeedChance: 0.85,
+    counts: [10, 20, 30, 30, 50, 64],
+    countMinInLongFault: 30,
+    /** At full speed, a workload that limits its rate gets this multiple. Its final operations grow with the work. */
+    rateFactor: 10,
+  },
+} as const;
+
+/** The unusual behaviours of clients, which history/habits.ts explains. A run has each habit with its `chance`. */
+const HABITS = {
+  contention: { chance: 0.5, factors: [0.2, 0.5, 2, 2, 4] },
+  keyLife: { chance: 0.4, factors: [0.1, 0.3, 3] },
+  /** The mix of operations changes within a run, so that no operation is rare all the time and goes untested. */
+  mix: { chance: 0.35, everyMs: { low: 500, high: 5000 } },
+  /** A rest can outlast a lease or a session. It is too short to look like a stall (history/stalls.ts). */
+  bursts: { chance: 0.35, restMs: { low: 50, high: 3000 }, workPerRest: { low: 0.1, high: 2 } },
+  crowd: { chance: 0.25, slowChance: 0.5, slowMs: { low: 5, high: 200 } },
+  /** Drivers retry after many seconds, when a client with the default timeout has closed its connection. */
+  patience: { chance: 0.5, timeoutMs: 30_000 },
+  impatience: { chance: 0.4, abandonedShare: { low: 0.01, high: 0.2 }, lateMs: { low: 50, high: 10_000 } },
+} as const;
+
+export const WEIGHTS = {
+  /** A small cluster reaches more states in the same time: it loses quorum and splits votes sooner. */
+  smallCluster: { size: 3, chance: 0.7 },
+  families: FAMILIES,
+  faults: FAULTS,
+  steps: STEPS,
+  realSteps: REAL_STEPS,
+  round: ROUND,
+  /**
+   * The share of the time limit for which clients may stall before a run is extended, and how often a run with too few
+   * successes gets more time. Both limit extensions, because a new run is worth more than a long run.
+   */
+  stalls: { toleratedShare: 0.5, overtimes: 3 },
+  simulator: SIMULATOR,
+  /** The share of a node program's calls of `rarely` that a run enables. */
+  rarePathShares: [0, 0, 0.25, 0.5, 1],
+  /** The share of a target's options that a run changes. It is seldom 1, since one small limit can hide another. */
+  optionShares: [0, 0.6, 0.3, 0.3, 0.6, 0.6, 0.6, 0.6, 1, 1],
+  clients: CLIENTS,
+  habits: HABITS,
+} as const;
+
+/** The weights of a family. The weights that a user's family declares replace the built-in weights. */
 export function familyWeights(family: FaultFamily): FamilyWeights {
-  return { ...WEIGHTS.families[family.name], ...family };
+  return { ...FAMILIES[family.name], ...family };
 }

@@ -1,9 +1,9 @@
 /** Families of partitions that cover a goal with few partitions. */
 import assert from 'node:assert/strict';
 import {
-  coveringFamily,
+  drawCoveringPartitions,
   GOALS,
-  partitionText,
+  formatPartition,
   type Goal,
   type Partition,
 } from '../../../../../harness/explore/strategies/covering.ts';
@@ -20,7 +20,7 @@ function splits(family: readonly Partition[], nodes: readonly string[]): boolean
 }
 
 function familyOf(goal: Goal, count: number, seed = 1): Partition[] {
-  return coveringFamily(goal, nodeNames(count), createRandom(seed));
+  return drawCoveringPartitions(goal, nodeNames(count), createRandom(seed));
 }
 
 function pairsOf<T>(items: readonly T[]): [T, T][] {
@@ -86,13 +86,13 @@ describe('covering families of partitions', () => {
       assert.deepEqual(familyOf(goal, 1), []);
       assert.deepEqual(familyOf(goal, 2), []);
       assert.ok(familyOf(goal, 13).length > 0);
-      assert.equal(coveringFamily(goal, nodeNames(31), createRandom(1), 5).length, 5);
+      assert.equal(drawCoveringPartitions(goal, nodeNames(31), createRandom(1), 5).length, 5);
     }
   });
 
   it('should be written in the format of the partition family', () => {
     for (const parted of familyOf('3-splitting', 5))
-      assert.equal(partition.explicit?.problem(partitionText(parted), nodeNames(5)), undefined);
+      assert.equal(partition.explicit?.problem(formatPartition(parted), nodeNames(5)), undefined);
     assert.notEqual(partition.explicit?.problem('n1-n2', ['n1', 'n2']), undefined);
   });
 });

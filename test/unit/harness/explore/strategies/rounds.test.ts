@@ -3,7 +3,8 @@ import { createRandom } from '../../../../../harness/base/random.ts';
 import { splitKind } from '../../../../../harness/cluster/fault.ts';
 import { drawRealSteps } from '../../../../../harness/explore/strategies/draw-real-steps.ts';
 import { Pairs } from '../../../../../harness/explore/pairs.ts';
-import { planRound, scheduleRun } from '../../../../../harness/explore/strategies/rounds.ts';
+import { planRound } from '../../../../../harness/explore/strategies/plan-round.ts';
+import { scheduleStretches } from '../../../../../harness/explore/strategies/schedule-stretches.ts';
 import { WEIGHTS } from '../../../../../harness/explore/strategies/weights.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 
@@ -21,13 +22,15 @@ const USUAL = {
 const plan = (changes = {}) => planRound({ ...USUAL, ...changes });
 const listFamilies = ({ stretches }) => stretches.map(({ part }) => part.family.name);
 const schedule = (turn, limitMs = 25_000) =>
-  Array.from({ length: 20 }, (_, seed) => scheduleRun(turn, limitMs, createRandom(seed)));
+  Array.from({ length: 20 }, (_, seed) => scheduleStretches(turn, limitMs, createRandom(seed)));
 
 describe('the round of a search on real clusters', () => {
   it('should name only families and kinds that exist', () => {
-    const { crashes, alone, inner, beside, first, long } = WEIGHTS.round;
-    for (const name of [...alone, ...inner, ...beside]) assert.equal(named(name).length, 1, name);
-    for (const { family, kind = 'one' } of [crashes, ...first, ...long].flat())
+    const { crashRun, earlyRuns, longFaultRuns, soloFamilies, nestedFamilies, backgroundFamilies } =
+      WEIGHTS.round;
+    for (const name of [...soloFamilies, ...nestedFamilies, ...backgroundFamilies])
+      assert.equal(named(name).length, 1, name);
+    for (const { family, kind = 'one' } of [crashRun, ...earlyRuns, ...longFaultRuns].flat())
       assert.ok(named(family)[0].kinds.includes(splitKind(kind).kind), kind);
   });
 

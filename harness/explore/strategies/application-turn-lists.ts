@@ -1,0 +1,128 @@
+/**
+ * The turns of a search of an application. A *turn* is a recipe for one run: which faults it has, how long it is, and
+ * how hard its clients work. application-turns.ts goes through one of these lists, seed by seed.
+ *
+ * The turns differ because faults hide each other's bugs. For example, a lease expires seconds after its holder was
+ * killed, and a slow leak drains a connection pool only if nothing restarts the instance. A real run costs its length,
+ * and a simulated run costs its requests. So the simulator begins with runs of a few seconds, whose failures are also
+ * quick to shrink, and most of its long runs have few requests.
+ */
+import type { LogRange } from '../../base/random.ts';
+
+/**
+ * The faults that a turn allows. A fault is *long* if its family declares `lastsMs`, as an outage of a database does.
+ * A long fault takes nearly half of a run, so not every turn allows long faults.
+ */
+export type FaultSelection =
+  /** The faults that only slow an instance down, such as delays of statements. */
+  | 'delays'
+  /** All faults of database connections, including delays. */
+  | 'connections'
+  /** One kind of fault that breaks connections, again and again, so that a leak shows. */
+  | 'repeated'
+  /** Pauses of one node at a time, so that a lease expires while its holder is paused and the others go on. */
+  | 'pauses'
+  /** The faults that kill or terminate a node and are not long. */
+  | 'short-restarts'
+  /** All faults that kill or terminate a node. */
+  | 'restarts'
+  | 'no-restarts'
+  /** All faults that are not long. */
+  | 'short'
+  /** All short faults, and of each long family the first kind, which is the most common. */
+  | 'short-and-common-long'
+  | 'any';
+
+export interface ApplicationTurn {
+  readonly faults: FaultSelection;
+  /** The share of the run before its first fault, in which nothing excuses a failure or slows clients. Default: 0. */
+  readonly faultFreeShare?: number;
+  /** While the instances start, statements are `delayed`, or connections are `broken` too. Default: neither. */
+  readonly start?: 'delayed' | 'broken';
+  /** Whether many clients work without a rate limit. */
+  readonly isFullSpeed?: boolean;
+  /** The length of the run. Default: the search's time limit, or a part of it if the turn omits the long faults. */
+  readonly timeLimitMs?: number;
+  /** The range of the mean time between two faults, if it is not the default of application-turns.ts. */
+  readonly intervalMs?: LogRange;
+  /** The range of the operations per second, if it is not the default in weights.ts. */
+  readonly rate?: LogRange;
+}
+
+type TurnLists = Readonly<Record<'real' | 'simulated', readonly ApplicationTurn[]>>;
+
+const FREQUENT_FAULTS = { intervalMs: { low: 600, high: 1500 } };
+const LIGHT_LOAD = { rate: { low: 8, high: 20 } };
+const MINIMAL_LOAD = { rate: { low: 1, high: 3 } };
+/** These faults last long: a fault breaks at most ten connections per second, and a leak must drain all pools. */
+const LEAK_TEST = { faults: 'repeated', intervalMs: { low: 15_000, high: 15_000 } } as const;
+const SIMULATED_LEAK_TEST = { ...LEAK_TEST, rate: { low: 25, high: 35 } };
+/** A run that is mainly about the start of the instances, and so ends a second later. */
+const START_TEST = { faults: 'connections', timeLimitMs: 1000, ...FREQUENT_FAULTS } as const;
+
+export const APPLICATION_TURNS: TurnLists = {
+  real: [
+    { faults: 'short-and-common-long' },
+    {
+      faults: 'short-restarts',
+      timeLimitMs: 10_000,
+      faultFreeShare: 0.7,
+      isFullSpeed: true,
+      start: 'delayed',
+      ...FREQUENT_FAULTS,
+    },
+    { faults: 'short-restarts' },
+    { ...LEAK_TEST, timeLimitMs: 18_000, start: 'broken' },
+    { faults: 'any' },
+    { faults: 'short', start: 'delayed' },
+  ],
+  simulated: [
+    { faults: 'delays', timeLimitMs: 1000, ...FREQUENT_FAULTS },
+    { faults: 'connections', timeLimitMs: 2000, ...FREQUENT_FAULTS },
+    { faults: 'short-and-common-long', ...LIGHT_LOAD },
+    { faults: 'connections', timeLimitMs: 4000, ...FREQUENT_FAULTS },
+    { faults: 'short-restarts', ...LIGHT_LOAD },
+    { faults: 'short', timeLimitMs: 4000, ...FREQUENT_FAULTS },
+    { faults: 'any', ...LIGHT_LOAD },
+    { faults: 'connections', timeLimitMs: 2000, ...FREQUENT_FAULTS },
+    { faults: 'any', rate: { low: 20, high: 60 } },
+    { ...START_TEST, start: 'delayed' },
+    SIMULATED_LEAK_TEST,
+    { ...START_TEST, start: 'broken' },
+    {
+      faults: 'connections',
+      timeLimitMs: 20_000,
+      faultFreeShare: 0.9,
+      start: 'delayed',
+      ...FREQUENT_FAULTS,
+      ...LIGHT_LOAD,
+    },
+    SIMULATED_LEAK_TEST,
+    { ...START_TEST, start: 'delayed' },
+    {
+      faults: 'pauses',
+      timeLimitMs: 30_000,
+      intervalMs: { low: 2500, high: 4000 },
+      rate: { low: 6, high: 12 },
+    },
+  ],
+};
+
+/**
+ * The turns for an application whose instances are *devices*, which keep their own data and synchronize it. Most of
+ * these turns restart nothing: a restart excuses the loss of edits, and reconnects a device that has given up.
+ */
+export const DEVICE_TURNS: TurnLists = {
+  real: [
+    { faults: 'no-restarts', ...LIGHT_LOAD },
+    { faults: 'any', ...LIGHT_LOAD },
+  ],
+  simulated: [
+    { faults: 'connections', timeLimitMs: 8000, ...LIGHT_LOAD },
+    { faults: 'no-restarts', ...MINIMAL_LOAD },
+    { faults: 'connections', timeLimitMs: 4000, ...FREQUENT_FAULTS, rate: { low: 30, high: 80 } },
+    { faults: 'restarts', intervalMs: { low: 4000, high: 12_000 }, ...MINIMAL_LOAD },
+    { faults: 'short', timeLimitMs: 15_000, ...LIGHT_LOAD },
+    { faults: 'no-restarts', ...MINIMAL_LOAD },
+  ],
+};

@@ -1,0 +1,165 @@
+/**
+ * Picks the fault schedule of a simulated run for the swarm strategy (swarm.ts). A *family* is a fault type such as
+ * `partition`, and a *part* is a family with the kinds of it that the search may use.
+ *
+ * Most schedules mix a random subset of the families. But some bugs need one fault that nothing else disturbs, so there
+ * are also schedules with only a sequence of faults, or only long crashes. For example, such a sequence alone
+ * reproduces figure 8 of the Raft paper in one run of two. Mixed with all families, a hundred runs do not.
+ */
+import { type Random, logBetween } from '../../base/random.ts';
+import { type FaultFamily, requiredAbilities } from '../../cluster/fault.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
+import { type ScheduledFault, generateSchedule } from '../../run/faults/schedule.ts';
+import { GOALS, drawCoveringPartitions, formatPartition } from './covering.ts';
+import { mergeFaults, pickPartnerIndex } from './scenario-helpers.ts';
+import type { SearchSpace } from './strategy.ts';
+import { WEIGHTS, familyWeights } from './weights.ts';
+
+/** A fault that lasts for the whole run gets the time limit divided by this as its interval, so it begins early. */
+const EARLY_START_DIVISOR = 10;
+/** In a generated schedule, the interval is on average this multiple of the duration of a fault. */
+export const INTERVAL_PER_FAULT_DURATION = 2;
+
+/** The workload and the families of a focus run. */
+interface Focus {
+  readonly workload: string;
+  readonly parts: NemesisPart[];
+}
+
+/** Whether this seed is reserved for a *focus run*, which tests one workload with one family and little else. */
+export function isFocusSeed(seed: number): boolean {
+  return seed % WEIGHTS.faults.focus.everyRuns === 0;
+}
+
+/**
+ * Focus runs go through all pairs of workload and family, because chance alone rarely gives a certain pair a run with
+ * few other faults. Undefined for other seeds, and if the search has so few families that chance is enough.
+ */
+export function drawFocus(
+  { workloads, parts }: SearchSpace,
+  seed: number,
+  random: Random,
+): Focus | undefined {
+  const { focus, unweighted } = WEIGHTS.faults;
+  if (!isFocusSeed(seed) || parts.length <= unweighted.fewMax) return undefined;
+  const focusNumber = Math.abs(seed) / focus.everyRuns;
+  const focused = parts[pickPartnerIndex(focusNumber, workloads.length, parts.length)];
+  const candidates = parts.filter((part) => part !== focused && hasSearchShare(part));
+  const extras = random.shuffle(candidates).slice(0, random.pick(focus.extraFamilyCounts));
+  return { workload: workloads[focusNumber % workloads.length], parts: [focused, ...extras] };
+}
+
+function hasSearchShare({ family }: NemesisPart): boolean {
+  return familyWeights(family).searchShare !== undefined;
+}
+
+/**
+ * A schedule that only repeats one kind of fault which is a sequence of actions, such as a rolling restart
+ * (`FaultFamily.takesMs`). Undefined if this run is not picked for that, or if the search has no such kind.
+ */
+export function drawSequence(
+  { parts, hasNoElections, fixed: { timeLimitMs: limitMs } }: SearchSpace,
+  nodes: readonly NodeId[],
+  random: Random,
+): ScheduledFault[] | undefined {
+  const sequences = parts.flatMap((part) =>
+    part.kinds.flatMap((kind) => {
+      const takesMs = part.family.takesMs?.[kind];
+      return takesMs === undefined ? [] : [{ part: { ...part, kinds: [kind] }, takesMs }];
+    }),
+  );
+  if (sequences.length === 0 || !random.chance(WEIGHTS.faults.sequenceChance)) return undefined;
+  const { part, takesMs } = random.pick(sequences);
+  // A family that cannot be aimed at nodes picks its own victims: one leader after another.
+  if (hasNoElections === true && part.family.aimed === undefined) return undefined;
+  if (takesMs === Infinity) {
+    const intervalMs = limitMs / EARLY_START_DIVISOR;
+    const [firstFault] = generateSchedule([part], nodes, random, { limitMs, intervalMs });
+    return [{ ...firstFault, end: limitMs }];
+  }
+  const intervalMs = INTERVAL_PER_FAULT_DURATION * takesMs;
+  return generateSchedule([part], nodes, random, { limitMs, intervalMs });
+}
+
+/**
+ * A schedule of only long crashes, or undefined if this run is not picked for that. A target that needs timely messages
+ * treats a long silence as a crash. Its code for that case runs only if one node stays down for seconds while the other
+ * nodes stay up, which hardly happens among other faults.
+ */
+export function drawOutages(
+  { parts, isTimely, fixed: { timeLimitMs: limitMs } }: SearchSpace,
+  nodes: readonly NodeId[],
+  random: Random,
+): ScheduledFault[] | undefined {
+  const { aims, intervalMs, chance } = WEIGHTS.faults.outages;
+  const part = parts.find(({ family, kinds }) => family.name === 'crash-point' && kinds.includes('any'));
+  if (isTimely !== true || part === undefined) return undefined;
+  if (limitMs < intervalMs || !random.chance(chance)) return undefined;
+  const kinds = aims.map((aim) => `any@${aim}`);
+  return generateSchedule([{ ...part, kinds }], nodes, random, { limitMs, intervalMs });
+}
+
+/** The random subset of the search's families that an ordinary run mixes. It may be empty. */
+export function drawFamilies({ parts, rareParts = [] }: SearchSpace, random: Random): NemesisPart[] {
+  const { unweighted, rare } = WEIGHTS.faults;
+  const unweightedCount = parts.filter((part) => !hasSearchShare(part)).length;
+  // If there are only a few families, as when the user has named them, each should be in many runs.
+  const baseChance =
+    unweightedCount <= unweighted.fewMax
+      ? unweighted.chanceMax
+      : Math.min(unweighted.chanceMax, random.pick(unweighted.meanCounts) / unweightedCount);
+  const rareChance = Math.min(rare.chanceEach, rare.chanceSumMax / rareParts.length);
+  const isPicked = (family: FaultFamily, chance: number): boolean => random.fork(family.name).chance(chance);
+  return [
+    ...parts.filter(({ family }) =>
+      isPicked(family, Math.max(baseChance, familyWeights(family).searchShare ?? 0)),
+    ),
+    ...rareParts.filter(({ family }) => isPicked(family, rareChance)),
+  ];
+}
+
+/** A schedule that mixes these families. Each family gets a random subset of its kinds, and its own interval. */
+export function drawSchedule(
+  parts: readonly NemesisPart[],
+  { fixed, intervalMsMax }: SearchSpace,
+  nodes: readonly NodeId[],
+  scheduleRandom: Random,
+): ScheduledFault[] {
+  const { kindChance, coveringChance, intervalMs: defaultRange } = WEIGHTS.faults;
+  const drawFamilyFaults = (part: NemesisPart): ScheduledFault[] => {
+    const { family } = part;
+    const random = scheduleRandom.fork(`${family.name}/schedule`);
+    const pickedKinds = part.kinds.filter(() => random.chance(kindChance));
+    const kinds = pickedKinds.length === 0 ? [random.pick(part.kinds)] : pickedKinds;
+    const low = familyWeights(family).intervalMsMin ?? defaultRange.low;
+    const intervalMs = logBetween(random, { low, high: Math.max(low, intervalMsMax ?? defaultRange.high) });
+    const times = { limitMs: fixed.timeLimitMs, intervalMs };
+    const faults = generateSchedule([{ ...part, kinds }], nodes, random, times);
+    const shouldCover = allowsAnyPartition(part) && random.chance(coveringChance);
+    return shouldCover ? withCoveringPartitions(faults, family, nodes, random) : faults;
+  };
+  return mergeFaults(parts.flatMap(drawFamilyFaults));
+}
+
+/** Whether the family cuts links along any sides that it is given, and the search may use all of its kinds. */
+function allowsAnyPartition({ family, kinds }: NemesisPart): boolean {
+  // An unknown kind, such as the empty string, stands for a partition with explicit sides.
+  const acceptsSides = family.explicit !== undefined && requiredAbilities(family, '').includes('cut');
+  return acceptsSides && kinds.length === Object.keys(family.kinds).length;
+}
+
+/** Keeps the times of the faults, and replaces their partitions by a set that covers a goal (covering.ts). */
+function withCoveringPartitions(
+  faults: readonly ScheduledFault[],
+  family: FaultFamily,
+  nodes: readonly NodeId[],
+  random: Random,
+): ScheduledFault[] {
+  const partitions = drawCoveringPartitions(random.pick(GOALS), nodes, random, faults.length);
+  if (partitions.length === 0) return [...faults];
+  return faults.map((fault, index) => {
+    const sides = formatPartition(partitions[index % partitions.length]);
+    return { ...fault, plan: family.plan(sides, nodes, random) };
+  });
+}

@@ -1,0 +1,90 @@
+/**
+ * Picks the simulator's settings for one run of a search: how slow and unreliable the network and the disks are while
+ * no fault is active. swarm.ts and application-turns.ts call it. A setting that is not returned keeps its default
+ * (simulator/options.ts). Each setting is changed in only some runs, because a bad network hides the bugs that need a
+ * good network.
+ */
+import { type Random, logBetween } from '../../base/random.ts';
+import type { Distribution, LateRule, SimSettings } from '../../simulator/options.ts';
+import type { SearchSpace } from './strategy.ts';
+import { WEIGHTS } from './weights.ts';
+
+/** The number of different seeds with which a rule for late messages selects its message types. */
+const TYPE_SEEDS = 1000;
+/** Shares are rounded to this many significant digits, which keeps them readable in a repro. */
+const SHARE_DIGITS = 2;
+
+/** The settings for node programs and servers. A target that needs timely messages only gets slow disks. */
+export function drawClusterSettings({ isTimely, fixed }: SearchSpace, random: Random): Partial<SimSettings> {
+  const { degradeChance, syncMs, loss, duplicates } = WEIGHTS.simulator;
+  const networkRandom = random.fork('network');
+  const diskRandom = random.fork('disks');
+  const slowDisks = diskRandom.chance(degradeChance)
+    ? { syncMs: { exponential: { least: syncMs.least, mean: diskRandom.between(...syncMs.mean) } } }
+    : {};
+  if (isTimely === true) return slowDisks;
+  const late = drawLateRules(fixed.timeLimitMs, random.fork('late'));
+  return {
+    ...(networkRandom.chance(degradeChance) && { latencyMs: drawLatency(networkRandom) }),
+    ...(networkRandom.chance(degradeChance) && { loss: logBetween(networkRandom, loss) }),
+    ...(networkRandom.chance(degradeChance) && { duplicates: logBetween(networkRandom, duplicates) }),
+    ...slowDisks,
+    ...(late.length > 0 && { late }),
+  };
+}
+
+/** The settings for the network between an application's instances and their databases or servers. */
+export function drawApplicationNetwork(
+  { hasDevices }: SearchSpace,
+  searchRandom: Random,
+): Partial<SimSettings> {
+  const { degradeChance, applicationLatencyMs, deviceLatencyMs, segments } = WEIGHTS.simulator;
+  const { least, mean } = hasDevices ? deviceLatencyMs : applicationLatencyMs;
+  const random = searchRandom.fork('settings');
+  return {
+    ...(random.chance(degradeChance) && {
+      latencyMs: { exponential: { least, mean: logBetween(random, mean) } },
+    }),
+    ...drawTcpSegments(searchRandom, segments.applicationChance),
+  };
+}
+
+/** With this chance, some TCP writes arrive in pieces. With the same chance, some arrive together with others. */
+export function drawTcpSegments(searchRandom: Random, chance: number): Partial<SimSettings> {
+  const random = searchRandom.fork('segments');
+  const drawWriteShare = (): number => roundShare(logBetween(random, WEIGHTS.simulator.segments.share));
+  return {
+    ...(random.chance(chance) && { splits: drawWriteShare() }),
+    ...(random.chance(chance) && { joins: drawWriteShare() }),
+  };
+}
+
+export function roundShare(share: number): number {
+  return Number(share.toPrecision(SHARE_DIGITS));
+}
+
+/** Rules that make some types of messages arrive seconds late (simulator/late.ts), up to the time `untilMs`. */
+function drawLateRules(untilMs: number, random: Random): LateRule[] {
+  const { late } = WEIGHTS.simulator;
+  return Array.from({ length: random.pick(late.ruleCounts) }, () => {
+    const copies = random.chance(late.copiesChance);
+    return {
+      types: { share: random.pick(late.typeShares), seed: random.int(TYPE_SEEDS) },
+      chance: roundShare(logBetween(random, late.messageChance)),
+      everyMs: Math.round(logBetween(random, copies ? late.everyMs.copies : late.everyMs.held)),
+      mostMs: Math.round(logBetween(random, late.longestDelayMs)),
+      copies,
+      untilMs,
+    };
+  });
+}
+
+/** The delays of messages are constant, widely spread, or mostly short with a long tail. */
+function drawLatency(random: Random): Distribution {
+  const { least, constant, uniform, exponential } = WEIGHTS.simulator.latencyMs;
+  return random.pick<Distribution>([
+    { constant: random.between(...constant) },
+    { uniform: [least, random.between(...uniform)] },
+    { exponential: { least, mean: random.between(...exponential) } },
+  ]);
+}

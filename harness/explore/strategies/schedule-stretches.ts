@@ -1,0 +1,125 @@
+/**
+ * Builds the fault schedule of a run on a real cluster, for the runs of rounds.ts that do not go in steps. The run is
+ * divided into *stretches*, which are consecutive periods with faults of one family (fault type) each:
+ *
+ *     | margin | one long fault of the disk | several pauses | margin |
+ *
+ * By chance, a fault of another family is *nested* near the end of one fault of a stretch, and *background* faults such
+ * as maintenance go on beside all stretches. Faults of one family must not overlap, so a family that has a stretch is
+ * used for neither.
+ */
+import { type Random, logBetween } from '../../base/random.ts';
+import { splitKind } from '../../cluster/fault.ts';
+import type { NodeId } from '../../node/program.ts';
+import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
+import { type ScheduledFault, generateSchedule } from '../../run/faults/schedule.ts';
+import { WEIGHTS, familyWeights } from './weights.ts';
+
+export interface Stretch {
+  /** The family of the stretch, with the kinds to pick from. */
+  readonly part: NemesisPart;
+  /** The length as a share of the time limit. Default: `defaultLength` in weights.ts. */
+  readonly length?: number | undefined;
+  /** Whether a single fault fills the stretch. Otherwise the stretch has several short faults. */
+  readonly isLong?: boolean | undefined;
+}
+
+export interface StretchPlan {
+  readonly nodes: readonly NodeId[];
+  readonly stretches: readonly Stretch[];
+  /** The families that may occur inside the faults of the stretches. */
+  readonly nested: readonly NemesisPart[];
+  /** The families that may go on beside all stretches. */
+  readonly background: readonly NemesisPart[];
+}
+
+/** A period in milliseconds since the start of the test. */
+type Span = Pick<ScheduledFault, 'start' | 'end'>;
+
+/**
+ * The faults of a run, and the time limit that they need. The stretches are scaled so that the run is neither longer
+ * than `limitMs` nor too short to be worth its cluster. The faults are not yet sorted or numbered (see `mergeFaults`).
+ */
+export function scheduleStretches(
+  { nodes, stretches, nested, background }: StretchPlan,
+  limitMs: number,
+  random: Random,
+): { faults: ScheduledFault[]; timeLimitMs: number } {
+  const { defaultLength, margin, runMsMin, backgroundChance } = WEIGHTS.round;
+  const totalLength = stretches.reduce(
+    (sum, { length = defaultLength }) => sum + length,
+    margin.before + margin.after,
+  );
+  const timeLimitMs = Math.round(Math.min(limitMs, Math.max(runMsMin, totalLength * limitMs)));
+  const msPerLength = timeLimitMs / totalLength;
+  const hasNoStretch = ({ family }: NemesisPart): boolean =>
+    stretches.every(({ part }) => part.family !== family);
+  const nestedByStretch = random.shuffle(nested.filter(hasNoStretch));
+
+  const stretchFaults: ScheduledFault[] = [];
+  let endMs = margin.before * msPerLength;
+  for (const [index, { part, length = defaultLength, isLong }] of stretches.entries()) {
+    const span = { start: endMs, end: endMs + length * msPerLength };
+    endMs = span.end;
+    const stretchRandom = random.fork(`stretch ${index}`);
+    const outerFaults =
+      isLong === true
+        ? [planSingleFault(part, span, nodes, stretchRandom)]
+        : planRepeatedFaults(part, span, nodes, stretchRandom);
+    const outer = stretchRandom.pick(outerFaults);
+    const nestedFaults = drawNestedFault(nestedByStretch.at(index), outer, nodes, stretchRandom);
+    stretchFaults.push(...outerFaults, ...nestedFaults);
+  }
+
+  const backgroundFaults = background
+    .filter((part) => hasNoStretch(part) && random.chance(backgroundChance))
+    .flatMap((part) => planRepeatedFaults(part, { start: 0, end: endMs }, nodes, random));
+  return { faults: [...backgroundFaults, ...stretchFaults], timeLimitMs };
+}
+
+/** One fault that lasts for the whole span. */
+function planSingleFault(
+  { family, kinds }: NemesisPart,
+  span: Span,
+  nodes: readonly NodeId[],
+  random: Random,
+): ScheduledFault {
+  const { kind, aim } = splitKind(random.pick(kinds));
+  const plan = family.plan(kind, nodes, random, aim);
+  return { id: 0, start: Math.round(span.start), end: Math.round(span.end), plan };
+}
+
+/** Faults at random times in the span. There is at least one, because the first fault begins within an interval. */
+function planRepeatedFaults(
+  part: NemesisPart,
+  span: Span,
+  nodes: readonly NodeId[],
+  random: Random,
+): ScheduledFault[] {
+  const offsetMs = Math.round(span.start);
+  const limitMs = span.end - span.start;
+  const { intervalMsMin = 0 } = familyWeights(part.family);
+  const intervalMs = Math.min(limitMs, Math.max(logBetween(random, WEIGHTS.round.intervalMs), intervalMsMin));
+  return generateSchedule([part], nodes, random, { limitMs, intervalMs }).map((fault) => ({
+    ...fault,
+    start: fault.start + offsetMs,
+    end: fault.end + offsetMs,
+  }));
+}
+
+/**
+ * By chance, one fault within the outer fault, and otherwise none. The nested fault comes late, because it may stop the
+ * work that the outer fault needs in order to have an effect.
+ */
+function drawNestedFault(
+  part: NemesisPart | undefined,
+  outer: Span,
+  nodes: readonly NodeId[],
+  random: Random,
+): ScheduledFault[] {
+  const { chance, startBetween, end } = WEIGHTS.round.nested;
+  if (part === undefined || !random.chance(chance)) return [];
+  const timeAt = (share: number): number => outer.start + share * (outer.end - outer.start);
+  const span = { start: timeAt(random.between(...startBetween)), end: timeAt(end) };
+  return [planSingleFault(part, span, nodes, random)];
+}
