@@ -1,4 +1,12 @@
-/** A scenario as text: its settings, and a table of what clients and nemesis plan to do, in order. */
+/**
+ * Formats a scenario, which is the complete description of a run, for the messages about a failure. The text has a
+ * heading, and a table of what the clients and the nemesis (which injects the faults) plan to do, in order:
+ *
+ *     raft, variant early-ack: workload kv, 3 nodes, 1 client, seed 7
+ *         0.250 s  client 0   write 3, key 1, at n1
+ *         0.300 s  nemesis    kill one (n1), planned until 0.800 s
+ *            then  clients    the workload's final operations
+ */
 import { isJsonObject, type Json } from '../base/json.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import { plural } from '../base/words.ts';
@@ -11,9 +19,15 @@ import type { Scenario } from '../run/repro/scenario.ts';
 import { narrowToHeld } from '../store/fault-record.ts';
 import type { FaultRecord } from '../store/results.ts';
 
+/** These two limits keep the table readable in a terminal. Further rows are only counted, and long texts are cut. */
 const ROWS_MAX = 40;
-const PARAMETERS_MAX = 100;
-const WHO = {
+const FAULT_TEXT_LENGTH_MAX = 100;
+/** The width of the columns for the time and the actor. It fits `999.999 s` and `client 99`. */
+const COLUMN_WIDTH = 9;
+const MS_PER_SECOND = 1000;
+
+/** The actor for each sort of unusual setting that a search may have picked for a run (history/variety.ts). */
+const ACTOR_BY_SUBJECT = {
   habit: 'clients',
   options: 'options',
   'rare paths': 'nodes',
@@ -21,100 +35,105 @@ const WHO = {
   start: 'network',
 };
 
-interface Row {
-  readonly at: number;
-  readonly who: string;
-  readonly what: string;
+interface PlannedAction {
+  readonly atMs: number;
+  readonly actor: string;
+  readonly text: string;
 }
 
 export function describeScenario(scenario: Scenario): string {
   const { operations, faults } = scenario;
-  const rows = [...(operations ?? []).map(ofOperation), ...faults.map(ofFault)].sort((a, b) => a.at - b.at);
-  const hidden = rows.length - ROWS_MAX;
-  const shown = rows.slice(0, ROWS_MAX).map(({ at, who, what }) => line(timeOf(at), who, what));
+  const actions = [...(operations ?? []).map(describeOperation), ...faults.map(describeFault)];
+  actions.sort((a, b) => a.atMs - b.atMs);
   return [
-    headOf(scenario),
-    ...(operations === undefined ? [line('', 'clients', generated(scenario))] : []),
-    ...varietyOf(scenario).map(({ subject, words }) => line('', WHO[subject], words)),
-    ...shown,
-    ...(hidden > 0 ? [line('', '', `… and ${hidden} more`)] : []),
-    ...(scenario.final ? [line('then', 'clients', "the workload's final operations")] : []),
+    formatHeading(scenario),
+    ...(operations === undefined ? [formatRow('', 'clients', describeGeneratedLoad(scenario))] : []),
+    ...varietyOf(scenario).map(({ subject, words }) => formatRow('', ACTOR_BY_SUBJECT[subject], words)),
+    ...limitRows(actions.map(({ atMs, actor, text }) => formatRow(formatTime(atMs), actor, text))),
+    ...(scenario.final ? [formatRow('then', 'clients', "the workload's final operations")] : []),
   ].join('\n');
 }
 
 /**
- * When the faults of a run really held. The nemesis probes a fault before it heals it, and the probe of a silent node
- * waits for its timeout. So a fault whose planned length is 0 can last for seconds.
+ * Lines that say when the faults of a run were really active. Empty for a run without faults.
+ *
+ * The times can differ much from the plan. The nemesis probes a fault before it heals it, and the probe of a silent
+ * node waits for its timeout. So a fault whose planned length is 0 can last for seconds.
  */
 export function describeActualFaults(faults: readonly FaultRecord[]): string[] {
-  const rows = faults.slice(0, ROWS_MAX).map((fault) => {
+  const rows = faults.map((fault) => {
     const { start, end, description } = narrowToHeld(fault);
-    const until = end === undefined ? 'the end of the run' : timeOf(end / NANOS_PER_MS);
-    return line(timeOf(start / NANOS_PER_MS), 'nemesis', `${cut(description)}, until ${until}`);
+    const until = end === undefined ? 'the end of the run' : formatTime(end / NANOS_PER_MS);
+    return formatRow(formatTime(start / NANOS_PER_MS), 'nemesis', `${truncate(description)}, until ${until}`);
   });
-  if (faults.length > ROWS_MAX) rows.push(line('', '', `… and ${faults.length - ROWS_MAX} more`));
-  return rows.length === 0 ? [] : ['The actual times of the faults:', ...rows];
+  return rows.length === 0 ? [] : ['The actual times of the faults:', ...limitRows(rows)];
 }
 
-/** `raft, variant early-ack: workload kv, 3 nodes, 1 client, seed 7`. */
-function headOf({ target, variant, param, workload, nodes, concurrency, seed }: Scenario): string {
+function formatHeading({ target, variant, param, workload, nodes, concurrency, seed }: Scenario): string {
+  // Of a target that is a path, only the file's name is shown.
   const name = isPath(target) ? (target.split(/[/\\]/).at(-1) ?? target) : target;
-  const of = variant === undefined ? name : `${name}, variant ${variant}`;
+  const variantText = variant === undefined ? '' : `, variant ${variant}`;
+  const paramText = param === undefined ? '' : ` with ${param}`;
   const size = `${plural(nodes.length, 'node')}, ${plural(concurrency, 'client')}`;
-  return `${of}${param === undefined ? '' : ` with ${param}`}: workload ${workload}, ${size}, seed ${seed}`;
+  return `${name}${variantText}${paramText}: workload ${workload}, ${size}, seed ${seed}`;
 }
 
-function generated({ rate, timeLimitMs, steps }: Scenario): string {
+/** What the clients do in a scenario that does not list its operations. */
+function describeGeneratedLoad({ rate, timeLimitMs, steps }: Scenario): string {
   if (steps !== undefined) return 'a run in steps, which chooses the times and the nodes of these faults';
-  const pace = rate === undefined ? 'with no rate limit' : `${rate} per second`;
-  return `the workload's operations, ${pace}, until ${timeOf(timeLimitMs)}`;
+  const rateText = rate === undefined ? 'with no rate limit' : `${rate} per second`;
+  return `the workload's operations, ${rateText}, until ${formatTime(timeLimitMs)}`;
 }
 
-function ofOperation({ at, thread, f, value, key, node }: ScheduledOperation): Row {
-  const argument = value === null ? '' : ` ${JSON.stringify(value)}`;
-  const place = key === undefined ? '' : `, key ${JSON.stringify(key)}`;
-  return {
-    at,
-    who: `client ${thread}`,
-    what: `${f}${argument}${place}${node === undefined ? '' : `, at ${node}`}`,
-  };
+function describeOperation({ at, thread, f, value, key, node }: ScheduledOperation): PlannedAction {
+  const valueText = value === null ? '' : ` ${JSON.stringify(value)}`;
+  const keyText = key === undefined ? '' : `, key ${JSON.stringify(key)}`;
+  const nodeText = node === undefined ? '' : `, at ${node}`;
+  return { atMs: at, actor: `client ${thread}`, text: `${f}${valueText}${keyText}${nodeText}` };
 }
 
-function ofFault({ start, end, plan, trigger, until }: ScheduledFault): Row {
-  const parameters = wordsOf(plan.parameters);
-  const where = parameters === '' ? '' : ` (${cut(parameters)})`;
+function describeFault({ start, end, plan, trigger, until }: ScheduledFault): PlannedAction {
+  const parameters = formatParameters(plan.parameters);
+  const parameterText = parameters === '' ? '' : ` (${truncate(parameters)})`;
+  // A fault that waits for an event has a known length, but no known end.
   const hasFixedEnd = trigger === undefined && until === undefined;
-  const how = [
+  const timing = [
     trigger && `from then on ${describeTrigger(trigger)}`,
     until && `held until the event ${until.event}`,
-    hasFixedEnd ? `planned until ${timeOf(end)}` : `then planned for ${timeOf(end - start)}`,
-  ].filter((part) => part !== undefined);
-  return { at: start, who: 'nemesis', what: `${plan.family} ${plan.kind}${where}, ${how.join(', ')}` };
+    hasFixedEnd ? `planned until ${formatTime(end)}` : `then planned for ${formatTime(end - start)}`,
+  ].filter((clause) => clause !== undefined);
+  const text = `${plan.family} ${plan.kind}${parameterText}, ${timing.join(', ')}`;
+  return { atMs: start, actor: 'nemesis', text };
 }
 
-/** Lists of nodes and links in short form, other parameters by name. */
-function wordsOf(value: Json): string {
-  if (Array.isArray(value)) return value.map((item) => wordsOf(item as Json)).join(' ');
+/** A list becomes `n1 n2`, a link `n1>n2`, and any other object `delayMs 40, share 0.5`. */
+function formatParameters(value: Json): string {
+  if (Array.isArray(value)) return value.map((item) => formatParameters(item as Json)).join(' ');
   if (!isJsonObject(value)) return typeof value === 'string' ? value : JSON.stringify(value);
-  const { from, to, ...others } = value;
-  if (typeof from === 'string' && typeof to === 'string' && Object.keys(others).length === 0)
-    return `${from}>${to}`;
-  // A fault that is aimed at nodes by name would list them twice.
-  const isNamed = Array.isArray(value['nodes']) && value['aim'] === value['nodes'].join('-');
+  const { from, to, ...otherFields } = value;
+  const hasLinkEnds = typeof from === 'string' && typeof to === 'string';
+  if (hasLinkEnds && Object.keys(otherFields).length === 0) return `${from}>${to}`;
+  // A fault that is aimed at nodes by name would list them twice: `aim n1-n2, nodes n1 n2`.
+  const isAimRedundant = Array.isArray(value['nodes']) && value['aim'] === value['nodes'].join('-');
   return Object.entries(value)
-    .filter(([name]) => !(isNamed && name === 'aim'))
-    .map(([name, field]) => `${name} ${wordsOf(field)}`)
+    .filter(([name]) => !(isAimRedundant && name === 'aim'))
+    .map(([name, field]) => `${name} ${formatParameters(field)}`)
     .join(', ');
 }
 
-function cut(text: string): string {
-  return text.length <= PARAMETERS_MAX ? text : `${text.slice(0, PARAMETERS_MAX - 1)}…`;
+function limitRows(rows: readonly string[]): readonly string[] {
+  if (rows.length <= ROWS_MAX) return rows;
+  return [...rows.slice(0, ROWS_MAX), formatRow('', '', `… and ${rows.length - ROWS_MAX} more`)];
 }
 
-function timeOf(ms: number): string {
-  return `${(ms / 1000).toFixed(3)} s`;
+function truncate(text: string): string {
+  return text.length <= FAULT_TEXT_LENGTH_MAX ? text : `${text.slice(0, FAULT_TEXT_LENGTH_MAX - 1)}…`;
 }
 
-function line(when: string, who: string, what: string): string {
-  return `  ${when.padStart(9)}  ${who.padEnd(9)}  ${what}`;
+function formatTime(ms: number): string {
+  return `${(ms / MS_PER_SECOND).toFixed(3)} s`;
+}
+
+function formatRow(time: string, actor: string, text: string): string {
+  return `  ${time.padStart(COLUMN_WIDTH)}  ${actor.padEnd(COLUMN_WIDTH)}  ${text}`;
 }

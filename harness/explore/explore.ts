@@ -1,6 +1,10 @@
 /**
- * The search for a failure. It evaluates scenario after scenario, as many in parallel as the evaluator can, until it
- * finds a failure or its budget is spent.
+ * The main loop of `splitbrain explore`, which tasks/search/search.ts starts. For one seed after another, it gets a
+ * *scenario*, which describes a run completely, and has the *evaluator* make and check that run. As many runs are in
+ * progress as the evaluator can take. The search ends at the first failure, unless it is told to keep going, or when
+ * its runs or its time budget are used up.
+ *
+ * In the simulator, this file also limits the real time of each run. On real clusters, the evaluator does that.
  */
 import { messageOf, UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
@@ -13,77 +17,87 @@ import type { Scenario } from '../run/repro/scenario.ts';
 import { UnjudgedRuns, type Unjudged } from './unjudged.ts';
 
 export interface ExploreRequest {
+  /** Returns the scenario for a seed. */
   readonly draw: (seed: string) => Scenario;
   readonly evaluator: Evaluator;
-  /** Seed of the first run; each further run has the next one. */
+  /** The seed of the first run. Each further run has the next integer. */
   readonly firstSeed: number;
-  /** The most runs to make; default: no limit. */
+  /** The most runs to make. Default: no limit. */
   readonly runs?: number;
-  /** Budget in real time. Runs in progress get a few more seconds. Those that need more are not counted. */
+  /** The budget in real time. Runs in progress get a few more seconds, and are not counted if they need longer. */
   readonly budgetMs?: number;
+  /** Whether the search continues after a failure. */
   readonly keepGoing: boolean;
-  /** Gets every run. In the simulator, its reruns take turns with the search. */
+  /** Receives every run, to sort the failures into findings. In the simulator, it makes reruns between the runs. */
   readonly triage?: Triage | undefined;
-  /** Present on real clusters, whose evaluator keeps the budget. Whether a further run has enough time. */
+  /** Tells whether the rest of the budget is enough for this run. Present exactly if the clusters are real. */
   readonly fitsBudget?: ((scenario: Scenario) => boolean) | undefined;
-  /** The checker that a broken variant exists to test. Failures of other checks count, but do not end the search. */
+  /**
+   * For a variant with a deliberate bug: the checker that is expected to catch the bug. Failures of other checkers are
+   * counted, but do not end the search.
+   */
   readonly caughtBy?: string | undefined;
-  /** The search gives up if the harness fails in all of its first runs, this many of them. Default: 10. */
+  /** The search gives up if the harness itself fails in this many runs from the start. Default: 10. */
   readonly hopeless?: number;
-  /** The program whose coverage each outcome has. */
+  /** The program whose code coverage is measured in each run, if any. */
   readonly counted?: Extras['counted'];
   readonly signal: AbortSignal;
-  /** Called for each finished run, with the real time that it took. */
-  readonly ended?: (scenario: Scenario, outcome: Outcome, ms: number) => void;
+  /** Called for each run that is counted, with the real time that it took. */
+  readonly ended?: (scenario: Scenario, outcome: Outcome, durationMs: number) => void;
 }
 
-/** The first failure of a kind, and the number of runs that failed in the same way. */
+/** The runs that have failed with one kind of failure (`Failure.kind`), represented by one example run. */
 export interface Found {
   readonly scenario: Scenario;
   readonly failure: Failure;
-  /** The names of all failures of that run, the deciding one first. */
+  /** The names of all failures of the example run. The failure that decided the verdict comes first. */
   readonly names?: readonly string[];
-  /** Number of runs up to and including this one. */
+  /** The number of runs that had ended when the example run did, including that run. */
   readonly after: number;
+  /** The number of runs with this kind of failure. */
   readonly count: number;
-  /** The request's `caughtBy` failed in this run. */
+  /** Whether the checker `caughtBy` of the request failed in the example run. */
   readonly isCaught?: boolean;
 }
 
-/** Progress of a search. All counts grow. */
+/** The progress of a search, and in the end its result. Totals are over all counted runs. */
 export interface Exploration {
   readonly runs: number;
-  /** The lowest seed whose run has not ended. */
+  /** The lowest seed whose run has not been counted. A later search can continue there. */
   readonly next: number;
-  /** Client operations of all runs. */
+  /** The number of client operations. */
   readonly operations: number;
-  /** Absent if no node was seen to lead. */
+  /** Undefined if no node was seen to lead. */
   readonly leaderChanges?: number | undefined;
   readonly simulatedMs: number;
   readonly elapsedMs: number;
+  /** The number of distinct behaviours (evaluate/behaviours.ts) in a sample of the runs. */
   readonly behaviours: number;
-  /** By kind, in the order in which they were found, but one that `isCaught` comes first. */
+  /** One entry for each kind of failure, in the order of discovery. Entries with `isCaught` come first. */
   readonly found: readonly Found[];
   /** For each claim, the number of runs in which it held or was violated. */
   readonly tested?: ReadonlyMap<string, number>;
-  /** The number of runs with each failure that the scenarios list as known. The search goes on past those. */
+  /** For each name of a known failure, the number of runs that had it. Known failures do not end the search. */
   readonly known?: ReadonlyMap<string, number>;
-  /** Runs without a verdict. */
+  /** The runs whose verdict is unknown. */
   readonly unjudged: Unjudged;
   /** Whether a run took more than its share of the budget, and was cut short. */
   readonly hasCutRuns?: boolean;
   readonly interrupted: boolean;
 }
 
-/** Observing the behaviours of a run slows it down, so only one run in this number is observed. */
-const LOOK_AT = 16;
-const HOPELESS = 10;
-/** How long a run may outlast the budget, and the least time of the first runs, which also load the target. */
-const GRACE_MS = { end: 5000, first: 15_000 };
-/** A simulated run may take this share of the budget, so that one which spins leaves time for others. */
-const FAIR_SHARE = { share: 1 / 3, leastMs: 30_000 };
+/** Observing the behaviours of a run slows it down, so only one run in this many is observed. */
+const OBSERVE_EVERY_RUNS = 16;
+/** By default, the search gives up if the harness has failed in this many runs from the start. */
+const HARNESS_FAILURES_TO_GIVE_UP = 10;
+/** How long a simulated run may outlast the budget. */
+const GRACE_MS = 5000;
+/** The first runs get at least this long, however small the budget is, because they also load the target. */
+const FIRST_RUN_MS_MIN = 15_000;
+/** A simulated run may take this share of the budget, but at least `minMs`. So a stuck run leaves time for others. */
+const RUN_LIMIT = { budgetShare: 1 / 3, minMs: 30_000 };
 
-/** The outcome of a run that the harness could not perform. */
+/** The outcome of a run that the harness could not perform. Callers add the reason as `unknown`. */
 export const UNMADE = {
   valid: 'unknown',
   harnessFailed: true,
@@ -94,163 +108,235 @@ export const UNMADE = {
   features: [],
 } as const;
 
+interface RunLimit {
+  /** The real time that the run may take. Undefined if this file sets no limit. */
+  readonly limitMs: number | undefined;
+  /** Whether the end of the budget has set that limit, and not the run's share of the budget. */
+  readonly isEndOfBudget: boolean;
+}
+
 export class Explorer {
   readonly #request: ExploreRequest;
-  readonly #begun = performance.now();
-  readonly #found = new Map<string, Found>();
-  readonly #unjudged = new UnjudgedRuns();
-  readonly #tested = new Map<string, number>();
-  readonly #known = new Map<string, number>();
-  readonly #behaviours = new Set<number>();
-  /** The runs in progress, by seed. */
-  readonly #underWay = new Map<number, Scenario>();
-  readonly #decided = Promise.withResolvers<undefined>();
-  #started = 0;
-  #runs = 0;
+  readonly #startedAtMs = performance.now();
+  readonly #foundByKind = new Map<string, Found>();
+  readonly #unknownRuns = new UnjudgedRuns();
+  readonly #runsByClaim = new Map<string, number>();
+  readonly #runsByKnownFailure = new Map<string, number>();
+  readonly #behaviourHashes = new Set<number>();
+  /** The scenarios of the runs that have begun and are not yet counted, by seed. */
+  readonly #inProgress = new Map<number, Scenario>();
+  /** Resolves when the search need not wait for the runs in progress. */
+  readonly #earlyEnd = Promise.withResolvers<undefined>();
+  #startedRuns = 0;
+  #countedRuns = 0;
   #operations = 0;
   #leaderChanges: number | undefined;
   #simulatedMs = 0;
   #hasCutRuns = false;
-  #over = false;
+  /** True once a failure or an error forbids further runs. */
+  #isStopped = false;
 
   constructor(request: ExploreRequest) {
     this.#request = request;
   }
 
-  /** Searches. Rejects with a UsageError when the scenarios cannot be run. Any other error belongs to its run. */
+  /** Searches. Rejects with a UsageError if no scenario can be run. Any other error only makes its run unknown. */
   async run(): Promise<Exploration> {
-    const { evaluator } = this.#request;
-    const lanes = Array.from({ length: evaluator.width }, () => this.#lane());
-    await Promise.race([Promise.all(lanes), this.#decided.promise]);
+    const workers = Array.from({ length: this.#request.evaluator.width }, () => this.#work());
+    await Promise.race([Promise.all(workers), this.#earlyEnd.promise]);
     return this.state;
   }
 
   get state(): Exploration {
+    const caughtFirst = (a: Found, b: Found): number => Number(b.isCaught ?? 0) - Number(a.isCaught ?? 0);
     return {
-      runs: this.#runs,
-      next: Math.min(this.#request.firstSeed + this.#started, ...this.#underWay.keys()),
+      runs: this.#countedRuns,
+      next: Math.min(this.#nextSeed, ...this.#inProgress.keys()),
       operations: this.#operations,
       leaderChanges: this.#leaderChanges,
       simulatedMs: this.#simulatedMs,
-      elapsedMs: performance.now() - this.#begun,
-      behaviours: this.#behaviours.size,
-      found: [...this.#found.values()].sort((a, b) => Number(b.isCaught ?? 0) - Number(a.isCaught ?? 0)),
-      tested: new Map(this.#tested),
-      known: new Map(this.#known),
-      unjudged: this.#unjudged.state,
+      elapsedMs: performance.now() - this.#startedAtMs,
+      behaviours: this.#behaviourHashes.size,
+      found: [...this.#foundByKind.values()].sort(caughtFirst),
+      tested: new Map(this.#runsByClaim),
+      known: new Map(this.#runsByKnownFailure),
+      unjudged: this.#unknownRuns.state,
       hasCutRuns: this.#hasCutRuns,
       interrupted: this.#request.signal.aborted,
     };
   }
 
-  get #leftMs(): number {
-    return (this.#request.budgetMs ?? Infinity) - (performance.now() - this.#begun);
+  get #nextSeed(): number {
+    return this.#request.firstSeed + this.#startedRuns;
   }
 
-  get #spent(): boolean {
-    const { runs = Infinity, signal, fitsBudget, draw, firstSeed } = this.#request;
-    if (this.#over || signal.aborted || this.#started >= runs) return true;
-    if (fitsBudget === undefined) return this.#leftMs <= 0;
-    return this.#started > 0 && !fitsBudget(draw(String(firstSeed + this.#started)));
+  get #remainingMs(): number {
+    return (this.#request.budgetMs ?? Infinity) - (performance.now() - this.#startedAtMs);
   }
 
-  /** Whether a failure has ended the search and only longer runs remain, which the search abandons. */
-  #isDecided(): boolean {
-    const shortestMs = Math.min(...[...this.#found.values()].map(({ scenario }) => scenario.timeLimitMs));
-    return this.#over && [...this.#underWay.values()].every(({ timeLimitMs }) => timeLimitMs > shortestMs);
+  get #isSimulated(): boolean {
+    return this.#request.fitsBudget === undefined;
   }
 
-  async #lane(): Promise<void> {
-    const { draw, firstSeed, signal, ended, triage, fitsBudget } = this.#request;
-    while (!this.#spent) {
-      const features = this.#started % LOOK_AT === 0;
-      const seed = firstSeed + this.#started++;
+  #mayStartRun(): boolean {
+    const { runs = Infinity, signal, fitsBudget, draw } = this.#request;
+    if (this.#isStopped || signal.aborted) return false;
+    if (this.#startedRuns >= runs) return false;
+    if (fitsBudget === undefined) return this.#remainingMs > 0;
+    // The first run on a real cluster is made however small the budget is.
+    return this.#startedRuns === 0 || fitsBudget(draw(String(this.#nextSeed)));
+  }
+
+  /**
+   * Whether a failure has stopped the search, and all runs in progress are longer than a run that has failed. They
+   * could not give a shorter example, so the search abandons them.
+   */
+  #canEndEarly(): boolean {
+    if (!this.#isStopped) return false;
+    const shortestMs = Math.min(
+      ...[...this.#foundByKind.values()].map(({ scenario }) => scenario.timeLimitMs),
+    );
+    return [...this.#inProgress.values()].every(({ timeLimitMs }) => timeLimitMs > shortestMs);
+  }
+
+  /** Makes one run after another. Several of these loops go on concurrently. */
+  async #work(): Promise<void> {
+    const { draw, signal, ended, triage } = this.#request;
+    while (this.#mayStartRun()) {
+      const observesBehaviours = this.#startedRuns % OBSERVE_EVERY_RUNS === 0;
+      const seed = this.#nextSeed;
+      this.#startedRuns++;
       const scenario = draw(String(seed));
-      this.#underWay.set(seed, scenario);
+      this.#inProgress.set(seed, scenario);
       try {
-        const begun = performance.now();
-        const { limitMs, isLast } = this.#limitRun();
-        const outcome = await this.#evaluate(scenario, features, limitMs);
-        if (this.#isDecided()) return;
-        // The end of the budget says nothing about the system. A lone run stays, because it tells where the time went.
-        const hasMetEnd = fitsBudget === undefined ? isLast : this.#leftMs <= 0;
-        if (hasMetEnd && this.#runs > 0 && outcome.wasCutShort === true && outcome.valid !== false) return;
-        this.#count(outcome.cut ?? scenario, outcome);
+        const runStartMs = performance.now();
+        const limit = this.#findRunLimit();
+        const outcome = await this.#evaluate(scenario, { observesBehaviours, limitMs: limit.limitMs });
+        if (this.#canEndEarly() || this.#isLostToBudget(outcome, limit)) return;
+        this.#countRun(outcome.cut ?? scenario, outcome);
         triage?.add(scenario, outcome);
-        ended?.(scenario, outcome, performance.now() - begun);
-        this.#underWay.delete(seed);
-        if (this.#isDecided()) this.#decided.resolve(undefined);
-        if (triage !== undefined && fitsBudget === undefined) await this.#investigate(triage);
+        ended?.(scenario, outcome, performance.now() - runStartMs);
+        this.#inProgress.delete(seed);
+        if (this.#canEndEarly()) this.#earlyEnd.resolve(undefined);
+        if (triage !== undefined && this.#isSimulated) await this.#makeReruns(triage);
       } catch (error) {
         if (signal.aborted) return;
-        this.#over = true;
+        this.#isStopped = true;
         throw error;
       }
     }
   }
 
-  async #investigate(triage: Triage): Promise<void> {
-    const hasTime = (): boolean => this.#leftMs > 0 && !this.#request.signal.aborted;
-    const rerun = async (scenario: Scenario): Promise<Outcome | undefined> =>
-      hasTime() ? this.#evaluate(scenario, false, this.#limitRun().limitMs) : undefined;
-    while (hasTime() && (await triage.investigate(rerun)));
+  /**
+   * Whether the end of the budget has cut the run short before it failed. Such a run says nothing about the system, and
+   * is not counted. If no other run has ended, it is counted anyway, because it tells the user where the time went.
+   */
+  #isLostToBudget(outcome: Outcome, limit: RunLimit): boolean {
+    const hasBudgetEnded = this.#isSimulated ? limit.isEndOfBudget : this.#remainingMs <= 0;
+    const wasCutWithoutFailure = outcome.wasCutShort === true && outcome.valid !== false;
+    return hasBudgetEnded && wasCutWithoutFailure && this.#countedRuns > 0;
   }
 
-  /** The real time that a simulated run may take, and whether the end of the budget sets that limit. */
-  #limitRun(): { limitMs: number | undefined; isLast: boolean } {
-    const { budgetMs, fitsBudget } = this.#request;
-    if (budgetMs === undefined || fitsBudget !== undefined) return { limitMs: undefined, isLast: false };
-    const fairMs = Math.max(FAIR_SHARE.share * budgetMs, FAIR_SHARE.leastMs);
-    const leastMs = this.#runs > 0 ? 0 : GRACE_MS.first;
-    const lastMs = Math.max(this.#leftMs + GRACE_MS.end, leastMs);
-    return { limitMs: Math.ceil(Math.min(fairMs, lastMs)), isLast: lastMs < fairMs };
+  /** Lets triage repeat failing runs with fewer faults, for as long as it has questions and the budget has time. */
+  async #makeReruns(triage: Triage): Promise<void> {
+    const hasTime = (): boolean => this.#remainingMs > 0 && !this.#request.signal.aborted;
+    const rerun = async (scenario: Scenario): Promise<Outcome | undefined> => {
+      if (!hasTime()) return undefined;
+      return this.#evaluate(scenario, { observesBehaviours: false, limitMs: this.#findRunLimit().limitMs });
+    };
+    while (hasTime()) {
+      const hasInvestigated = await triage.investigate(rerun);
+      if (!hasInvestigated) return;
+    }
+  }
+
+  #findRunLimit(): RunLimit {
+    const { budgetMs } = this.#request;
+    if (budgetMs === undefined || !this.#isSimulated) return { limitMs: undefined, isEndOfBudget: false };
+    const shareMs = Math.max(RUN_LIMIT.budgetShare * budgetMs, RUN_LIMIT.minMs);
+    const guaranteedMs = this.#countedRuns > 0 ? 0 : FIRST_RUN_MS_MIN;
+    const untilEndMs = Math.max(this.#remainingMs + GRACE_MS, guaranteedMs);
+    return { limitMs: Math.ceil(Math.min(shareMs, untilEndMs)), isEndOfBudget: untilEndMs < shareMs };
   }
 
   /** Rejects only with an error that would hit every other run as well, or when the search is interrupted. */
-  async #evaluate(scenario: Scenario, features: boolean, realLimitMs?: number): Promise<Outcome> {
+  async #evaluate(
+    scenario: Scenario,
+    { observesBehaviours, limitMs }: { observesBehaviours: boolean; limitMs: number | undefined },
+  ): Promise<Outcome> {
     const { evaluator, signal, counted } = this.#request;
     try {
-      return await evaluator.evaluate(scenario, { features, ...defined({ counted, realLimitMs }) });
+      return await evaluator.evaluate(scenario, {
+        features: observesBehaviours,
+        ...defined({ counted, realLimitMs: limitMs }),
+      });
     } catch (error) {
       if (error instanceof UsageError || signal.aborted) throw error;
       return { ...UNMADE, unknown: messageOf(error) };
     }
   }
 
-  #count(scenario: Scenario, outcome: Outcome): void {
-    this.#runs++;
+  #countRun(scenario: Scenario, outcome: Outcome): void {
+    this.#countedRuns++;
     this.#hasCutRuns ||= outcome.wasCutShort === true;
     this.#operations += outcome.operations;
     if (outcome.leaderChanges !== undefined)
       this.#leaderChanges = (this.#leaderChanges ?? 0) + outcome.leaderChanges;
     this.#simulatedMs += outcome.simulatedMs;
-    for (const behaviour of outcome.features) this.#behaviours.add(behaviour);
-    const { failure, symptoms, isKnown } = outcome;
-    const names = symptoms?.names ?? (failure ? [fatalName(failure.kind, failure.summary)] : []);
-    // A run that ended its process was not checked, so nothing has marked it.
-    const isKnownDeath =
-      failure && !symptoms && isKnownFailure(scenario.known ?? [], names[0], listPlannedKinds(scenario));
-    if (isKnown === true || isKnownDeath)
-      for (const name of names) this.#known.set(name, (this.#known.get(name) ?? 0) + 1);
-    else if (failure !== undefined) this.#fail(scenario, failure, outcome);
-    for (const claim of outcome.tested ?? []) this.#tested.set(claim, (this.#tested.get(claim) ?? 0) + 1);
-    this.#unjudged.see(scenario, outcome);
-    if (outcome.hasClientBug === true) this.#over = true;
-    const { hopeless = HOPELESS } = this.#request;
-    if (this.#runs === hopeless && this.#unjudged.state.harnessFailures === hopeless) this.#over = true;
+    for (const hash of outcome.features) this.#behaviourHashes.add(hash);
+    if (hasKnownFailure(scenario, outcome))
+      incrementEach(this.#runsByKnownFailure, listFailureNames(outcome));
+    else if (outcome.failure !== undefined) this.#recordFailure(scenario, outcome.failure, outcome);
+    incrementEach(this.#runsByClaim, outcome.tested ?? []);
+    this.#unknownRuns.see(scenario, outcome);
+    // A client that reports wrong outcomes would spoil further runs too.
+    if (outcome.hasClientBug === true || this.#isHarnessBroken()) this.#isStopped = true;
   }
 
-  #fail(scenario: Scenario, failure: Failure, { symptoms }: Outcome): void {
+  #isHarnessBroken(): boolean {
+    const limit = this.#request.hopeless ?? HARNESS_FAILURES_TO_GIVE_UP;
+    return this.#countedRuns === limit && this.#unknownRuns.state.harnessFailures === limit;
+  }
+
+  #recordFailure(scenario: Scenario, failure: Failure, { symptoms }: Outcome): void {
     const { keepGoing, caughtBy } = this.#request;
     const isCaught =
       caughtBy !== undefined && symptoms?.kinds.some((kind) => kind.startsWith(`${caughtBy}: `)) === true;
-    const before = this.#found.get(failure.kind);
-    const own = { scenario, failure, after: this.#runs, ...(symptoms && { names: symptoms.names }) };
-    // Runs end in any order, and a shorter one is easier to read and to shrink.
-    const isShorter = before?.isCaught !== true && scenario.timeLimitMs < (before?.scenario.timeLimitMs ?? 0);
-    const kept = isShorter && !keepGoing ? own : (before ?? own);
-    const first = isCaught && before?.isCaught !== true ? { ...own, isCaught } : kept;
-    this.#found.set(failure.kind, { ...first, count: (before?.count ?? 0) + 1 });
-    if (!keepGoing && (caughtBy === undefined || isCaught)) this.#over = true;
+    const earlier = this.#foundByKind.get(failure.kind);
+    const latest = {
+      scenario,
+      failure,
+      after: this.#countedRuns,
+      ...(symptoms && { names: symptoms.names }),
+    };
+    const chooseExample = (): Omit<Found, 'count'> => {
+      if (earlier?.isCaught === true) return earlier;
+      if (isCaught) return { ...latest, isCaught };
+      if (earlier === undefined) return latest;
+      // Concurrent runs end in any order, and a shorter run is easier to read and to shrink.
+      return !keepGoing && scenario.timeLimitMs < earlier.scenario.timeLimitMs ? latest : earlier;
+    };
+    this.#foundByKind.set(failure.kind, { ...chooseExample(), count: (earlier?.count ?? 0) + 1 });
+    const isAwaitedFailure = caughtBy === undefined || isCaught;
+    if (!keepGoing && isAwaitedFailure) this.#isStopped = true;
   }
+}
+
+/** The names of a run's failures. A run that crashed or hung its process has no symptoms, only a summary. */
+function listFailureNames({ failure, symptoms }: Outcome): readonly string[] {
+  return symptoms?.names ?? (failure ? [fatalName(failure.kind, failure.summary)] : []);
+}
+
+/** Whether the scenario lists the failure of its run as known. */
+function hasKnownFailure(scenario: Scenario, outcome: Outcome): boolean {
+  if (outcome.isKnown === true) return true;
+  // A run that ended its process was never checked, so nothing has set `isKnown`.
+  const hasEndedProcess = outcome.failure !== undefined && outcome.symptoms === undefined;
+  if (!hasEndedProcess) return false;
+  const [name] = listFailureNames(outcome);
+  return isKnownFailure(scenario.known ?? [], name, listPlannedKinds(scenario));
+}
+
+function incrementEach(counts: Map<string, number>, keys: readonly string[]): void {
+  for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
 }

@@ -1,48 +1,58 @@
-/** The pairs of workload and fault family that a search has tested. A pass says nothing about the others. */
+/**
+ * Keeps track of which pairs of workload and fault type a search has tested, such as `kv` under `partition`. A search
+ * that passes says nothing about the pairs that it has missed, so its report lists them (tasks/search/search.ts).
+ *
+ * A pair is tested once a run of that workload has passed in which a probe confirmed a fault of that type.
+ */
+import { sum } from '../base/collections.ts';
 import { COMPLETE_RUN } from '../run/checks/requirements.ts';
 import type { Outcome } from './evaluate/evaluate.ts';
 import type { SearchSpace, Strategy } from './strategies/strategy.ts';
 
 export interface PairCoverage {
-  /** The number of pairs of workload and fault type that a passing run tested. */
+  /** The number of pairs that were tested. */
   readonly tested: number;
   /** The number of pairs that the search could have tested. */
   readonly all: number;
-  /** For each workload, the fault types under which it was not tested. */
+  /** The fault types under which a workload was not tested, by workload. A fully tested workload has no entry. */
   readonly missed: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Whether the run has passed, or would have without its known failures. */
+/** Whether the run has passed, or would have passed without the failures that the user has listed as known. */
 export function isEvidence({ valid, isKnown, shown }: Outcome): boolean {
-  return valid === true || (isKnown === true && shown?.met.includes(COMPLETE_RUN) === true);
+  const wasFullyChecked = shown?.met.includes(COMPLETE_RUN) === true;
+  return valid === true || (isKnown === true && wasFullyChecked);
 }
 
 export class Pairs {
-  readonly #open: ReadonlyMap<string, Set<string>>;
-  readonly #all: number;
+  /** The names of the fault types that are still untested, by workload. */
+  readonly #untested: ReadonlyMap<string, Set<string>>;
+  readonly #pairCount: number;
 
+  /** Each workload is paired with the search's regular fault types, and with any that the strategy plans for it. */
   constructor({ workloads, parts }: SearchSpace, { listPlanned }: Strategy) {
-    const listFamilies = (workload: string): string[] =>
+    const listFaultTypes = (workload: string): string[] =>
       [...parts, ...(listPlanned?.(workload) ?? [])].map(({ family }) => family.name);
-    this.#open = new Map(workloads.map((workload) => [workload, new Set(listFamilies(workload))]));
-    this.#all = this.#countOpen();
+    this.#untested = new Map(workloads.map((workload) => [workload, new Set(listFaultTypes(workload))]));
+    this.#pairCount = this.#countUntested();
   }
 
+  /** Records a finished run of this workload. */
   add(workload: string, outcome: Outcome): void {
-    if (isEvidence(outcome))
-      for (const family of outcome.confirmed ?? []) this.#open.get(workload)?.delete(family);
+    if (!isEvidence(outcome)) return;
+    for (const faultType of outcome.confirmed ?? []) this.#untested.get(workload)?.delete(faultType);
   }
 
   get coverage(): PairCoverage {
-    const missed = [...this.#open].filter(([, { size }]) => size > 0);
+    const missed = [...this.#untested].filter(([, faultTypes]) => faultTypes.size > 0);
     return {
-      tested: this.#all - this.#countOpen(),
-      all: this.#all,
-      missed: Object.fromEntries(missed.map(([workload, families]) => [workload, [...families]])),
+      tested: this.#pairCount - this.#countUntested(),
+      all: this.#pairCount,
+      missed: Object.fromEntries(missed.map(([workload, faultTypes]) => [workload, [...faultTypes]])),
     };
   }
 
-  #countOpen(): number {
-    return [...this.#open.values()].reduce((sum, { size }) => sum + size, 0);
+  #countUntested(): number {
+    return sum([...this.#untested.values()].map((faultTypes) => faultTypes.size));
   }
 }

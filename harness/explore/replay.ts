@@ -1,9 +1,11 @@
 /**
- * Reads an earlier run, from its directory or from a `repro.json`, as a scenario that can be run again, and compares
- * the new history with the old one.
+ * Prepares the repetition of a stored run, for `splitbrain replay`, `splitbrain shrink` and the regressions of a suite.
+ * It reads the run as a *scenario*, which is the complete description of a run, and checks that the present target and
+ * runtime can still run that scenario. Afterwards it compares the new history with the recorded history.
  *
- * A simulated run is repeated byte for byte. For a run on another runtime, the operations of its history and the faults
- * of its schedule are repeated at their times; its message delays were not recorded.
+ * A run is stored as a run directory, or as a *repro*: the file `repro.json`, which describes one failing run.
+ * A simulated run is repeated byte for byte. For a run on a real runtime, its operations and faults are repeated at
+ * their recorded times, but its messages and delays were not recorded.
  */
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -31,29 +33,30 @@ import { defined } from '../base/json.ts';
 
 /** The parts of an earlier run that a repetition needs. */
 export interface StoredRun {
-  /** The run's directory or the `repro.json`, with links resolved, since `store/latest` moves on. */
+  /** The run's directory or the `repro.json`. Symbolic links are resolved, since each run changes `store/latest`. */
   readonly path: string;
-  /** The file that the scenario was read from, for error messages. */
+  /** The file that the scenario was read from, for error messages. It equals `path` for a `repro.json`. */
   readonly file: string;
   readonly scenario: Scenario;
+  /** The versions of splitbrain and Node that made the run. */
   readonly versions: TestPlan['versions'];
   /** The recorded failure, if any. */
   readonly failure?: Failure | undefined;
   /** The `repro.json` itself, or the one in the run's directory. */
   readonly repro?: Repro | undefined;
-  /** The findings that have failed a search that reports its own findings. */
+  /** For a run of `splitbrain races`: the findings that made it fail. */
   readonly findings?: Repro['findings'];
-  /** The results of the run in the directory. */
+  /** The recorded results. Absent for a `repro.json`. */
   readonly results?: RunResults;
   /** The `test` or `explore` command that made the run, if it was simulated. */
   readonly madeBy?: Pick<TestPlan, 'command' | 'invocation'> | undefined;
-  /** The faults as the plan described them; absent if a repetition may pass without a confirmed one. */
+  /** The faults that the user asked for. Undefined if a repetition may pass although no fault took effect. */
   readonly requested?: RequestedFaults | undefined;
-  /** The history file of a simulated run: a repetition must give the same text. */
+  /** The text of a simulated run's history file, which a repetition must reproduce. Undefined for other runs. */
   readonly history?: string | undefined;
   /** False if the run was interrupted. A repetition then continues beyond the end of the recorded history. */
   readonly complete: boolean;
-  /** The runtime on which it was recorded. Repros of simulated node programs have none. */
+  /** The runtime on which the run was recorded. Undefined for the repro of a simulated node program. */
   readonly runtime?: string | undefined;
   /** Remarks for the user, one sentence each. */
   readonly notes: readonly string[];
@@ -69,43 +72,51 @@ export async function readStoredRun(path: string): Promise<StoredRun> {
       `${path} does not exist; pass a run directory, such as store/latest, or a repro.json`,
     );
   }
-  const real = realpathSync(path);
-  if (statSync(real).isDirectory()) return readRunDirectory(real);
-  if (basename(real) === RUN_FILES.plan) return readRunDirectory(dirname(real));
-  const repro = readRepro(real);
-  const { shrunk: _shrunk, fails: _fails, certain: _certain, kept: _kept, ...same } = repro;
-  // On real nodes a fault can miss, and a run without one does not show that the bug is fixed.
-  const nemesis = [...new Set(repro.scenario.faults.map(({ plan }) => plan.family))].join(',');
-  const needsFault = nemesis !== '' && (repro.runtime ?? simRuntime.name) !== simRuntime.name;
-  const requested = needsFault ? { nemesis, intervalMs: 0, scheduleFile: path } : undefined;
-  return { ...same, requested, path: real, file: real, repro, complete: true, notes: [] };
+  const realPath = realpathSync(path);
+  if (statSync(realPath).isDirectory()) return readRunDirectory(realPath);
+  if (basename(realPath) === RUN_FILES.plan) return readRunDirectory(dirname(realPath));
+  const repro = readRepro(realPath);
+  const { shrunk: _shrunk, fails: _fails, certain: _certain, kept: _kept, ...commonFields } = repro;
+  const requested = requestFaultsOfRepro(repro, path);
+  return { ...commonFields, requested, path: realPath, file: realPath, repro, complete: true, notes: [] };
+}
+
+/**
+ * On real nodes a fault can fail to take effect, and such a run does not show that the bug is fixed. So a repro from
+ * real nodes requests its faults, as if the user had given the file as a schedule. Undefined for other repros.
+ */
+function requestFaultsOfRepro({ scenario, runtime }: Repro, path: string): RequestedFaults | undefined {
+  const families = new Set(scenario.faults.map(({ plan }) => plan.family));
+  const wasSimulated = (runtime ?? simRuntime.name) === simRuntime.name;
+  if (families.size === 0 || wasSimulated) return undefined;
+  return { nemesis: [...families].join(','), intervalMs: 0, scheduleFile: path };
 }
 
 async function readRunDirectory(directory: string): Promise<StoredRun> {
-  const run = await loadRun(directory);
-  const { plan, results, complete, notes } = run;
+  const { plan, history, results, complete, notes } = await loadRun(directory);
   const file = join(directory, RUN_FILES.plan);
   const { command, invocation } = plan;
-  const simulated = plan.runtime === simRuntime.name;
+  const wasSimulated = plan.runtime === simRuntime.name;
+  // A run of `splitbrain races` has a search in place of clients.
   const { hasClients, search } = findRunTraits(plan);
+  const isOriginalSimulation = wasSimulated && invocation?.name !== 'replay';
+  const hadRealClients = !wasSimulated && hasClients;
+  const needsTimingNote = hadRealClients && plan.steps === undefined;
   return {
     path: directory,
     file,
-    scenario: { ...toScenario(plan, file, run.history), target: locateTarget(plan, directory) },
+    scenario: { ...toScenario(plan, file, history), target: locateTarget(plan, directory) },
     versions: plan.versions,
     runtime: plan.runtime,
     results,
     failure: findDecidingCheck(results, false),
-    findings: search?.listFindings(run.history),
+    findings: search?.listFindings(history),
     requested: asksForFaults(plan) || !hasClients ? pickRequestedFaults(plan) : undefined,
-    history: simulated ? readHistoryText(directory) : undefined,
-    madeBy: simulated && invocation?.name !== 'replay' ? { command, ...defined({ invocation }) } : undefined,
+    history: wasSimulated ? readHistoryText(directory) : undefined,
+    madeBy: isOriginalSimulation ? { command, ...defined({ invocation }) } : undefined,
     repro: storedRepro(directory),
     complete: complete && results.gaps?.includes('history') !== true,
-    notes:
-      simulated || !hasClients || plan.steps !== undefined
-        ? notes
-        : [...notes, explainOtherRuntime(plan.runtime)],
+    notes: needsTimingNote ? [...notes, explainRealTiming(plan.runtime)] : notes,
   };
 }
 
@@ -113,7 +124,7 @@ function pickRequestedFaults({ nemesis, intervalMs, scheduleFile, requires }: Te
   return { nemesis, intervalMs, ...defined({ scheduleFile, requires }) };
 }
 
-function explainOtherRuntime(runtime: string): string {
+function explainRealTiming(runtime: string): string {
   return (
     `the run was recorded on ${runtime}: its operations and faults are repeated, but its messages and delays ` +
     'were not recorded and may differ'
@@ -125,7 +136,10 @@ function readHistoryText(directory: string): string {
   return existsSync(path) ? readFileSync(path, 'utf8') : '';
 }
 
-/** All findings, or those that `--finding` names as a known failure would. Throws a UsageError if it names none. */
+/**
+ * The findings that the option `--finding` selects, or all findings if `name` is undefined. The name is matched like
+ * that of a known failure, but may leave out the check at its start. Throws a UsageError if no finding matches.
+ */
 export function selectFindings(
   { findings }: Pick<StoredRun, 'findings'>,
   name: string | undefined,
@@ -133,27 +147,33 @@ export function selectFindings(
   if (name === undefined) return findings;
   if (findings === undefined)
     throw new UsageError('--finding: this run has no finding of splitbrain races; omit the option');
-  const prefix = `${findings[0].key.check}: `;
-  const full = name.startsWith(prefix) ? name : prefix + name;
-  const named = findings.filter((finding) => isNamed(finding, full));
-  if (named.length > 0) return named;
+  // All findings of a run come from the same check.
+  const checkPrefix = `${findings[0].key.check}: `;
+  const fullName = name.startsWith(checkPrefix) ? name : checkPrefix + name;
+  const matching = findings.filter((finding) => isNamed(finding, fullName));
+  if (matching.length > 0) return matching;
   const names = findings.map(({ key }) => formatName(key));
   throw new UsageError(
-    `--finding: there is no finding "${name}"${didYouMean(full, names)}; there are "${names.join('", "')}"`,
+    `--finding: there is no finding "${name}"${didYouMean(fullName, names)}; there are "${names.join('", "')}"`,
   );
 }
 
-/** The runtime of a repetition, unless the user names one. Undefined: the default of the target's system. */
+/**
+ * The runtime for a repetition without `--runtime`. Undefined means the default runtime of the target's system.
+ *
+ * An external system is repeated where it was recorded. A node program is repeated in the simulator, unless the user
+ * has passed a `repro.json` that was shrunk on another runtime.
+ */
 export function defaultReplayRuntime(
   { path, file, repro, runtime }: StoredRun,
   { target }: Testbed,
 ): string | undefined {
   if (!findKind(target).prefersSimulator) return runtime;
-  const wasShrunkThere = path === file && repro?.shrunk !== undefined;
-  return wasShrunkThere ? (runtime ?? simRuntime.name) : simRuntime.name;
+  const isShrunkRepro = path === file && repro?.shrunk !== undefined;
+  return isShrunkRepro ? (runtime ?? simRuntime.name) : simRuntime.name;
 }
 
-/** Throws a UsageError if the scenario names a variant, workload or fault family that the testbed lacks. */
+/** Throws a UsageError if the scenario names a variant, workload or fault type that the target lacks. */
 export function assertTargetMatches({ file, scenario }: StoredRun, testbed: Testbed): void {
   const { target } = testbed;
   const variants = Object.keys(target.variants ?? {});
@@ -170,15 +190,15 @@ export function assertTargetMatches({ file, scenario }: StoredRun, testbed: Test
     );
   }
   const families = testbed.families.map(({ name }) => name);
-  const strange = scenario.faults.find(({ plan }) => !families.includes(plan.family));
-  if (strange !== undefined) {
+  const unknownFault = scenario.faults.find(({ plan }) => !families.includes(plan.family));
+  if (unknownFault !== undefined) {
     throw new UsageError(
-      `${file}: faults: unknown fault type "${strange.plan.family}"; expected one of ${families.join(', ')}`,
+      `${file}: faults: unknown fault type "${unknownFault.plan.family}"; expected one of ${families.join(', ')}`,
     );
   }
 }
 
-/** Throws a UsageError if the runtime lacks the run's nodes, or cannot do a fault of the schedule. */
+/** Throws a UsageError if the runtime lacks the run's nodes, or cannot inject a fault of the schedule. */
 export function assertRuntimeSupports(
   { file, scenario }: StoredRun,
   testbed: Testbed,
@@ -190,8 +210,8 @@ export function assertRuntimeSupports(
     );
   for (const { plan } of scenario.faults) {
     const family = testbed.families.find(({ name }) => name === plan.family);
-    const needs = family === undefined ? [] : requiredAbilities(family, plan.kind);
-    const lacking = needs.filter((ability) => !runtime.abilities.has(ability));
+    const neededAbilities = family === undefined ? [] : requiredAbilities(family, plan.kind);
+    const lacking = neededAbilities.filter((ability) => !runtime.abilities.has(ability));
     if (lacking.length === 0) continue;
     const where = findKind(testbed.target).prefersSimulator ? 'in the simulator' : 'on its original runtime';
     throw new UsageError(
@@ -201,29 +221,36 @@ export function assertRuntimeSupports(
   }
 }
 
+/** The result of comparing the history of a repetition with the recorded history. */
 export type Comparison =
-  /** Equal byte by byte. */
-  | { readonly same: true; readonly entries: number }
-  /** The histories differ from this entry on: the recorded and the new line, undefined where a history has ended. */
+  | {
+      readonly same: true;
+      /** The number of entries, all of which are equal byte for byte. */
+      readonly entries: number;
+    }
   | {
       readonly same: false;
+      /** The index of the first entry that differs. */
       readonly entry: number;
+      /** The recorded line of that entry. Undefined if the recorded history has ended. */
       readonly before: string | undefined;
+      /** The new line of that entry. Undefined if the new history has ended. */
       readonly now: string | undefined;
     };
 
-/** Compares a history with the recorded one. A history that was interrupted need only be a prefix of the new one. */
+/** If the recorded run was interrupted, its history only has to be a prefix of the repeated history. */
 export function compareHistories(
   { history = '', complete }: Pick<StoredRun, 'history' | 'complete'>,
   repeated: History,
 ): Comparison {
-  const lines = history.split('\n');
-  // After the last line end there is nothing, or a line that was torn when the run was killed.
-  lines.pop();
-  const now = repeated.map((entry) => formatLine(entry).trimEnd());
-  const length = complete ? Math.max(lines.length, now.length) : lines.length;
+  const recordedLines = history.split('\n');
+  // After the last line break there is nothing, or a partial line from a run that was killed.
+  recordedLines.pop();
+  const repeatedLines = repeated.map((entry) => formatLine(entry).trimEnd());
+  const length = complete ? Math.max(recordedLines.length, repeatedLines.length) : recordedLines.length;
   for (let entry = 0; entry < length; entry++) {
-    if (lines[entry] !== now[entry]) return { same: false, entry, before: lines[entry], now: now[entry] };
+    if (recordedLines[entry] !== repeatedLines[entry])
+      return { same: false, entry, before: recordedLines[entry], now: repeatedLines[entry] };
   }
   return { same: true, entries: length };
 }

@@ -1,7 +1,10 @@
 /**
- * Prepares the repro of a simulated application for real nodes. Shrinking leaves no slack: two requests meet within a
- * millisecond, and a fault ends as soon as it has done its harm. Real timing varies far more than that. So faults get
- * margins, and all statements are delayed, which makes the requests overlap again.
+ * Adapts a failing run of a simulated application so that it can also fail on real processes. `splitbrain replay` and
+ * `splitbrain shrink` use it for a stored run whose operations are listed, as they are after shrinking.
+ *
+ * Shrinking leaves no slack: two requests meet within a millisecond, and a fault ends as soon as it has done its harm.
+ * Real timing varies far more than that. So the faults get margins, and the application's database statements are
+ * delayed, which makes the requests overlap again.
  */
 import type { Runtime } from '../cluster/cluster.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
@@ -10,33 +13,53 @@ import type { StoredRun } from './replay.ts';
 import { withFaults } from './shrink/simplify/faults.ts';
 import { lengthOf, paced } from './shrink/simplify/times.ts';
 
+/** The fault type that disturbs database statements, and the ability that only runtimes of applications have for it. */
 const STATEMENTS = 'statements';
-const DELAY_MS = 150;
-/** A new process takes this long for its first request on a busy machine. */
-const REQUEST_MS = 2000;
+/** The longest delay of a statement. Longer delays make requests overlap more surely, but slow each request down. */
+const STATEMENT_DELAY_MS = 150;
+/** The time that a new process may take for its first request on a busy machine. */
+const SLOW_REQUEST_MS = 2000;
 
-/** Undefined unless the stored run is of a simulated application, and lists its operations. */
+/**
+ * The scenario to run on `runtime` in place of the stored scenario. Undefined unless the stored run is of a simulated
+ * application and lists its operations.
+ */
 export function slowDown(
   stored: Pick<StoredRun, 'scenario' | 'runtime'>,
   runtime: Pick<Runtime, 'abilities'>,
 ): Scenario | undefined {
   const wasSimulatedApplication = stored.runtime === 'sim' && runtime.abilities.has(STATEMENTS);
   if (!wasSimulatedApplication || stored.scenario.operations === undefined) return undefined;
+  // This adds margins around the faults. `Infinity` keeps it from shortening the idle time between two actions.
   const scenario = paced(stored.scenario, Infinity);
-  const end = Math.min(scenario.timeLimitMs, lengthOf(scenario) + REQUEST_MS);
-  const isOfStatements = ({ plan }: ScheduledFault): boolean => plan.family === STATEMENTS;
-  const faults = scenario.faults.filter((fault) => !isOfStatements(fault) || fault.plan.kind !== 'delay');
-  const last = scenario.faults.findLast(isOfStatements);
-  // Faults of one family must not overlap. One that breaks connections waits for the last request instead.
-  if (faults.some(isOfStatements)) {
-    const waits = (fault: ScheduledFault): boolean =>
-      fault === last && scenario.operations?.some(({ at }) => at > fault.end) !== true;
-    return withFaults(
-      scenario,
-      scenario.faults.map((fault) => (waits(fault) ? { ...fault, end } : fault)),
-    );
-  }
-  const parameters = { aim: 'all', nodes: scenario.nodes, share: 1, delayMs: DELAY_MS };
-  const plan = { family: STATEMENTS, kind: 'delay', parameters };
-  return withFaults(scenario, [{ id: 0, start: 0, end, plan }, ...faults]);
+  const lastResponseMs = Math.min(scenario.timeLimitMs, lengthOf(scenario) + SLOW_REQUEST_MS);
+  // Faults of one type must not overlap, so a run that breaks connections cannot also get a delay of all statements.
+  const breaksConnections = scenario.faults.some(
+    (fault) => isStatementFault(fault) && fault.plan.kind !== 'delay',
+  );
+  return breaksConnections
+    ? extendLastStatementFault(scenario, lastResponseMs)
+    : delayAllStatements(scenario, lastResponseMs);
+}
+
+function isStatementFault({ plan }: ScheduledFault): boolean {
+  return plan.family === STATEMENTS;
+}
+
+/** Keeps the last fault of statements active until `endMs`, unless that would hit an operation which came after it. */
+function extendLastStatementFault(scenario: Scenario, endMs: number): Scenario {
+  const { faults, operations = [] } = scenario;
+  const lastFault = faults.findLast(isStatementFault);
+  const shouldExtend = (fault: ScheduledFault): boolean =>
+    fault === lastFault && operations.every(({ at }) => at <= fault.end);
+  const extended = faults.map((fault) => (shouldExtend(fault) ? { ...fault, end: endMs } : fault));
+  return withFaults(scenario, extended);
+}
+
+/** Replaces the scenario's delays of statements by one fault that delays every statement until `endMs`. */
+function delayAllStatements(scenario: Scenario, endMs: number): Scenario {
+  const parameters = { aim: 'all', nodes: scenario.nodes, share: 1, delayMs: STATEMENT_DELAY_MS };
+  const delay = { id: 0, start: 0, end: endMs, plan: { family: STATEMENTS, kind: 'delay', parameters } };
+  const otherFaults = scenario.faults.filter((fault) => !isStatementFault(fault));
+  return withFaults(scenario, [delay, ...otherFaults]);
 }

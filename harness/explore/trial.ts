@@ -1,14 +1,15 @@
 /**
- * A trial measures the price of one fault: clients work, the fault strikes, it is healed, and they go on. All trials
- * have the same phases, so their numbers can be compared between targets and between faults. Searches (swarm.ts) vary
- * everything instead, because they look for bugs.
+ * The runs of `splitbrain cap`, which shows what a fault costs a system in availability and in its claims. Such a run
+ * is a *measurement*: clients work, one fault is injected and healed, and the clients go on. plan/cap.ts creates the
+ * scenarios, the evaluators call `measure` on each finished run, and tasks/cap builds the table.
  *
- * Clients live beside their nodes. If they reached all nodes across a partition, those on the side of the minority
- * would ask the other side, and every system would look available.
+ * All measurements have the same phases and load, so their numbers can be compared between targets and between faults.
+ * Each client is located at one node, and a partition cuts it off together with that node. If clients reached all nodes
+ * across a partition, those on the minority side would ask the other side, and every system would look available.
  */
 import { parseSettings } from '../simulator/options.ts';
 import type { FaultPlan } from '../cluster/fault.ts';
-import { availabilityOf, type ClientAvailability, type Phases, type Span } from '../history/availability.ts';
+import { availabilityOf, type ClientAvailability, type Phases } from '../history/availability.ts';
 import { isClient, type History } from '../history/operation.ts';
 import { listRequestedFaults } from '../history/faults.ts';
 import type { NodeId } from '../node/program.ts';
@@ -17,18 +18,20 @@ import type { ClaimResult, FaultRecord } from '../store/results.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 
-/** Milliseconds of each phase. The quiet phase begins after the first election. */
+/**
+ * The durations of the phases, in order: the start, which leaves time for the first election and is not measured; the
+ * baseline without a fault; the fault; and the recovery after it.
+ */
 export const PHASES = { startMs: 500, quietMs: 4500, faultMs: 5000, afterMs: 5000 } as const;
-const TIMES = {
-  strikes: PHASES.startMs + PHASES.quietMs,
-  heals: PHASES.startMs + PHASES.quietMs + PHASES.faultMs,
-  end: PHASES.startMs + PHASES.quietMs + PHASES.faultMs + PHASES.afterMs,
-} as const;
+const INJECT_AT_MS = PHASES.startMs + PHASES.quietMs;
+const HEAL_AT_MS = INJECT_AT_MS + PHASES.faultMs;
+const END_AT_MS = HEAL_AT_MS + PHASES.afterMs;
 
-/** Clients beside each node, and the requests that each of them sends in a second. */
-const CLIENTS = { perNode: 2, rate: 5 } as const;
+/** The load is light, because the point is whether requests are served, and not how many the system can take. */
+const CLIENTS_PER_NODE = 2;
+const REQUESTS_PER_CLIENT_PER_SECOND = 5;
 
-export interface TrialOptions extends Pick<
+export interface MeasurementOptions extends Pick<
   Scenario,
   'target' | 'workload' | 'seed' | 'nodes' | 'spares' | 'operationTimeoutMs' | 'progressLimitMs'
 > {
@@ -36,85 +39,101 @@ export interface TrialOptions extends Pick<
   readonly fault?: FaultPlan;
 }
 
-export function createTrial({ fault, ...options }: TrialOptions): Scenario {
-  const concurrency = CLIENTS.perNode * options.nodes.length;
+export function createTrial({ fault, ...options }: MeasurementOptions): Scenario {
+  const concurrency = CLIENTS_PER_NODE * options.nodes.length;
   return {
     ...options,
     concurrency,
-    rate: CLIENTS.rate * concurrency,
-    timeLimitMs: TIMES.end,
+    rate: REQUESTS_PER_CLIENT_PER_SECOND * concurrency,
+    timeLimitMs: END_AT_MS,
     settings: parseSettings({}),
-    faults: fault === undefined ? [] : [{ id: 0, start: TIMES.strikes, end: TIMES.heals, plan: fault }],
+    faults: fault === undefined ? [] : [{ id: 0, start: INJECT_AT_MS, end: HEAL_AT_MS, plan: fault }],
     final: true,
     localClients: true,
   };
 }
 
-/** The side of a partition on which a client lives. `minority`: its side has at most half of the nodes. */
+/** The side of a partition on which a client is. A side with at most half of the nodes is a minority. */
 export type Side = 'majority' | 'minority';
 
 export interface TrialResult {
+  /** The verdicts of the claims that apply to the run's workload and fault. */
   readonly claims: readonly ClaimResult[];
-  /** Number of client operations that succeeded. */
+  /** The number of client operations that succeeded. */
   readonly succeeded: number;
+  /** How well each client was served. `side` is absent unless the fault has divided the nodes. */
   readonly clients: readonly (ClientAvailability & { readonly side?: Side })[];
-  /** The fault in words, and whether a probe confirmed it. Absent if there was none. */
+  /** The fault in words, and what the probe of its effect saw. Absent if no fault was injected. */
   readonly fault?: { readonly description: string; readonly confirmed: boolean; readonly evidence: string };
-  /** Why the fault could not strike. */
+  /** Why the planned fault could not be injected, or had nothing to affect. Absent otherwise. */
   readonly skipped?: string;
 }
 
-export interface FinishedTrial {
+/** The parts of a finished run that `measure` reads. */
+export interface FinishedRun {
   readonly scenario: Pick<Scenario, 'nodes' | 'concurrency' | 'faults'>;
   readonly history: History;
+  /** The faults that were injected. */
   readonly faults: readonly FaultRecord[];
   readonly claims: readonly ClaimResult[];
 }
 
-export function measure({ scenario, history, faults, claims }: FinishedTrial): TrialResult {
+export function measure({ scenario, history, faults, claims }: FinishedRun): TrialResult {
   const { nodes, concurrency } = scenario;
+  // A control run has no fault, and so neither a family nor a record.
   const family = scenario.faults.at(0)?.plan.family;
   const record = faults.find((fault) => fault.family === family);
-  const clients = availabilityOf(history, concurrency, phasesOf(history, family));
-  const skipped = family === undefined ? undefined : whySkipped(history, family, record);
+  const clients = availabilityOf(history, concurrency, findActualPhases(history, family)).map((client) => {
+    const side = findSide(nodes[client.thread % nodes.length], record);
+    return side === undefined ? client : { ...client, side };
+  });
+  const skipped = family === undefined ? undefined : explainSkippedFault(history, family, record);
   return {
-    // Omit the claims that need another workload or fault: a trial has only one of each.
+    // `why` says why a claim was not tested. If it needs another workload or fault, it does not belong in this result.
     claims: claims.filter((claim) => claim.why === undefined || lacksSuccess(claim)),
     succeeded: history.filter((entry) => entry.type === 'ok' && isClient(entry)).length,
-    clients: clients.map((client) => ({ ...client, ...sideOf(nodes[client.thread % nodes.length], record) })),
-    ...(record && { fault: sightOf(record) }),
+    clients,
+    ...(record && {
+      fault: { description: record.description, confirmed: record.confirmed, evidence: record.evidence },
+    }),
     ...(skipped !== undefined && { skipped }),
   };
 }
 
-function sightOf({ description, confirmed, evidence }: FaultRecord): TrialResult['fault'] & object {
-  return { description, confirmed, evidence };
+/** The phases as they happened, in nanoseconds. A fault may begin or end late, since the nemesis also probes it. */
+function findActualPhases(history: History, family: string | undefined): Phases {
+  const findTimeNs = (action: 'start' | 'stop', plannedMs: number): number => {
+    const entry = history.find(
+      ({ process, f }) => process === 'nemesis' && f === `${action}-${family ?? ''}`,
+    );
+    return entry?.time ?? plannedMs * NANOS_PER_MS;
+  };
+  const injectedNs = findTimeNs('start', INJECT_AT_MS);
+  const healedNs = findTimeNs('stop', HEAL_AT_MS);
+  return {
+    quiet: [PHASES.startMs * NANOS_PER_MS, injectedNs],
+    fault: [injectedNs, healedNs],
+    end: END_AT_MS * NANOS_PER_MS,
+  };
 }
 
-/** The phases as they happened: a fault may begin or heal late, because the nemesis was still probing it. */
-function phasesOf(history: History, family: string | undefined): Phases {
-  const timeOf = (f: string, planned: number): number =>
-    history.find((entry) => entry.process === 'nemesis' && entry.f === f)?.time ?? planned * NANOS_PER_MS;
-  const fault: Span = [
-    timeOf(`start-${family ?? ''}`, TIMES.strikes),
-    timeOf(`stop-${family ?? ''}`, TIMES.heals),
-  ];
-  const begin = PHASES.startMs * NANOS_PER_MS;
-  return { quiet: [begin, fault[0]], fault, end: TIMES.end * NANOS_PER_MS };
-}
-
-function sideOf(node: NodeId, record: FaultRecord | undefined): { readonly side?: Side } {
-  const sides = record?.sides;
-  const own = sides?.find((side) => side.includes(node));
-  if (sides === undefined || own === undefined) return {};
-  return { side: 2 * own.length > sides.flat().length ? 'majority' : 'minority' };
+/** Undefined if the fault does not divide the nodes, or if this node is on none of its sides. */
+function findSide(node: NodeId, record: FaultRecord | undefined): Side | undefined {
+  const sides = record?.sides ?? [];
+  const nodeSide = sides.find((side) => side.includes(node));
+  if (nodeSide === undefined) return undefined;
+  return nodeSide.length > sides.flat().length / 2 ? 'majority' : 'minority';
 }
 
 /**
  * Why the fault had no effect: it could not begin, or it found nothing to disturb, such as a file on an empty disk.
  * Undefined if it had an effect. Also undefined if an effect was expected and no probe saw it.
  */
-function whySkipped(history: History, family: string, record: FaultRecord | undefined): string | undefined {
+function explainSkippedFault(
+  history: History,
+  family: string,
+  record: FaultRecord | undefined,
+): string | undefined {
   if (record !== undefined) return record.masked === true ? record.evidence : undefined;
   const requested = listRequestedFaults(history).findLast((fault) => fault.family === family);
   return requested?.whySkipped ?? 'the fault was never injected';

@@ -1,124 +1,152 @@
 /**
- * The runs of a search that have no verdict: how many, why, and whether they hide something. A workload or a family of
- * faults that they have in common may never have been tested.
+ * Keeps track of the runs whose verdict is unknown, and decides whether a search (explore.ts) or an entry of a suite
+ * can pass in spite of them. A run is unknown if it neither passed nor failed, for example because too few operations
+ * succeeded.
+ *
+ * A few unknown runs are normal. But they must not hide something: if every run with a certain workload or fault type
+ * is unknown, that workload or fault type was never tested, however many other runs passed.
  */
+import { getOrInsert } from '../base/collections.ts';
 import { tellsOfNoMemory } from '../base/threads/memory.ts';
 import type { Outcome } from './evaluate/evaluate.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 
-/** Runs without a verdict for the same reason. */
-export interface UnjudgedReason {
-  /** The reason of the run with the lowest seed. */
+/** The runs that are unknown for the same reason, apart from the numbers in that reason. */
+export interface UnknownReason {
+  /** The reason as the run with the lowest seed gave it. */
   readonly reason: string;
   readonly runs: number;
-  /** The lowest few seeds. */
+  /** The lowest few seeds of these runs. */
   readonly seeds: readonly string[];
 }
 
-/** A workload or a family of faults that took part in many runs, none of which has a verdict. */
+/** A workload or a fault type that was in many runs, all of which are unknown. */
 export interface UntestedPart {
-  /** `the workload kv`, `faults of the family kill`. */
+  /** The workload or fault type in words: `the workload kv`, `faults of type kill`. */
   readonly part: string;
   readonly runs: number;
-  /** The lowest few seeds. */
+  /** The lowest few seeds of these runs. */
   readonly seeds: readonly string[];
 }
 
+/** A summary of the unknown runs. */
 export interface Unjudged {
+  /** The number of unknown runs. */
   readonly runs: number;
-  /** Runs in which too little happened, or in which a fault was not confirmed. */
+  /** The number of runs that are unknown only because too little happened, or because no probe confirmed a fault. */
   readonly thin: number;
-  /** Runs that the harness could not perform, or not as planned. */
+  /** The number of runs that the harness could not perform, or not as planned. */
   readonly harnessFailures: number;
-  /** Why the first run with a bug in the client has no verdict. Such a run ends the search. */
-  readonly clientBug?: UnjudgedReason | undefined;
-  /** Most common reason first. */
-  readonly reasons: readonly UnjudgedReason[];
+  /** The first run in which the target's client reported wrong outcomes, if any. Such a run ends a search. */
+  readonly clientBug?: UnknownReason | undefined;
+  /** The most common reason comes first. */
+  readonly reasons: readonly UnknownReason[];
   readonly untested: readonly UntestedPart[];
 }
 
-type Attempt = Pick<Scenario, 'seed' | 'workload'> & {
+/** The fields of a scenario and of its outcome that this file reads. A suite passes only these, from its journal. */
+type RunPlan = Pick<Scenario, 'seed' | 'workload'> & {
   readonly faults: readonly { readonly plan: { readonly family: string } }[];
 };
-type Result = Pick<Outcome, 'valid' | 'unknown' | 'thin' | 'harnessFailed' | 'hasClientBug'>;
+type RunVerdict = Pick<Outcome, 'valid' | 'unknown' | 'thin' | 'harnessFailed' | 'hasClientBug'>;
 
-/** False if more than half of the runs lack a verdict, or all runs of one workload or fault family do. */
-export function areEnoughJudged(runs: number, unjudged: Unjudged): boolean {
-  // The history that exhausts a checker's memory is often the one with the violation.
-  if (unjudged.reasons.some(({ reason }) => tellsOfNoMemory(reason))) return false;
-  return (
-    unjudged.clientBug === undefined &&
-    runs > 0 &&
-    2 * unjudged.runs <= runs &&
-    unjudged.untested.length === 0
-  );
+/** The runs that had one workload or fault type. */
+interface PartTally {
+  runs: number;
+  /** Whether any of the runs has passed or failed. */
+  hasVerdict: boolean;
+  lowestUnknownSeeds: readonly string[];
 }
 
+/** A pass needs a verdict in at least half of the runs. */
+const UNKNOWN_SHARE_MAX = 1 / 2;
+/** A report needs only a few seeds with which the user can repeat an unknown run. */
 const SEEDS_KEPT = 5;
-/** Fewer runs than this may all lack a verdict by chance. */
-const MANY = 10;
+/** A workload or fault type counts as untested from this many runs on. Fewer runs may all be unknown by chance. */
+const UNTESTED_RUNS_MIN = 10;
+/** A number with its unit of time, if it has one: `12`, `1.5 s`. */
+const NUMBER_OR_DURATION = /\d[\d.]*( (ms|s|m|h)\b)?/g;
+/** A list that repeats one word: `n#, n#, n#`. */
+const REPEATED_WORD = /(\S+)(, \1)+/g;
 
-/** Sees every run of a search, and keeps those without a verdict. */
+/** Whether a search with this number of runs may pass although some of them are unknown. */
+export function areEnoughJudged(runs: number, summary: Unjudged): boolean {
+  // The history that exhausts a checker's memory is often the history with the violation.
+  if (summary.reasons.some(({ reason }) => tellsOfNoMemory(reason))) return false;
+  if (summary.clientBug !== undefined || summary.untested.length > 0) return false;
+  return runs > 0 && summary.runs <= UNKNOWN_SHARE_MAX * runs;
+}
+
+/** Must be given every run of a search, including the runs that have a verdict. */
 export class UnjudgedRuns {
-  readonly #reasons = new Map<string, UnjudgedReason>();
-  /** For each workload and family: its runs, and seeds of those without a verdict. */
-  readonly #parts = new Map<string, { runs: number; judged: number; seeds: readonly string[] }>();
-  #runs = 0;
-  #thin = 0;
+  /** The key is the result of `generalizeReason`. */
+  readonly #reasons = new Map<string, UnknownReason>();
+  /** The key is the workload or fault type in words, as in `UntestedPart.part`. */
+  readonly #parts = new Map<string, PartTally>();
+  #unknownRuns = 0;
+  #thinRuns = 0;
   #harnessFailures = 0;
-  #clientBug: UnjudgedReason | undefined;
+  #clientBug: UnknownReason | undefined;
 
   get state(): Unjudged {
+    const untested = [...this.#parts]
+      .filter(([, { runs, hasVerdict }]) => runs >= UNTESTED_RUNS_MIN && !hasVerdict)
+      .map(([part, { runs, lowestUnknownSeeds }]) => ({ part, runs, seeds: lowestUnknownSeeds }));
     return {
-      runs: this.#runs,
-      thin: this.#thin,
+      runs: this.#unknownRuns,
+      thin: this.#thinRuns,
       harnessFailures: this.#harnessFailures,
       ...(this.#clientBug && { clientBug: this.#clientBug }),
       reasons: [...this.#reasons.values()].sort((a, b) => b.runs - a.runs),
-      untested: [...this.#parts].flatMap(([part, { runs, judged, seeds }]) =>
-        runs >= MANY && judged === 0 ? [{ part, runs, seeds }] : [],
-      ),
+      untested,
     };
   }
 
-  see(scenario: Attempt, outcome: Result): void {
-    const isJudged = outcome.valid !== 'unknown';
-    for (const part of partsOf(scenario)) {
-      const { runs, judged, seeds } = this.#parts.get(part) ?? { runs: 0, judged: 0, seeds: [] };
-      this.#parts.set(part, {
-        runs: runs + 1,
-        judged: judged + (isJudged ? 1 : 0),
-        seeds: isJudged ? seeds : lowestOf([...seeds, scenario.seed]),
-      });
+  see(scenario: RunPlan, outcome: RunVerdict): void {
+    const isUnknown = outcome.valid === 'unknown';
+    for (const part of describeParts(scenario)) {
+      const tally = getOrInsert(this.#parts, part, (): PartTally => ({
+        runs: 0,
+        hasVerdict: false,
+        lowestUnknownSeeds: [],
+      }));
+      tally.runs++;
+      if (isUnknown) tally.lowestUnknownSeeds = keepLowest([...tally.lowestUnknownSeeds, scenario.seed]);
+      else tally.hasVerdict = true;
     }
-    if (!isJudged) this.#add(scenario.seed, outcome);
+    if (isUnknown) this.#addUnknownRun(scenario.seed, outcome);
   }
 
-  #add(seed: string, { unknown = 'no reason was given', thin, harnessFailed, hasClientBug }: Result): void {
-    if (hasClientBug === true) this.#clientBug ??= { reason: unknown, runs: 1, seeds: [seed] };
-    this.#runs++;
-    if (thin === true) this.#thin++;
-    if (harnessFailed === true) this.#harnessFailures++;
-    const kind = kindOf(unknown);
-    const { reason, runs, seeds } = this.#reasons.get(kind) ?? { reason: unknown, runs: 0, seeds: [] };
-    const lowest = lowestOf([...seeds, seed]);
-    const isFirst = lowest[0] === seed;
-    this.#reasons.set(kind, { reason: isFirst ? unknown : reason, runs: runs + 1, seeds: lowest });
+  #addUnknownRun(seed: string, outcome: RunVerdict): void {
+    const reason = outcome.unknown ?? 'no reason was given';
+    if (outcome.hasClientBug === true) this.#clientBug ??= { reason, runs: 1, seeds: [seed] };
+    this.#unknownRuns++;
+    if (outcome.thin === true) this.#thinRuns++;
+    if (outcome.harnessFailed === true) this.#harnessFailures++;
+    const key = generalizeReason(reason);
+    const earlier = this.#reasons.get(key) ?? { reason, runs: 0, seeds: [] };
+    const seeds = keepLowest([...earlier.seeds, seed]);
+    const hasLowestSeed = seeds[0] === seed;
+    this.#reasons.set(key, {
+      reason: hasLowestSeed ? reason : earlier.reason,
+      runs: earlier.runs + 1,
+      seeds,
+    });
   }
 }
 
-/** Runs end in any order, but the report must be the same each time. */
-function lowestOf(seeds: readonly string[]): string[] {
+/** Keeps the lowest seeds and not the first, because runs end in any order, and the report must not depend on that. */
+function keepLowest(seeds: readonly string[]): string[] {
   return seeds.toSorted((a, b) => Number(a) - Number(b)).slice(0, SEEDS_KEPT);
 }
 
-function partsOf({ workload, faults }: Attempt): Set<string> {
-  const families = faults.map(({ plan }) => `faults of type ${plan.family}`);
-  return new Set([`the workload ${workload}`, ...families]);
+/** The workload and the fault types of a run, in the words of a report. */
+function describeParts({ workload, faults }: RunPlan): Set<string> {
+  const faultTypes = faults.map(({ plan }) => `faults of type ${plan.family}`);
+  return new Set([`the workload ${workload}`, ...faultTypes]);
 }
 
-/** The reason without numbers, durations and list lengths, which differ from run to run. */
-function kindOf(reason: string): string {
-  const plain = reason.replaceAll(/\d[\d.]*( (ms|s|m|h)\b)?/g, '#');
-  return plain.replaceAll(/(\S+)(, \1)+/g, '$1');
+/** Removes what differs from run to run: `n1, n3 were silent for 2.5 s` becomes `n# were silent for #`. */
+function generalizeReason(reason: string): string {
+  return reason.replaceAll(NUMBER_OR_DURATION, '#').replaceAll(REPEATED_WORD, '$1');
 }

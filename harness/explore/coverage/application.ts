@@ -1,6 +1,9 @@
 /**
- * Finds the points of a simulated external system without running it: all code in the user's files that its start
- * leads to by `import` or `require`. A file that is loaded only under a computed name is not found.
+ * Lists the code of a simulated application or server without running it, so that a search can report which parts it
+ * has never reached. program.ts calls this. The result is a list of *points*: lines, functions and branches.
+ *
+ * The *entries* are the files at which the nodes start. The code is that of all the user's files which the entries lead
+ * to by `import` or `require`. Packages are left out, and a file that is loaded only by a computed name is not found.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -16,62 +19,73 @@ import { findRole, isBystander, listPeers, placeRoles } from '../../external/rol
 import { parseNodeCommand } from '../../external/simulated/command.ts';
 import type { Roles, Service } from '../../external/system.ts';
 import type { NodeId } from '../../node/program.ts';
-import { AS_NODE_LOADS, leavingOutside } from './bundling.ts';
-import { Bundle, type ProbedPoint } from './syntax.ts';
+import { NODE_LIKE_OPTIONS, excludeFiles } from './bundling.ts';
+import { ParsedScript, type ProbedPoint } from './syntax.ts';
 
-/** The files at which the nodes start. Throws a UsageError if their command does not start Node. */
+/** Building a node's command needs addresses. The script in that command does not depend on them, so any will do. */
+const PLACEHOLDER_ADDRESS = '127.0.0.1:1';
+/** A relative or absolute path, as opposed to the name of a package. */
+const FILE_PATH = /^[./]/;
+
+/** The files at which the nodes start, without duplicates. Throws a UsageError if a command does not start Node. */
 export function findEntries(system: Service | Roles, targetModule: string): string[] {
-  const target = fileURLToPath(targetModule);
+  const targetFile = fileURLToPath(targetModule);
+  // A role is a group of nodes that run the same program.
   const roles = placeRoles(system);
-  // The script may depend on the node, but not on its addresses.
-  const reach = (peer: NodeId): Addresses => {
-    const names = portNames(findRole(roles, peer)?.spec ?? { ports: [] });
-    return Object.fromEntries(names.map((name) => [name, '127.0.0.1:1']));
+  const createAddresses = (node: NodeId): Addresses => {
+    const names = portNames(findRole(roles, node)?.spec ?? { ports: [] });
+    return Object.fromEntries(names.map((name) => [name, PLACEHOLDER_ADDRESS]));
   };
-  const own = roles.filter(({ spec }) => spec.findServer === undefined && !isBystander(spec));
-  const entries = own.flatMap(({ nodes, spec }) => {
-    if (spec.start !== undefined) return [target];
-    return nodes.flatMap((id) => {
-      const peers = listPeers(roles, id, reach);
+  // Database servers, mocks and migrations are not the code under test.
+  const testedRoles = roles.filter(({ spec }) => spec.findServer === undefined && !isBystander(spec));
+  const entries = testedRoles.flatMap(({ nodes, spec }) => {
+    // A role with a `start` function has that function in the target's own file.
+    if (spec.start !== undefined) return [targetFile];
+    return nodes.flatMap((node) => {
+      const peers = listPeers(roles, node, createAddresses);
       const { args = [], env } = launchOf(spec, { ...peers, listen: peers.reach, data: '', config: '' });
-      const { script, requires, preloads, cwd } = parseNodeCommand([spec.command ?? '', ...args], {
-        env,
-        cwd: dirname(target),
-      });
-      const local = [...requires, ...preloads].filter((path) => /^[./]/.test(path));
-      return [...local.map((path) => resolve(cwd, path)), script];
+      const command = parseNodeCommand([spec.command ?? '', ...args], { env, cwd: dirname(targetFile) });
+      // Options such as `--require ./setup.js` load further files before the script.
+      const preloadedFiles = [...command.requires, ...command.preloads].filter((path) =>
+        FILE_PATH.test(path),
+      );
+      return [...preloadedFiles.map((path) => resolve(command.cwd, path)), command.script];
     });
   });
   return [...new Set(entries)];
 }
 
-/** Rejects with a UsageError if the files cannot be read, or if none is the user's. */
+/** The points of all files that the entries load. Rejects with a UsageError if that fails, or if there are none. */
 export async function findPoints(entries: readonly string[]): Promise<ProbedPoint[]> {
-  const refuse = (why: unknown): never => {
-    throw new UsageError(`The program ${entries.join(', ')} has no coverage: ${messageOf(why)}`);
+  const refuse = (reason: unknown): never => {
+    throw new UsageError(`The program ${entries.join(', ')} has no coverage: ${messageOf(reason)}`);
   };
-  const points = (await listFiles(entries).catch(refuse)).flatMap((file) => {
-    const compiled = compileModule(file)?.source;
-    const code = new Bundle(
-      compiled ?? readFileSync(file, 'utf8'),
-      pathToFileURL(file).href,
-      compiled !== undefined,
-    );
-    return code.pointsIn(code.statements);
-  });
+  const files = await listLoadedFiles(entries).catch(refuse);
+  const points = files.flatMap(findPointsInFile);
   return points.length > 0 ? points : refuse('all its code is in packages; search without coverage');
 }
 
-async function listFiles(entries: readonly string[]): Promise<string[]> {
+function findPointsInFile(file: string): ProbedPoint[] {
+  // Undefined for a file that Node.js runs as it is.
+  const compiled = compileModule(file)?.source;
+  const script = new ParsedScript(compiled ?? readFileSync(file, 'utf8'), pathToFileURL(file).href, {
+    hasSourceMap: compiled !== undefined,
+  });
+  return script.findPoints(script.statements);
+}
+
+/** The absolute paths of the user's scripts that the entries load. The bundle is only built for its list of inputs. */
+async function listLoadedFiles(entries: readonly string[]): Promise<string[]> {
+  const isUserScript = (file: string): boolean =>
+    SCRIPT.test(file) && !isOfPackage({ file }) && !isSplitbrainFile(file);
   const { metafile } = await build({
-    ...AS_NODE_LOADS,
+    ...NODE_LIKE_OPTIONS,
     stdin: { contents: entries.map((file) => `import ${JSON.stringify(file)};`).join(''), resolveDir: '/' },
+    // esbuild lists its inputs relative to this directory.
     absWorkingDir: '/',
     sourcemap: false,
     metafile: true,
-    plugins: [
-      leavingOutside((file) => isOfPackage({ file }) || isSplitbrainFile(file) || !SCRIPT.test(file)),
-    ],
+    plugins: [excludeFiles((file) => !isUserScript(file))],
   });
   return Object.keys(metafile.inputs)
     .filter((path) => SCRIPT.test(path))

@@ -1,19 +1,23 @@
-/** Lets esbuild follow the imports of a program, to find its code without running it. */
+/**
+ * Settings for esbuild with which program.ts and application.ts follow the imports of the code under test. They must
+ * know all of its code before it runs, to report which parts a search has never reached. The bundles are only read, and
+ * never run.
+ */
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildOptions, OnResolveResult, Plugin } from 'esbuild';
 import { TARGET } from '../../base/loading/compile.ts';
 import { ENTRY_POINTS } from '../../base/loading/entry-points.ts';
 
 /** Options for a bundle that has the same code as Node.js would load. */
-export const AS_NODE_LOADS = {
+export const NODE_LIKE_OPTIONS = {
   bundle: true,
   write: false,
   platform: 'node',
   format: 'esm',
   target: TARGET,
-  // Node.js runs every module, also if its package.json says that it has no side effects.
+  // Node.js runs every module, even if its package.json says that it has no side effects.
   ignoreAnnotations: true,
-  // Without these two, esbuild would choose other files of a package than Node.js does.
+  // Without these two options, esbuild would choose other files of a package than Node.js does.
   conditions: [],
   mainFields: ['main'],
   sourcemap: 'inline',
@@ -21,24 +25,33 @@ export const AS_NODE_LOADS = {
   logLevel: 'silent',
 } satisfies BuildOptions;
 
-/** Leaves the imports of these files to Node.js. */
-export function leavingOutside(isOutside: (file: string) => boolean): Plugin {
+/** Marks the plugin's own calls of `resolve`. esbuild passes them to the plugin again, which must not recurse. */
+const NESTED_RESOLVE = Symbol('nested resolve');
+
+/**
+ * A plugin that keeps some files out of the bundle. Their imports stay imports, but with the absolute location of the
+ * file. An import that cannot be resolved stays as it is, and is not an error.
+ *
+ * @param isExcluded receives the absolute path of each imported file
+ */
+export function excludeFiles(isExcluded: (file: string) => boolean): Plugin {
   return {
     name: 'leaving-outside',
     setup(bundler) {
       bundler.onResolve({ filter: /./ }, async (request): Promise<OnResolveResult | undefined> => {
-        const { path, kind, resolveDir } = request;
-        if (request.pluginData === isOutside) return undefined;
-        const url = ENTRY_POINTS[path] ?? path;
-        const name = url.startsWith('file:') ? fileURLToPath(url) : path;
-        const found = await bundler.resolve(name, { kind, resolveDir, pluginData: isOutside });
-        if (found.external || found.errors.length > 0) return { path, external: true };
-        // esbuild applies tsconfig.json and package.json only to files that it has resolved itself.
-        if (!isOutside(found.path)) return name === path ? undefined : { path: found.path };
-        return {
-          path: kind === 'require-call' ? found.path : pathToFileURL(found.path).href,
-          external: true,
-        };
+        if (request.pluginData === NESTED_RESOLVE) return undefined;
+        const { path: written, kind, resolveDir } = request;
+        // An import such as `splitbrain` means the running copy of splitbrain. esbuild takes paths, and not file URLs.
+        const location = ENTRY_POINTS[written] ?? written;
+        const specifier = location.startsWith('file:') ? fileURLToPath(location) : written;
+        const resolved = await bundler.resolve(specifier, { kind, resolveDir, pluginData: NESTED_RESOLVE });
+        if (resolved.external || resolved.errors.length > 0) return { path: written, external: true };
+        if (isExcluded(resolved.path)) {
+          const path = kind === 'require-call' ? resolved.path : pathToFileURL(resolved.path).href;
+          return { path, external: true };
+        }
+        // esbuild applies tsconfig.json and package.json only to files that it resolves itself. Undefined lets it.
+        return specifier === written ? undefined : { path: resolved.path };
       });
     },
   };

@@ -1,6 +1,10 @@
 /**
- * Reads a bundle from esbuild: which of its code the program can reach, and the lines, functions and branches in it.
- * They come from the syntax and not from V8, because V8 does not know code that it has never compiled.
+ * Parses JavaScript and finds the *points* of code coverage in it: its lines, functions and branches. program.ts and
+ * application.ts use it to list all points before a search, and counters.ts to find them again in the scripts that V8
+ * runs. The points come from the syntax and not from V8, because V8 knows nothing of code that it has never compiled.
+ *
+ * The text is usually the output of esbuild, and its inline source map leads back to the user's files. In this file, a
+ * *node* is a node of the syntax tree.
  */
 import module, { type SourceMapPayload, type SourceMapping } from 'node:module';
 import { fileURLToPath } from 'node:url';
@@ -9,70 +13,81 @@ import { attempt } from '../../base/attempt.ts';
 import { childrenOf } from '../../base/loading/syntax-tree.ts';
 import type { Point, PointKind } from './tally.ts';
 
-/** A position in a source file and in the bundle. Lines and columns count from 1. */
-export interface Place {
+export interface Position {
+  /** The absolute path of the user's source file. */
   readonly file: string;
+  /** The line and the column in that file, both from 1. */
   readonly line: number;
   readonly column: number;
+  /** The index of the character in the parsed text, from 0. */
   readonly offset: number;
 }
 
-/** A point has been reached if the code at `probe` has run. */
+/** A point counts as reached if the code at `probe` has run. For example, the probe of a function is its body. */
 export interface ProbedPoint {
   readonly point: Point;
-  readonly probe: Place;
+  readonly probe: Position;
 }
 
-/** Nodes that make their line a line of code, besides functions. */
-const CODE =
-  /^(?!Block|Empty).*Statement$|^(VariableDeclaration|SwitchCase|Identifier|Literal|ThisExpression)$/;
+/** Besides functions and most statements, these types of nodes make their line count as a line of code. */
+const OTHER_CODE_TYPES = ['VariableDeclaration', 'SwitchCase', 'Identifier', 'Literal', 'ThisExpression'];
+/** The helper that esbuild calls to preserve the name of a function. It may have a suffix, as in `__name2`. */
+const KEEP_NAME_HELPER = /^__name\d*$/;
+/** What the name of a function loses when it is taken from the text: the key `"get user"` becomes `getuser`. */
+const REMOVED_FROM_NAMES = /[\s,"]/g;
 
-export class Bundle {
+export class ParsedScript {
   readonly program: Program;
   readonly #text: string;
-  readonly #map: module.SourceMap | undefined;
   readonly #url: string;
+  readonly #sourceMap: module.SourceMap | undefined;
 
-  /** @param isMapped whether the text has an inline source map, whose paths are relative to `url` */
-  constructor(text: string, url: string, isMapped = true) {
-    this.#map = isMapped ? readInlineMap(text) : undefined;
+  /** The paths in the text's inline source map are relative to `url`. Without a map, the text is the file at `url`. */
+  constructor(text: string, url: string, { hasSourceMap = true } = {}) {
+    this.#sourceMap = hasSourceMap ? readInlineSourceMap(text) : undefined;
     this.#text = text;
     this.#url = url;
-    const read = (sourceType: 'module' | 'commonjs'): Program =>
+    const parseAs = (sourceType: 'module' | 'commonjs'): Program =>
       parse(text, { ecmaVersion: 'latest', sourceType, locations: true });
-    this.program = attempt(() => read('module')) ?? read('commonjs');
+    this.program = attempt(() => parseAs('module')) ?? parseAs('commonjs');
   }
 
-  /** esbuild writes exports apart from their declarations, so this leaves out no code. */
+  /** The top-level statements without imports and exports. esbuild writes exports apart from their declarations. */
   get statements(): AnyNode[] {
-    return this.program.body.filter(({ type }) => !/^(Import|Export)/.test(type));
+    return this.program.body.filter(({ type }) => !type.startsWith('Import') && !type.startsWith('Export'));
   }
 
   /**
-   * The statements that run for their effects, and the declarations that they need. esbuild keeps more: it cannot drop
-   * `export default defineTarget(…)`, because a call may have effects.
+   * The top-level statements that run for their effects, and the declarations that they use, directly or indirectly.
+   * esbuild keeps more than that: it cannot drop `export default defineTarget(…)`, because a call may have effects.
    */
-  reachable(): AnyNode[] {
-    const parts = this.statements.flatMap((node): AnyNode[] =>
+  listReachable(): AnyNode[] {
+    const topLevel = this.statements.flatMap((node): AnyNode[] =>
       node.type === 'VariableDeclaration' ? node.declarations : [node],
     );
-    const declared = new Map(
-      parts.flatMap((node) =>
-        'id' in node && node.id ? namesIn(node.id).map((name) => [name, node] as const) : [],
-      ),
-    );
-    const kept = new Set(parts.filter((node) => !('id' in node)));
-    // The loop also visits what it adds. esbuild gives no inner variable the name of a top-level one.
-    for (const node of kept) for (const name of namesIn(node)) kept.add(declared.get(name) ?? node);
-    return parts.filter((node) => kept.has(node));
+    const declarationsByName = new Map<string, AnyNode>();
+    for (const node of topLevel)
+      if ('id' in node && node.id)
+        for (const name of listVariableNames(node.id)) declarationsByName.set(name, node);
+    const reachable = new Set(topLevel.filter((node) => !('id' in node)));
+    // The loop also visits what it adds. It can ignore scopes: esbuild gives no inner variable a top-level name.
+    for (const node of reachable) {
+      for (const name of listVariableNames(node)) {
+        const declaration = declarationsByName.get(name);
+        if (declaration !== undefined) reachable.add(declaration);
+      }
+    }
+    return topLevel.filter((node) => reachable.has(node));
   }
 
-  /** Undefined for code that esbuild has added. */
-  placeOf({ loc, start }: AnyNode): (Place & { readonly name?: string | undefined }) | undefined {
+  /** Where the node is in the user's files, with an identifier's original name. Undefined if esbuild added the node. */
+  findPosition({ loc, start }: AnyNode): (Position & { readonly name?: string | undefined }) | undefined {
+    // acorn counts lines from 1 and columns from 0. A source map counts both from 0.
     const { line = 0, column = 0 } = loc?.start ?? {};
-    if (this.#map === undefined)
+    if (this.#sourceMap === undefined)
       return { file: fileURLToPath(this.#url), line, column: column + 1, offset: start };
-    const entry = this.#map.findEntry(line - 1, column) as SourceMapping & { readonly name?: string };
+    const entry = this.#sourceMap.findEntry(line - 1, column) as SourceMapping & { readonly name?: string };
+    // For a line without mappings, `findEntry` returns an entry of an earlier line.
     if (entry.generatedLine !== line - 1) return undefined;
     return {
       file: fileURLToPath(new URL(entry.originalSource, this.#url)),
@@ -83,90 +98,112 @@ export class Bundle {
     };
   }
 
-  /** The points in these nodes. A line may come several times: its first point stands for it. */
-  pointsIn(nodes: readonly AnyNode[]): ProbedPoint[] {
-    const found: ProbedPoint[] = [];
-    const add = (kind: PointKind, node: AnyNode, name = '', probed = node): void => {
-      const [place, probe] = [this.placeOf(node), this.placeOf(probed)];
-      if (place === undefined || probe?.file !== place.file) return;
-      found.push({ point: [kind, place.line, kind === 'line' ? 0 : place.column, name], probe });
+  /** The points in these nodes. A line occurs once for each piece of code on it, and callers use its first point. */
+  findPoints(nodes: readonly AnyNode[]): ProbedPoint[] {
+    const points: ProbedPoint[] = [];
+    const addPoint = (kind: PointKind, node: AnyNode, { name = '', probeNode = node } = {}): void => {
+      const position = this.findPosition(node);
+      const probe = this.findPosition(probeNode);
+      if (position === undefined || probe?.file !== position.file) return;
+      points.push({ point: [kind, position.line, kind === 'line' ? 0 : position.column, name], probe });
     };
-    const visit = (node: AnyNode, label?: AnyNode): void => {
-      if (isNaming(node)) return;
-      const defined = functionOf(node);
-      if (defined !== undefined) {
-        // The head of a function counts as reached when the function is called, not when it is defined.
-        add('line', node, '', defined.body);
-        add('function', node, this.#nameOf(defined.id ?? labelOf(node) ?? label), defined.body);
-        visit(defined.body);
+    // `parentName` names an anonymous function after its variable or property, as in `const retry = () => …`.
+    const visit = (node: AnyNode, parentName?: AnyNode): void => {
+      if (isKeepNameCall(node)) return;
+      const definition = findFunction(node);
+      if (definition !== undefined) {
+        const name = this.#formatName(definition.id ?? findDeclaredName(node) ?? parentName);
+        // The head of a function counts as reached when the function is called, and not when it is defined.
+        addPoint('line', node, { probeNode: definition.body });
+        addPoint('function', node, { name, probeNode: definition.body });
+        visit(definition.body);
         return;
       }
-      if (CODE.test(node.type)) add('line', node);
-      for (const [name, branch] of branchesOf(node)) if (branch) add('branch', branch, name);
-      for (const child of runningChildrenOf(node)) visit(child, labelOf(node));
+      if (countsAsCode(node)) addPoint('line', node);
+      for (const { name, body } of listBranches(node)) addPoint('branch', body, { name });
+      for (const child of listExecutedChildren(node)) visit(child, findDeclaredName(node));
     };
     for (const node of nodes) visit(node);
-    return found;
+    return points;
   }
 
-  #nameOf(label: AnyNode | undefined): string {
-    if (label === undefined) return '(anonymous)';
-    return this.placeOf(label)?.name ?? this.#text.slice(label.start, label.end).replaceAll(/[\s,"]/g, '');
+  /** Prefers the name in the source map, because esbuild may have renamed the function. */
+  #formatName(nameNode: AnyNode | undefined): string {
+    if (nameNode === undefined) return '(anonymous)';
+    const written = this.#text.slice(nameNode.start, nameNode.end);
+    return this.findPosition(nameNode)?.name ?? written.replaceAll(REMOVED_FROM_NAMES, '');
   }
 }
 
-function readInlineMap(text: string): module.SourceMap {
-  const map = text.slice(text.lastIndexOf('//# sourceMappingURL=')).split(/[,\n]/)[1];
-  return new module.SourceMap(JSON.parse(Buffer.from(map, 'base64').toString()) as SourceMapPayload);
+/** Reads the last comment of the form `sourceMappingURL=data:application/json;base64,<map>`. */
+function readInlineSourceMap(text: string): module.SourceMap {
+  const comment = text.slice(text.lastIndexOf('//# sourceMappingURL='));
+  const [, base64] = comment.split(/[,\n]/);
+  return new module.SourceMap(JSON.parse(Buffer.from(base64, 'base64').toString()) as SourceMapPayload);
 }
 
-/** The node and all nodes in it. */
-export function allIn(node: AnyNode, found: AnyNode[] = []): AnyNode[] {
-  found.push(node);
-  for (const child of childrenOf(node)) allIn(child, found);
-  return found;
+/** The node and all nodes inside it, with each parent before its children. */
+export function allIn(root: AnyNode): AnyNode[] {
+  const nodes: AnyNode[] = [];
+  const visit = (node: AnyNode): void => {
+    nodes.push(node);
+    for (const child of childrenOf(node)) visit(child);
+  };
+  visit(root);
+  return nodes;
 }
 
-/** The names of the variables in a node, without those of properties. */
-function namesIn(node: AnyNode): string[] {
+/** The names of the variables in a node. For `user.name + user[field]`, these are `user`, `user` and `field`. */
+function listVariableNames(node: AnyNode): string[] {
   if (node.type === 'Identifier') return [node.name];
-  const label = 'computed' in node && !node.computed ? ('key' in node ? node.key : node.property) : undefined;
-  return childrenOf(node).flatMap((child) => (child === label ? [] : namesIn(child)));
+  const propertyName = findPropertyName(node);
+  return childrenOf(node).flatMap((child) => (child === propertyName ? [] : listVariableNames(child)));
 }
 
-/** Leaves out the names of fields and caught errors, which are no code of their own. */
-function runningChildrenOf(node: AnyNode): AnyNode[] {
+/** The `name` in `user.name` or `{ name: 1 }`. Undefined for a computed name, and for other nodes. */
+function findPropertyName(node: AnyNode): AnyNode | undefined {
+  if (!('computed' in node) || node.computed) return undefined;
+  return 'key' in node ? node.key : node.property;
+}
+
+function countsAsCode({ type }: AnyNode): boolean {
+  if (type === 'BlockStatement' || type === 'EmptyStatement') return false;
+  return type.endsWith('Statement') || OTHER_CODE_TYPES.includes(type);
+}
+
+/** The node's children without the name of a class field or of a caught error, which are not code that runs. */
+function listExecutedChildren(node: AnyNode): AnyNode[] {
   if (node.type === 'PropertyDefinition') return node.value ? [node.value] : [];
   return node.type === 'CatchClause' ? [node.body] : childrenOf(node);
 }
 
-function functionOf(node: AnyNode): FunctionNode | undefined {
-  const isMethod =
-    node.type === 'MethodDefinition' || (node.type === 'Property' && (node.method || node.kind !== 'init'));
-  const inner = isMethod ? node.value : node;
-  return 'params' in inner ? inner : undefined;
+/** The function that the node is, or that it defines as a method, getter or setter. Undefined for other nodes. */
+function findFunction(node: AnyNode): FunctionNode | undefined {
+  const isObjectMethod = node.type === 'Property' && (node.method || node.kind !== 'init');
+  const candidate = isObjectMethod || node.type === 'MethodDefinition' ? node.value : node;
+  return 'params' in candidate ? candidate : undefined;
 }
 
-/** The name under which a node defines its value. */
-function labelOf(node: AnyNode): AnyNode | undefined {
+/** The name of the variable, property or method that the node declares. Undefined for other nodes. */
+function findDeclaredName(node: AnyNode): AnyNode | undefined {
   if (node.type === 'VariableDeclarator') return node.id;
   return 'key' in node ? node.key : undefined;
 }
 
-/** A statement that esbuild adds for `keepNames`. It maps to the function that it names. */
-function isNaming(node: AnyNode): boolean {
+/** Whether esbuild has added the statement for `keepNames`. It maps to the function's line, but is not its code. */
+function isKeepNameCall(node: AnyNode): boolean {
   if (node.type !== 'ExpressionStatement' || node.expression.type !== 'CallExpression') return false;
-  return node.expression.callee.type === 'Identifier' && /^__name\d*$/.test(node.expression.callee.name);
+  const { callee } = node.expression;
+  return callee.type === 'Identifier' && KEEP_NAME_HELPER.test(callee.name);
 }
 
-/** The branches for which V8 has a counter. It has none for an `else` that is not written. */
-function branchesOf(node: AnyNode): [string, AnyNode | null | undefined][] {
-  if (node.type === 'IfStatement' || node.type === 'ConditionalExpression')
-    return [
-      ['then', node.consequent],
-      ['else', node.alternate],
-    ];
-  if (node.type === 'LogicalExpression') return [[node.operator, node.right]];
-  if (node.type === 'CatchClause') return [['catch', node.body]];
-  return node.type === 'SwitchCase' ? [['case', node]] : [];
+/** The branches of the node for which V8 has a counter. It has none for an `else` that is not written. */
+function listBranches(node: AnyNode): { name: string; body: AnyNode }[] {
+  if (node.type === 'IfStatement' || node.type === 'ConditionalExpression') {
+    const thenBranch = { name: 'then', body: node.consequent };
+    return node.alternate ? [thenBranch, { name: 'else', body: node.alternate }] : [thenBranch];
+  }
+  if (node.type === 'LogicalExpression') return [{ name: node.operator, body: node.right }];
+  if (node.type === 'CatchClause') return [{ name: 'catch', body: node.body }];
+  return node.type === 'SwitchCase' ? [{ name: 'case', body: node }] : [];
 }

@@ -1,25 +1,38 @@
 /**
- * What runs have reached in a node program, as plain data and sums. A search, a suite and `splitbrain merge` add up
- * with the same code. All counts are numbers of runs, so they do not depend on how the runs were spread over processes.
+ * Adds up what many runs have reached in the code under test. It counts two things:
+ *
+ * - *points*, which are the lines, functions and branches of code coverage;
+ * - *assertions*, which are the program's calls of `sometimes` and `always`.
+ *
+ * Tests, searches, suites and `splitbrain merge` all add up with this code. Everything here is plain data, because the
+ * journals of suites store it. All counts are numbers of runs, and not of executions, so they do not depend on how the
+ * runs were spread over processes.
  */
+import { sum } from '../../base/collections.ts';
 import { assertionsIn, isDeclaration } from '../../history/assertions.ts';
 import type { CheckContext } from '../../history/checker.ts';
 
 export const POINT_KINDS = ['line', 'function', 'branch'] as const;
 export type PointKind = (typeof POINT_KINDS)[number];
+export const ASSERTION_KINDS = ['sometimes', 'always'] as const;
 
-/** Code that a run can reach. A tuple, because a journal holds thousands. A whole line has the column 0. */
+const BITS_PER_BYTE = 8;
+
+/**
+ * A piece of code that a run can reach. It is a tuple because a journal holds thousands. A line has the column 0 and an
+ * empty name. A function has its own name, and a branch has a name such as `else`.
+ */
 export type Point = [kind: PointKind, line: number, column: number, name: string];
 
 export interface FilePoints {
-  /** Relative to the working directory, if the file is below it. */
+  /** The path, which is relative to the working directory if the file is below it. */
   readonly file: string;
   readonly points: Point[];
 }
 
 export interface FileCoverage {
   readonly file: string;
-  /** In the order of the file. */
+  /** The points in the order of the file, each with the number of runs that reached it. */
   readonly points: readonly { readonly point: Point; readonly runs: number }[];
 }
 
@@ -33,9 +46,9 @@ export interface Assertion {
   readonly at?: string | undefined;
 }
 
-/** The names of the `sometimes` that were true in a run, and of the `always` that it evaluated. */
+/** The names of the `sometimes` assertions that were true in a run, and of the `always` assertions it evaluated. */
 export interface AssertionsReached extends Record<Assertion['kind'], string[]> {
-  /** The other assertions that the logs of an external system name. Its source is not read. */
+  /** The assertions that an external system has declared in its logs, and that the run has not reached. */
   readonly unreached?: Assertion[] | undefined;
 }
 
@@ -44,108 +57,131 @@ export interface AssertionCount extends Assertion {
   readonly runs: number;
 }
 
-/** Undefined if the logs have no assertion. */
+/** Reads from the nodes' logs which assertions a run has reached. Undefined if the logs mention no assertion. */
 export function assertedIn(logs: CheckContext['logs']): AssertionsReached | undefined {
-  const [sometimes, always] = (['sometimes', 'always'] as const).map((kind) => [
-    ...new Set(assertionsIn(logs, kind).map(({ entry }) => entry.name)),
-  ]);
-  const reached = { sometimes: new Set(sometimes), always: new Set(always) };
-  const declared = Object.values(logs).flatMap((log) => log.filter(isDeclaration));
-  const others = declared.filter(({ kind, name }) => !reached[kind].has(name));
-  const unreached = [
-    ...new Map(others.map(({ kind, name, at }) => [kind + name, { kind, name, at }])).values(),
-  ];
-  if (unreached.length > 0) return { sometimes, always, unreached };
-  return sometimes.length + always.length === 0 ? undefined : { sometimes, always };
+  const collectNames = (kind: Assertion['kind']): Set<string> =>
+    new Set(assertionsIn(logs, kind).map(({ entry }) => entry.name));
+  const names = { sometimes: collectNames('sometimes'), always: collectNames('always') };
+  const unreached = new Map<string, Assertion>();
+  for (const { kind, name, at } of Object.values(logs).flatMap((log) => log.filter(isDeclaration)))
+    if (!names[kind].has(name)) unreached.set(createAssertionKey({ kind, name }), { kind, name, at });
+  const reached = { sometimes: [...names.sometimes], always: [...names.always] };
+  if (unreached.size > 0) return { ...reached, unreached: [...unreached.values()] };
+  return names.sometimes.size + names.always.size === 0 ? undefined : reached;
 }
 
-/** Packs one flag for each point of a program into a text. */
+/** Encodes one flag for each point of a program as base64. The first flag is the lowest bit of the first byte. */
 export function packed(flags: readonly boolean[]): string {
-  const bytes = Buffer.alloc(Math.ceil(flags.length / 8));
-  for (const [at, flag] of flags.entries()) if (flag) bytes[at >> 3] |= 1 << (at & 7);
+  const bytes = Buffer.alloc(Math.ceil(flags.length / BITS_PER_BYTE));
+  for (const [index, flag] of flags.entries())
+    if (flag) bytes[Math.floor(index / BITS_PER_BYTE)] |= 1 << (index % BITS_PER_BYTE);
   return bytes.toString('base64');
 }
 
-/** The part of an outcome, or of a journal's line, that says what its run has reached. */
-export interface RunReach {
+/** The fields of a run's outcome, or of its line in a journal, that say what the run has reached. */
+export interface ReachedByRun {
   readonly valid: boolean | 'unknown';
   readonly asserted?: AssertionsReached | undefined;
-  /** From `packed`. */
+  /** The points that the run has reached, as `packFlags` encodes them. Undefined if coverage was not measured. */
   readonly covered?: string | undefined;
 }
 
 /** Adds up the runs of one program. */
 export class Tally {
-  readonly #points: number[] = [];
-  readonly #names = { sometimes: new Map<string, number>(), always: new Map<string, number>() };
+  /** The number of runs that have reached each point, by the point's index in the program. */
+  readonly #runsByPoint: number[] = [];
+  /** The number of runs that have reached each assertion, by its kind and its name. */
+  readonly #runsByAssertion = { sometimes: new Map<string, number>(), always: new Map<string, number>() };
+  /** The assertions that some run has declared and not reached. The key comes from `createAssertionKey`. */
   readonly #declared = new Map<string, Assertion>();
 
-  see({ valid, asserted, covered = '' }: RunReach): this {
-    for (const [place, byte] of Buffer.from(covered, 'base64').entries())
-      for (let bit = 0; bit < 8; bit++)
-        this.#points[8 * place + bit] = (this.#points.at(8 * place + bit) ?? 0) + ((byte >> bit) & 1);
-    for (const each of asserted?.unreached ?? []) this.#declared.set(each.kind + each.name, each);
-    // A state that only a run without a verdict has reached was not tested.
+  see({ valid, asserted, covered = '' }: ReachedByRun): this {
+    for (const [byteIndex, byte] of Buffer.from(covered, 'base64').entries()) {
+      for (let bit = 0; bit < BITS_PER_BYTE; bit++) {
+        const pointIndex = BITS_PER_BYTE * byteIndex + bit;
+        this.#runsByPoint[pointIndex] = (this.#runsByPoint.at(pointIndex) ?? 0) + ((byte >> bit) & 1);
+      }
+    }
+    for (const assertion of asserted?.unreached ?? [])
+      this.#declared.set(createAssertionKey(assertion), assertion);
+    // A state that only runs with an unknown verdict have reached was not tested.
     if (valid === 'unknown' || asserted === undefined) return this;
-    for (const kind of ['sometimes', 'always'] as const)
-      for (const name of asserted[kind]) this.#names[kind].set(name, (this.#names[kind].get(name) ?? 0) + 1);
+    for (const kind of ASSERTION_KINDS) {
+      const runsByName = this.#runsByAssertion[kind];
+      for (const name of asserted[kind]) runsByName.set(name, (runsByName.get(name) ?? 0) + 1);
+    }
     return this;
   }
 
-  /** The written assertions, those that only logs have shown, and the required `sometimes`. The rarest come first. */
-  assertions(written: readonly Assertion[], required: readonly string[] = []): AssertionCount[] {
-    const declared = [...this.#declared].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each);
-    const logged = (['sometimes', 'always'] as const).flatMap((kind) =>
-      [...this.#names[kind].keys()].sort().map((name) => ({ kind, name })),
+  /**
+   * Every known assertion with its number of runs, the rarest first.
+   *
+   * @param inSource the assertions that a scan of the source has found
+   * @param requiredNames the `sometimes` assertions that the user requires. They are listed even if nothing has them.
+   */
+  assertions(inSource: readonly Assertion[], requiredNames: readonly string[] = []): AssertionCount[] {
+    // Runs end in any order, so what comes from their logs is sorted.
+    const declared = [...this.#declared]
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([, assertion]) => assertion);
+    const reached = ASSERTION_KINDS.flatMap((kind) =>
+      [...this.#runsByAssertion[kind].keys()].sort().map((name) => ({ kind, name })),
     );
-    const asked = required.map((name) => ({ kind: 'sometimes', name }) as const);
-    const all: Assertion[] = [...written, ...declared, ...logged, ...asked];
-    const calls = Map.groupBy(all, ({ kind, name }) => kind + name);
-    return [...calls.values()]
-      .map(([first]) => ({ ...first, runs: this.#names[first.kind].get(first.name) ?? 0 }))
-      .sort((left, right) => left.runs - right.runs);
+    const required = requiredNames.map((name) => ({ kind: 'sometimes', name }) as const);
+    // Of several mentions of an assertion, the first is kept. Those that know the file and line come first.
+    const mentions = Map.groupBy<string, Assertion>(
+      [...inSource, ...declared, ...reached, ...required],
+      createAssertionKey,
+    );
+    return [...mentions.values()]
+      .map(([first]) => ({ ...first, runs: this.#runsByAssertion[first.kind].get(first.name) ?? 0 }))
+      .sort((a, b) => a.runs - b.runs);
   }
 
+  /** Adds the number of runs to each point. `files` must be the points that the runs have measured, in their order. */
   coverage(files: readonly FilePoints[]): FileCoverage[] {
-    let next = 0;
+    let pointIndex = 0;
     return files.map(({ file, points }) => ({
       file,
-      points: points.map((point) => ({ point, runs: this.#points.at(next++) ?? 0 })),
+      points: points.map((point) => ({ point, runs: this.#runsByPoint.at(pointIndex++) ?? 0 })),
     }));
   }
 }
 
-export function keyOf([kind, line, column]: Point): string {
+function createAssertionKey({ kind, name }: Assertion): string {
+  return `${kind} ${name}`;
+}
+
+/** Identifies a point within its file. */
+export function createPointKey([kind, line, column]: Point): string {
   return `${kind} ${line}:${column}`;
 }
 
-export function byPlace(left: Point, right: Point): number {
-  return left[1] - right[1] || left[2] - right[2];
+/** Sorts the points of a file by line and column. */
+export function comparePoints([, lineA, columnA]: Point, [, lineB, columnB]: Point): number {
+  return lineA - lineB || columnA - columnB;
 }
 
-/** Joins the coverage of several programs, which may share files. */
-export function joinCoverage(all: readonly FileCoverage[]): FileCoverage[] {
-  return [...Map.groupBy(all, ({ file }) => file)].map(([file, parts]) => {
-    const alike = Map.groupBy(
-      parts.flatMap(({ points }) => points),
-      ({ point }) => keyOf(point),
-    );
-    const points = [...alike.values()].map((same) => ({
-      point: same[0].point,
-      runs: same.reduce((sum, { runs }) => sum + runs, 0),
+/** Joins the coverage of several programs. If they share a file, the runs of its points are added up. */
+export function joinCoverage(coverages: readonly FileCoverage[]): FileCoverage[] {
+  return [...Map.groupBy(coverages, ({ file }) => file)].map(([file, fileCoverages]) => {
+    const countedPoints = fileCoverages.flatMap(({ points }) => points);
+    const countsByPoint = Map.groupBy(countedPoints, ({ point }) => createPointKey(point));
+    const points = [...countsByPoint.values()].map((counts) => ({
+      point: counts[0].point,
+      runs: sum(counts.map(({ runs }) => runs)),
     }));
-    return { file, points: points.sort((left, right) => byPlace(left.point, right.point)) };
+    return { file, points: points.sort((a, b) => comparePoints(a.point, b.point)) };
   });
 }
 
-/** The required `sometimes` that were never true. */
-export function unmet(counts: readonly AssertionCount[], required: readonly string[]): AssertionCount[] {
-  return counts.filter(
-    ({ kind, name, runs }) => kind === 'sometimes' && runs === 0 && required.includes(name),
-  );
+/** The `sometimes` assertions with one of the required names that were true in no run. */
+export function unmet(counts: readonly AssertionCount[], requiredNames: readonly string[]): AssertionCount[] {
+  const required = counts.filter(({ kind, name }) => kind === 'sometimes' && requiredNames.includes(name));
+  return required.filter(({ runs }) => runs === 0);
 }
 
-/** `"a snapshot arrives in pieces" (follower.ts:80)`. */
+/** An assertion for a message: `"a snapshot arrives in pieces" (follower.ts:80)`. */
 export function assertionWords({ name, at }: Assertion): string {
   return at === undefined ? `"${name}"` : `"${name}" (${at})`;
 }

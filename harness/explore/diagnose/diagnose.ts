@@ -1,6 +1,11 @@
 /**
- * Explains a simulated failure by experiment: shrinks it, tries it without each fault that is left, and finds the event
- * after which nearly all reruns fail. A step that the budget has no time for is left out, and nothing is guessed.
+ * Explains a simulated failure by experiment, for tasks/failure/shrink.ts. It has three stages:
+ *
+ * 1. Shrink the failing run, and prove each remaining fault necessary by a rerun without it (shrink/shrink.ts).
+ * 2. Repeat the shrunk run with an observer, to describe its problem and its faults for the report.
+ * 3. Find the deciding event, after which nearly all reruns fail (certainty.ts).
+ *
+ * The stages share one time budget. A stage for which no time is left is skipped, and its result is never guessed.
  */
 import { HarnessError, ignoreErrors } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
@@ -15,59 +20,72 @@ import { shrink, type Shrunk } from '../shrink/shrink.ts';
 import { unscheduledOf } from '../shrink/troubles.ts';
 import { findCertain } from './certainty.ts';
 
-/** The time that shrinking leaves for the later steps: a share of the budget, but more of a short one. */
-const RESERVE = { share: 0.2, leastMs: 2000, mostShare: 0.45 };
+/** The *reserve* is the time that shrinking leaves for the later stages: a share of the budget, within two bounds. */
+const RESERVE = { share: 0.2, minMs: 2000, shareMax: 0.45 };
+/** The later stages tell little about a run that still has many faults. They then get only a third of the reserve. */
+const MANY_FAULTS_RESERVE_DIVISOR = 3;
+/** If shrinking runs out of time, it may use another sixth of the reserve for the reruns without each fault. */
+const PROOF_RESERVE_DIVISOR = 6;
 /** How long a run may go on after the budget. The runs that describe the result begin late, and are worth a wait. */
-const GRACE = { share: 0.25, leastMs: 15_000 };
+const GRACE = { share: 0.25, minMs: 15_000 };
+
+/** An evaluator rejects with a HarnessError when its time is up. The results of the earlier stages are kept then. */
+const ignoreHarnessError = ignoreErrors(HarnessError);
 
 export interface DiagnoseOptions extends ShrinkOptions {
-  /** Whether the search for the event goes on after the budget. */
+  /** If true, the budget limits only the shrinking, and the later stages take as long as they need. */
   readonly isThorough?: boolean;
 }
 
 export interface Diagnosed extends Shrunk {
+  /** Absent if the shrunk run could not be described, for example because it crashes its process. */
   readonly diagnosis?: Diagnosis;
 }
 
-/** Rejects like `shrink`. */
+/** Shrinks and explains the failure that this scenario shows. Rejects with the errors of `shrink`. */
 export async function diagnose(
   scenario: Scenario,
   failure: Failure,
-  unlimited: Evaluator,
+  baseEvaluator: Evaluator,
   options: DiagnoseOptions,
 ): Promise<Diagnosed> {
   const { budgetMs, signal, now = readRealTime } = options;
-  const deadline = options.isThorough === true ? Infinity : now() + budgetMs;
-  const reserveMs = Math.min(
-    RESERVE.mostShare * budgetMs,
-    Math.max(RESERVE.leastMs, RESERVE.share * budgetMs),
-  );
-  // The later steps tell little about a run with many faults, so such a run is shrunk for longer.
-  const times = {
-    enoughMs: budgetMs - reserveMs,
-    budgetMs: budgetMs - reserveMs / 3,
-    proofMs: reserveMs / 6,
-  };
-  // A run that kills its process has a limit of its own, which must come first.
-  const isLimited = !isFatal(failure.kind) && deadline < Infinity;
-  const evaluator = isLimited
-    ? limitRuns(unlimited, deadline + Math.max(GRACE.leastMs, GRACE.share * budgetMs), now)
-    : unlimited;
-  const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...times });
-  if (isFatal(failure.kind) || signal?.aborted === true) return shrunk;
-  const isOver = (): boolean => signal?.aborted === true || now() > deadline;
-  const found = await examine(shrunk, evaluator, isOver);
-  return { ...shrunk, ...(found && { diagnosis: found }) };
+  const deadlineMs = options.isThorough === true ? Infinity : now() + budgetMs;
+  const graceMs = Math.max(GRACE.minMs, GRACE.share * budgetMs);
+  // A run that crashes or hangs its process is ended by the evaluator's own limit, which must not be preempted.
+  const endsProcess = isFatal(failure.kind);
+  const evaluator =
+    endsProcess || deadlineMs === Infinity
+      ? baseEvaluator
+      : withDeadline(baseEvaluator, deadlineMs + graceMs, now);
+
+  const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...planShrinkTimes(budgetMs) });
+  if (endsProcess || signal?.aborted === true) return shrunk;
+  const isTimeOver = (): boolean => signal?.aborted === true || now() > deadlineMs;
+  const diagnosis = await explainShrunkRun(shrunk, evaluator, isTimeOver);
+  return { ...shrunk, ...(diagnosis && { diagnosis }) };
 }
 
-/** A run that does not end by the deadline rejects with a HarnessError, because a part of it proves nothing. */
-function limitRuns(evaluator: Evaluator, deadline: number, now: Clock): Evaluator {
+/** The limits for shrinking. It stops after `enoughMs` if few faults are left, and otherwise after `budgetMs`. */
+function planShrinkTimes(totalMs: number): Pick<ShrinkOptions, 'enoughMs' | 'budgetMs' | 'proofMs'> {
+  const reserveMs = Math.min(RESERVE.shareMax * totalMs, Math.max(RESERVE.minMs, RESERVE.share * totalMs));
+  return {
+    enoughMs: totalMs - reserveMs,
+    budgetMs: totalMs - reserveMs / MANY_FAULTS_RESERVE_DIVISOR,
+    proofMs: reserveMs / PROOF_RESERVE_DIVISOR,
+  };
+}
+
+/** An evaluator that rejects with a HarnessError if a run does not end by the deadline. Half a run proves nothing. */
+function withDeadline(evaluator: Evaluator, deadlineMs: number, now: Clock): Evaluator {
   return {
     width: evaluator.width,
     async evaluate(scenario, extras) {
-      const realLimitMs = Math.ceil(deadline - now());
-      const outcome = realLimitMs > 0 && (await evaluator.evaluate(scenario, { ...extras, realLimitMs }));
-      if (outcome !== false && outcome.wasCutShort !== true) return outcome;
+      const realLimitMs = Math.ceil(deadlineMs - now());
+      if (realLimitMs > 0) {
+        const outcome = await evaluator.evaluate(scenario, { ...extras, realLimitMs });
+        if (outcome.wasCutShort !== true) return outcome;
+      }
       throw new HarnessError(
         'a run takes longer than the budget; use "splitbrain shrink" with a larger --budget',
       );
@@ -76,23 +94,24 @@ function limitRuns(evaluator: Evaluator, deadline: number, now: Clock): Evaluato
   };
 }
 
-async function examine(
+/** Stages 2 and 3. Undefined if the observed rerun fails to describe the same run. */
+async function explainShrunkRun(
   { scenario, outcome, isProved }: Shrunk,
   evaluator: Evaluator,
-  isOver: () => boolean,
+  isTimeOver: () => boolean,
 ): Promise<Diagnosis | undefined> {
-  const { witnessed, checksum } =
-    (await evaluator.evaluate(scenario, { witness: true }).catch(ignoreHarnessError)) ?? {};
-  // The run differs if the program is not deterministic, or if its `status()` throws or acts.
-  if (witnessed === undefined || checksum !== outcome.checksum) return undefined;
-  const needs = [...witnessed.faults, ...unscheduledOf(scenario).map(({ words }) => ({ words }))];
-  // A failed start is told by its statements, and its futures would take too long.
+  const observed = await evaluator.evaluate(scenario, { witness: true }).catch(ignoreHarnessError);
+  // The checksums differ if the program is not deterministic, or if its `status()` throws or has side effects.
+  if (observed?.witnessed === undefined || observed.checksum !== outcome.checksum) return undefined;
+  const description = observed.witnessed;
+  // Besides its scheduled faults, the run may need settings of the simulator, such as lost messages.
+  const neededSettings = unscheduledOf(scenario).map(({ words }) => ({ words }));
+  const needs = [...description.faults, ...neededSettings];
+  // The database statements already explain a failed start, and reruns of it would take too long.
   const certain =
     outcome.failure?.kind === STARTUP
       ? undefined
-      : await findCertain(scenario, witnessed, evaluator, isOver).catch(ignoreHarnessError);
-  return { ...witnessed.small, ...(isProved === true && { needs }), ...defined({ certain }) };
+      : await findCertain(scenario, description, evaluator, isTimeOver).catch(ignoreHarnessError);
+  // The faults are called necessary only if shrinking has had time to try the run without each of them.
+  return { ...description.small, ...(isProved === true && { needs }), ...defined({ certain }) };
 }
-
-/** A pool that is closed at a deadline rejects with a HarnessError. The steps before keep their results then. */
-const ignoreHarnessError = ignoreErrors(HarnessError);

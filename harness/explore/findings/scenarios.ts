@@ -1,6 +1,11 @@
 /**
- * The changes that a search for many findings makes to its scenarios. Faults are only ever left out, never planned
- * anew, so the rest of a run stays what its seed has picked.
+ * Removes faults from scenarios, for a search that goes on after its first failure (triage.ts). Such a search repeats a
+ * failing run with fewer faults to learn which faults the failure needs. It then avoids those faults in most new runs,
+ * so that one frequent bug does not hide the others. Faults are only ever removed, and never planned anew, so the rest
+ * of a scenario stays what its seed has picked.
+ *
+ * A fault is named `family:kind`, such as `statements:reply`. The name of a family alone, such as `kill`, matches all
+ * of its kinds. *Mild* faults only slow an instance down. They widen races, but never count as the cause of a failure.
  */
 import { createRandom } from '../../base/random.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
@@ -10,74 +15,86 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { withFaults } from '../shrink/simplify/faults.ts';
 import { unscheduledOf } from '../shrink/troubles.ts';
 
-/** The share of runs that avoid a set of faults. The others keep it, because another bug may need it too. */
+/** The share of the runs that avoid a set of faults. The other runs keep the set, since another bug may need it too. */
 const AVOIDED_SHARE = 2 / 3;
 
+/** The name of each fault in the scenario's schedule. */
 export function listPlannedKinds({ faults }: Scenario): string[] {
   return faults.map(({ plan }) => `${plan.family}:${plan.kind}`);
 }
 
 /**
- * What a failure may need of these kinds. Mild delays only widen races, so they are left out. The kinds of a family
- * that cannot be aimed, such as `kill:one` and `kill:leader`, only choose its nodes, so the family stands for them.
+ * The possible causes among the faults of a run, sorted and without duplicates or mild faults. In a family that cannot
+ * be aimed, kinds such as `kill:one` and `kill:leader` only choose the nodes, so the family's name replaces them.
  */
-export function listSuspects(kinds: readonly string[], families: readonly FaultFamily[]): string[] {
-  const suspects = kinds
-    .filter((kind) => !MILD_FAULTS.includes(kind))
-    .map((kind) => {
-      const [family] = kind.split(':', 1);
-      const isListed = families.some(
-        ({ name, aimed, kinds: own }) =>
-          name === family && aimed !== undefined && Object.hasOwn(own, kind.slice(name.length + 1)),
-      );
-      return isListed ? kind : family;
-    });
+export function listSuspects(faultNames: readonly string[], families: readonly FaultFamily[]): string[] {
+  const meaningfulKinds = new Set(
+    families
+      .filter(({ aimed }) => aimed !== undefined)
+      .flatMap(({ name, kinds }) => Object.keys(kinds).map((kind) => `${name}:${kind}`)),
+  );
+  const suspects = faultNames
+    .filter((name) => !MILD_FAULTS.includes(name))
+    .map((name) => (meaningfulKinds.has(name) ? name : name.split(':', 1)[0]));
   return [...new Set(suspects)].sort();
 }
 
-function filterFaults(scenario: Scenario, keeps: (kind: string) => boolean): Scenario {
-  const kinds = listPlannedKinds(scenario);
-  const kept = scenario.faults.filter((_, at) => keeps(kinds[at]));
-  return kept.length === kinds.length ? scenario : withFaults(scenario, kept);
-}
-
-const isAmong = (kind: string, needs: readonly string[]): boolean =>
-  needs.some((need) => hasFaults([kind], [need]));
-
-/** The scenario with only these faults, and its mild ones. */
-export function keepFaults(scenario: Scenario, needs: readonly string[]): Scenario {
-  return filterFaults(scenario, (kind) => MILD_FAULTS.includes(kind) || isAmong(kind, needs));
-}
-
-/** The scenario without anything that a user would call a fault. The same object if it has nothing of that sort. */
-export function calmDown(scenario: Scenario): Scenario {
-  const trouble = unscheduledOf(scenario).at(0);
-  if (trouble !== undefined) return calmDown(trouble.without);
-  return keepFaults(scenario.progressLimitMs > 0 ? { ...scenario, progressLimitMs: 0 } : scenario, []);
+/** Keeps only the named faults and the mild faults. Returns the same object if that removes nothing. */
+export function keepFaults(scenario: Scenario, keptNames: readonly string[]): Scenario {
+  return filterFaults(scenario, (name) => MILD_FAULTS.includes(name) || matchesAny(name, keptNames));
 }
 
 /**
- * Mostly leaves out half of each set of faults, which keeps its failure away and spares the other half. Each set is
- * decided by itself, so that some runs have one and not the others. The same object if nothing is left out.
+ * Removes everything that a user would call a fault: the scheduled faults except for mild faults, settings of the
+ * simulator such as lost messages, and the progress check, which takes nodes away. Returns the same object if the
+ * scenario has none of these.
  */
-export function avoidFaults(scenario: Scenario, triggers: Triggers): Scenario {
-  const planned = listPlannedKinds(scenario);
-  const avoided = triggers
-    .filter((needs) => hasFaults(planned, needs))
-    .flatMap((needs) => {
-      const random = createRandom(scenario.seed).fork(`avoid ${needs.join()}`);
-      return random.chance(AVOIDED_SHARE) ? random.shuffle(needs).slice(0, Math.ceil(needs.length / 2)) : [];
-    });
-  return filterFaults(scenario, (kind) => !isAmong(kind, avoided));
+export function calmDown(scenario: Scenario): Scenario {
+  const faultySetting = unscheduledOf(scenario).at(0);
+  if (faultySetting !== undefined) return calmDown(faultySetting.without);
+  const withoutProgressCheck = scenario.progressLimitMs > 0 ? { ...scenario, progressLimitMs: 0 } : scenario;
+  return keepFaults(withoutProgressCheck, []);
 }
 
-/** The scenario that goes past these known failures, and mostly avoids the faults in their names. */
+/**
+ * Usually keeps the scenario from triggering failures that are already known. Each entry of `triggers` is a set of
+ * faults that together cause a failure. Removing a random half of the set prevents that failure, and still tests the
+ * other half. Chance decides for each set separately. Returns the same object if nothing is removed.
+ */
+export function avoidFaults(scenario: Scenario, triggers: Triggers): Scenario {
+  const plannedNames = listPlannedKinds(scenario);
+  const avoidedNames = triggers
+    .filter((trigger) => hasFaults(plannedNames, trigger))
+    .flatMap((trigger) => {
+      const random = createRandom(scenario.seed).fork(`avoid ${trigger.join()}`);
+      if (!random.chance(AVOIDED_SHARE)) return [];
+      return random.shuffle(trigger).slice(0, Math.ceil(trigger.length / 2));
+    });
+  return filterFaults(scenario, (name) => !matchesAny(name, avoidedNames));
+}
+
+/**
+ * Tells the run which failures the user already knows, so that it goes on past them. If such a name ends in faults, as
+ * in `… under kill and pause`, those faults are usually avoided.
+ */
 export function withKnown(scenario: Scenario, known: readonly string[]): Scenario {
   const triggers = known.flatMap((name) => parseName(name, 'user').triggers ?? []);
   return avoidFaults({ ...scenario, known }, triggers);
 }
 
-/** The run of an application that stops at no violation, and restarts an instance that has crashed. */
+/** Makes the run go on after a violation, and restart any instance of an application that has crashed. */
 export function keepGoing({ failFast: _failFast, ...scenario }: Scenario): Scenario {
   return { ...scenario, keepsGoing: true };
+}
+
+/** Returns the same object if all faults are kept. Callers rely on that to tell whether anything was removed. */
+function filterFaults(scenario: Scenario, shouldKeep: (faultName: string) => boolean): Scenario {
+  const names = listPlannedKinds(scenario);
+  const kept = scenario.faults.filter((_, index) => shouldKeep(names[index]));
+  return kept.length === names.length ? scenario : withFaults(scenario, kept);
+}
+
+/** Whether the list has the fault's name or the name of its family. */
+function matchesAny(faultName: string, names: readonly string[]): boolean {
+  return names.some((name) => hasFaults([faultName], [name]));
 }

@@ -1,12 +1,13 @@
 /**
- * The neighbours of a kept failure: runs that are like it, with other timing. Shrinking leaves a run in which each step
- * comes at the last possible moment, so a fix, or any change of speed, makes the steps miss each other. A neighbour
- * gives the same bug another chance:
+ * Makes the *neighbours* of a regression, for regression.ts and suites. A regression is a failing scenario that the
+ * user keeps to see that its bug stays fixed, and a neighbour is a similar scenario with other timing.
+ *
+ * Shrinking leaves a run in which each action comes at the last possible moment. Any change in the system's speed makes
+ * the actions miss each other, so the run can pass although the bug is still there. A neighbour gives the same bug
+ * another chance, in one of two ways:
  *
  * - `retime` keeps the operations and faults, and stretches and shifts their times.
- * - `underLoad` repeats the faults while the workload generates operations, so that some are always in flight.
- *
- * Only the kept run itself must replay exactly, so the faults of its neighbours reach as far as new ones do.
+ * - `repeatUnderLoad` repeats the faults while the workload generates operations, so that some are always in flight.
  */
 import { isJsonObject } from '../../base/json.ts';
 import { type Random, createRandom, logBetween } from '../../base/random.ts';
@@ -16,101 +17,139 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
 import { mapTimes } from '../shrink/simplify/times.ts';
 
-/** All neighbours together simulate about this long, which takes a few seconds. */
-const TOTAL_MS = 120_000;
-const COUNT = { least: 6, most: 24 };
-/** The least time for which clients work under load. Stretching makes no run much longer than this, or than it was. */
-const LOAD_MS = 5000;
-/** One neighbour in this many runs under load. */
-const LOAD_EVERY = 2;
-const RATE = { low: 20, high: 150 };
-/** Workloads reserve up to three clients for roles. */
-const CLIENTS = [3, 5, 10];
-/** The pause before the faults come again, in which the system recovers. */
-const PAUSE_MS = { low: 200, high: 2000 };
+/** The number of neighbours aims at this much simulated time in total, which takes a few real seconds. */
+const TOTAL_SIMULATED_MS = 120_000;
+/** With the least number, each variation in `EVERY_NTH` occurs at least once. */
+const NEIGHBOUR_COUNT = { min: 6, max: 24 };
 
-/** One neighbour in this many has no two faults at once. Otherwise a fault that another masks would never occur. */
-const APART = { every: 6, gapMs: 100, longestMs: 1000 };
+/** Every n-th neighbour has this variation. */
+const EVERY_NTH = {
+  underLoad: 2,
+  /** A plain power loss replaces each fault that may never occur once the bug is fixed. */
+  plainPowerLoss: 3,
+  /** No two faults overlap. Otherwise a fault that another fault masks would never take effect. */
+  separatedFaults: 6,
+};
 
-/** In one neighbour in this many, a plain power failure stands in for a fault that needs the bug. */
-const STAND_IN_EVERY = 3;
+const SEPARATED_FAULTS = { gapMs: 100, durationMsMax: 1000 };
+
+const LOAD = {
+  /** The faults are repeated until the run is at least this long. */
+  durationMs: 5000,
+  /** Operations per second. */
+  rate: { low: 20, high: 150 },
+  /** There are at least three clients, because a workload may reserve that many for roles. */
+  clientCounts: [3, 5, 10],
+  /** The pause before each repetition of the faults, in which the system recovers. */
+  pauseMs: { low: 200, high: 2000 },
+};
+
+/** The ranges for retiming. They reach from barely different to far apart, since a bug's window may have any size. */
+const RETIMING = {
+  /** The factors for a slight stretch of all times. */
+  slightStretch: [0.8, 1.3],
+  /** A large stretch makes the run up to `LOAD.durationMs` long, but its highest factor stays within these bounds. */
+  largestStretch: { min: 1.5, max: 100 },
+  /** The delay of everything. */
+  shiftMs: { low: 5, high: 1500 },
+  /** The delay of the faults against the operations. */
+  faultLagMs: { low: 1, high: 100 },
+} as const;
+
+/** A constant delay is replaced by a uniform delay between these multiples of it. */
+const DELAY_SPREAD = { low: 1 / 4, high: 2 };
 
 /** Whether a fix may remove the moment for which the fault waits, so that the fault never occurs again. */
-export function needsTheBug({ family, kind }: ScheduledFault['plan']): boolean {
+export function mayVanishWithFix({ family, kind }: ScheduledFault['plan']): boolean {
   return family === 'power' && kind === 'before-sync';
 }
 
-/** Depends on the scenario alone, so that shards agree on it, and a slow machine tests as much as a fast one. */
+/** Depends on the scenario alone, so that shards agree on it, and a slow machine tests as much as a fast machine. */
 export function countNeighbours({ timeLimitMs }: Scenario): number {
-  return Math.min(COUNT.most, Math.max(COUNT.least, Math.round(TOTAL_MS / timeLimitMs)));
+  const affordable = Math.round(TOTAL_SIMULATED_MS / timeLimitMs);
+  return Math.min(NEIGHBOUR_COUNT.max, Math.max(NEIGHBOUR_COUNT.min, affordable));
 }
 
 /** The neighbour with this number, from 1. It is the same in every suite, so a regression does not fail by chance. */
 export function makeNeighbour(scenario: Scenario, number: number): Scenario {
+  const hasVariation = (variation: keyof typeof EVERY_NTH): boolean => number % EVERY_NTH[variation] === 0;
   const seed = `${scenario.seed}-${number}`;
   const random = createRandom(seed).fork('neighbour');
   const settings = varySettings(scenario.settings, random);
   const faults = scenario.faults.map((fault) =>
-    needsTheBug(fault.plan) && number % STAND_IN_EVERY === 0
+    mayVanishWithFix(fault.plan) && hasVariation('plainPowerLoss')
       ? { ...fault, plan: { family: 'power', kind: 'all', parameters: scenario.nodes } }
-      : widenFault(fault),
+      : widenCommitFault(fault),
   );
   // Shrinking may have removed the final operations, without which a fixed system gives some checks nothing to judge.
   const base = { ...scenario, seed, settings, faults, final: true };
-  // Steps time themselves, and their planned times only give their order.
+  // A run in steps chooses its own times. Its planned times only give the order of the faults.
   if (scenario.steps !== undefined) return base;
-  const ordered = number % APART.every === 0 ? separateFaults(base) : base;
-  const needsClients = scenario.operations?.length !== 0;
-  return needsClients && number % LOAD_EVERY === 0 ? underLoad(ordered, random) : retime(ordered, random);
+  const arranged = hasVariation('separatedFaults') ? separateFaults(base) : base;
+  // A failure that needs no operation at all gains nothing from load.
+  const needsOperations = scenario.operations?.length !== 0;
+  return needsOperations && hasVariation('underLoad')
+    ? repeatUnderLoad(arranged, random)
+    : retime(arranged, random);
 }
 
 /**
- * Older repros lose only the replies to certain writes. If their write has since moved into a CTE or a function, other
- * writes would confirm the fault, and the bug would not get its chance.
+ * Lets a fault that loses the replies to commits also hit statements that only may have written (`doubtful`), as newly
+ * planned faults do. Older repros lack that flag. If their write has since moved into a CTE or a function, the fault
+ * would hit only other writes, and the bug would not get its chance.
  */
-function widenFault(fault: ScheduledFault): ScheduledFault {
+function widenCommitFault(fault: ScheduledFault): ScheduledFault {
   const { family, kind, parameters } = fault.plan;
-  if (family !== 'statements' || kind !== 'commit' || !isJsonObject(parameters)) return fault;
+  const isCommitFault = family === 'statements' && kind === 'commit';
+  if (!isCommitFault || !isJsonObject(parameters)) return fault;
   return { ...fault, plan: { ...fault.plan, parameters: { ...parameters, doubtful: true } } };
 }
 
+/** Shortens and postpones the faults so that they come one after another. */
 function separateFaults(scenario: Scenario): Scenario {
-  let freeMs = 0;
+  let nextStartMs = 0;
   const faults = scenario.faults
     .toSorted((a, b) => a.start - b.start)
     .map((fault) => {
-      const start = Math.max(fault.start, freeMs);
-      const end = start + Math.min(fault.end - fault.start, APART.longestMs);
-      freeMs = end + APART.gapMs;
+      const start = Math.max(fault.start, nextStartMs);
+      const end = start + Math.min(fault.end - fault.start, SEPARATED_FAULTS.durationMsMax);
+      nextStartMs = end + SEPARATED_FAULTS.gapMs;
       return { ...fault, start, end, keepsLength: true };
     });
-  return { ...scenario, faults, timeLimitMs: Math.max(scenario.timeLimitMs, freeMs) };
+  return { ...scenario, faults, timeLimitMs: Math.max(scenario.timeLimitMs, nextStartMs) };
 }
 
-/** Shrinking makes delays constant, and then no message overtakes another. */
+/**
+ * Shrinking makes the simulator's delays constant, and then no message overtakes another. So a neighbour either keeps
+ * the delays, spreads them, or returns to the defaults.
+ */
 function varySettings(settings: SimSettings, random: Random): SimSettings {
-  const { latencyMs, readMs, syncMs, bootMs, timerLatenessMs } = DEFAULT_SETTINGS;
-  const spread = (name: 'latencyMs' | 'syncMs'): Partial<SimSettings> => {
+  const spreadIfConstant = (name: 'latencyMs' | 'syncMs'): Partial<SimSettings> => {
     const delay = settings[name];
-    return 'constant' in delay ? { [name]: { uniform: [delay.constant / 4, 2 * delay.constant] } } : {};
+    if (!('constant' in delay)) return {};
+    return { [name]: { uniform: [DELAY_SPREAD.low * delay.constant, DELAY_SPREAD.high * delay.constant] } };
   };
-  return {
-    ...settings,
-    ...random.pick([
-      {},
-      { ...spread('latencyMs'), ...spread('syncMs') },
-      { latencyMs, readMs, syncMs, bootMs, timerLatenessMs },
-    ]),
-  };
+  const spreadDelays = { ...spreadIfConstant('latencyMs'), ...spreadIfConstant('syncMs') };
+  const { latencyMs, readMs, syncMs, bootMs, timerLatenessMs } = DEFAULT_SETTINGS;
+  const defaultDelays = { latencyMs, readMs, syncMs, bootMs, timerLatenessMs };
+  return { ...settings, ...random.pick([{}, spreadDelays, defaultDelays]) };
 }
 
 function retime(scenario: Scenario, random: Random): Scenario {
-  const most = Math.max(1.5, Math.min(100, LOAD_MS / scenario.timeLimitMs));
-  const stretch = random.pick([1, random.between(0.8, 1.3), logBetween(random, { low: 1, high: most })]);
-  const shiftMs = random.pick([0, logBetween(random, { low: 5, high: 1500 })]);
+  const { slightStretch, largestStretch } = RETIMING;
+  const stretchMax = Math.max(
+    largestStretch.min,
+    Math.min(largestStretch.max, LOAD.durationMs / scenario.timeLimitMs),
+  );
+  const stretch = random.pick([
+    1,
+    random.between(...slightStretch),
+    logBetween(random, { low: 1, high: stretchMax }),
+  ]);
+  const shiftMs = random.pick([0, logBetween(random, RETIMING.shiftMs)]);
   const moved = mapTimes(scenario, (ms) => shiftMs + ms * stretch);
   // Stretching does not separate a fault from an operation that begins at the same time.
-  const lagMs = random.pick([0, logBetween(random, { low: 1, high: 100 })]);
+  const lagMs = random.pick([0, logBetween(random, RETIMING.faultLagMs)]);
   return {
     ...moved,
     faults: moved.faults.map((fault) => ({ ...fault, start: fault.start + lagMs, end: fault.end + lagMs })),
@@ -118,22 +157,25 @@ function retime(scenario: Scenario, random: Random): Scenario {
   };
 }
 
-function underLoad({ operations: _listed, ...scenario }: Scenario, random: Random): Scenario {
-  const rounds: Scenario[] = [];
+/** Drops the listed operations, so that the workload generates its own, and chains retimed copies of the faults. */
+function repeatUnderLoad({ operations: _operations, ...scenario }: Scenario, random: Random): Scenario {
+  const repetitions: Scenario[] = [];
   let timeLimitMs = 0;
   do {
-    const startMs = timeLimitMs + logBetween(random, PAUSE_MS);
-    const round = mapTimes(retime(scenario, random), (ms) => startMs + ms);
-    rounds.push(round);
-    timeLimitMs = Math.ceil(round.timeLimitMs);
-  } while (timeLimitMs < LOAD_MS);
+    const startMs = timeLimitMs + logBetween(random, LOAD.pauseMs);
+    const repetition = mapTimes(retime(scenario, random), (ms) => startMs + ms);
+    repetitions.push(repetition);
+    timeLimitMs = Math.ceil(repetition.timeLimitMs);
+  } while (timeLimitMs < LOAD.durationMs);
+  const lastRepetition = repetitions[repetitions.length - 1];
   return {
+    // This is only a default. If the scenario has its own limit, the next line replaces it.
     recoveryLimitMs: defaultRecoveryMs(scenario.operationTimeoutMs),
-    ...rounds[rounds.length - 1],
+    ...lastRepetition,
     ...(scenario.habits && { habits: { ...scenario.habits, untilMs: timeLimitMs } }),
-    concurrency: Math.max(scenario.concurrency, random.pick(CLIENTS)),
-    rate: scenario.rate ?? Math.round(logBetween(random, RATE)),
+    concurrency: Math.max(scenario.concurrency, random.pick(LOAD.clientCounts)),
+    rate: scenario.rate ?? Math.round(logBetween(random, LOAD.rate)),
     timeLimitMs,
-    faults: rounds.flatMap(({ faults }) => faults).map((fault, id) => ({ ...fault, id })),
+    faults: repetitions.flatMap(({ faults }) => faults).map((fault, id) => ({ ...fault, id })),
   };
 }

@@ -1,7 +1,11 @@
 /**
- * What a kept failure must show before its bug counts as fixed, for suites and for `assertMended`. It is replayed, and
- * then its neighbours run (neighbours.ts). None may fail. They are too short to earn a pass each, so together they must
- * show that the bug had its chance: its faults occurred, its operations succeeded, and its check passed.
+ * Decides whether the bug of a *regression* is fixed, for suites and for `assertMended`. A regression is a failing run
+ * that the user keeps as a `repro.json`. It is replayed, and then its *neighbours* run, which are similar runs with
+ * other timing (neighbours.ts). None of these runs may fail.
+ *
+ * That alone is not enough, because a run that tests nothing does not fail either. So the runs together must show that
+ * the bug had its chance: its faults occurred, its operations succeeded, and the check that had failed passed. Each of
+ * these is a *requirement*, a string such as `fault kill:leader` or `check durability` (run/checks/requirements.ts).
  */
 import { capitalized } from '../../base/words.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
@@ -20,56 +24,84 @@ import type { Repro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Evaluator, Outcome } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/pool.ts';
-import { countNeighbours, makeNeighbour, needsTheBug } from './neighbours.ts';
+import { countNeighbours, makeNeighbour, mayVanishWithFix } from './neighbours.ts';
 
 export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & {
   readonly failure?: Repro['failure'] | undefined;
 };
 
+/** The advice for a regression whose runs do not meet its requirements. */
 export const REGRESSION_REMEDY =
   'if the system was changed on purpose, change the faults in the file or add operations';
 
-/** These checks leave no result in a run that gives them no cause. */
+/** These checks may be missing from the results of a run that passes, so a regression cannot require them. */
 const SILENT_CHECKS = [RECOVERY, ASSERTIONS, UNCAUGHT, STARTUP];
-/** Every released repro names an invariant of its target in these words, and not all of them have `kept`. */
+/**
+ * Captures the name in a summary such as `The invariant "no negative stock" is violated`. The summary is the only place
+ * where all released versions of `repro.json` name the invariant.
+ */
 const VIOLATED_INVARIANT = /^The (?:nodes violated the )?invariant "(.*?)" (?:is violated|after \d)/s;
 
-export function regressionRequirements({ scenario, failure, shrunk, kept }: Regression): Requirement[] {
-  // Only finished shrinking proves that each fault is needed. Of a longer list, some may never have occurred.
-  const isExact = shrunk?.finished === true || kept?.met !== undefined;
-  const occurred = shrunk?.faults.map((words) => words.split(':', 1)[0]);
-  const faults = scenario.faults
-    .filter(({ plan }) => occurred?.includes(plan.family) !== false)
-    .flatMap(({ plan }) =>
-      isExact && !needsTheBug(plan) ? metByPlan(plan).slice(-1) : `fault ${plan.family}`,
-    );
+/** What the replay and the neighbours must show together. */
+export function regressionRequirements(regression: Regression): Requirement[] {
+  const { scenario, failure, kept } = regression;
   const operations = (scenario.operations ?? []).map(({ f }) => `operation ${f}`);
-  const steps = [...new Set([...faults, ...operations])].filter((one) => kept?.met?.includes(one) !== false);
-  const invariant = VIOLATED_INVARIANT.exec(failure?.summary ?? '')?.[1];
-  if (invariant !== undefined) return [`invariant ${invariant}`, ...steps];
-  const isSilent = failure === undefined || isFatal(failure.kind) || SILENT_CHECKS.includes(failure.kind);
-  return isSilent ? steps : [`check ${failure.kind}`, ...steps];
+  const planned = new Set([...listFaultRequirements(regression), ...operations]);
+  // If the file records what the failing run itself met, nothing more is required.
+  const actions = [...planned].filter((requirement) => kept?.met?.includes(requirement) ?? true);
+  return [...listCheckRequirements(failure), ...actions];
 }
 
-/** A run of a regression counts if it tests what had failed, and under a fault if the bug needs one. */
+function listFaultRequirements({ scenario, shrunk, kept }: Regression): Requirement[] {
+  // Finished shrinking proves each fault necessary, and `kept.met` tells which faults occurred. Without either, some
+  // planned faults may never have occurred, so any fault of the same type will do.
+  const areFaultsExact = shrunk?.finished === true || kept?.met !== undefined;
+  // `shrunk.faults` describes the faults that occurred, each beginning with its type and a colon.
+  const occurredTypes = shrunk?.faults.map((description) => description.split(':', 1)[0]);
+  return scenario.faults
+    .filter(({ plan }) => occurredTypes?.includes(plan.family) ?? true)
+    .flatMap(({ plan }) => {
+      if (!areFaultsExact || mayVanishWithFix(plan)) return [`fault ${plan.family}`];
+      // The last requirement that a fault meets is the most specific: it has the kind and the aim.
+      return metByPlan(plan).slice(-1);
+    });
+}
+
+/** The invariant or the check that must pass. Empty if the failure has no check that could report a pass. */
+function listCheckRequirements(failure: Regression['failure']): Requirement[] {
+  if (failure === undefined) return [];
+  const invariant = VIOLATED_INVARIANT.exec(failure.summary)?.[1];
+  if (invariant !== undefined) return [`invariant ${invariant}`];
+  const cannotReportPass = isFatal(failure.kind) || SILENT_CHECKS.includes(failure.kind);
+  return cannotReportPass ? [] : [`check ${failure.kind}`];
+}
+
+/**
+ * What a single run must meet before it counts towards the requirements: it passed the check that had failed, and it
+ * had some fault if the bug needs a fault.
+ */
 export function regressionPreconditions(requirements: readonly Requirement[]): Requirement[] {
-  const guards = requirements.filter((one) => /^(?:check|invariant) /.test(one));
-  return requirements.some(isFault) ? [...guards, ANY_FAULT] : guards;
+  const checks = requirements.filter(
+    (requirement) => requirement.startsWith('check ') || requirement.startsWith('invariant '),
+  );
+  return requirements.some(isFault) ? [...checks, ANY_FAULT] : checks;
 }
 
 export interface NotFixed {
+  /** The reason, for the user. */
   readonly why: string;
-  /** The run that failed, or that the harness could not make. */
+  /** The run that failed, or that the harness could not make. Absent if the runs only tested too little. */
   readonly run?: { readonly scenario: Scenario; readonly outcome: Outcome };
 }
 
-/** Runs a regression up to its first failure. Undefined if the runs show that its bug is fixed. */
+/** Runs the replay and the neighbours, up to the first failure. Undefined if they show that the bug is fixed. */
 export async function runRegression(
   regression: Regression,
   evaluator: Evaluator,
 ): Promise<NotFixed | undefined> {
   const requirements = regressionRequirements(regression);
   const checklist = new Checklist(requirements, regressionPreconditions(requirements));
+  // Number 0 is the replay, and the neighbours count from 1.
   for (let number = 0; number <= countNeighbours(regression.scenario); number++) {
     const scenario = number === 0 ? regression.scenario : makeNeighbour(regression.scenario, number);
     const outcome = await evaluator.evaluate(scenario);
@@ -84,7 +116,6 @@ export async function runRegression(
     checklist.add(outcome.shown);
   }
   const { missing } = checklist;
-  return missing.length === 0
-    ? undefined
-    : { why: `${capitalized(describeMissing(missing, REGRESSION_REMEDY))}.` };
+  if (missing.length === 0) return undefined;
+  return { why: `${capitalized(describeMissing(missing, REGRESSION_REMEDY))}.` };
 }

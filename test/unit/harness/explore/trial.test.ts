@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { Testbed } from '../../../../harness/run/testbed.ts';
-import { createTrial, type TrialOptions, type TrialResult } from '../../../../harness/explore/trial.ts';
+import { createTrial, type MeasurementOptions, type TrialResult } from '../../../../harness/explore/trial.ts';
 import { servedShare } from '../../../../harness/history/availability.ts';
 import { nodeNames } from '../../../../harness/run/cluster-nodes.ts';
 import { bitFlip, clients, kill, partition } from '../../../../nemesis/index.ts';
@@ -11,7 +11,7 @@ import { createRandom } from '../../../../harness/base/random.ts';
 
 const GOSSIP = fileURLToPath(new URL('../../../fixtures/targets/gossip-target.ts', import.meta.url));
 
-describe('a trial', () => {
+describe('a measurement', () => {
   let raft: Testbed;
   let gossip: Testbed;
 
@@ -20,7 +20,7 @@ describe('a trial', () => {
     gossip = await findTestbed(GOSSIP);
   });
 
-  const measured = async (testbed: Testbed, fault?: TrialOptions['fault']): Promise<TrialResult> => {
+  const measured = async (testbed: Testbed, fault?: MeasurementOptions['fault']): Promise<TrialResult> => {
     const { name, workloads } = testbed.target;
     const scenario = createTrial({
       target: name,

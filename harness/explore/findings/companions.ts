@@ -1,0 +1,73 @@
+/**
+ * Shortens the list of a search's findings for triage.ts, by joining failures that have different names. One bug often
+ * makes one check report several kinds of problem. For example, a lost update gives several kinds of dependency cycle.
+ *
+ * A failure is a *companion* of a more frequent failure of the same check if it mostly occurs in the same runs, and is
+ * not proved to need other faults. A companion gets no entry of its own. Its name goes into the field `also` of the
+ * more frequent finding.
+ */
+import { INVARIANTS } from '../../history/external/background.ts';
+import { formatFailure } from '../../history/findings/key.ts';
+import type { FindingWithSeeds } from './failure-record.ts';
+import { hasErrorOrigin } from './join.ts';
+
+/**
+ * The kinds of problem of these checks only describe how their single rule was broken. In other checks, each kind is a
+ * separate rule, and a run on a real cluster is so long that two bugs often break two rules in it.
+ */
+const SINGLE_RULE_CHECKS = ['isolation', 'linearizable'];
+/** At least this share of a companion's runs must also show the more frequent failure. */
+const SHARED_RUNS_MIN = 1 / 2;
+
+interface FoldOptions {
+  /** Whether the runs were on real clusters. */
+  readonly isReal: boolean;
+}
+
+/** The findings that are not companions, each with the names and the runs of its companions. */
+export function foldCompanions(
+  findings: readonly FindingWithSeeds[],
+  options: FoldOptions,
+): FindingWithSeeds[] {
+  const mainFindings: FindingWithSeeds[] = [];
+  for (const finding of findings.toSorted((a, b) => b.runs - a.runs)) {
+    const mainIndex = mainFindings.findIndex(
+      (main) => mayBeCompanion(finding, options) && accompanies(finding, main),
+    );
+    if (mainIndex < 0) mainFindings.push(finding);
+    else mainFindings[mainIndex] = addCompanion(mainFindings[mainIndex], finding);
+  }
+  return mainFindings;
+}
+
+function mayBeCompanion({ key }: FindingWithSeeds, { isReal }: FoldOptions): boolean {
+  // Each invariant of an application is a check of its own, and each error message or place is a bug of its own.
+  if (key.check === INVARIANTS || hasErrorOrigin(key)) return false;
+  return !isReal || SINGLE_RULE_CHECKS.includes(key.check);
+}
+
+function accompanies(finding: FindingWithSeeds, main: FindingWithSeeds): boolean {
+  if (finding.key.check !== main.key.check) return false;
+  // join.ts decides about failures with the same name.
+  if (formatFailure(finding.key) === formatFailure(main.key)) return false;
+  if (isProvedToNeedOtherFaults(finding, main)) return false;
+  const sharedRuns = [...finding.seeds].filter((seed) => main.seeds.has(seed)).length;
+  return sharedRuns >= SHARED_RUNS_MIN * finding.runs;
+}
+
+function isProvedToNeedOtherFaults(finding: FindingWithSeeds, main: FindingWithSeeds): boolean {
+  if (!finding.isProved || finding.needs.join() === main.needs.join()) return false;
+  // A failure without faults differs from a failure that has always had some, even if those are not proved necessary.
+  return main.isProved || finding.needs.length === 0;
+}
+
+function addCompanion(main: FindingWithSeeds, companion: FindingWithSeeds): FindingWithSeeds {
+  const seeds = new Set([...main.seeds, ...companion.seeds]);
+  return {
+    ...main,
+    also: [...new Set([...(main.also ?? []), formatFailure(companion.key)])],
+    afterMs: Math.min(main.afterMs, companion.afterMs),
+    seeds,
+    runs: seeds.size,
+  };
+}
