@@ -3,7 +3,7 @@
  *
  * 1. Shrink the failing run, and prove each remaining fault necessary by a rerun without it (shrink/shrink.ts).
  * 2. Repeat the shrunk run with an observer, to describe its problem and its faults for the report.
- * 3. Find the deciding event, after which nearly all reruns fail (certainty.ts).
+ * 3. Find the deciding event, after which nearly all reruns fail (deciding-event.ts).
  *
  * The stages share one time budget. A stage for which no time is left is skipped, and its result is never guessed.
  */
