@@ -38,7 +38,7 @@ export interface ExploreRequest {
    */
   readonly caughtBy?: string | undefined;
   /** The search gives up if the harness itself fails in this many runs from the start. Default: 10. */
-  readonly hopeless?: number;
+  readonly harnessFailuresMax?: number;
   /** The program whose code coverage is measured in each run, if any. */
   readonly counted?: Extras['counted'];
   readonly signal: AbortSignal;
@@ -294,7 +294,7 @@ export class Explorer {
   }
 
   #isHarnessBroken(): boolean {
-    const limit = this.#request.hopeless ?? HARNESS_FAILURES_TO_GIVE_UP;
+    const limit = this.#request.harnessFailuresMax ?? HARNESS_FAILURES_TO_GIVE_UP;
     return this.#countedRuns === limit && this.#unknownRuns.state.harnessFailures === limit;
   }
 

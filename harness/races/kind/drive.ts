@@ -33,7 +33,7 @@ import { createEmptyOutcome, type DriveOutcome } from '../../run/drive/request.t
 import type { Driver, StartedRun } from '../../run/run.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
-import type { RaceSearch } from '../search/context.ts';
+import type { RaceSearchOptions } from '../search/context.ts';
 import { races } from './checker.ts';
 import { listUntestedReasons, writeRaceRepro } from './repro.ts';
 import { listDataInvariants } from '../../run/target/target.ts';
@@ -98,7 +98,7 @@ async function driveRaces(
 
 /** Runs the search, and adds its report to the history. If the search throws, its findings so far are still added. */
 async function searchAndRecord(
-  searchRaces: (options: RaceSearch) => Promise<RaceReport>,
+  searchRaces: (options: RaceSearchOptions) => Promise<RaceReport>,
   { run, cluster, addEntry, say, begunMs }: SearchRequest,
 ): Promise<void> {
   const settings = readRaceSettings(run.plan);

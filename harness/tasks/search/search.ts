@@ -24,7 +24,7 @@ import { RealRuns, listMissing } from './real.ts';
 import { buildReport, summarizeProgress } from './report.ts';
 
 /** A real cluster that does not start takes a minute to say so. */
-const REAL_HOPELESS = 2;
+const REAL_HARNESS_FAILURES_MAX = 2;
 
 interface SearchResult {
   readonly report: ExplorationReport;
@@ -128,7 +128,7 @@ async function search(
     triage,
     evaluator,
     firstSeed,
-    ...defined({ runs, budgetMs, hopeless: realRuns && REAL_HOPELESS }),
+    ...defined({ runs, budgetMs, harnessFailuresMax: realRuns && REAL_HARNESS_FAILURES_MAX }),
     keepGoing: context.flags.keepGoing === true,
     fitsBudget: realRuns && ((scenario) => realRuns.budget?.fits(scenario) !== false),
     caughtBy: awaitedChecker(context),
