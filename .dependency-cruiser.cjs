@@ -27,7 +27,8 @@ const LAYERS = {
   'harness/databases': 'sql',
   'harness/history': 'findings',
   'harness/history/formats': 'entries',
-  'harness/external': 'assertions exchanges http clients strace origins app invariants cluster pods compose',
+  'harness/external':
+    'assertions exchanges http mocks clients strace origins app invariants cluster pods compose',
   'harness/races': 'observation profile judge planning execution search sources kind',
   'harness/races/sources': 'record',
   'harness/simulator/builtins': 'files modules',
@@ -42,6 +43,9 @@ const LAYERS = {
   'targets/workloads': 'messages',
 };
 
+/** A database describes its server as users describe theirs, so it may import the types of those descriptions. */
+const UPWARD_TYPES = { 'harness/databases': ['^harness/external/system\\.ts$'] };
+
 /** One rule for each folder below `parent`, at any depth. */
 function oneWay(parent) {
   const layers = LAYERS[parent]?.split(' ') ?? [];
@@ -55,7 +59,13 @@ function oneWay(parent) {
       comment: 'A folder imports only the folders that LAYERS puts before it.',
       severity: 'error',
       from: { path: `^${parent}/${name}/` },
-      to: { path: `^${parent}/[^/]+/`, pathNot: `^${parent}/(${[name, ...lower].join('|')})/` },
+      to: {
+        path: `^${parent}/[^/]+/`,
+        pathNot: [
+          `^${parent}/(${[name, ...lower].join('|')})/`,
+          ...(UPWARD_TYPES[`${parent}/${name}`] ?? []),
+        ],
+      },
     };
     return [rule, ...oneWay(`${parent}/${name}`)];
   });
@@ -72,6 +82,13 @@ module.exports = {
     },
     ...oneWay('harness'),
     ...oneWay('targets'),
+    ...Object.entries(UPWARD_TYPES).map(([folder, files]) => ({
+      name: 'only-types-run-upward',
+      comment: 'A folder runs no code of a higher layer.',
+      severity: 'error',
+      from: { path: `^${folder}/` },
+      to: { path: files, dependencyTypesNot: ['type-only'] },
+    })),
     only('checkers-see-histories', 'A checker depends on histories and on nothing else.', '^checkers/', [
       '^checkers/',
       '^harness/(base|history)/',

@@ -39,7 +39,7 @@ const SLOW_UNIT = named(
   'unit/checkers/isolation/{assumptions,brute-force,database,random-transactions}',
   'unit/checkers/linearizable/{explain/*,frontier/optional,limits,worker-pool}',
   'unit/harness/{api/*,base/{loading/decorator-metadata,mistake},programs/docker/doctor}',
-  'unit/harness/explore/{shrink/shrink,strategies/swarm,trial}',
+  'unit/harness/explore/{shrink/shrink,strategies/swarm,measurement}',
   'unit/harness/{databases/statements/proxy,external/plan}',
   'unit/harness/history/formats/{formats,fuzz,stream}',
   'unit/harness/run/{checks/{check-run,check-thread,follow},fail-fast,faults/triggers,run,target/names}',

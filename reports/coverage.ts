@@ -3,7 +3,7 @@ import {
   type AssertionCount,
   type FileCoverage,
   type PointKind,
-  assertionWords,
+  formatAssertionName,
 } from '../harness/explore/coverage/tally.ts';
 import { formatCount, plural, printable } from '../harness/base/words.ts';
 import { labelled, wrap } from './terminal/layout.ts';
@@ -172,7 +172,7 @@ export function assertionLines(counts: readonly AssertionCount[], room: number):
     ] as const
   ).flatMap(([wanted, label]) => {
     const all = counts.filter(({ kind }) => kind === wanted);
-    const never = all.filter(({ runs }) => runs === 0).map(assertionWords);
+    const never = all.filter(({ runs }) => runs === 0).map(formatAssertionName);
     const words = `${never.length} of ${all.length} ${wanted}: ${never.join(', ')}`;
     return labelled(label, never.length === 0 ? [] : wrap(words, room, NAMED_MAX));
   });

@@ -16,7 +16,7 @@ import {
 } from './terminal/layout.ts';
 import { NOT_COVERED, limitLines, listUnusualNotes } from './terminal/limits.ts';
 import { formatCount, plural } from '../harness/base/words.ts';
-import { type AssertionCount, assertionWords } from '../harness/explore/coverage/tally.ts';
+import { type AssertionCount, formatAssertionName } from '../harness/explore/coverage/tally.ts';
 import type { PairCoverage } from '../harness/explore/pairs.ts';
 import { type CoverageReport, assertionLines, coverageLines } from './coverage.ts';
 import type { FoundFailure, SearchFinding } from './findings/finding.ts';
@@ -323,7 +323,7 @@ function unknownWords(report: ExplorationReport): string {
   if (report.unmet !== undefined && neverJudged.length === 0 && 2 * notJudged <= runs)
     return (
       'Search longer, or with the workload and faults that reach these required states: ' +
-      `${report.unmet.map(assertionWords).join(', ')}.`
+      `${report.unmet.map(formatAssertionName).join(', ')}.`
     );
   const which =
     neverJudged.length === 0

@@ -12,7 +12,7 @@ import { startNode, type EmbeddedNode } from '../node/embedded.ts';
 import type { NodeId, NodeProgram } from '../node/program.ts';
 import { programIn } from '../node/start.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { loadTarget, requireNodeProgram, targetModuleOf } from '../run/target/load-target.ts';
+import { loadTarget, assertNodeProgram, resolveTargetModule } from '../run/target/load-target.ts';
 
 const NODES = 3;
 
@@ -69,8 +69,8 @@ export async function startCluster(
 }
 
 async function ofTarget(name: string): Promise<{ program: NodeProgram; nodes: number; options: JsonObject }> {
-  const target = await loadTarget(targetModuleOf(name, targets));
-  requireNodeProgram(target, 'startCluster');
+  const target = await loadTarget(resolveTargetModule(name, targets));
+  assertNodeProgram(target, 'startCluster');
   const { nodeModule, nodes, options, upOptions } = target;
   const program = programIn(await importUserModule(nodeModule), nodeModule);
   return { program, nodes, options: { ...options, ...upOptions } };

@@ -4,15 +4,15 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { requireNodeProgram } from '../run/target/load-target.ts';
+import { assertNodeProgram } from '../run/target/load-target.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { guardExit } from '../base/threads/exit-guard.ts';
 import { describeScenario } from '../explore/describe.ts';
-import { evaluatorHere } from '../explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../explore/evaluate/evaluate.ts';
 import { loadStoredTestbed } from '../stock/testbed.ts';
 import { runRegression } from '../explore/regression/regression.ts';
 import { readStoredRun } from '../explore/replay.ts';
-import { nameSimulator, writeRepro } from '../run/repro/repro.ts';
+import { runtimeFieldForSimulation, writeRepro } from '../run/repro/repro.ts';
 import { loadInMainContext } from './sandbox.ts';
 
 /**
@@ -28,9 +28,9 @@ export async function assertMended(file: string | URL): Promise<void> {
   const path = file instanceof URL ? fileURLToPath(file) : file;
   const earlier = await readStoredRun(path);
   const testbed = await loadStoredTestbed(earlier);
-  if (earlier.runtime !== 'sim') requireNodeProgram(testbed.target, 'assertMended()');
+  if (earlier.runtime !== 'sim') assertNodeProgram(testbed.target, 'assertMended()');
   const regression = { ...earlier.repro, ...earlier };
-  const notFixed = await guardExit(() => runRegression(regression, evaluatorHere(testbed)));
+  const notFixed = await guardExit(() => runRegression(regression, createLocalEvaluator(testbed)));
   if (notFixed === undefined) return;
   const { scenario = earlier.scenario, outcome } = notFixed.run ?? {};
   // A failing neighbour has no file yet, and the given one would not show its failure.
@@ -40,7 +40,7 @@ export async function assertMended(file: string | URL): Promise<void> {
       : writeRepro(mkdtempSync(join(tmpdir(), 'splitbrain-neighbour-')), {
           scenario,
           failure: outcome.failure,
-          runtime: nameSimulator(testbed.target),
+          runtime: runtimeFieldForSimulation(testbed.target),
         });
   const more = `To replay the failure: npx splitbrain replay ${quoted(fromHere(replayed))}`;
   throw new AssertionError({

@@ -13,21 +13,21 @@ import { checkFields, listFields } from '../base/loading/unknown-fields.ts';
 import { guardExit, guardExitSync } from '../base/threads/exit-guard.ts';
 import { rate, timeLimit } from '../generator/index.ts';
 import { perfectOutcomes, simulate } from '../generator/simulate.ts';
-import { loadTargetNow, requireNodeProgram } from '../run/target/load-target.ts';
+import { loadTargetSync, assertNodeProgram } from '../run/target/load-target.ts';
 import type { ProgramTarget, DefinedTarget as Target } from '../run/target/target.ts';
 import { checkTargetFields } from '../run/target/target-fields.ts';
-import { createGenerator, operationsOf } from '../run/operations.ts';
+import { createGenerator, listRecordedOperations } from '../run/operations.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { createRunDirectory } from '../store/directory.ts';
 import { NANOS_PER_MS } from '../base/time.ts';
 import { ScenarioArbitrary } from '../explore/shrink/arbitrary.ts';
 import { describeScenario } from '../explore/describe.ts';
-import { evaluatorHere, type Failure, type Outcome } from '../explore/evaluate/evaluate.ts';
+import { createLocalEvaluator, type Failure, type Outcome } from '../explore/evaluate/evaluate.ts';
 import type { Testbed } from '../run/testbed.ts';
 import { writeRepro } from '../run/repro/repro.ts';
 import { withoutGenerator, type Scenario } from '../run/repro/scenario.ts';
-import { digestOf, failsAlike, type FirstFailure } from '../explore/shrink/search.ts';
-import { rulesOf } from '../explore/shrink/shrink.ts';
+import { hashScenario, failsAlike, type OriginalFailure } from '../explore/shrink/session.ts';
+import { buildShrinkRules } from '../explore/shrink/shrink.ts';
 import { drawScenario } from '../explore/strategies/swarm.ts';
 import { stockTestbed } from '../stock/testbed.ts';
 import { rewriteForFields } from '../plan/options.ts';
@@ -111,14 +111,14 @@ class ClusterRuns {
   readonly #found = new WeakMap<Scenario, Found>();
   #testbed: Testbed | undefined;
   /** The failure that is being shrunk: how it failed, when it was found, and the directory of its `repro.json`. */
-  #first: (FirstFailure & { readonly time: number; readonly directory: string }) | undefined;
+  #first: (OriginalFailure & { readonly time: number; readonly directory: string }) | undefined;
 
   constructor(target: Target | string | URL, options: ClusterPropertyOptions) {
     checkFields(options, OPTIONS, 'clusterProperty');
     this.#module = resolveModule(target);
-    const loaded = this.#module === undefined ? (target as Target) : loadTargetNow(this.#module);
+    const loaded = this.#module === undefined ? (target as Target) : loadTargetSync(this.#module);
     if (this.#module === undefined) checkTargetFields(loaded, `clusterProperty: ${loaded.name}`);
-    requireNodeProgram(loaded, 'clusterProperty');
+    assertNodeProgram(loaded, 'clusterProperty');
     this.#target = loaded;
     this.#options = options;
     try {
@@ -138,7 +138,7 @@ class ClusterRuns {
       this.#first = undefined;
       return guardExitSync(() => this.#draw(seed));
     };
-    const scenarios = new ScenarioArbitrary(draw, rulesOf(testbed), hasTimeLeft);
+    const scenarios = new ScenarioArbitrary(draw, buildShrinkRules(testbed), hasTimeLeft);
     return fc.asyncProperty(
       scenarios.map((scenario) => this.#withText(scenario)),
       (scenario) => this.#run(scenario),
@@ -158,8 +158,8 @@ class ClusterRuns {
   /** Shrinking may try the same scenario more than once, so outcomes are kept. */
   async #evaluate(scenario: Scenario): Promise<Outcome> {
     this.#testbed ??= await this.#loadTestbed();
-    const digest = digestOf(scenario);
-    const evaluator = evaluatorHere(this.#testbed);
+    const digest = hashScenario(scenario);
+    const evaluator = createLocalEvaluator(this.#testbed);
     const outcome = this.#outcomes.get(digest) ?? (await guardExit(() => evaluator.evaluate(scenario)));
     this.#outcomes.set(digest, outcome);
     return outcome;
@@ -174,7 +174,7 @@ class ClusterRuns {
   }
 
   /** Writes `repro.json` if the target's module is known. Each smaller failure overwrites the previous one. */
-  #write(scenario: Scenario, failed: FirstFailure): string | undefined {
+  #write(scenario: Scenario, failed: OriginalFailure): string | undefined {
     const { out = 'store' } = this.#options;
     this.#first ??= {
       ...failed,
@@ -249,6 +249,6 @@ function planScenarios(
       seed: String(seed),
       operationsMax: Math.ceil((2 * perSecond * timeLimitMs) / 1000),
     });
-    return { ...drawn, operations: operationsOf(history, concurrency, timeLimitMs * NANOS_PER_MS) };
+    return { ...drawn, operations: listRecordedOperations(history, concurrency, timeLimitMs * NANOS_PER_MS) };
   };
 }

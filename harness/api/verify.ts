@@ -5,7 +5,7 @@ import { gateSummary } from '../../reports/suite/gate-terminal.ts';
 import { UsageError } from '../base/errors.ts';
 import { LIMITS, withinLimit } from '../base/limits.ts';
 import { guardExit } from '../base/threads/exit-guard.ts';
-import { targetFrom } from '../run/checkout.ts';
+import { relativeTargetPath } from '../run/checkout.ts';
 import { joinAttempts } from '../suite/attempts.ts';
 import { type Place, requireConfig } from '../suite/config-shape.ts';
 import type { EntryOptions, KnownFailure } from '../suite/config.ts';
@@ -55,7 +55,8 @@ export function prepareVerification(reference: string | URL, options: VerifyOpti
     signal,
     ...test
   } = options;
-  const target = reference instanceof URL ? targetFrom(process.cwd(), fileURLToPath(reference)) : reference;
+  const target =
+    reference instanceof URL ? relativeTargetPath(process.cwd(), fileURLToPath(reference)) : reference;
   const place: Place = (path) =>
     [`verify ${target}`, ...(path[0] === 'tests' ? path.slice(2) : path)].map(String).join(': ');
   if (!Number.isInteger(jobs) || jobs < 1)

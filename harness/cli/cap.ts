@@ -3,7 +3,8 @@
  * Under a partition, a system can answer all clients or stay consistent, but not both (Gilbert and Lynch, 2002). This
  * command shows what a target gave up.
  *
- * plan/cap.ts turns the options into runs, explore/trial.ts defines and measures a run, and tasks/cap makes the table.
+ * plan/cap.ts turns the options into runs, explore/measurement.ts defines and measures a run, and tasks/cap makes the
+ * table.
  */
 import { Command } from 'commander';
 import { capSummary } from '../../reports/index.ts';

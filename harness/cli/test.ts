@@ -5,7 +5,7 @@
 import { Command, Option } from 'commander';
 import { terminalSummary } from '../../reports/index.ts';
 import { plural, printable } from '../base/words.ts';
-import { type Assertion, assertedIn, assertionWords } from '../explore/coverage/tally.ts';
+import { type Assertion, findReachedAssertions, formatAssertionName } from '../explore/coverage/tally.ts';
 import type { WrittenRun } from '../run/write-run.ts';
 import type { Validity } from '../history/checker.ts';
 import type { RunOptions } from '../plan/options.ts';
@@ -101,7 +101,7 @@ export async function runAndPrint(test: PlannedTest, options: TestOptions): Prom
 
 function printRun({ directory, record }: WrittenRun, { json, verbose }: TestOptions): void {
   const { plan, results, logs } = withoutSecrets(record);
-  if (json) print({ directory, plan, results, asserted: assertedIn(logs) });
+  if (json) print({ directory, plan, results, asserted: findReachedAssertions(logs) });
   else print(terminalSummary(record, summaryOptions(directory, verbose)));
   annotate(createAnnotations(record));
 }
@@ -110,7 +110,7 @@ function printRun({ directory, record }: WrittenRun, { json, verbose }: TestOpti
 function printUnreached(assertions: readonly Assertion[]): void {
   if (assertions.length === 0) return;
   const more = assertions.length === 1 ? '' : ` and ${plural(assertions.length - 1, 'more assertion')}`;
-  print(`Not reached ${printable(assertionWords(assertions[0]))}${more}`);
+  print(`Not reached ${printable(formatAssertionName(assertions[0]))}${more}`);
 }
 
 function printTotal(verdicts: readonly Validity[], planned: number): void {

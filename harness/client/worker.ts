@@ -25,9 +25,9 @@ const PAUSE_MS = 50;
 /** How long a thread stays away from its own node, at least. */
 const AWAY_MS_MIN = 1000;
 /**
- * A thread leaves its node after a timeout. So a node that is cut off for long would get no more requests, and its stale
- * reads would go unseen. A thread that has been away for `awayMs`, which is longer than most faults, *visits* its node.
- * It stays there through some timeouts, because its writes hang, and its first read has a new key without values.
+ * A thread leaves its node after a timeout. So a node that is cut off for long would get no more requests, and its
+ * stale reads would go unseen. A thread that has been away for `awayMs`, which is longer than most faults, *visits* its
+ * node. It stays there through some timeouts, because its writes hang, and its first read has a new key without values.
  */
 const VISIT = { awayMs: 5000, timeouts: 2 };
 /** How long a request to a node that the thread avoids gets to leave. */

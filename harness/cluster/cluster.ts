@@ -173,7 +173,7 @@ export interface ClusterPlan {
    * Present if the cluster only shows whether the system can start. With `alone`, that node's replicas stay down, and
    * so do the roles that come after it.
    */
-  readonly trial?: { readonly alone?: NodeId | undefined };
+  readonly startAttempt?: { readonly alone?: NodeId | undefined };
   /** Whether an application's Node instances can be asked for the lines behind their statements. */
   readonly tracesOrigins?: boolean;
   readonly startTrouble?: StartTrouble;

@@ -5,7 +5,7 @@
 import type { System } from '../external/system.ts';
 import type { Address } from '../node/config.ts';
 import type { DatabaseOptions, InstalledServer } from './options.ts';
-import type { LoginFilter } from './statements/connection.ts';
+import type { LoginFilter } from './login-filter.ts';
 
 export interface ProjectSupport {
   /** Matches the npm packages that show that a project uses the database. */

@@ -10,11 +10,11 @@ import { messageOf, UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import { fatalName } from '../history/failure-name.ts';
 import { isKnownFailure } from '../history/findings/finding.ts';
-import type { Evaluator, Extras, Failure, Outcome } from './evaluate/evaluate.ts';
+import type { Evaluator, EvaluateOptions, Failure, Outcome } from './evaluate/evaluate.ts';
 import { listPlannedKinds } from './findings/scenarios.ts';
 import type { Triage } from './findings/triage.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
-import { UnjudgedRuns, type Unjudged } from './unjudged.ts';
+import { UnknownRunTally, type UnknownRunSummary } from './unknown-runs.ts';
 
 export interface ExploreRequest {
   /** Returns the scenario for a seed. */
@@ -40,14 +40,14 @@ export interface ExploreRequest {
   /** The search gives up if the harness itself fails in this many runs from the start. Default: 10. */
   readonly harnessFailuresMax?: number;
   /** The program whose code coverage is measured in each run, if any. */
-  readonly counted?: Extras['counted'];
+  readonly counted?: EvaluateOptions['counted'];
   readonly signal: AbortSignal;
   /** Called for each run that is counted, with the real time that it took. */
   readonly ended?: (scenario: Scenario, outcome: Outcome, durationMs: number) => void;
 }
 
 /** The runs that have failed with one kind of failure (`Failure.kind`), represented by one example run. */
-export interface Found {
+export interface FailureGroup {
   readonly scenario: Scenario;
   readonly failure: Failure;
   /** The names of all failures of the example run. The failure that decided the verdict comes first. */
@@ -74,13 +74,13 @@ export interface Exploration {
   /** The number of distinct behaviours (evaluate/behaviours.ts) in a sample of the runs. */
   readonly behaviours: number;
   /** One entry for each kind of failure, in the order of discovery. Entries with `isCaught` come first. */
-  readonly found: readonly Found[];
+  readonly found: readonly FailureGroup[];
   /** For each claim, the number of runs in which it held or was violated. */
   readonly tested?: ReadonlyMap<string, number>;
   /** For each name of a known failure, the number of runs that had it. Known failures do not end the search. */
   readonly known?: ReadonlyMap<string, number>;
   /** The runs whose verdict is unknown. */
-  readonly unjudged: Unjudged;
+  readonly unjudged: UnknownRunSummary;
   /** Whether a run took more than its share of the budget, and was cut short. */
   readonly hasCutRuns?: boolean;
   readonly interrupted: boolean;
@@ -98,7 +98,7 @@ const FIRST_RUN_MS_MIN = 15_000;
 const RUN_LIMIT = { budgetShare: 1 / 3, minMs: 30_000 };
 
 /** The outcome of a run that the harness could not perform. Callers add the reason as `unknown`. */
-export const UNMADE = {
+export const HARNESS_FAILURE_OUTCOME = {
   valid: 'unknown',
   harnessFailed: true,
   operations: 0,
@@ -118,8 +118,8 @@ interface RunLimit {
 export class Explorer {
   readonly #request: ExploreRequest;
   readonly #startedAtMs = performance.now();
-  readonly #foundByKind = new Map<string, Found>();
-  readonly #unknownRuns = new UnjudgedRuns();
+  readonly #foundByKind = new Map<string, FailureGroup>();
+  readonly #unknownRuns = new UnknownRunTally();
   readonly #runsByClaim = new Map<string, number>();
   readonly #runsByKnownFailure = new Map<string, number>();
   readonly #behaviourHashes = new Set<number>();
@@ -148,7 +148,8 @@ export class Explorer {
   }
 
   get state(): Exploration {
-    const caughtFirst = (a: Found, b: Found): number => Number(b.isCaught ?? 0) - Number(a.isCaught ?? 0);
+    const caughtFirst = (a: FailureGroup, b: FailureGroup): number =>
+      Number(b.isCaught ?? 0) - Number(a.isCaught ?? 0);
     return {
       runs: this.#countedRuns,
       next: Math.min(this.#nextSeed, ...this.#inProgress.keys()),
@@ -272,7 +273,7 @@ export class Explorer {
       });
     } catch (error) {
       if (error instanceof UsageError || signal.aborted) throw error;
-      return { ...UNMADE, unknown: messageOf(error) };
+      return { ...HARNESS_FAILURE_OUTCOME, unknown: messageOf(error) };
     }
   }
 
@@ -288,7 +289,7 @@ export class Explorer {
       incrementEach(this.#runsByKnownFailure, listFailureNames(outcome));
     else if (outcome.failure !== undefined) this.#recordFailure(scenario, outcome.failure, outcome);
     incrementEach(this.#runsByClaim, outcome.tested ?? []);
-    this.#unknownRuns.see(scenario, outcome);
+    this.#unknownRuns.add(scenario, outcome);
     // A client that reports wrong outcomes would spoil further runs too.
     if (outcome.hasClientBug === true || this.#isHarnessBroken()) this.#isStopped = true;
   }
@@ -309,7 +310,7 @@ export class Explorer {
       after: this.#countedRuns,
       ...(symptoms && { names: symptoms.names }),
     };
-    const chooseExample = (): Omit<Found, 'count'> => {
+    const chooseExample = (): Omit<FailureGroup, 'count'> => {
       if (earlier?.isCaught === true) return earlier;
       if (isCaught) return { ...latest, isCaught };
       if (earlier === undefined) return latest;

@@ -19,12 +19,12 @@ export interface PairCoverage {
 }
 
 /** Whether the run has passed, or would have passed without the failures that the user has listed as known. */
-export function isEvidence({ valid, isKnown, shown }: Outcome): boolean {
+export function countsAsPassed({ valid, isKnown, shown }: Outcome): boolean {
   const wasFullyChecked = shown?.met.includes(COMPLETE_RUN) === true;
   return valid === true || (isKnown === true && wasFullyChecked);
 }
 
-export class Pairs {
+export class PairTally {
   /** The names of the fault types that are still untested, by workload. */
   readonly #untested: ReadonlyMap<string, Set<string>>;
   readonly #pairCount: number;
@@ -39,7 +39,7 @@ export class Pairs {
 
   /** Records a finished run of this workload. */
   add(workload: string, outcome: Outcome): void {
-    if (!isEvidence(outcome)) return;
+    if (!countsAsPassed(outcome)) return;
     for (const faultType of outcome.confirmed ?? []) this.#untested.get(workload)?.delete(faultType);
   }
 

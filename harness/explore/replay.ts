@@ -27,7 +27,7 @@ import type { Failure } from './evaluate/evaluate.ts';
 import { type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
 import type { Testbed } from '../run/testbed.ts';
 import { readRepro, type Repro } from '../run/repro/repro.ts';
-import { storedRepro } from '../run/repro/run-repro.ts';
+import { readStoredRepro } from '../run/repro/run-repro.ts';
 import { toScenario, type RequestedFaults, type Scenario } from '../run/repro/scenario.ts';
 import { defined } from '../base/json.ts';
 
@@ -114,7 +114,7 @@ async function readRunDirectory(directory: string): Promise<StoredRun> {
     requested: asksForFaults(plan) || !hasClients ? pickRequestedFaults(plan) : undefined,
     history: wasSimulated ? readHistoryText(directory) : undefined,
     madeBy: isOriginalSimulation ? { command, ...defined({ invocation }) } : undefined,
-    repro: storedRepro(directory),
+    repro: readStoredRepro(directory),
     complete: complete && results.gaps?.includes('history') !== true,
     notes: needsTimingNote ? [...notes, explainRealTiming(plan.runtime)] : notes,
   };
@@ -222,7 +222,7 @@ export function assertRuntimeSupports(
 }
 
 /** The result of comparing the history of a repetition with the recorded history. */
-export type Comparison =
+export type HistoryComparison =
   | {
       readonly same: true;
       /** The number of entries, all of which are equal byte for byte. */
@@ -242,7 +242,7 @@ export type Comparison =
 export function compareHistories(
   { history = '', complete }: Pick<StoredRun, 'history' | 'complete'>,
   repeated: History,
-): Comparison {
+): HistoryComparison {
   const recordedLines = history.split('\n');
   // After the last line break there is nothing, or a partial line from a run that was killed.
   recordedLines.pop();

@@ -11,7 +11,7 @@ import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import type { StoredRun } from './replay.ts';
 import { withFaults } from './shrink/simplify/faults.ts';
-import { lengthOf, paced } from './shrink/simplify/times.ts';
+import { measureLengthMs, withShortGaps } from './shrink/simplify/times.ts';
 
 /** The fault type that disturbs database statements, and the ability that only runtimes of applications have for it. */
 const STATEMENTS = 'statements';
@@ -24,15 +24,15 @@ const SLOW_REQUEST_MS = 2000;
  * The scenario to run on `runtime` in place of the stored scenario. Undefined unless the stored run is of a simulated
  * application and lists its operations.
  */
-export function slowDown(
+export function slowDownForRealNodes(
   stored: Pick<StoredRun, 'scenario' | 'runtime'>,
   runtime: Pick<Runtime, 'abilities'>,
 ): Scenario | undefined {
   const wasSimulatedApplication = stored.runtime === 'sim' && runtime.abilities.has(STATEMENTS);
   if (!wasSimulatedApplication || stored.scenario.operations === undefined) return undefined;
   // This adds margins around the faults. `Infinity` keeps it from shortening the idle time between two actions.
-  const scenario = paced(stored.scenario, Infinity);
-  const lastResponseMs = Math.min(scenario.timeLimitMs, lengthOf(scenario) + SLOW_REQUEST_MS);
+  const scenario = withShortGaps(stored.scenario, Infinity);
+  const lastResponseMs = Math.min(scenario.timeLimitMs, measureLengthMs(scenario) + SLOW_REQUEST_MS);
   // Faults of one type must not overlap, so a run that breaks connections cannot also get a delay of all statements.
   const breaksConnections = scenario.faults.some(
     (fault) => isStatementFault(fault) && fault.plan.kind !== 'delay',

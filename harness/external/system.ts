@@ -10,7 +10,7 @@ import type { Testcontainer } from './app/start-testcontainer.ts';
 import type { Credentials } from '../databases/credentials.ts';
 import type { Wire } from '../databases/wire.ts';
 import type { Address } from '../node/config.ts';
-import type { LoginFilter } from '../databases/statements/connection.ts';
+import type { LoginFilter } from '../databases/login-filter.ts';
 
 /** Strings by name. */
 type Texts = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 /**
- * Turns the command line of `splitbrain cap` into trials: for each target and each family of faults, some runs with
- * consecutive seeds. All options are checked before anything starts.
+ * Turns the command line of `splitbrain cap` into measurements: for each target and each family of faults, some runs
+ * with consecutive seeds. All options are checked before anything starts.
  *
  * A fault hits the largest minority of the nodes if its family can be aimed, since that is what replicated systems
  * are built to survive. Kinds that cannot be aimed take turns, in an order that the seed gives. So all targets meet the
@@ -10,10 +10,10 @@ import { UsageError } from '../base/errors.ts';
 import { createRandom } from '../base/random.ts';
 import type { Runtime } from '../cluster/cluster.ts';
 import { supportedKinds, splitKind, type FaultFamily } from '../cluster/fault.ts';
-import { createTrial } from '../explore/trial.ts';
+import { createMeasurementScenario } from '../explore/measurement.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { ableFamilies, parseNemesis, type NemesisPart } from '../run/faults/nemesis-spec.ts';
-import { requireNodeProgram } from '../run/target/load-target.ts';
+import { listUsableFamilies, parseNemesis, type NemesisPart } from '../run/faults/nemesis-spec.ts';
+import { assertNodeProgram } from '../run/target/load-target.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { findRuntime, targets } from '../stock/registry.ts';
 import { findTestbed } from '../stock/testbed.ts';
@@ -67,7 +67,7 @@ export async function planCap(references: readonly string[], options: CapOptions
   const planned: PlannedTarget[] = [];
   for (const reference of names) {
     const testbed = await findTestbed(reference);
-    requireNodeProgram(testbed.target, 'cap');
+    assertNodeProgram(testbed.target, 'cap');
     const plan = createPlan({ reference, testbed, runtime }, options, 'cap');
     planned.push({ ...plan, cells: planCells(plan, seeds) });
   }
@@ -94,17 +94,22 @@ function planCells(plan: Plan, seeds: readonly string[]): PlannedCell[] {
     const scenarios = seeds.map((seed, index) => {
       const { kind, aim } = splitKind(kinds[index % kinds.length]);
       const fault = family.plan(kind, nodes, createRandom(seed).fork(family.name), aim);
-      return createTrial({ ...shared, ...spares, seed, fault });
+      return createMeasurementScenario({ ...shared, ...spares, seed, fault });
     });
     return { family: family.name, scenarios };
   });
-  return [{ family: 'none', scenarios: seeds.map((seed) => createTrial({ ...shared, seed })) }, ...cells];
+  return [
+    { family: 'none', scenarios: seeds.map((seed) => createMeasurementScenario({ ...shared, seed })) },
+    ...cells,
+  ];
 }
 
 function findObstacle(family: FaultFamily, { testbed: { target }, runtime }: Plan): string | undefined {
   if (supportedKinds(family, runtime.abilities).length === 0)
     return `not supported on the runtime ${runtime.name}`;
-  return ableFamilies([family], runtime, target).length === 0 ? `it has no ${family.asks ?? ''}` : undefined;
+  return listUsableFamilies([family], runtime, target).length === 0
+    ? `it has no ${family.asks ?? ''}`
+    : undefined;
 }
 
 /** The kinds that the user chose, or else the family's kinds, aimed at a minority if possible. */

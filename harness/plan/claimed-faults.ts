@@ -6,7 +6,7 @@ import type { Checker } from '../history/checker.ts';
 import { isClaimed } from '../run/checks/claims.ts';
 import { collectCheckers } from '../run/checks/checkers.ts';
 import type { Claim } from '../run/target/claim.ts';
-import { ableFamilies, familiesIn } from '../run/faults/nemesis-spec.ts';
+import { listUsableFamilies, listFamilyNames } from '../run/faults/nemesis-spec.ts';
 import type { Workload } from '../run/target/workload.ts';
 import { DEFAULT_NEMESIS } from './options.ts';
 import type { Plan } from './plan.ts';
@@ -62,9 +62,9 @@ export function listCandidateFaults(plan: Plan): string[] {
   const usual = usualNemesis === 'none' ? [] : usualNemesis.split(',');
   const main = workloads.flatMap((workload) => listMainClaims(plan, workload));
   const claims = main.length > 0 ? main : workloads.flatMap((workload) => listTestableClaims(plan, workload));
-  const isCovered = groupByClaims(claims, familiesIn(usualNemesis)).length > 0;
+  const isCovered = groupByClaims(claims, listFamilyNames(usualNemesis)).length > 0;
   if (isCovered || values.claims === 'all' || testbed.target.nemesis !== undefined) return usual;
-  const listed = ableFamilies(testbed.families, runtime, testbed.target)
+  const listed = listUsableFamilies(testbed.families, runtime, testbed.target)
     .map(({ name }) => name)
     .filter((name) => claims.some((claim) => findListed(claim)?.includes(name)));
   return listed.length > 0 ? listed : usual;
@@ -77,10 +77,10 @@ export function chooseTestFaults(plan: Plan): string {
   if (values.claims === 'all' || testbed.target.nemesis !== undefined) return usualNemesis;
   if (claimsNoFault(plan, workload)) return 'none';
   const candidates = listCandidateFaults(plan);
-  const group = groupByClaims(listTestableClaims(plan, workload), candidates.flatMap(familiesIn)).at(0);
+  const group = groupByClaims(listTestableClaims(plan, workload), candidates.flatMap(listFamilyNames)).at(0);
   // Claims about faults that cannot be injected here must not pass without any fault. The run says why it is unknown.
   if (group === undefined) return usualNemesis;
-  return candidates.filter((part) => group.includes(familiesIn(part)[0])).join(',');
+  return candidates.filter((part) => group.includes(listFamilyNames(part)[0])).join(',');
 }
 
 /** Adds the default families that the claims have ruled out to each run of the plan, whose notes then name them. */
@@ -89,6 +89,8 @@ export function noteLeftOut(plan: Plan, used: readonly string[]): Plan {
   if ((values.nemesis ?? values.schedule ?? values.claims) !== undefined) return plan;
   const isUnclaimed = (family: string): boolean =>
     plan.testbed.target.claims.some((claim) => !isClaimed(claim, [family]));
-  const leftOut = familiesIn(usualNemesis).filter((family) => !used.includes(family) && isUnclaimed(family));
+  const leftOut = listFamilyNames(usualNemesis).filter(
+    (family) => !used.includes(family) && isUnclaimed(family),
+  );
   return leftOut.length === 0 ? plan : { ...plan, fixed: { ...fixed, leftOut } };
 }

@@ -11,15 +11,15 @@ import type { Testbed } from '../run/testbed.ts';
 import type { NodeId } from '../node/program.ts';
 import { listSettings } from '../external/operator.ts';
 import type { Requirement } from '../run/checks/requirements.ts';
-import { nodesOn } from '../run/cluster-nodes.ts';
+import { listNodesOnRuntime } from '../run/cluster-nodes.ts';
 import { DEVICE_ROUND_MS } from '../run/faults/stretches.ts';
 import { type Kind, findKind } from '../run/kind.ts';
 import {
   findWorkload,
   isPath,
-  requireFamilies,
-  requireOperations,
-  requireWorkloads,
+  assertClaimedFaultsExist,
+  assertClientHasOperations,
+  assertHasWorkloads,
 } from '../run/target/load-target.ts';
 import { canProveProgress } from '../run/phases/progress.ts';
 import { planAudit } from '../run/phases/audit/plan.ts';
@@ -99,10 +99,10 @@ export function createPlan<In extends Mode>(
   const { reference, runtime } = subject;
   const { target, families } = subject.testbed;
   const { variant, param, workload, claims, sim } = parseOptions<Mode>(given, mode);
-  requireFamilies(target, families);
+  assertClaimedFaultsExist(target, families);
   requireVariant(target, variant);
   const workloads = hasClients ? selectWorkloads(target, workload, mode) : [];
-  for (const one of workloads) requireOperations(target, one, variant);
+  for (const one of workloads) assertClientHasOperations(target, one, variant);
   if (sim !== undefined) requireSimulator('--sim:', subject);
   const kind = findKind(target, runtime);
   const devices = workloads.flatMap(({ background }) => background?.devices ?? []);
@@ -155,7 +155,7 @@ export function createPlan<In extends Mode>(
 }
 
 function selectWorkloads(target: Target, name: string | undefined, mode: Mode): readonly Workload[] {
-  requireWorkloads(target);
+  assertHasWorkloads(target);
   const usesAll = name === undefined && (mode === 'explore' || mode === 'real');
   return usesAll ? target.workloads : [findWorkload(target, name)];
 }
@@ -204,8 +204,8 @@ export function requireSimulator(option: string, { runtime, testbed }: Subject):
 }
 
 export function planNodes(count: number | undefined, target: Target, runtime: Runtime): readonly NodeId[] {
-  if (count === undefined) return nodesOn(runtime, target.nodes);
-  const nodes = nodesOn(runtime, wholeNumber('--nodes', String(count), target.nodesMin ?? 1));
+  if (count === undefined) return listNodesOnRuntime(runtime, target.nodes);
+  const nodes = listNodesOnRuntime(runtime, wholeNumber('--nodes', String(count), target.nodesMin ?? 1));
   if (count === nodes.length) return nodes;
   throw new UsageError(
     `--nodes: the system of ${target.name} has the nodes ${nodes.join(' ')}; remove the option`,

@@ -5,7 +5,8 @@
 import { type Ability, listAbilities } from '../cluster/abilities.ts';
 import { needsPeers, supportedKinds, requiredAbilities } from '../cluster/fault.ts';
 import { createApplicationTurns } from '../explore/strategies/application-turns.ts';
-import { type RoundRequest, createRounds, drawServerLoad } from '../explore/strategies/rounds.ts';
+import type { RoundRequest } from '../explore/strategies/plan-round.ts';
+import { createRounds, drawServerLoad } from '../explore/strategies/rounds.ts';
 import {
   type SearchSpace,
   type Strategy,
@@ -16,11 +17,16 @@ import {
 import { createServerSwarm, createSwarm, drawProgramLoad } from '../explore/strategies/swarm.ts';
 import { listCheckers } from '../run/testbed.ts';
 import { WEIGHTS } from '../explore/strategies/weights.ts';
-import { targetInCommand } from '../run/checkout.ts';
+import { formatTargetForCommand } from '../run/checkout.ts';
 import { isClaimed } from '../run/checks/claims.ts';
-import { requiredParts } from '../run/checks/requirements.ts';
-import { type NemesisPart, ableFamilies, needsLeader, parseNemesis } from '../run/faults/nemesis-spec.ts';
-import { type Kind, findKind, hasLeader, namesLeader } from '../run/kind.ts';
+import { listRequiredParts } from '../run/checks/requirements.ts';
+import {
+  type NemesisPart,
+  listUsableFamilies,
+  needsLeader,
+  parseNemesis,
+} from '../run/faults/nemesis-spec.ts';
+import { type Kind, findKind, hasLeader, hasLeadsFunction } from '../run/kind.ts';
 import { findWorkload } from '../run/target/load-target.ts';
 import { rangesByWorkload } from '../run/target/search-options.ts';
 import type { Workload } from '../run/target/workload.ts';
@@ -74,7 +80,7 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
   const plan = noteLeftOut(base, listParts(families).map(getName));
   // An attack finds the leader by itself, or takes each node in turn.
   const { parts } = chooseFamilies(plan, true);
-  const attacks = { parts, namesLeader: namesLeader(target), hasNoElections: target.hasNoElections };
+  const attacks = { parts, namesLeader: hasLeadsFunction(target), hasNoElections: target.hasNoElections };
   const space = createSpace(plan, { ...families, attacks });
   const strategy = createStrategy(plan, space);
   const calm = plan.workloads.filter((one) => given.nemesis === undefined && claimsNoFault(plan, one));
@@ -83,7 +89,8 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
     space,
     strategy,
     createScenario: strategy.draw,
-    command: (more) => formatCommand('explore', [targetInCommand(plan.fixed.target)], plan.options, more),
+    command: (more) =>
+      formatCommand('explore', [formatTargetForCommand(plan.fixed.target)], plan.options, more),
     requirements: [
       ...listRequirements(
         space,
@@ -91,7 +98,7 @@ export function planSearch(subject: Subject, given: RunOptions): PlannedSearch {
         given.nemesis,
         calm.map(({ name }) => name),
       ),
-      ...requiredParts(plan.testbed.target, plan.workloads, plan.runtime),
+      ...listRequiredParts(plan.testbed.target, plan.workloads, plan.runtime),
     ],
   };
 }
@@ -235,7 +242,7 @@ function chooseFamilies(plan: Plan, knowsLeader: boolean): Families {
     return ability === 'power' && countClaims('power') < countClaims(family);
   };
   const isLone = runtime.simulates !== true && nodes.length === 1;
-  const able = ableFamilies(families, runtime, target).flatMap((family) => {
+  const able = listUsableFamilies(families, runtime, target).flatMap((family) => {
     const kinds = supportedKinds(family, runtime.abilities)
       .filter((one) => !requiredAbilities(family, one).some((ability) => spares(ability, family.name)))
       .filter((one) => !isLone || !needsPeers(family, one))

@@ -2,22 +2,27 @@
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import { createRandom } from '../base/random.ts';
-import { type Attacks, followWith, planFirstAttacks } from '../explore/strategies/attacks.ts';
+import { type Attacks, appendAfterAttacks, planFirstAttacks } from '../explore/strategies/attacks.ts';
 import { stallThresholdMs } from '../history/stalls.ts';
-import { targetInCommand } from '../run/checkout.ts';
+import { formatTargetForCommand } from '../run/checkout.ts';
 import {
   FAILOVER,
-  exactFault,
-  requiredFaults,
-  requiredParts,
-  runRequirements,
+  exactFaultRequirement,
+  listRequiredFaults,
+  listRequiredParts,
+  listRunRequirements,
 } from '../run/checks/requirements.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { type NemesisPart, familiesIn, parseNemesis, sparesWanted } from '../run/faults/nemesis-spec.ts';
-import { partsOf, readSchedule } from '../run/faults/schedule-file.ts';
-import { type GivenFault, assertFaultCountWithinLimit, scheduleFor } from '../run/faults/schedule.ts';
+import {
+  type NemesisPart,
+  listFamilyNames,
+  parseNemesis,
+  countSpareNodes,
+} from '../run/faults/nemesis-spec.ts';
+import { groupByFamily, readSchedule } from '../run/faults/schedule-file.ts';
+import { type GivenFault, assertFaultCountWithinLimit, createTestSchedule } from '../run/faults/schedule.ts';
 import { findLongestFaultMs, generateDeviceStretches } from '../run/faults/stretches.ts';
-import { namesLeader } from '../run/kind.ts';
+import { hasLeadsFunction } from '../run/kind.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
 import type { Driver } from '../run/run.ts';
 import { parseSettings } from '../simulator/options.ts';
@@ -44,10 +49,13 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const plan = createPlan(subject, given, 'test');
   const { reference, runtime, kind, options, values, nodes } = plan;
   const [workload] = plan.workloads;
-  const planned = withRequirements(planFaults(plan), requiredParts(plan.testbed.target, [workload], runtime));
+  const planned = withRequirements(
+    planFaults(plan),
+    listRequiredParts(plan.testbed.target, [workload], runtime),
+  );
   const { intervalMs, nemesis } = planned.requested;
-  const { fixed } = noteLeftOut(plan, familiesIn(nemesis));
-  const spares = values.spares ?? (runtime.abilities.has('spares') ? sparesWanted(planned.nemesis) : 0);
+  const { fixed } = noteLeftOut(plan, listFamilyNames(nemesis));
+  const spares = values.spares ?? (runtime.abilities.has('spares') ? countSpareNodes(planned.nemesis) : 0);
   if (spares > 0 && !runtime.abilities.has('spares'))
     throw new UsageError(`--spares: the ${runtime.name} runtime cannot start nodes later; remove the option`);
   const defaultRate = runtime.simulates === true ? kind.simulator?.rate : undefined;
@@ -61,8 +69,8 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
   const generate = plan.hasDevices ? generateDeviceStretches : kind.generateFaults;
   const attacks = planAttacks(plan, planned);
   const planSchedule = (seed: string): Pick<Scenario, 'stallMs' | 'settings' | 'faults'> => {
-    const random = scheduleFor({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
-    const faults = attacks === undefined ? random : followWith(attacks, random, fixed.timeLimitMs);
+    const random = createTestSchedule({ ...planned, plan: { ...fixed, nodes, seed, intervalMs } }, generate);
+    const faults = attacks === undefined ? random : appendAfterAttacks(attacks, random, fixed.timeLimitMs);
     const longestMs = Math.max(intervalMs, generate ? findLongestFaultMs(faults) : 0);
     return {
       ...(healsStalls && { stallMs: stallThresholdMs({ ...fixed, intervalMs: longestMs }) }),
@@ -92,9 +100,9 @@ export function planTest(subject: Subject, given: RunOptions): PlannedTest {
     }),
   };
   const command = (seed?: string): string =>
-    formatCommand('test', [targetInCommand(reference)], { ...explicit, seed });
+    formatCommand('test', [formatTargetForCommand(reference)], { ...explicit, seed });
   // A single run says how often the leader changed. Only the runs of a suite's entry together must have attacked it.
-  const requirements = [...runRequirements(planned.requested), ...(attacks ? [FAILOVER] : [])];
+  const requirements = [...listRunRequirements(planned.requested), ...(attacks ? [FAILOVER] : [])];
   return { ...plan, ...planned, fixed, createScenario, command, requirements };
 }
 
@@ -106,7 +114,12 @@ function planAttacks(plan: Plan, { nemesis: parts }: PlannedFaults): Attacks | u
   // In the simulator, a node program's seed keeps the faults that it has always had.
   if (kind.followsLeader !== true && (kind.reportsRoles !== true || runtime.simulates === true))
     return undefined;
-  const request = { parts, nodes, namesLeader: namesLeader(target), hasNoElections: target.hasNoElections };
+  const request = {
+    parts,
+    nodes,
+    namesLeader: hasLeadsFunction(target),
+    hasNoElections: target.hasNoElections,
+  };
   const attacks = planFirstAttacks(request, fixed.timeLimitMs, createRandom('attacks'));
   return attacks.faults.length === 0 ? undefined : attacks;
 }
@@ -114,7 +127,7 @@ function planAttacks(plan: Plan, { nemesis: parts }: PlannedFaults): Attacks | u
 function withRequirements(planned: PlannedFaults, more: readonly string[]): PlannedFaults {
   const { requested } = planned;
   if (more.length === 0) return planned;
-  return { ...planned, requested: { ...requested, requires: [...runRequirements(requested), ...more] } };
+  return { ...planned, requested: { ...requested, requires: [...listRunRequirements(requested), ...more] } };
 }
 
 /** The test with other required faults. Without a list, one fault of any kind is enough for a pass. */
@@ -132,12 +145,12 @@ function planFaults(plan: Plan): PlannedFaults {
     const text = values.nemesis ?? chooseTestFaults(plan);
     const nemesis = parseNemesis(text, environment);
     assertFaultCountWithinLimit(nemesis, { limitMs: timeLimitMs, intervalMs });
-    const requires = values.nemesis === undefined ? undefined : requiredFaults(text);
+    const requires = values.nemesis === undefined ? undefined : listRequiredFaults(text);
     return { nemesis, requested: { nemesis: text, intervalMs, ...defined({ requires }) } };
   }
   const faults = readSchedule(scheduleFile, { ...environment, timeLimitMs });
-  const nemesis = partsOf(faults, families);
+  const nemesis = groupByFamily(faults, families);
   const text = nemesis.map(({ family }) => family.name).join(',') || 'none';
-  const requires = [...new Set(faults.map(exactFault))];
+  const requires = [...new Set(faults.map(exactFaultRequirement))];
   return { nemesis, faults, requested: { nemesis: text, intervalMs: 0, scheduleFile, requires } };
 }

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { attempt } from '../base/attempt.ts';
 import { quoted } from '../base/shell.ts';
-import { wrapMethod } from '../external/origins/wrap-method.ts';
+import { wrapMethod } from '../base/wrap-method.ts';
 import { type Destination, formatDestination } from './destination.ts';
 import {
   DEFAULT_DATABASE,

@@ -4,7 +4,7 @@
  */
 import { Socket } from 'node:net';
 import tls from 'node:tls';
-import { wrapMethod } from '../external/origins/wrap-method.ts';
+import { wrapMethod } from '../base/wrap-method.ts';
 import { type Database, REDIRECTIONS } from './kinds.ts';
 
 /** It is valid for any host. */

@@ -6,7 +6,7 @@
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
-import { wrapMethod } from '../external/origins/wrap-method.ts';
+import { wrapMethod } from '../base/wrap-method.ts';
 import { type Destination, formatDestination, readDestination } from './destination.ts';
 import { type Foreign, tests, watchForLogin } from './foreign.ts';
 import { type Database, KINDS, REDIRECTIONS } from './kinds.ts';

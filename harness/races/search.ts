@@ -53,7 +53,9 @@ function explainEarlyEnd(search: SearchContext, error: unknown, startupMs: numbe
     const budget = formatDuration(options.settings.budgetMs);
     const progress = describeProgress(search, `The budget of ${budget} ended`);
     const remedy =
-      search.tests?.requests === 0 ? 'If the tests only start slowly, raise --budget' : 'Raise --budget';
+      search.firstTestRun?.requests === 0
+        ? 'If the tests only start slowly, raise --budget'
+        : 'Raise --budget';
     return `${progress}. The start took ${formatDuration(startupMs)} of the budget. ${remedy}`;
   }
   if (error instanceof LeakedTransaction)
@@ -70,8 +72,8 @@ function explainEarlyEnd(search: SearchContext, error: unknown, startupMs: numbe
 function describeProgress(search: SearchContext, sentenceStart: string): string {
   const { tally } = search;
   const sentence = `${sentenceStart} with ${tally.describeUntried()}`;
-  if (search.tests === undefined) return sentence;
-  const { requests, outputFile, outputAtEnd = '' } = search.tests;
+  if (search.firstTestRun === undefined) return sentence;
+  const { requests, outputFile, outputAtEnd = '' } = search.firstTestRun;
   if (requests > 0)
     return `${sentence}. The tests had sent ${plural(requests, 'request')}; raced: ${tally.progress}`;
   return (

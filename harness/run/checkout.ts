@@ -29,7 +29,7 @@ export function readOrigin(target: string, cwd = process.cwd()): Pick<TestPlan, 
 }
 
 /** Returns the target's path relative to `directory`, such as `./test/shop.ts`. A registered name stays as it is. */
-export function targetFrom(directory: string, target: string): string {
+export function relativeTargetPath(directory: string, target: string): string {
   if (!isPath(target)) return target;
   const path = relative(directory, resolve(directory, target)).split(sep).join('/');
   return path.startsWith('../') ? path : `./${path}`;
@@ -39,8 +39,8 @@ export function targetFrom(directory: string, target: string): string {
  * Returns the target as a printed command should name it. A file below the working directory gets a relative path,
  * which is valid in every checkout.
  */
-export function targetInCommand(target: string): string {
-  const path = targetFrom(process.cwd(), target);
+export function formatTargetForCommand(target: string): string {
+  const path = relativeTargetPath(process.cwd(), target);
   return path.startsWith('../') ? target : path;
 }
 
@@ -84,7 +84,9 @@ export function locateTarget({ target, cwd: originalCwd }: TestPlan, runDirector
   const candidates = [
     target,
     // The same relative path in this checkout, and then the file in the original checkout.
-    ...(originalCwd === undefined ? [] : [targetFrom(originalCwd, target), resolve(originalCwd, target)]),
+    ...(originalCwd === undefined
+      ? []
+      : [relativeTargetPath(originalCwd, target), resolve(originalCwd, target)]),
     // `maelstrom test` writes its targets beside its run directories, so those targets move with the results.
     join(parentDirectory, basename(target)),
   ];

@@ -16,7 +16,10 @@ export function nodeNames(count: number, skipped = 0): NodeId[] {
 }
 
 /** Returns the names of `count` nodes on this runtime. If the system has a fixed set of nodes, `count` is ignored. */
-export function nodesOn({ nodes: fixedNodes, firstNumber = 1 }: Runtime, count: number): readonly NodeId[] {
+export function listNodesOnRuntime(
+  { nodes: fixedNodes, firstNumber = 1 }: Runtime,
+  count: number,
+): readonly NodeId[] {
   return fixedNodes ?? nodeNames(count, firstNumber - 1);
 }
 
@@ -30,7 +33,7 @@ type NodeFieldsOfTestPlan = Pick<
  *
  * @param abilities what the run's faults need from the runtime, such as `upgrade`
  */
-export function clusterNodes(
+export function planClusterNodes(
   plan: NodeFieldsOfTestPlan,
   target: Target,
   abilities: ReadonlySet<Ability>,

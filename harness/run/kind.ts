@@ -25,7 +25,7 @@ interface TargetTraits {
   /** Whether even a tiny simulated run starts whole programs, and so can take far more real time than virtual time. */
   readonly isCostly?: boolean;
   /** Whether any node can stand for any other, so that shrinking may remove nodes and aim faults elsewhere. */
-  readonly hasAlikeNodes?: boolean;
+  readonly hasInterchangeableNodes?: boolean;
   /** Whether the nodes report in their status who is the leader, so that the target needs no `leads` function. */
   readonly reportsRoles?: boolean;
   /** Whether a search may damage disks and cut the power although no claim asks for that. */
@@ -39,9 +39,9 @@ interface TargetTraits {
   /** The minimum default timeout of an operation after the faults, which may have to read all data of the test. */
   readonly finalTimeoutMs?: number | undefined;
   /** A warning for suites that repeat a failure on the base commit: why that run may have used other code. */
-  readonly baseDoubt?: string;
+  readonly baseCommitCaveat?: string;
   /** The command-line flags that do not apply to this kind, each with the reason to show to the user. */
-  readonly refuses: Readonly<Record<string, string>>;
+  readonly refusedFlags: Readonly<Record<string, string>>;
 }
 
 /** How `splitbrain explore` treats a kind of system. */
@@ -93,10 +93,10 @@ export interface Kind extends TargetTraits {
 const PROGRAM: Kind = {
   name: 'program',
   prefersSimulator: true,
-  hasAlikeNodes: true,
+  hasInterchangeableNodes: true,
   reportsRoles: true,
   mayLoseData: true,
-  refuses: {},
+  refusedFlags: {},
   routing: {},
 };
 
@@ -107,9 +107,9 @@ const EXTERNAL: TargetTraits = {
   batchesHistory: true,
   warnsAtStart: true,
   finalTimeoutMs: 10_000,
-  baseDoubt:
+  baseCommitCaveat:
     'the external system may have run the current build on the base commit too; set baseSetup to rebuild it',
-  refuses: {
+  refusedFlags: {
     '--memory': 'an external system sets its own limit, with memoryMiB or in its compose file',
   },
 };
@@ -179,19 +179,20 @@ export function findKind({ system }: Pick<Target, 'system'>, runtime?: Pick<Runt
 
 /** Whether the harness has a way to ask which node is the leader. */
 export function hasLeader(target: Pick<Target, 'system'>): boolean {
-  return findKind(target).reportsRoles === true || namesLeader(target);
+  return findKind(target).reportsRoles === true || hasLeadsFunction(target);
 }
 
 /**
  * Whether an external system has a `leads` function, and so is certain to have a leader. False for a node program,
  * whose status may or may not report a role.
  */
-export function namesLeader({ system }: Pick<Target, 'system'>): boolean {
+export function hasLeadsFunction({ system }: Pick<Target, 'system'>): boolean {
   return listSettings(system).some(({ leads }) => leads);
 }
 
 /** Throws a UsageError if the flag has a value, and does not apply to this kind of target. */
 export function assertFlagApplies(target: Target, flag: string, value: unknown): void {
-  const { refuses } = findKind(target);
-  if (value !== undefined && Object.hasOwn(refuses, flag)) throw new UsageError(`${flag}: ${refuses[flag]}`);
+  const { refusedFlags } = findKind(target);
+  if (value !== undefined && Object.hasOwn(refusedFlags, flag))
+    throw new UsageError(`${flag}: ${refusedFlags[flag]}`);
 }

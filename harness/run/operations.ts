@@ -114,7 +114,11 @@ export interface ScheduledOperation extends Invocation {
 }
 
 /** Returns the client operations of a history that were invoked before `endNs`, as a list that can be played again. */
-export function operationsOf(history: History, concurrency: number, endNs: number): ScheduledOperation[] {
+export function listRecordedOperations(
+  history: History,
+  concurrency: number,
+  endNs: number,
+): ScheduledOperation[] {
   return history
     .filter((entry) => entry.type === 'invoke' && isClient(entry) && entry.time < endNs)
     .map(({ time, process, f, value, key, node }) => ({
@@ -132,7 +136,7 @@ export function operationsOf(history: History, concurrency: number, endNs: numbe
  * Returns a generator that gives each operation to its thread at its time. If a thread is still busy, its operation is
  * late, and the other threads do not wait.
  */
-export function scriptGenerator(operations: readonly ScheduledOperation[]): Generator {
+export function createScriptedGenerator(operations: readonly ScheduledOperation[]): Generator {
   const sortedByTime = operations.toSorted((a, b) => a.at - b.at);
   const operationsByThread = Map.groupBy(sortedByTime, ({ thread }) => thread);
   // Generators are immutable, so each step returns a new one that knows how many operations each thread has taken.

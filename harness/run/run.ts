@@ -46,10 +46,10 @@ import type { ExchangeSink } from '../external/exchanges/watch.ts';
 import { ExchangeSpool, writeExchanges } from '../store/exchanges.ts';
 import { addTimeoutAdvice } from '../history/time-up.ts';
 import { assertHealthy } from './cluster-health.ts';
-import { clusterNodes } from './cluster-nodes.ts';
+import { planClusterNodes } from './cluster-nodes.ts';
 import { drive } from './drive/drive.ts';
 import type { DriveOutcome, RunSetup } from './drive/request.ts';
-import { type Follower, followInOtherProcess, followHere } from './checks/follow.ts';
+import { type Follower, followInOtherProcess, followInThisThread } from './checks/follow.ts';
 import { type NemesisPart, collectAbilities } from './faults/nemesis-spec.ts';
 import { selectStoppingCheckers, isPrefixClosed } from './checks/online-checks.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
@@ -58,7 +58,7 @@ import { findKind } from './kind.ts';
 import { RunLog } from './run-log.ts';
 import { startCluster } from './start.ts';
 import type { Workload } from './target/workload.ts';
-import { checkHere } from './testbed.ts';
+import { checkInThisThread } from './testbed.ts';
 import type { TraceWriter } from './trace-writer.ts';
 import { formatSchedule } from './faults/schedule-file.ts';
 import { collectWithDisks } from '../store/stored-disks.ts';
@@ -296,7 +296,8 @@ async function startFollower(request: TestRequest, history: PackedHistory): Prom
     if (hasFailFastFlag(request)) observer.phase(note, 'routine');
   };
   // If no checker can judge an unfinished history, the follower only produces a note, and needs no process.
-  if (runtime.simulates === true || !checkers.some(isPrefixClosed)) return followHere(checkers, showNote);
+  if (runtime.simulates === true || !checkers.some(isPrefixClosed))
+    return followInThisThread(checkers, showNote);
   const checkerNames = checkers.map(({ name }) => name);
   return followInOtherProcess(
     { targetModule, workload: workload.name, checkers: checkerNames },
@@ -316,7 +317,7 @@ async function driveCluster(
   const neededAbilities = collectAbilities([...request.nemesis, ...familiesThatRemoveNodes(request)]);
   const clusterPlan: ClusterPlan = {
     runId: plan.runId,
-    ...clusterNodes(plan, request.target, neededAbilities),
+    ...planClusterNodes(plan, request.target, neededAbilities),
     seed: plan.seed,
     ...defined({ settings: plan.settings }),
     ...driver.needs,
@@ -381,7 +382,7 @@ async function runCheckers(
   const harmlessCheckers = driver?.checkers ?? (isRecordComplete ? inThreadCheckers : undefined);
   if (harmlessCheckers !== undefined) {
     const run = { ...input, plan, history: input.history.operations };
-    return (await checkHere(run, target, harmlessCheckers, CHECK_LIMIT_MS)).map(toStorableResult);
+    return (await checkInThisThread(run, target, harmlessCheckers, CHECK_LIMIT_MS)).map(toStorableResult);
   }
   if (signal.aborted) {
     const why = 'the run was interrupted; `splitbrain check` can check what was recorded';

@@ -173,7 +173,7 @@ async function attemptStart(
   const suffix = `-trial${attemptNumber}`;
   const cluster = request.runtime.create({
     ...plan,
-    trial: options,
+    startAttempt: options,
     runId: plan.runId + suffix,
     seed: plan.seed + suffix,
     directory: '',

@@ -14,7 +14,7 @@ import { simRuntime } from '../simulator/runtime.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
 import { type Kind, findKind } from './kind.ts';
-import { loadTarget, requireClaims } from './target/load-target.ts';
+import { loadTarget, assertCheckersExist } from './target/load-target.ts';
 import { collectCheckers, pickTargetContext } from './checks/checkers.ts';
 import { type Target, findSystem } from './target/target.ts';
 import type { Workload } from './target/workload.ts';
@@ -22,7 +22,7 @@ import type { RunRecord } from '../store/reporter.ts';
 import type { CheckResult } from '../store/results.ts';
 import { type CheckRequest, filterApplicable, runChecker } from './checks/check-run.ts';
 import { type RunPart, checkUnderClaims } from './checks/early-violations.ts';
-import { checkPastKnown } from './checks/known-failures.ts';
+import { checkBeyondKnownFailures } from './checks/known-failures.ts';
 
 /** URLs of the modules that make up a testbed. */
 export interface TestbedModules {
@@ -49,7 +49,7 @@ export async function loadTestbed(modules: TestbedModules): Promise<Testbed> {
     Testbed,
     'standardCheckers'
   >;
-  requireClaims(target, standardCheckers);
+  assertCheckersExist(target, standardCheckers);
   return { modules, target, families: faults, standardCheckers };
 }
 
@@ -92,7 +92,7 @@ type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
  * @param run its logs must have passed through `downgradeExpectedErrors`
  * @param timeoutMs the time that each checker is asked to keep to
  */
-export async function checkHere(
+export async function checkInThisThread(
   run: RunToCheck,
   target: Target,
   checkers: readonly Checker[],
@@ -103,8 +103,11 @@ export async function checkHere(
   const checks: CheckResult[] = [];
   for (const checker of filterApplicable(checkers, history, logs, watched)) {
     const checkPart = (part: RunPart): Promise<CheckResult> =>
-      checkPastKnown(checker, { history: part.history, faults, known: plan.known }, timeoutMs, (entries) =>
-        runChecker(checker, entries, { ...context, logs: part.logs }),
+      checkBeyondKnownFailures(
+        checker,
+        { history: part.history, faults, known: plan.known },
+        timeoutMs,
+        (entries) => runChecker(checker, entries, { ...context, logs: part.logs }),
       );
     checks.push(await checkUnderClaims(checker, target.claims, run, checkPart));
   }

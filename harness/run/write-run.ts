@@ -12,9 +12,9 @@ import { assertSimulated } from '../simulator/cluster.ts';
 import { simRuntime } from '../simulator/runtime.ts';
 import { readOrigin } from './checkout.ts';
 import { abortAfter } from './drive/cut.ts';
-import { type RunObserver, SILENT } from './drive/request.ts';
+import { type RunObserver, SILENT_OBSERVER } from './drive/request.ts';
 import { findWorkload } from './target/load-target.ts';
-import { ableFamilies, familiesIn } from './faults/nemesis-spec.ts';
+import { listUsableFamilies, listFamilyNames } from './faults/nemesis-spec.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import type { TestPlan } from '../store/results.ts';
 import { createRun, runTest, type NewRun, type Driver } from './run.ts';
@@ -74,7 +74,7 @@ export async function writeRun(
   options: WriteRunOptions,
 ): Promise<WrittenRun> {
   const runtime = options.runtime ?? (await findSimRuntime(testbed, scenario.variant));
-  const { observer = SILENT, signal = new AbortController().signal } = options;
+  const { observer = SILENT_OBSERVER, signal = new AbortController().signal } = options;
   const run = options.run ?? createRun(options.store, testbed.target.name, scenario.seed);
   const { directory } = run;
   const trace = options.trace === true ? new TraceWriter(join(directory, RUN_FILES.trace)) : undefined;
@@ -90,8 +90,8 @@ export async function writeRun(
     workload,
     runtime: trace === undefined ? runtime : withTracing(runtime, trace),
     // Includes requested families that have no fault in the schedule, because they decide which claims are made.
-    nemesis: listScheduledFamilies(schedule, testbed.families, familiesIn(plan.nemesis)),
-    families: ableFamilies(testbed.families, runtime, testbed.target),
+    nemesis: listScheduledFamilies(schedule, testbed.families, listFamilyNames(plan.nemesis)),
+    families: listUsableFamilies(testbed.families, runtime, testbed.target),
     schedule,
     final,
     standardModule: testbed.modules.standardModule,
@@ -153,7 +153,7 @@ function withTracing(simulator: Runtime, trace: TraceWriter): Runtime {
       const cluster = simulator.create(plan);
       assertSimulated(cluster);
       // The extra clusters that diagnose a failed start (start.ts) are not part of the run.
-      if (plan.trial === undefined) cluster.world.observer = trace;
+      if (plan.startAttempt === undefined) cluster.world.observer = trace;
       return cluster;
     },
   };

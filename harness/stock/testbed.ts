@@ -7,7 +7,7 @@ import { withParam } from '../base/loading/parameters.ts';
 import { moduleBeside } from '../base/module-url.ts';
 import { type StoredRun, assertTargetMatches } from '../explore/replay.ts';
 import type { Testbed } from '../run/testbed.ts';
-import { loadTarget, requireClaims, targetModuleOf } from '../run/target/load-target.ts';
+import { loadTarget, assertCheckersExist, resolveTargetModule } from '../run/target/load-target.ts';
 import type { Target } from '../run/target/target.ts';
 
 /** Other threads and processes load the stock parts again from these URLs. */
@@ -22,9 +22,9 @@ export function stockTestbed(target: Target, targetModule: string): Testbed {
 
 /** The testbed of a registered target, or of a target in a user's file. Throws a UsageError if there is none. */
 export async function findTestbed(reference: string, param?: string): Promise<Testbed> {
-  const targetModule = withParam(targetModuleOf(reference, targets), param);
+  const targetModule = withParam(resolveTargetModule(reference, targets), param);
   const target = await loadTarget(targetModule);
-  requireClaims(target, standardCheckers);
+  assertCheckersExist(target, standardCheckers);
   return stockTestbed(target, targetModule);
 }
 

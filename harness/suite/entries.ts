@@ -51,10 +51,10 @@ export function entriesOf({ profiles: _profiles, requireSometimes, ...test }: Su
 
 /** `raft / no-dedup on sim expect=caught nemesis=kill`. */
 function wordsOf(entry: Readonly<Record<string, unknown>>, fields: readonly string[]): string[] {
-  const leads: Readonly<Partial<Record<string, string>>> = { target: '', variant: '/ ', runtime: 'on ' };
-  const others = fields.filter((field) => leads[field] === undefined && !UNNAMED.includes(field)).sort();
-  return [...Object.keys(leads).filter((field) => fields.includes(field)), ...others].map(
+  const prefixes: Readonly<Partial<Record<string, string>>> = { target: '', variant: '/ ', runtime: 'on ' };
+  const others = fields.filter((field) => prefixes[field] === undefined && !UNNAMED.includes(field)).sort();
+  return [...Object.keys(prefixes).filter((field) => fields.includes(field)), ...others].map(
     (field) =>
-      describeKindField(field, entry[field]) ?? `${leads[field] ?? `${field}=`}${String(entry[field])}`,
+      describeKindField(field, entry[field]) ?? `${prefixes[field] ?? `${field}=`}${String(entry[field])}`,
   );
 }

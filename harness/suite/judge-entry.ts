@@ -4,15 +4,15 @@
  * red. Together, the runs must meet the entry's requirements.
  */
 import { sum } from '../base/collections.ts';
-import { type AssertionCount, unmet } from '../explore/coverage/tally.ts';
-import { UnjudgedRuns, areEnoughJudged } from '../explore/unjudged.ts';
+import { type AssertionCount, listUnmetAssertions } from '../explore/coverage/tally.ts';
+import { UnknownRunTally, hasEnoughVerdicts } from '../explore/unknown-runs.ts';
 import { capitalized, formatCount, plural } from '../base/words.ts';
 import { findRunTraits } from '../history/external/run-traits.ts';
 import { type FailedRuns, commandFor } from './findings.ts';
 import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
 import { listUntestedClaims, namedWords } from './reach.ts';
-import { REGRESSION_REMEDY, regressionPreconditions } from '../explore/regression/regression.ts';
+import { REGRESSION_REMEDY, listRegressionPreconditions } from '../explore/regression/regression.ts';
 import { NoteTally } from '../run/checks/notes.ts';
 import { ANY_FAULT, COMPLETE_RUN, Checklist, describeMissing } from '../run/checks/requirements.ts';
 import type { Shown } from '../store/results.ts';
@@ -154,7 +154,7 @@ function troubleIn({ entry, runs }: EntryEvidence): Ruling | undefined {
 }
 
 function unmetIn({ entry, assertions }: EntryEvidence): Ruling | undefined {
-  const missing = unmet(assertions, entry.required ?? []);
+  const missing = listUnmetAssertions(assertions, entry.required ?? []);
   if (missing.length === 0) return undefined;
   const remedy = 'Increase `runs`, or choose a workload and faults that make the condition true.';
   return {
@@ -180,14 +180,14 @@ function doubtOf(evidence: EntryEvidence): Ruling | undefined {
     const words = `The time budget was too short for ${noTime} of this test's runs. Raise the budget, or add shards.`;
     return noTime === 0 ? undefined : { state, words };
   }
-  const tally = new UnjudgedRuns();
+  const tally = new UnknownRunTally();
   for (const { seed, workload, valid, families, planned = families, sentence = '' } of runs)
-    tally.see(
+    tally.add(
       { seed, workload, faults: planned.map((family) => ({ plan: { family } })) },
       { valid, unknown: sentence },
     );
   const { state: unjudged } = tally;
-  if (areEnoughJudged(runs.length, unjudged)) return undefined;
+  if (hasEnoughVerdicts(runs.length, unjudged)) return undefined;
   const [{ reason, seeds }] = unjudged.reasons;
   const part = unjudged.untested.at(0);
   const words = part
@@ -232,7 +232,7 @@ function findMissing({ entry, runs, noTime, isAll }: EntryEvidence): Ruling | un
   const { requires, needsFault, kind } = entry;
   const checklist = new Checklist(
     requires ?? (needsFault ? [ANY_FAULT] : []),
-    kind === 'regression' && requires !== undefined ? regressionPreconditions(requires) : undefined,
+    kind === 'regression' && requires !== undefined ? listRegressionPreconditions(requires) : undefined,
   );
   for (const run of runs) checklist.add(run.shown ?? migrateShown(entry, run), run.seed);
   const { missing } = checklist;

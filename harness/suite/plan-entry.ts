@@ -6,16 +6,22 @@ import { createHash } from 'node:crypto';
 import { relative, resolve } from 'node:path';
 import { UsageError } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
-import { requiredOf, scanTarget, writtenAssertions } from '../explore/coverage/program.ts';
-import type { Extras } from '../explore/evaluate/evaluate.ts';
+import { listRequiredAssertions, scanTarget, listSourceAssertions } from '../explore/coverage/program.ts';
+import type { EvaluateOptions } from '../explore/evaluate/evaluate.ts';
 import { dropUnplannedAttack, hasFirstAttacks } from '../explore/strategies/attacks.ts';
 import { listPlannedKinds } from '../explore/findings/scenarios.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import type { Testbed } from '../run/testbed.ts';
-import { targetFrom } from '../run/checkout.ts';
+import { relativeTargetPath } from '../run/checkout.ts';
 import { findKind } from '../run/kind.ts';
 import { isPath } from '../run/target/load-target.ts';
-import { ANY_FAULT, FAILOVER, type Requirement, isFault, metByPlan } from '../run/checks/requirements.ts';
+import {
+  ANY_FAULT,
+  FAILOVER,
+  type Requirement,
+  isFaultRequirement,
+  listRequirementsMetByPlan,
+} from '../run/checks/requirements.ts';
 import type { SuiteTest } from './config.ts';
 import type { Entry } from './entries.ts';
 import type { JournalEntry } from './journal.ts';
@@ -47,7 +53,7 @@ export interface PlannedEntry {
   readonly createScenario?: ((seed: string) => Scenario) | undefined;
   /** The faults that a run is to inject, as `family:kind`. Absent for regressions and races. */
   readonly listFaults?: (seed: string) => string[];
-  readonly extras?: Extras;
+  readonly extras?: EvaluateOptions;
   /** `leftMs` is what remains of the suite's budget. */
   readonly words: (seed: string, leftMs?: number) => string[];
   /** As in the plan of a test. */
@@ -74,7 +80,7 @@ const SEED_CHOICE = { tried: 200, runs: 20, planning: 2 };
 
 /** Rewrites a target's path from the configuration's directory to the working directory. */
 export function resolveTarget(home: string, target: string): string {
-  return isPath(target) ? targetFrom(process.cwd(), resolve(home, target)) : target;
+  return isPath(target) ? relativeTargetPath(process.cwd(), resolve(home, target)) : target;
 }
 
 /** Throws a UsageError that names the option by its command line flag. */
@@ -130,21 +136,22 @@ export function estimateRunMs(runtime: string, timeLimitMs: number): number {
 export function toJournalRequirements(
   requirements: readonly Requirement[],
 ): Pick<JournalEntry, 'requires' | 'needsFault'> {
-  return { requires: [...requirements], needsFault: requirements.some(isFault) };
+  return { requires: [...requirements], needsFault: requirements.some(isFaultRequirement) };
 }
 
 /** What the entry's runs are to reach. A variant that must be caught stops early, so its assertions are not listed. */
 async function planCoverage(
   { variant, expect, coverage = false, requireSometimes = false }: Entry,
   testbed: Testbed,
-): Promise<Pick<JournalEntry, 'assertions' | 'required' | 'points'> & Pick<Extras, 'counted'>> {
+): Promise<Pick<JournalEntry, 'assertions' | 'required' | 'points'> & Pick<EvaluateOptions, 'counted'>> {
   const program =
     coverage || requireSometimes !== false ? await scanTarget(testbed, variant, coverage) : undefined;
   const assertions =
-    expect === 'caught' ? [] : (program?.assertions ?? (await writtenAssertions(testbed.target, variant)));
+    expect === 'caught' ? [] : (program?.assertions ?? (await listSourceAssertions(testbed.target, variant)));
   return {
     ...(assertions.length > 0 && { assertions }),
-    ...(program && requireSometimes !== false && { required: requiredOf(program, requireSometimes) }),
+    ...(program &&
+      requireSometimes !== false && { required: listRequiredAssertions(program, requireSometimes) }),
     ...(program && coverage && { points: program.files, counted: program.counted }),
   };
 }
@@ -196,12 +203,12 @@ function chooseFirstSeed(
   draw: PlannedEntry['createScenario'],
 ): string {
   const first = createHash('sha256').update(`${suiteSeed}\n${name}`).digest().readUIntBE(0, 6) % SEEDS_MAX;
-  if (draw === undefined || !requirements.some(isFault)) return String(first);
+  if (draw === undefined || !requirements.some(isFaultRequirement)) return String(first);
   const width = Math.min(runs, SEED_CHOICE.runs);
   const planned: Set<Requirement>[] = [];
   const plannedAt = (offset: number): Set<Requirement> =>
     (planned[offset] ??= plannedFaults(draw(String(first + offset))));
-  const named = requirements.filter((one) => isFault(one) && one !== ANY_FAULT);
+  const named = requirements.filter((one) => isFaultRequirement(one) && one !== ANY_FAULT);
   let best = { offset: 0, shortfall: Infinity };
   for (let offset = 0; offset < SEED_CHOICE.tried && best.shortfall > 0; offset++) {
     // The budget may allow only the first run.
@@ -222,7 +229,7 @@ function chooseFirstSeed(
 /** The requirements that a run meets if all of its faults occur. */
 export function plannedFaults({ faults }: Scenario): Set<Requirement> {
   return new Set([
-    ...faults.flatMap(({ plan }) => metByPlan(plan)),
+    ...faults.flatMap(({ plan }) => listRequirementsMetByPlan(plan)),
     ...(hasFirstAttacks(faults) ? [FAILOVER] : []),
   ]);
 }
@@ -233,7 +240,7 @@ export function describeTarget(
   variant: string | undefined,
 ): Pick<JournalEntry, 'target' | 'targetName' | 'variant' | 'mistake' | 'caughtBy' | 'claims'> {
   return {
-    target: targetFrom(process.cwd(), reference),
+    target: relativeTargetPath(process.cwd(), reference),
     targetName: target.name,
     variant,
     mistake: target.variants?.[variant ?? '']?.mistake,

@@ -7,8 +7,8 @@ import { plural } from '../base/words.ts';
 import {
   type AssertionCount,
   type FileCoverage,
-  Tally,
-  assertionWords,
+  CoverageTally,
+  formatAssertionName,
   joinCoverage,
 } from '../explore/coverage/tally.ts';
 import { findRunTraits } from '../history/external/run-traits.ts';
@@ -16,8 +16,8 @@ import type { Header, JournalEntry, RunLine } from './journal.ts';
 
 const NAMED_MAX = 5;
 
-function tallyOf(runs: readonly RunLine[]): Tally {
-  return runs.reduce((tally, run) => tally.see(run), new Tally());
+function tallyOf(runs: readonly RunLine[]): CoverageTally {
+  return runs.reduce((tally, run) => tally.add(run), new CoverageTally());
 }
 
 function nameProgram({ target, variant }: JournalEntry): string {
@@ -53,7 +53,7 @@ export function assertionsOf({ entries }: Header, runs: readonly RunLine[]): (re
   for (const [program, own] of Map.groupBy(entries, (_, place) => programs[place])) {
     const written = own.flatMap(({ assertions = [] }) => assertions);
     const required = own.flatMap((entry) => entry.required ?? []);
-    counts.set(program, tallyOf(runsOf.get(program) ?? []).assertions(written, required));
+    counts.set(program, tallyOf(runsOf.get(program) ?? []).countAssertions(written, required));
   }
   return programs.map((program) => counts.get(program) ?? []);
 }
@@ -75,13 +75,15 @@ export function unreachedNotes(
 
 export function namedWords(assertions: readonly AssertionCount[]): string {
   const more = assertions.length > NAMED_MAX ? [`${assertions.length - NAMED_MAX} more`] : [];
-  return [...assertions.slice(0, NAMED_MAX).map(assertionWords), ...more].join(', ');
+  return [...assertions.slice(0, NAMED_MAX).map(formatAssertionName), ...more].join(', ');
 }
 
 /** The sum over the entries that ask for coverage. Empty if there are none. */
 export function coverageOf({ entries }: Header, runs: readonly RunLine[]): FileCoverage[] {
   const runsOf = Map.groupBy(runs, ({ entry }) => entry);
   return joinCoverage(
-    entries.flatMap(({ points }, place) => (points ? tallyOf(runsOf.get(place) ?? []).coverage(points) : [])),
+    entries.flatMap(({ points }, place) =>
+      points ? tallyOf(runsOf.get(place) ?? []).countCoverage(points) : [],
+    ),
   );
 }

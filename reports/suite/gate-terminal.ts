@@ -11,7 +11,7 @@ import {
   wrap,
 } from '../terminal/layout.ts';
 import { NOT_COVERED, limitLines, listUnusualNotes } from '../terminal/limits.ts';
-import { assertionWords } from '../../harness/explore/coverage/tally.ts';
+import { formatAssertionName } from '../../harness/explore/coverage/tally.ts';
 import { sum } from '../../harness/base/collections.ts';
 import { plural, printable } from '../../harness/base/words.ts';
 import { describeFollowers, describeNeeds, describeSize, listCauses } from '../findings/finding.ts';
@@ -112,7 +112,7 @@ function passLimitLines({ valid, entries, untested = [] }: Gate, room: number): 
   const unreached = entries.flatMap(({ assertions = [] }) => assertions.filter(({ runs }) => runs === 0));
   const limits = {
     claims: untested,
-    assertions: new Set(unreached.map(assertionWords)).size,
+    assertions: new Set(unreached.map(formatAssertionName)).size,
     unknownRuns: sum(entries.flatMap(({ state, runs }) => (state === 'caught' ? [] : runs.unknown))),
     notes: entries.flatMap(({ notes = [] }) => notes),
   };

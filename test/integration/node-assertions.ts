@@ -30,9 +30,9 @@ export function testAssertions(cluster, directory, { shiftsSystem = false } = {}
     const { finish: lookLast } = watchInvariants({
       cluster: cluster(),
       target: { name: 'sample', invariants },
-      watched: () => undefined,
-      broken: (value) => (found = value),
-      mistake: (error) => (found = error),
+      onFirstCheck: () => undefined,
+      onBroken: (value) => (found = value),
+      onTargetBug: (error) => (found = error),
       signal: over.signal,
     });
     await (lookLast() ?? cluster().time.sleep(1));

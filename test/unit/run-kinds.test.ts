@@ -23,7 +23,7 @@ const TABLES = [
 ];
 
 /** These files have a variable `races` for the races in the history of a test. */
-const OTHER_MEANING = ['harness/explore/shrink/leads.ts', 'harness/run/checks/evidence/culprits.ts'];
+const OTHER_MEANING = ['harness/run/checks/evidence/culprits.ts'];
 
 /** Whether code imports a module of races, or has their name as an identifier or as a whole string. */
 function knowsOfRaces(code: string): boolean {

@@ -16,7 +16,7 @@ import { verboseOption } from '../common/verbose.ts';
 import { runAndPrint } from '../test.ts';
 import { type Flags, addFlags, listGivenOptions, formatRepeatCommand, fixDashes } from './flags.ts';
 import { type Translation, translate } from './translate.ts';
-import { requiredFaults } from '../../run/checks/requirements.ts';
+import { listRequiredFaults } from '../../run/checks/requirements.ts';
 
 const EXAMPLES = `
 Examples:
@@ -64,7 +64,7 @@ async function runTests(command: Command, words: string[]): Promise<void> {
     if (reason !== undefined) printNote(`--${option.name()}: ${reason}`);
   }
   const planned = planTest(await loadSubject(writeTarget(translation), options), options);
-  const test = withRequiredFaults(planned, requiredFaults(translation.namedFaults));
+  const test = withRequiredFaults(planned, listRequiredFaults(translation.namedFaults));
   const repeat = (seed = ''): string => formatRepeatCommand(command, args, seed);
   // The plan was made without `failFast`, so it ends the series at a failure, and each run goes on to its end.
   await runAndPrint(

@@ -12,7 +12,7 @@ import { EXIT, UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
 import { isOfPackage } from '../../base/stack.ts';
 import { printable } from '../../base/words.ts';
-import { CHECK_MS } from '../../explore/evaluate/evaluate.ts';
+import { CHECKER_LIMIT_MS } from '../../explore/evaluate/evaluate.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
 import { judge, type Judgement, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
@@ -73,7 +73,11 @@ export async function debug(named: StoredRun, testbed: Testbed, options: DebugOp
   say('replaying the run without a debugger first, to find where to stop');
   const rehearsal = await rehearse(stored.scenario, testbed);
   const { run, timeouts } = rehearsal;
-  const judged = await judge({ ...run, plan: { ...run.plan, ...stored.requested } }, testbed, CHECK_MS);
+  const judged = await judge(
+    { ...run, plan: { ...run.plan, ...stored.requested } },
+    testbed,
+    CHECKER_LIMIT_MS,
+  );
   compareEarly(stored, run, point);
   const choices =
     point === undefined ? listChoices(stored, rehearsal, judged) : [chooseTurns(point, rehearsal)];
@@ -165,6 +169,6 @@ function printVerdict(stored: StoredRun, run: SimulatedRun, judged: Judgement): 
   const summary = (found ?? findDecidingCheck(judged, 'unknown'))?.summary ?? [];
   printLabelled(
     'Verdict',
-    [verdictWords(judged.valid).word, summary, judged.problems, judged.doubts].flat().map(printable),
+    [verdictWords(judged.valid).word, summary, judged.problems, judged.unknownReasons].flat().map(printable),
   );
 }

@@ -12,14 +12,14 @@ import {
   defaultReplayRuntime,
   selectFindings,
 } from '../../explore/replay.ts';
-import { slowDown } from '../../explore/slow-down.ts';
+import { slowDownForRealNodes } from '../../explore/slow-down.ts';
 import { isSameFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import { toFlag } from '../../plan/options.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { findKind } from '../../run/kind.ts';
-import type { Share } from '../../run/repro/repro.ts';
+import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
 import type { Target } from '../../run/target/target.ts';
 import { canSimulate } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
@@ -94,7 +94,7 @@ function pickFindings(stored: StoredRun, name: string | undefined): StoredRun {
 }
 
 /** A rate was measured for the repro on its runtime, and not for the whole run beside it. */
-function findFailureRate(stored: StoredRun, runtime: string): Share | undefined {
+function findFailureRate(stored: StoredRun, runtime: string): MeasuredFailureRate | undefined {
   return stored.file === stored.path && stored.runtime === runtime ? stored.repro?.fails : undefined;
 }
 
@@ -151,7 +151,7 @@ async function runOnClusters(request: Replay, { json }: ReplayOptions): Promise<
   const ignored = findKind(testbed.target).prefersSimulator
     ? messages.listIgnoredSettings(settings)
     : (['splits', 'joins', 'loss'] as const).filter((name) => (settings[name] ?? 0) > 0);
-  const slowed = slowDown(stored, request.runtime);
+  const slowed = slowDownForRealNodes(stored, request.runtime);
   if (slowed) printNote('real timing varies, so this replay lengthens faults and may delay statements');
   if (ignored.length > 0)
     printNote(

@@ -1,6 +1,6 @@
 /** How connections to MySQL and MariaDB are recognized and redirected. */
 import type { Socket } from 'node:net';
-import { wrapMethod } from '../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../base/wrap-method.ts';
 import type { Redirection } from '../redirection.ts';
 import { CAPABILITY, HEADER_BYTES } from './packets.ts';
 import { MYSQL_CLIENTS, rewriteMysql } from './programs.ts';

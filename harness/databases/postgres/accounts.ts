@@ -1,7 +1,7 @@
 /** PostgreSQL's roles and databases, for logins that a project's tests make up. The server trusts every client. */
 import type { Account } from '../project-support.ts';
 import { ACCOUNT_TIMEOUT_MS, type AccountDialect } from '../sql/stand-ins.ts';
-import type { LoginFilter } from '../statements/connection.ts';
+import type { LoginFilter } from '../login-filter.ts';
 import { withPostgres } from './client.ts';
 import { IS_USERS } from './log/sql.ts';
 

@@ -1,7 +1,7 @@
 /** How connections to PostgreSQL are recognized and redirected. */
 import type { Socket } from 'node:net';
 import { basename } from 'node:path';
-import { wrapMethod } from '../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../base/wrap-method.ts';
 import type { Redirection } from '../redirection.ts';
 import { POSTGRES_CLIENTS, rewritePostgres } from './programs.ts';
 

@@ -1,6 +1,6 @@
 /** How Redis and Valkey are found in a project, and started for its tests. */
 import type { ProjectSupport } from '../project-support.ts';
-import type { LoginFilter } from '../statements/connection.ts';
+import type { LoginFilter } from '../login-filter.ts';
 import { listRedisServers, redis } from './service.ts';
 
 const MAJOR = /^\d+/;

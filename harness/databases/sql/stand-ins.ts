@@ -9,7 +9,7 @@
 import { oneAtATime } from '../../base/settle.ts';
 import type { Address } from '../../node/config.ts';
 import type { Account } from '../project-support.ts';
-import type { LoginFilter } from '../statements/connection.ts';
+import type { LoginFilter } from '../login-filter.ts';
 
 /** What differs between SQL servers in their logins, roles and databases. */
 export interface AccountDialect extends Readonly<Record<Sort, Actions>> {

@@ -12,6 +12,7 @@ import { Relay, type Route } from '../../cluster/links/relay.ts';
 import { type Statement, describeDelay } from '../../history/external/statement.ts';
 import type { NodeId } from '../../node/program.ts';
 import { ByteFraming, type Framing, type GetEffects, withoutReply } from '../framing.ts';
+import type { LoginFilter } from '../login-filter.ts';
 import { PROTOCOLS, type Wire } from '../wire.ts';
 import type { LiveStatement, Sent, Steerable, Steering } from './steering.ts';
 
@@ -23,13 +24,6 @@ const LEADING_COMMENTS = /^(?:\/\*.*?\*\/ ?)+/;
 const NOTHING = { bytes: Buffer.alloc(0), delayMs: 0 };
 
 type Draft = { -readonly [Field in keyof LiveStatement]: LiveStatement[Field] };
-
-/** Stands before the framing of one connection, for a server that must accept any login. */
-export interface LoginFilter {
-  rewrite(this: void, way: keyof Route, bytes: Buffer): Buffer;
-  /** Gets the client's rewritten bytes, which wait for the promise, and the statements in them as they are shown. */
-  prepare(bytes: Buffer, statements: readonly string[]): Promise<void> | undefined;
-}
 
 export interface ConnectionOptions {
   readonly from: NodeId;

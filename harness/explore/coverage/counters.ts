@@ -17,9 +17,9 @@ import { realPath } from '../../base/loading/parameters.ts';
 import { pathOf } from '../../base/stack.ts';
 import { hasSimulatedTwin } from '../../simulator/builtins/modules/scripts.ts';
 import { loadProgram, startsSimulations } from '../../simulator/instances.ts';
-import { type Counted, type ScannedProgram, scanApplication, scanProgram } from './program.ts';
+import { type CoverageSubject, type ScannedProgram, scanApplication, scanProgram } from './program.ts';
 import { ParsedScript, type ProbedPoint } from './syntax.ts';
-import { createPointKey, packed } from './tally.ts';
+import { createPointKey, packFlags } from './tally.ts';
 
 /** Everything that ends a line in JavaScript. */
 const LINE_BREAK = /\r\n|[\n\r\u2028\u2029]/g;
@@ -40,7 +40,7 @@ interface PreparedProgram {
   readonly reachedByLoading: readonly boolean[];
 }
 
-export class Counters {
+export class CoverageCounters {
   readonly #session = new Session();
   /** The key is the description of the program as JSON. */
   readonly #programs = new Map<string, PreparedProgram>();
@@ -55,7 +55,10 @@ export class Counters {
   }
 
   /** Makes a run, and adds `covered` to its result: one bit for each point of the program, in base64. */
-  async during<T>(program: Counted, run: () => Promise<T>): Promise<T & { readonly covered: string }> {
+  async measureRun<T>(
+    program: CoverageSubject,
+    run: () => Promise<T>,
+  ): Promise<T & { readonly covered: string }> {
     const key = JSON.stringify(program);
     const prepared = this.#programs.get(key) ?? (await this.#prepare(program));
     this.#programs.set(key, prepared);
@@ -65,10 +68,10 @@ export class Counters {
       throw error;
     });
     const reached = markReached(await this.#takeCounts(), prepared.findProbes, prepared.reachedByLoading);
-    return { ...result, covered: packed(reached) };
+    return { ...result, covered: packFlags(reached) };
   }
 
-  async #prepare(program: Counted): Promise<PreparedProgram> {
+  async #prepare(program: CoverageSubject): Promise<PreparedProgram> {
     const { noun, scan, isClientScript } = await loadAndScan(program);
     this.#loadingCounts.push(...(await this.#takeCounts()));
     if (scan.counted.digest !== program.digest)
@@ -98,7 +101,7 @@ interface LoadedProgram {
  * Simulated nodes get their own copies of the user's modules. If a module has such a *twin*, only the clients run the
  * harness's copy. In built-in targets, a function that only a client has called also counts as reached.
  */
-async function loadAndScan({ nodeModule, entries }: Counted): Promise<LoadedProgram> {
+async function loadAndScan({ nodeModule, entries }: CoverageSubject): Promise<LoadedProgram> {
   if (entries !== undefined) {
     const targetFile = realPath(nodeModule);
     // A target with a `start` function has its clients in the same file, and so among its points. They must count.

@@ -26,7 +26,7 @@ import type { ProbedPoint } from './syntax.ts';
 import { type Assertion, type FilePoints, comparePoints, createPointKey } from './tally.ts';
 
 /** Tells a process that makes runs which code to measure (counters.ts). That process scans the code again. */
-export interface Counted {
+export interface CoverageSubject {
   /** The URL of the node program's module. For an external system, it is the URL of the target's module. */
   readonly nodeModule: string;
   /** The files at which an external system starts. Absent for a node program. */
@@ -42,7 +42,7 @@ export interface ScannedProgram extends AssertionCalls {
   readonly files: FilePoints[];
   /** The points of `files` in the same order, each with the position whose execution shows that it was reached. */
   readonly probed: readonly ProbedPoint[];
-  readonly counted: Counted;
+  readonly counted: CoverageSubject;
   /** The absolute paths of the node program's files that the scan has read. */
   readonly inputs: readonly string[];
 }
@@ -107,7 +107,10 @@ export async function scanApplication(
  * system, and if the scan fails: the runs of such a program will say what is wrong. The result is cached on disk,
  * because the scan takes a sixth of a short test.
  */
-export async function writtenAssertions(target: Target, variant: string | undefined): Promise<Assertion[]> {
+export async function listSourceAssertions(
+  target: Target,
+  variant: string | undefined,
+): Promise<Assertion[]> {
   const nodeModule = findProgram(target, variant);
   if (nodeModule === undefined) return [];
   // The working directory is part of the key, because the results have relative paths.
@@ -126,7 +129,7 @@ export async function writtenAssertions(target: Target, variant: string | undefi
  *
  * @param option the value of `--require-sometimes`: some names, or true for all assertions in the source
  */
-export function requiredOf(
+export function listRequiredAssertions(
   { assertions, unnamed, isExternal }: ScannedProgram,
   option: true | readonly string[],
 ): string[] {
@@ -160,7 +163,7 @@ async function scanUncached(
 ): Promise<ScannedProgram> {
   const { text, inputs } = await bundleProgram(fileURLToPath(nodeModule));
   if (!withPoints && !mayHaveAssertions(text)) return { ...EMPTY_SCAN, inputs };
-  const { ParsedScript, allIn } = await import('./syntax.ts');
+  const { ParsedScript, listAllNodes } = await import('./syntax.ts');
   const bundle = new ParsedScript(text, nodeModule);
   const reachable = bundle.listReachable();
   const points = withPoints
@@ -168,14 +171,14 @@ async function scanUncached(
     : [];
   if (withPoints && points.length === 0)
     throw new Error('all its code is in packages, so it has no coverage');
-  const calls = findAssertionCalls(bundle, reachable.flatMap(allIn));
+  const calls = findAssertionCalls(bundle, reachable.flatMap(listAllNodes));
   return { ...calls, ...arrangePoints(points, { nodeModule }), inputs };
 }
 
 /** Groups the points by file, keeps the first of any duplicates, sorts them, and computes their digest. */
 function arrangePoints(
   points: readonly ProbedPoint[],
-  program: Omit<Counted, 'digest'>,
+  program: Omit<CoverageSubject, 'digest'>,
 ): Pick<ScannedProgram, 'files' | 'probed' | 'counted'> {
   const files: FilePoints[] = [];
   let probed: ProbedPoint[] = [];
@@ -216,11 +219,11 @@ async function bundleProgram(programFile: string): Promise<{ text: string; input
 /** The files of the built-in targets (`STOCK`) are part of a program only if that program is itself built in. */
 function belongsInBundle(file: string, programFile: string): boolean {
   if (file.startsWith(STOCK)) return programFile.startsWith(STOCK);
-  return file === programFile || isOfProgram(file);
+  return file === programFile || isProgramFile(file);
 }
 
 /** Whether the file is the user's, or part of a built-in target. An installed splitbrain has those in node_modules. */
-export function isOfProgram(file: string): boolean {
+export function isProgramFile(file: string): boolean {
   const isLibrary = isSplitbrainFile(file) || file.includes(`${sep}node_modules${sep}`);
   return file.startsWith(STOCK) || !isLibrary;
 }

@@ -143,7 +143,7 @@ function readInlineSourceMap(text: string): module.SourceMap {
 }
 
 /** The node and all nodes inside it, with each parent before its children. */
-export function allIn(root: AnyNode): AnyNode[] {
+export function listAllNodes(root: AnyNode): AnyNode[] {
   const nodes: AnyNode[] = [];
   const visit = (node: AnyNode): void => {
     nodes.push(node);

@@ -58,7 +58,7 @@ export interface AssertionCount extends Assertion {
 }
 
 /** Reads from the nodes' logs which assertions a run has reached. Undefined if the logs mention no assertion. */
-export function assertedIn(logs: CheckContext['logs']): AssertionsReached | undefined {
+export function findReachedAssertions(logs: CheckContext['logs']): AssertionsReached | undefined {
   const collectNames = (kind: Assertion['kind']): Set<string> =>
     new Set(assertionsIn(logs, kind).map(({ entry }) => entry.name));
   const names = { sometimes: collectNames('sometimes'), always: collectNames('always') };
@@ -71,7 +71,7 @@ export function assertedIn(logs: CheckContext['logs']): AssertionsReached | unde
 }
 
 /** Encodes one flag for each point of a program as base64. The first flag is the lowest bit of the first byte. */
-export function packed(flags: readonly boolean[]): string {
+export function packFlags(flags: readonly boolean[]): string {
   const bytes = Buffer.alloc(Math.ceil(flags.length / BITS_PER_BYTE));
   for (const [index, flag] of flags.entries())
     if (flag) bytes[Math.floor(index / BITS_PER_BYTE)] |= 1 << (index % BITS_PER_BYTE);
@@ -87,7 +87,7 @@ export interface ReachedByRun {
 }
 
 /** Adds up the runs of one program. */
-export class Tally {
+export class CoverageTally {
   /** The number of runs that have reached each point, by the point's index in the program. */
   readonly #runsByPoint: number[] = [];
   /** The number of runs that have reached each assertion, by its kind and its name. */
@@ -95,7 +95,7 @@ export class Tally {
   /** The assertions that some run has declared and not reached. The key comes from `createAssertionKey`. */
   readonly #declared = new Map<string, Assertion>();
 
-  see({ valid, asserted, covered = '' }: ReachedByRun): this {
+  add({ valid, asserted, covered = '' }: ReachedByRun): this {
     for (const [byteIndex, byte] of Buffer.from(covered, 'base64').entries()) {
       for (let bit = 0; bit < BITS_PER_BYTE; bit++) {
         const pointIndex = BITS_PER_BYTE * byteIndex + bit;
@@ -119,7 +119,7 @@ export class Tally {
    * @param inSource the assertions that a scan of the source has found
    * @param requiredNames the `sometimes` assertions that the user requires. They are listed even if nothing has them.
    */
-  assertions(inSource: readonly Assertion[], requiredNames: readonly string[] = []): AssertionCount[] {
+  countAssertions(inSource: readonly Assertion[], requiredNames: readonly string[] = []): AssertionCount[] {
     // Runs end in any order, so what comes from their logs is sorted.
     const declared = [...this.#declared]
       .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -139,7 +139,7 @@ export class Tally {
   }
 
   /** Adds the number of runs to each point. `files` must be the points that the runs have measured, in their order. */
-  coverage(files: readonly FilePoints[]): FileCoverage[] {
+  countCoverage(files: readonly FilePoints[]): FileCoverage[] {
     let pointIndex = 0;
     return files.map(({ file, points }) => ({
       file,
@@ -176,12 +176,15 @@ export function joinCoverage(coverages: readonly FileCoverage[]): FileCoverage[]
 }
 
 /** The `sometimes` assertions with one of the required names that were true in no run. */
-export function unmet(counts: readonly AssertionCount[], requiredNames: readonly string[]): AssertionCount[] {
+export function listUnmetAssertions(
+  counts: readonly AssertionCount[],
+  requiredNames: readonly string[],
+): AssertionCount[] {
   const required = counts.filter(({ kind, name }) => kind === 'sometimes' && requiredNames.includes(name));
   return required.filter(({ runs }) => runs === 0);
 }
 
 /** An assertion for a message: `"a snapshot arrives in pieces" (follower.ts:80)`. */
-export function assertionWords({ name, at }: Assertion): string {
+export function formatAssertionName({ name, at }: Assertion): string {
   return at === undefined ? `"${name}"` : `"${name}" (${at})`;
 }

@@ -15,10 +15,10 @@ import type { Diagnosis } from '../../store/results.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
 import { isFatal } from '../evaluate/pool.ts';
 import { type Clock, readRealTime } from '../shrink/clock.ts';
-import type { ShrinkOptions } from '../shrink/search.ts';
+import type { ShrinkOptions } from '../shrink/session.ts';
 import { shrink, type Shrunk } from '../shrink/shrink.ts';
-import { unscheduledOf } from '../shrink/troubles.ts';
-import { findCertain } from './certainty.ts';
+import { listUnscheduledTroubles } from '../shrink/troubles.ts';
+import { findDecidingEvent } from './deciding-event.ts';
 
 /** The *reserve* is the time that shrinking leaves for the later stages: a share of the budget, within two bounds. */
 const RESERVE = { share: 0.2, minMs: 2000, shareMax: 0.45 };
@@ -105,13 +105,13 @@ async function explainShrunkRun(
   if (observed?.witnessed === undefined || observed.checksum !== outcome.checksum) return undefined;
   const description = observed.witnessed;
   // Besides its scheduled faults, the run may need settings of the simulator, such as lost messages.
-  const neededSettings = unscheduledOf(scenario).map(({ words }) => ({ words }));
+  const neededSettings = listUnscheduledTroubles(scenario).map(({ words }) => ({ words }));
   const needs = [...description.faults, ...neededSettings];
   // The database statements already explain a failed start, and reruns of it would take too long.
   const certain =
     outcome.failure?.kind === STARTUP
       ? undefined
-      : await findCertain(scenario, description, evaluator, isTimeOver).catch(ignoreHarnessError);
+      : await findDecidingEvent(scenario, description, evaluator, isTimeOver).catch(ignoreHarnessError);
   // The faults are called necessary only if shrinking has had time to try the run without each of them.
   return { ...description.small, ...(isProved === true && { needs }), ...defined({ certain }) };
 }

@@ -38,12 +38,12 @@ import { markKnown } from './evaluate.ts';
 import {
   KeptCluster,
   SINGLE_USE_ABILITIES,
-  UNPREPARED,
+  ON_DEMAND_ABILITIES,
   canShareServer,
   hasLeftClusterHealthy,
   hasOnlyKeyedOperations,
 } from './kept-cluster.ts';
-import { outcomeOfRun } from './real-evaluator.ts';
+import { summarizeRecord } from './real-evaluator.ts';
 
 /** A cluster is replaced after this many runs: data and logs pile up, and some bugs show only on a young cluster. */
 const RUNS_PER_CLUSTER_MAX = 12;
@@ -86,7 +86,7 @@ export class ClusterReuse {
   /** A sentence for the user about each workload that cannot share a cluster, because its key test did not pass. */
   readonly notes: string[] = [];
   /** Describes a violation in a key test for which the system is to blame. If it is set, the search must not pass. */
-  doubt: string | undefined;
+  unknownReason: string | undefined;
   readonly #request: ReuseRequest;
   readonly #scratchDirectory = mkdtempSync(join(tmpdir(), 'splitbrain-search-'));
   readonly #kept: KeptCluster;
@@ -99,7 +99,9 @@ export class ClusterReuse {
 
   constructor(request: ReuseRequest) {
     this.#request = request;
-    const abilities = [...collectAbilities(request.parts)].filter((ability) => !UNPREPARED.includes(ability));
+    const abilities = [...collectAbilities(request.parts)].filter(
+      (ability) => !ON_DEMAND_ABILITIES.includes(ability),
+    );
     this.#kept = new KeptCluster(request.runtime, this.#scratchDirectory, abilities);
   }
 
@@ -184,7 +186,7 @@ export class ClusterReuse {
     const seeDirectory = directory === undefined ? '' : ` (see ${fromHere(directory)})`;
     const isSystemToBlame = isViolation && (await this.#findKeyTestProblem(previous)) === undefined;
     if (isSystemToBlame)
-      this.doubt ??=
+      this.unknownReason ??=
         `The system may have a rare bug${seeDirectory}. A short run of the workload ${workload} failed on a used ` +
         `cluster without faults, and then passed with other keys. ${summary}`;
     else
@@ -234,7 +236,7 @@ export class ClusterReuse {
       summary: worstCheck === undefined ? summary : `${worstCheck.checker}: ${worstCheck.summary}`,
       directory: storedDirectory,
       isViolation:
-        worstCheck?.valid === false && markKnown(outcomeOfRun(record), scenario.known).isKnown !== true,
+        worstCheck?.valid === false && markKnown(summarizeRecord(record), scenario.known).isKnown !== true,
     };
   }
 

@@ -6,13 +6,13 @@
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
 import { ExternalEventLog, type EventLog, type EventLogOptions, ProgramEventLog } from './events.ts';
-import { createExternalFuture, createFuture } from './future.ts';
+import { createExternalFuture, createProgramFuture } from './future.ts';
 
 interface Diagnostics {
   /** Creates the log of the messages, requests and timers that the nodes handle (events.ts). */
   readonly createLog: (options: EventLogOptions) => EventLog;
   /** Creates a *future*: a continuation of the run, from one of its events on, with other delays (future.ts). */
-  readonly createFuture: typeof createFuture;
+  readonly createFuture: typeof createProgramFuture;
   /** Whether the futures only stall connections for a while, and never lose an event. */
   readonly hasOnlyStalls: boolean;
   /** Advice for the user if two runs of one scenario differ, as the lines of a message. */
@@ -21,7 +21,7 @@ interface Diagnostics {
 
 const FOR_NODE_PROGRAMS: Diagnostics = {
   createLog: () => new ProgramEventLog(),
-  createFuture,
+  createFuture: createProgramFuture,
   hasOnlyStalls: false,
   nondeterminismAdvice: [
     'Nodes get time and randomness from the simulator, so look for state that outlives a run: a module-level variable',

@@ -34,15 +34,15 @@ import {
   type Shown,
   type Symptoms,
 } from '../../store/results.ts';
-import type { Counted } from '../coverage/program.ts';
-import { type AssertionsReached, assertedIn } from '../coverage/tally.ts';
-import { measure, type TrialResult } from '../trial.ts';
+import type { CoverageSubject } from '../coverage/program.ts';
+import { type AssertionsReached, findReachedAssertions } from '../coverage/tally.ts';
+import { measure, type MeasurementResult } from '../measurement.ts';
 import { Behaviours } from './behaviours.ts';
 import { requireDeterminism } from './determinism.ts';
 import { findDiagnostics } from './diagnostics.ts';
 import { findEarliestCut } from './earliest-cut.ts';
 import type { FuturePlan } from './future.ts';
-import { recordedOf, timedOf, withListedFinalOperations } from './recorded.ts';
+import { withListedOperations, withActualFaultTimes, withListedFinalOperations } from './recorded.ts';
 import { judge, simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
 import type { Witnessed } from './witness.ts';
 
@@ -116,7 +116,7 @@ export interface Outcome {
   readonly recorded?: Scenario;
   readonly unrolled?: Scenario;
   readonly timed?: Scenario;
-  readonly trial?: TrialResult;
+  readonly availability?: MeasurementResult;
   readonly evidence?: Evidence;
   readonly messageTypes?: readonly string[];
   readonly witnessed?: Witnessed | undefined;
@@ -132,7 +132,7 @@ export interface Evidence
 }
 
 /** How to run a scenario, and what to return beside the verdict. A result has the name of its option in `Outcome`. */
-export interface Extras {
+export interface EvaluateOptions {
   /** Returns a hash for each behaviour that the run has shown (behaviours.ts). */
   readonly features?: boolean;
   /** Returns the scenario with an explicit list of the operations that the workload generated. */
@@ -142,7 +142,7 @@ export interface Extras {
   /** Returns the scenario with fixed times for the faults that waited for a trigger, if there are any. */
   readonly timed?: boolean;
   /** Returns the claims and the availability that `splitbrain cap` reports. */
-  readonly trial?: boolean;
+  readonly availability?: boolean;
   /** The name of a checker. Returns that checker's evidence if its failure decides the run. */
   readonly evidence?: string | undefined;
   /** Returns the types of the messages that nodes sent. A run has one observer, so `features` must be off. */
@@ -163,7 +163,7 @@ export interface Extras {
   /** Only for a pool: the modules of this scenario's target, if the pool was started for another target. */
   readonly modules?: TestbedModules;
   /** Only for a pool with `coverage`: returns `covered`, with one bit for each point of this program, in base64. */
-  readonly counted?: Counted;
+  readonly counted?: CoverageSubject;
   /** Only for a pool: writes the run into a directory, so that the history survives the death of the process. */
   readonly written?: Pick<WriteRunOptions, 'store' | 'run' | 'command' | 'checkLimitMs'>;
 }
@@ -174,7 +174,7 @@ export interface Evaluator {
   /**
    * Rejects with a UsageError when the scenario cannot be run at all, and with a HarnessError when the harness fails.
    */
-  evaluate(scenario: Scenario, options?: Extras): Promise<Outcome>;
+  evaluate(scenario: Scenario, options?: EvaluateOptions): Promise<Outcome>;
   /** A status line about the oldest run in progress. Undefined unless that run is slow. */
   describeSlowRun?(): string | undefined;
   /** How long the evaluations so far were held up because the machine had no free CPU core. */
@@ -184,7 +184,7 @@ export interface Evaluator {
 }
 
 /** The default time limit for each checker. */
-export const CHECK_MS = 10_000;
+export const CHECKER_LIMIT_MS = 10_000;
 /** A checker gets this long even if `realLimitMs` is used up, so that a run that was cut short can still fail. */
 const CHECKER_LIMIT_MIN_MS = 2000;
 
@@ -193,7 +193,7 @@ const CHECKER_LIMIT_MIN_MS = 2000;
  *
  * @param onChecking is called between a run and its checks
  */
-export function evaluatorHere(
+export function createLocalEvaluator(
   testbed: Testbed,
   onChecking?: () => void,
   onStart?: SimulateOptions['onStart'],
@@ -216,9 +216,9 @@ export function evaluatorHere(
 
       onChecking?.();
       const remainingMs = Math.max(CHECKER_LIMIT_MIN_MS, deadlineMs - performance.now());
-      const judgement = await judge(run, testbed, Math.min(options.checkMs ?? CHECK_MS, remainingMs));
+      const judgement = await judge(run, testbed, Math.min(options.checkMs ?? CHECKER_LIMIT_MS, remainingMs));
 
-      const outcome = outcomeOf(run, judgement, options, behaviours?.listFeatures(run));
+      const outcome = toOutcome(run, judgement, options, behaviours?.listFeatures(run));
       const ranOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;
       const failedBeforeCut = outcome.wasCutShort === true && outcome.valid === false;
       const failedCheck = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
@@ -254,18 +254,18 @@ async function evaluateWithEventLog(
   const { witnessEvent, witnessRun } = await import('./witness.ts');
   const log = (await findDiagnostics(testbed, scenario)).createLog({ readsStacks: witness !== true });
   const run = await simulate(scenario, testbed, { observer: log, journal: log, onStart, timeUp });
-  const judgement = await judge(run, testbed, CHECK_MS);
-  const outcome = outcomeOf(run, judgement, {});
+  const judgement = await judge(run, testbed, CHECKER_LIMIT_MS);
+  const outcome = toOutcome(run, judgement, {});
   return witness === true
     ? { ...outcome, witnessed: await witnessRun(run, judgement, log, testbed) }
     : { ...outcome, sighting: await witnessEvent(run, witness, log, testbed, onStart) };
 }
 
 /** The outcome of a simulated run that has been checked. */
-export function outcomeOf(
+export function toOutcome(
   run: SimulatedRun,
   judgement: Judgement,
-  options: Extras,
+  options: EvaluateOptions,
   features: readonly number[] = [],
 ): Outcome {
   const summary = summarizeRun({ ...run, ...judgement, notes: [...run.notes, ...judgement.notes] });
@@ -281,10 +281,10 @@ export function outcomeOf(
     simulatedMs: run.simulatedNs / NANOS_PER_MS,
     checksum: run.checksum,
     features,
-    ...(options.recorded && { recorded: recordedOf(run) }),
+    ...(options.recorded && { recorded: withListedOperations(run) }),
     ...(options.unrolled && { unrolled: withListedFinalOperations(run) }),
-    ...(options.timed && defined({ timed: timedOf(run) })),
-    ...(options.trial && { trial: measure({ ...run, claims: judgement.claims }) }),
+    ...(options.timed && defined({ timed: withActualFaultTimes(run) })),
+    ...(options.availability && { availability: measure({ ...run, claims: judgement.claims }) }),
   };
 }
 
@@ -293,11 +293,11 @@ function explainUnknown({
   checks,
   claims,
   problems: harnessProblems,
-  doubts,
+  unknownReasons,
 }: Judgement): string | undefined {
   if (harnessProblems.length > 0) return harnessProblems[0];
   const unknownCheck = checks.find(({ checker, valid }) => valid === 'unknown' && decides(checker, claims));
-  if (unknownCheck === undefined) return doubts.at(0);
+  if (unknownCheck === undefined) return unknownReasons.at(0);
   const problem = unknownCheck.problems.at(0);
   return problem === undefined ? unknownCheck.summary : `${problem.title}: ${unknownCheck.summary}`;
 }
@@ -334,7 +334,7 @@ export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'che
   const hasOtherReason = wasCutShort || clientBug !== undefined;
   return {
     valid,
-    ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: assertedIn(logs) }),
+    ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: findReachedAssertions(logs) }),
     ...defined({ leaderChanges: countLeaderChanges(run) }),
     ...(valid !== 'unknown' && { tested: listTestedClaims(run) }),
     ...(notes.length > 0 && { notes }),

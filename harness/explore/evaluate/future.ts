@@ -1,7 +1,7 @@
 /**
  * A *future* is another continuation of a simulated run: the first events happen as they did, and later events are
- * delayed or lost. diagnose/certainty.ts uses futures to find the event that decides a failure. If some futures that
- * begin just before an event pass, and nearly all that begin just after it fail, then that event did the damage.
+ * delayed or lost. diagnose/deciding-event.ts uses futures to find the event that decides a failure. If some futures
+ * that begin just before an event pass, and nearly all that begin just after it fail, then that event did the damage.
  *
  * Each starting point has the same `FUTURE_COUNT` futures. Node programs and external systems (servers and
  * applications) are disturbed in different ways, so each has its own function here.
@@ -17,9 +17,9 @@ import { EVENT, TURN, type SimFuture } from '../../simulator/world.ts';
 import { isProbe } from './events.ts';
 
 /** The number of futures of each starting point. Each costs a run, and more of them make the diagnosis surer. */
-export const FUTURES = 8;
+export const FUTURE_COUNT = 8;
 /** With `isEndless`, the future with this number loses every event. It fails only if the damage is done already. */
-export const WORST = 0;
+export const WORST_FUTURE = 0;
 
 export interface FuturePlan {
   /** The number of events that happen as they did in the original run. */
@@ -61,7 +61,7 @@ const STALL_MAX_MS = 800;
  * Damage shows only if a client looks at it. So the disturbance ends before the wrong read and the final operations.
  * The read itself may still be delayed: if that makes the run pass, nothing was damaged before the read.
  */
-export function createFuture(
+export function createProgramFuture(
   { kept, number, isEndless, wrongRead }: FuturePlan,
   { operationTimeoutMs }: Scenario,
 ): SimFuture {
@@ -76,7 +76,7 @@ export function createFuture(
       const source = `${event.kind} ${event.subject.name}`;
       const severity = getOrInsert(severityBySource, source, () => pickSeverity(source, number));
       const isDisturbed = severity >= DISTURBED_SEVERITY_MIN;
-      if (isEndless) return isDisturbed || number === WORST ? NEVER_NS : 0;
+      if (isEndless) return isDisturbed || number === WORST_FUTURE ? NEVER_NS : 0;
       if (!isDisturbed) return 0;
 
       const toDelayNs = (maxMs: number): number => Math.round(severity * maxMs * NANOS_PER_MS);
@@ -115,8 +115,8 @@ export function createExternalFuture({ kept, number, isSlow }: FuturePlan): SimF
  * by one event alone.
  */
 function pickSeverity(source: string, futureNumber: number): number {
-  const ranks = createRandom(source).shuffle([...Array(FUTURES).keys()]);
-  return ranks[futureNumber] / FUTURES;
+  const ranks = createRandom(source).shuffle([...Array(FUTURE_COUNT).keys()]);
+  return ranks[futureNumber] / FUTURE_COUNT;
 }
 
 /** A future leaves alone the responses to clients, the starts of nodes, and the harness's own waits and probes. */

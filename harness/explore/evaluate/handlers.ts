@@ -15,7 +15,7 @@ import type { CodePlace } from '../../history/code-place.ts';
 import { placeAt } from '../../platform/read-place.ts';
 import { hasSimulatedTwin } from '../../simulator/builtins/modules/scripts.ts';
 import type { SimJournal } from '../../simulator/world.ts';
-import { isOfProgram } from '../coverage/program.ts';
+import { isProgramFile } from '../coverage/program.ts';
 import type { HandledEvent } from './events.ts';
 
 interface CalledFunction {
@@ -155,7 +155,7 @@ function findHandlerByCalls(
 }
 
 function isProgramScript({ url }: Profiler.ScriptCoverage): boolean {
-  return url.startsWith('file:') && isOfProgram(pathOf(url)) && !hasSimulatedTwin(url);
+  return url.startsWith('file:') && isProgramFile(pathOf(url)) && !hasSimulatedTwin(url);
 }
 
 /**

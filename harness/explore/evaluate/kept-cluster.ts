@@ -37,7 +37,7 @@ export const SINGLE_USE_ABILITIES: readonly Ability[] = [
   'clock',
 ];
 /** A cluster gets these abilities only for a run that needs them, never in advance. Proxies slow the clients down. */
-export const UNPREPARED: readonly Ability[] = [...SINGLE_USE_ABILITIES, 'client-proxy'];
+export const ON_DEMAND_ABILITIES: readonly Ability[] = [...SINGLE_USE_ABILITIES, 'client-proxy'];
 
 const REUSE_NOTE = 'The run reused the cluster of earlier runs, with new keys.';
 /** Matches the lines of a node's log which say that an `always` assertion has held. */
@@ -121,7 +121,7 @@ export class KeptCluster {
     this.runtime = {
       ...runtime,
       // A cluster that only tests whether the system can start (run/start.ts) is never kept.
-      create: (plan) => (plan.trial === undefined ? this.#lend(plan) : runtime.create(plan)),
+      create: (plan) => (plan.startAttempt === undefined ? this.#lend(plan) : runtime.create(plan)),
     };
   }
 

@@ -9,8 +9,8 @@ import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import type { Counters } from '../coverage/counters.ts';
-import type { Evaluator, Extras, Outcome } from './evaluate.ts';
+import type { CoverageCounters } from '../coverage/counters.ts';
+import type { Evaluator, EvaluateOptions, Outcome } from './evaluate.ts';
 import type { WorkerResponse, WorkerRequest } from './pool.ts';
 
 // Ctrl-C reaches all processes of a terminal. The parent decides when this process ends.
@@ -22,7 +22,7 @@ onUserExit((why) => send({ kind: 'exited', why }));
 // before the hook exists, so the large modules are imported dynamically. Node.js queues messages in the meantime.
 shortenOwnImports();
 const { onRunAway } = await import('../../simulator/guard/run-away.ts');
-const { evaluatorHere } = await import('./evaluate.ts');
+const { createLocalEvaluator } = await import('./evaluate.ts');
 const { adoptMigrated, nameMigration } = await import('../../external/app/migration.ts');
 const { findKind } = await import('../../run/kind.ts');
 const { loadTestbed } = await import('../../run/testbed.ts');
@@ -37,7 +37,7 @@ const FIRST_STACK_FRAME = /\n\s+(at .*)/;
 /** The loaded targets with their faults and checkers, by the URL of the target's module. */
 const testbeds = new Map<string, Promise<Testbed>>();
 /** V8's coverage counters. Undefined unless the pool measures coverage. */
-let coverageCounters: Promise<Counters> | undefined;
+let coverageCounters: Promise<CoverageCounters> | undefined;
 /** The clock of the latest run, and the time that the parent knows. Undefined if the run reports no progress. */
 let watchedClock: { readonly time: Time; reportedNs: number } | undefined;
 
@@ -55,7 +55,9 @@ function reportProgress(): void {
 
 async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
   if (request.kind === 'load' && request.coverage)
-    coverageCounters = import('../coverage/counters.ts').then(({ Counters }) => new Counters().start());
+    coverageCounters = import('../coverage/counters.ts').then(({ CoverageCounters: CoverageCounters }) =>
+      new CoverageCounters().start(),
+    );
   const counters = await coverageCounters;
   const testbed = getOrInsert(testbeds, request.modules.targetModule, () => loadTestbed(request.modules));
   if (request.kind === 'load') {
@@ -70,7 +72,7 @@ async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
     const evaluator = await createEvaluator(await testbed, options);
     const evaluate = (): Promise<Outcome> => evaluator.evaluate(scenario, options);
     const outcome = await (counters && options.counted
-      ? counters.during(options.counted, evaluate)
+      ? counters.measureRun(options.counted, evaluate)
       : evaluate());
     return { kind: 'outcome', outcome };
   } catch (error) {
@@ -80,15 +82,15 @@ async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
 }
 
 /** An evaluator that works in memory, or with `written` an evaluator that gives the run a directory. */
-async function createEvaluator(testbed: Testbed, { written }: Extras): Promise<Evaluator> {
+async function createEvaluator(testbed: Testbed, { written }: EvaluateOptions): Promise<Evaluator> {
   if (written === undefined) {
     const watchClock = (time: Time): void => {
       watchedClock = findKind(testbed.target).isCostly ? { time, reportedNs: 0 } : undefined;
     };
-    return evaluatorHere(testbed, () => send({ kind: 'checking' }), watchClock);
+    return createLocalEvaluator(testbed, () => send({ kind: 'checking' }), watchClock);
   }
-  const { evaluatorOn } = await import('./real-evaluator.ts');
-  return evaluatorOn(testbed, { ...written, reporters: [] });
+  const { createStoringEvaluator } = await import('./real-evaluator.ts');
+  return createStoringEvaluator(testbed, { ...written, reporters: [] });
 }
 
 /** The message of an error. An unexpected error also gets its place in the code. */

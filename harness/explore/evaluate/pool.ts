@@ -23,7 +23,7 @@ import { processorMsOf, readWaitedMs } from '../../platform/process-table.ts';
 import { describeCut } from '../../run/drive/cut.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
-import type { Evaluator, Failure, Outcome, Extras } from './evaluate.ts';
+import type { Evaluator, Failure, Outcome, EvaluateOptions } from './evaluate.ts';
 
 /** The `Failure.kind` of a scenario whose process died. */
 export const CRASH = 'crash';
@@ -83,7 +83,7 @@ export type WorkerRequest =
       readonly kind: 'evaluate';
       readonly modules: TestbedModules;
       readonly scenario: Scenario;
-      readonly options: Extras;
+      readonly options: EvaluateOptions;
       /** The directory with an application's migrated databases, so that the process need not migrate again. */
       readonly migrated: string | undefined;
     };
@@ -193,7 +193,7 @@ class SimulatorProcess extends PoolWorker<WorkerRequest, Outcome | Death> {
     this.#settings = settings;
   }
 
-  async evaluate(modules: TestbedModules, scenario: Scenario, options: Extras): Promise<Outcome> {
+  async evaluate(modules: TestbedModules, scenario: Scenario, options: EvaluateOptions): Promise<Outcome> {
     const migrating = findMigrated(nameMigration('process', modules.targetModule, scenario.variant));
     const migrated = migrating && (await migrating);
     const request = { kind: 'evaluate', modules, scenario, options, migrated } as const;

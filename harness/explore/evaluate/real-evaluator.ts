@@ -11,10 +11,10 @@ import type { Testbed } from '../../run/testbed.ts';
 import { writeRun, type WriteRunOptions } from '../../run/write-run.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { type RunResults, confirmedKinds } from '../../store/results.ts';
-import { measure } from '../trial.ts';
+import { measure } from '../measurement.ts';
 import { summarizeRun, type Evaluator, type Outcome } from './evaluate.ts';
 
-export function evaluatorOn(testbed: Testbed, writeOptions: WriteRunOptions): Evaluator {
+export function createStoringEvaluator(testbed: Testbed, writeOptions: WriteRunOptions): Evaluator {
   return {
     width: 1,
     async evaluate(scenario, options = {}): Promise<Outcome> {
@@ -22,8 +22,8 @@ export function evaluatorOn(testbed: Testbed, writeOptions: WriteRunOptions): Ev
       const { record, directory } = await writeRun(scenario, testbed, { ...writeOptions, realLimitMs });
       const { results, history } = record;
       return {
-        ...outcomeOfRun(record),
-        ...(options.trial && { trial: measure({ ...results, scenario, history }) }),
+        ...summarizeRecord(record),
+        ...(options.availability && { availability: measure({ ...results, scenario, history }) }),
         directory,
       };
     },
@@ -32,7 +32,7 @@ export function evaluatorOn(testbed: Testbed, writeOptions: WriteRunOptions): Ev
 }
 
 /** The outcome of a run, from the record that its directory holds. */
-export function outcomeOfRun({ results, history, logs }: Omit<RunRecord, 'plan'>): Outcome {
+export function summarizeRecord({ results, history, logs }: Omit<RunRecord, 'plan'>): Outcome {
   const { valid, harnessProblems } = results;
   return {
     // `summarizeRun` replaces this reason if it knows a more specific reason.

@@ -6,15 +6,17 @@
 import { type Json, defined, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { type History, type Operation, pairCalls } from '../../history/operation.ts';
-import { operationsOf } from '../../run/operations.ts';
-import { asRecorded, namesNodes, type Scenario } from '../../run/repro/scenario.ts';
+import { listRecordedOperations } from '../../run/operations.ts';
+import { withRecordedOperations, hasOperationsWithNodes, type Scenario } from '../../run/repro/scenario.ts';
 import type { SimulatedRun } from './simulate.ts';
 
 type FinishedRun = Pick<SimulatedRun, 'scenario' | 'history'>;
 
 /** The scenario with the operations of its run in place of the workload's generator. */
-export function recordedOf({ scenario, history }: FinishedRun): Scenario {
-  return scenario.operations === undefined ? asRecorded(scenario, withRepeatableFaults(history)) : scenario;
+export function withListedOperations({ scenario, history }: FinishedRun): Scenario {
+  return scenario.operations === undefined
+    ? withRecordedOperations(scenario, withRepeatableFaults(history))
+    : scenario;
 }
 
 /**
@@ -24,8 +26,8 @@ export function recordedOf({ scenario, history }: FinishedRun): Scenario {
 export function withListedFinalOperations({ scenario, history }: FinishedRun): Scenario {
   const { concurrency, timeLimitMs } = scenario;
   // An operation that names its node goes straight there, so the refused attempts at other nodes can be removed.
-  const calls = namesNodes(scenario) ? pairCalls(history) : [];
-  const operations = operationsOf(history, concurrency, Infinity).map((operation, index) => ({
+  const calls = hasOperationsWithNodes(scenario) ? pairCalls(history) : [];
+  const operations = listRecordedOperations(history, concurrency, Infinity).map((operation, index) => ({
     ...defined({ node: calls.at(index)?.completion?.node }),
     ...operation,
   }));
@@ -45,7 +47,7 @@ export function withListedFinalOperations({ scenario, history }: FinishedRun): S
  * The scenario with each trigger replaced by the time at which its fault began. A fault whose trigger never fired is
  * left out. Undefined if no fault has a trigger.
  */
-export function timedOf({ scenario, history }: FinishedRun): Scenario | undefined {
+export function withActualFaultTimes({ scenario, history }: FinishedRun): Scenario | undefined {
   if (scenario.faults.every(({ trigger }) => trigger === undefined)) return undefined;
   const startMsById = new Map<Json, number>();
   for (const { value, time } of history.filter(isFaultStart))

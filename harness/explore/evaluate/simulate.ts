@@ -12,21 +12,26 @@ import type { History } from '../../history/operation.ts';
 import { memoryRecorder } from '../../history/recorder.ts';
 import { CUT, findCut } from '../../history/time-up.ts';
 import { downgradeExpectedErrors } from '../../run/checks/check-run.ts';
-import { followHere } from '../../run/checks/follow.ts';
+import { followInThisThread } from '../../run/checks/follow.ts';
 import { selectStoppingCheckers } from '../../run/checks/online-checks.ts';
 import { type Judgement as RunJudgement, judgeRun } from '../../run/checks/verdicts.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
-import { clusterNodes } from '../../run/cluster-nodes.ts';
+import { planClusterNodes } from '../../run/cluster-nodes.ts';
 import { describeCut } from '../../run/drive/cut.ts';
 import { drive } from '../../run/drive/drive.ts';
-import { type DriveOutcome, type DriveRequest, SILENT, createEmptyOutcome } from '../../run/drive/request.ts';
+import {
+  type DriveOutcome,
+  type DriveRequest,
+  SILENT_OBSERVER,
+  createEmptyOutcome,
+} from '../../run/drive/request.ts';
 import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { findKind } from '../../run/kind.ts';
 import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
 import { startCluster } from '../../run/start.ts';
 import { findWorkload } from '../../run/target/load-target.ts';
-import { checkHere, findSimRuntime, listCheckers, type Testbed } from '../../run/testbed.ts';
+import { checkInThisThread, findSimRuntime, listCheckers, type Testbed } from '../../run/testbed.ts';
 import { assertSimulated } from '../../simulator/cluster.ts';
 import type { SimObserver } from '../../simulator/observer.ts';
 import type { SimFuture, SimJournal } from '../../simulator/world.ts';
@@ -96,11 +101,11 @@ export async function simulate(
     runtime,
     worked: () => future?.calmDown(),
     note: (noted) => void facts.push(noted),
-    follower: stoppingCheckers.length === 0 ? undefined : await followHere(stoppingCheckers),
+    follower: stoppingCheckers.length === 0 ? undefined : await followInThisThread(stoppingCheckers),
     signal: options.signal ?? new AbortController().signal,
     timeUp,
     recorded: timeUp && isCostly ? () => void eventCounts.push(cluster.world.events) : undefined,
-    observer: SILENT,
+    observer: SILENT_OBSERVER,
   };
 
   /** A start that runs out of real time gives a run that was cut short. Any other error is passed on. */
@@ -177,7 +182,7 @@ function planRun(scenario: Scenario, { target, families }: Testbed): PlannedRun 
 function planCluster({ seed, settings }: Scenario, { plan, target, nemesis }: PlannedRun): ClusterPlan {
   return {
     runId: plan.runId,
-    ...clusterNodes(plan, target, collectAbilities(nemesis)),
+    ...planClusterNodes(plan, target, collectAbilities(nemesis)),
     seed,
     settings,
     directory: '',
@@ -202,7 +207,7 @@ export interface Judgement extends Omit<RunJudgement, 'problems'> {
 export async function judge(run: SimulatedRun, testbed: Testbed, timeoutMs: number): Promise<Judgement> {
   const logs = downgradeExpectedErrors(run.logs, run.faults);
   const checkers = listCheckers(testbed, findWorkload(testbed.target, run.plan.workload));
-  const checks = await checkHere({ ...run, logs }, testbed.target, checkers, timeoutMs);
+  const checks = await checkInThisThread({ ...run, logs }, testbed.target, checkers, timeoutMs);
   const plan = { ...run.plan, final: run.scenario.final };
   const judgement = judgeRun({ ...run, plan, target: testbed.target, checks });
   return { ...judgement, problems: judgement.problems.map(formatProblem) };

@@ -5,7 +5,7 @@
  */
 import { HarnessError, UsageError, ignoreErrors } from '../../base/errors.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
-import { ChangeLog } from '../../databases/change-log.ts';
+import { ChangeLog } from '../../external/change-log.ts';
 
 export interface Snapshot {
   /**

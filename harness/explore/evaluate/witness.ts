@@ -3,7 +3,8 @@
  * behalf of diagnose/, in two stages:
  *
  * 1. `witnessRun` describes the whole run: its problem, its operations, and what each fault interrupted.
- * 2. After diagnose/certainty.ts has found the event that decides the failure, `witnessEvent` describes that event,
+ * 2. After diagnose/deciding-event.ts has found the event that decides the failure, `witnessEvent` describes that
+ * event,
  *    with the events that led to it and the user's code that handled them.
  *
  * A *turn* is one numbered event of the simulator (events.ts). The log counts time from the start of the simulation,

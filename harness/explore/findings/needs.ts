@@ -10,7 +10,7 @@
 import { hasFaults } from '../../history/findings/key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Failure, Outcome } from '../evaluate/evaluate.ts';
-import { calmDown, keepFaults } from './scenarios.ts';
+import { withoutAnyFault, keepFaults } from './scenarios.ts';
 
 /** A run that has shown a certain failure: a run of the search, or a rerun of such a run. */
 export interface Witness {
@@ -84,7 +84,7 @@ export async function findCause(
 
   for (;;) {
     const { scenario } = witness;
-    const hasNoFaultAtAll = calmDown(scenario) === scenario;
+    const hasNoFaultAtAll = withoutAnyFault(scenario) === scenario;
     if (hasNoFaultAtAll) return { needs: [], isProved: true, witness };
     const result = await tryCandidates(listSimplerScenarios(scenario, needs));
     if (result === 'unknown') return undefined;
@@ -111,7 +111,7 @@ function hasScheduledFaults(scenario: Scenario): boolean {
 
 /** Scenarios with fewer of the suspected faults, in the order in which to try them. */
 function listSimplerScenarios(scenario: Scenario, suspects: readonly string[]): Scenario[] {
-  if (!hasScheduledFaults(scenario)) return [calmDown(scenario)];
+  if (!hasScheduledFaults(scenario)) return [withoutAnyFault(scenario)];
   const halves = suspects.length > 1 ? splitEvenly(suspects, 2) : [];
   const withOneHalf = halves.map((half) => keepFaults(scenario, half));
   const withoutOneGroup = splitEvenly(suspects, GROUPS_MAX).map((group) => {

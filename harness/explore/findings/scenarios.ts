@@ -13,7 +13,7 @@ import { MILD_FAULTS } from '../../history/external/background.ts';
 import { type Triggers, hasFaults, parseName } from '../../history/findings/key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withFaults } from '../shrink/simplify/faults.ts';
-import { unscheduledOf } from '../shrink/troubles.ts';
+import { listUnscheduledTroubles } from '../shrink/troubles.ts';
 
 /** The share of the runs that avoid a set of faults. The other runs keep the set, since another bug may need it too. */
 const AVOIDED_SHARE = 2 / 3;
@@ -27,7 +27,10 @@ export function listPlannedKinds({ faults }: Scenario): string[] {
  * The possible causes among the faults of a run, sorted and without duplicates or mild faults. In a family that cannot
  * be aimed, kinds such as `kill:one` and `kill:leader` only choose the nodes, so the family's name replaces them.
  */
-export function listSuspects(faultNames: readonly string[], families: readonly FaultFamily[]): string[] {
+export function listSuspectedFaults(
+  faultNames: readonly string[],
+  families: readonly FaultFamily[],
+): string[] {
   const meaningfulKinds = new Set(
     families
       .filter(({ aimed }) => aimed !== undefined)
@@ -49,9 +52,9 @@ export function keepFaults(scenario: Scenario, keptNames: readonly string[]): Sc
  * simulator such as lost messages, and the progress check, which takes nodes away. Returns the same object if the
  * scenario has none of these.
  */
-export function calmDown(scenario: Scenario): Scenario {
-  const faultySetting = unscheduledOf(scenario).at(0);
-  if (faultySetting !== undefined) return calmDown(faultySetting.without);
+export function withoutAnyFault(scenario: Scenario): Scenario {
+  const faultySetting = listUnscheduledTroubles(scenario).at(0);
+  if (faultySetting !== undefined) return withoutAnyFault(faultySetting.without);
   const withoutProgressCheck = scenario.progressLimitMs > 0 ? { ...scenario, progressLimitMs: 0 } : scenario;
   return keepFaults(withoutProgressCheck, []);
 }
@@ -77,13 +80,13 @@ export function avoidFaults(scenario: Scenario, triggers: Triggers): Scenario {
  * Tells the run which failures the user already knows, so that it goes on past them. If such a name ends in faults, as
  * in `… under kill and pause`, those faults are usually avoided.
  */
-export function withKnown(scenario: Scenario, known: readonly string[]): Scenario {
+export function withKnownFailures(scenario: Scenario, known: readonly string[]): Scenario {
   const triggers = known.flatMap((name) => parseName(name, 'user').triggers ?? []);
   return avoidFaults({ ...scenario, known }, triggers);
 }
 
 /** Makes the run go on after a violation, and restart any instance of an application that has crashed. */
-export function keepGoing({ failFast: _failFast, ...scenario }: Scenario): Scenario {
+export function withKeepGoing({ failFast: _failFast, ...scenario }: Scenario): Scenario {
   return { ...scenario, keepsGoing: true };
 }
 

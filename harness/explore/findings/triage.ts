@@ -20,9 +20,9 @@ import { foldCompanions } from './companions.ts';
 import { FailureRecord } from './failure-record.ts';
 import { joinFindings } from './join.ts';
 import { type Cause, type Retry, type Witness, findCause } from './needs.ts';
-import { avoidFaults, calmDown, listPlannedKinds, listSuspects } from './scenarios.ts';
+import { avoidFaults, withoutAnyFault, listPlannedKinds, listSuspectedFaults } from './scenarios.ts';
 
-export interface Witnessed extends Finding, Sightings {
+export interface TriagedFinding extends Finding, Sightings {
   /** The simplest run that has shown the finding. */
   readonly witness: Witness;
 }
@@ -64,14 +64,14 @@ export class Triage {
   }
 
   /** The findings so far. The earliest comes first. */
-  get findings(): Witnessed[] {
+  get findings(): TriagedFinding[] {
     const separate = [...this.#recordsByName.values()].flatMap((record) => record.listFindings());
     const folded = foldCompanions(separate, { isReal: this.#isReal });
     return joinFindings(folded.map((finding) => ({ ...finding, seeds: [...finding.seeds] })));
   }
 
   /** Usually removes from a new scenario the faults that cause the findings so far, so that other bugs can show. */
-  steer(scenario: Scenario): Scenario {
+  avoidKnownTriggers(scenario: Scenario): Scenario {
     const triggers = [...this.#recordsByName.values()].flatMap((record) => record.listTriggersToAvoid());
     return avoidFaults(scenario, triggers);
   }
@@ -149,7 +149,7 @@ export class Triage {
     const createWitness = (name: string): Witness => ({
       scenario: outcome.cut ?? scenario,
       outcome: { failure, operations, ...(symptoms && { symptoms }) },
-      faults: listSuspects(outcome.faultsBefore?.[name] ?? faults, this.#options.families),
+      faults: listSuspectedFaults(outcome.faultsBefore?.[name] ?? faults, this.#options.families),
       seed: origin.seed,
       after: origin.after,
       isCostly: wasCutShort || symptoms === undefined,
@@ -168,7 +168,7 @@ export class Triage {
       return new FailureRecord(name, { isReal: this.#isReal });
     });
     // A run without any fault proves by itself that the failure needs none.
-    const hasNoFaultAtAll = calmDown(witness.scenario) === witness.scenario;
+    const hasNoFaultAtAll = withoutAnyFault(witness.scenario) === witness.scenario;
     if (hasNoFaultAtAll) this.#addCause(record, { needs: [], isProved: true, witness });
     record.addWitness(witness, afterMs);
   }

@@ -17,8 +17,8 @@ import {
   Checklist,
   type Requirement,
   describeMissing,
-  isFault,
-  metByPlan,
+  isFaultRequirement,
+  listRequirementsMetByPlan,
 } from '../../run/checks/requirements.ts';
 import type { Repro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -43,7 +43,7 @@ const SILENT_CHECKS = [RECOVERY, ASSERTIONS, UNCAUGHT, STARTUP];
 const VIOLATED_INVARIANT = /^The (?:nodes violated the )?invariant "(.*?)" (?:is violated|after \d)/s;
 
 /** What the replay and the neighbours must show together. */
-export function regressionRequirements(regression: Regression): Requirement[] {
+export function listRegressionRequirements(regression: Regression): Requirement[] {
   const { scenario, failure, kept } = regression;
   const operations = (scenario.operations ?? []).map(({ f }) => `operation ${f}`);
   const planned = new Set([...listFaultRequirements(regression), ...operations]);
@@ -63,7 +63,7 @@ function listFaultRequirements({ scenario, shrunk, kept }: Regression): Requirem
     .flatMap(({ plan }) => {
       if (!areFaultsExact || mayVanishWithFix(plan)) return [`fault ${plan.family}`];
       // The last requirement that a fault meets is the most specific: it has the kind and the aim.
-      return metByPlan(plan).slice(-1);
+      return listRequirementsMetByPlan(plan).slice(-1);
     });
 }
 
@@ -80,11 +80,11 @@ function listCheckRequirements(failure: Regression['failure']): Requirement[] {
  * What a single run must meet before it counts towards the requirements: it passed the check that had failed, and it
  * had some fault if the bug needs a fault.
  */
-export function regressionPreconditions(requirements: readonly Requirement[]): Requirement[] {
+export function listRegressionPreconditions(requirements: readonly Requirement[]): Requirement[] {
   const checks = requirements.filter(
     (requirement) => requirement.startsWith('check ') || requirement.startsWith('invariant '),
   );
-  return requirements.some(isFault) ? [...checks, ANY_FAULT] : checks;
+  return requirements.some(isFaultRequirement) ? [...checks, ANY_FAULT] : checks;
 }
 
 export interface NotFixed {
@@ -99,8 +99,8 @@ export async function runRegression(
   regression: Regression,
   evaluator: Evaluator,
 ): Promise<NotFixed | undefined> {
-  const requirements = regressionRequirements(regression);
-  const checklist = new Checklist(requirements, regressionPreconditions(requirements));
+  const requirements = listRegressionRequirements(regression);
+  const checklist = new Checklist(requirements, listRegressionPreconditions(requirements));
   // Number 0 is the replay, and the neighbours count from 1.
   for (let number = 0; number <= countNeighbours(regression.scenario); number++) {
     const scenario = number === 0 ? regression.scenario : makeNeighbour(regression.scenario, number);

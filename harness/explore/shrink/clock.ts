@@ -14,7 +14,10 @@ export type Clock = () => number;
 export const readRealTime: Clock = () => performance.now();
 
 /** A clock that starts at 0, and never goes back. Without an evaluator that reports its waits, it shows real time. */
-export function createPatientClock(evaluator?: Pick<Evaluator, 'waitedMs'>, realClock = readRealTime): Clock {
+export function createLoadAdjustedClock(
+  evaluator?: Pick<Evaluator, 'waitedMs'>,
+  realClock = readRealTime,
+): Clock {
   const readWaitedMs = (): number => evaluator?.waitedMs?.() ?? 0;
   const startMs = realClock();
   const waitedAtStartMs = readWaitedMs();

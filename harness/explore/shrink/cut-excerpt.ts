@@ -8,11 +8,11 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
-import { LISTED_MAX } from '../../run/repro/recipe.ts';
+import { LISTED_OPERATIONS_MAX } from '../../run/repro/recipe.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { type Clues, type RecordedCall, getEndMs } from './excerpt.ts';
+import { type Clues, type RecordedCall, getEndMs } from './clues.ts';
 import { withFaults } from './simplify/faults.ts';
-import { MARGIN_MS, lengthOf, mapTimes, paced } from './simplify/times.ts';
+import { MARGIN_MS, measureLengthMs, mapTimes, withShortGaps } from './simplify/times.ts';
 
 /** A `gapMaxMs` that removes most idle time. Such an excerpt is cheap, but may leave no time for an election. */
 export const SHORT_GAP_MS = 1000;
@@ -38,7 +38,7 @@ export interface ExcerptPlan {
 export function cutExcerpt(clues: Clues, plan: ExcerptPlan): Scenario[] {
   const { scenario, recorded, allCalls, setupCalls } = clues;
   const { calls, faults = findFaultsAround(calls, clues.faults), preparingCalls = [], gapMaxMs } = plan;
-  const isTooLong = calls.length > LISTED_MAX && scenario.operations === undefined;
+  const isTooLong = calls.length > LISTED_OPERATIONS_MAX && scenario.operations === undefined;
   if (calls.length === 0 || isTooLong) return [];
 
   const startMs = Math.min(calls[0].at, ...faults.map(({ start }) => start));
@@ -50,12 +50,12 @@ export function cutExcerpt(clues: Clues, plan: ExcerptPlan): Scenario[] {
   const isApplication = clues.kind === 'application';
   const routeCalls = isApplication ? routeToInstances : routeToNodes;
   const excerpt = routeCalls(withFaults(recorded, faults), keptCalls, allCalls);
-  if (gapMaxMs !== undefined) return [paced(excerpt, gapMaxMs)];
+  if (gapMaxMs !== undefined) return [withShortGaps(excerpt, gapMaxMs)];
 
   const firstMs = Math.min(startMs, keptCalls[0].at);
   const shiftMs = isApplication ? firstMs : Math.max(0, Math.floor(firstMs - WARM_UP_MS));
   const shifted = mapTimes(excerpt, (ms) => Math.round(MICROS_PER_MS * (ms - shiftMs)) / MICROS_PER_MS);
-  const lastEventMs = Math.ceil(lengthOf({ ...shifted, timeLimitMs: Infinity }));
+  const lastEventMs = Math.ceil(measureLengthMs({ ...shifted, timeLimitMs: Infinity }));
   return [{ ...shifted, timeLimitMs: lastEventMs + scenario.operationTimeoutMs }];
 }
 

@@ -18,12 +18,12 @@ import { ASSERTIONS } from '../../history/assertions.ts';
 import { isKnownFailure } from '../../history/findings/finding.ts';
 import { parseName } from '../../history/findings/key.ts';
 import { countRunsToFail } from '../../run/repro/recipe.ts';
-import type { Share } from '../../run/repro/repro.ts';
+import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Outcome } from '../evaluate/evaluate.ts';
-import { UNMADE } from '../explore.ts';
+import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
 import { type Clock, readRealTime } from './clock.ts';
-import { digestOf, type ShrinkProgress } from './search.ts';
+import { hashScenario, type ShrinkProgress } from './session.ts';
 import type { Shrunk } from './shrink.ts';
 import { fewerPhases } from './simplify/cluster.ts';
 import { fewerFamilies, fewerFaults, withFaults } from './simplify/faults.ts';
@@ -36,7 +36,7 @@ import {
   oneKey,
 } from './simplify/operations.ts';
 import type { Cursor, Pass, PassRules, Simplification } from './simplify/pass.ts';
-import { earlierEnd, laterStart, lengthOf, lessIdle } from './simplify/times.ts';
+import { earlierEnd, laterStart, measureLengthMs, lessIdle } from './simplify/times.ts';
 import { countListed, countPerformed, countPhases, exceedsLimit, hasDoneLess } from './size.ts';
 
 /** One run of a scenario. */
@@ -74,7 +74,7 @@ interface AcceptedScenario extends FailingScenario {
   /** How long one try takes. */
   tryMs: number;
   /** How often the reruns have failed. The try that got the scenario accepted would be a bias, and is left out. */
-  fails: Share;
+  fails: MeasuredFailureRate;
 }
 
 /** A candidate is accepted when it has this many failures, and rejected when it has this many misses. */
@@ -129,7 +129,7 @@ const LONG_RUN_MS = 5000;
 const HARNESS_FAILURES_MAX = 3;
 /** The passes that are used here need to know neither the fault families nor the target. */
 const PASS_RULES: PassRules = { families: [], nodesMin: 1, partsMax: Infinity };
-const UNMEASURED: Share = { times: 0, of: 0 };
+const UNMEASURED: MeasuredFailureRate = { times: 0, of: 0 };
 
 /** Resolves with the smallest failing scenario that was found within the budget. */
 export function shrinkReal(original: FailingScenario, trier: Trier, options: RealOptions): Promise<Shrunk> {
@@ -137,7 +137,7 @@ export function shrinkReal(original: FailingScenario, trier: Trier, options: Rea
 }
 
 /** How many tries a candidate needs to show a failure that occurs at this rate. */
-export function countTriesNeeded(fails: Share): number {
+export function countTriesNeeded(fails: MeasuredFailureRate): number {
   return Math.min(TRIES_MAX, countRunsToFail(fails, MISS_CHANCE));
 }
 
@@ -162,7 +162,7 @@ class RealShrinker {
     this.#options = options;
     this.#now = options.now ?? readRealTime;
     this.#deadlineMs = this.#now() + options.budgetMs;
-    this.#path = [{ ...original, tryMs: lengthOf(original.scenario), fails: UNMEASURED }];
+    this.#path = [{ ...original, tryMs: measureLengthMs(original.scenario), fails: UNMEASURED }];
   }
 
   async run(): Promise<Shrunk> {
@@ -312,7 +312,7 @@ class RealShrinker {
 
   /** Runs a candidate until it reaches the threshold, and returns whether it was accepted. Earlier misses count. */
   async #tryCandidate(scenario: Scenario, threshold: Threshold): Promise<boolean> {
-    const hash = digestOf(scenario);
+    const hash = hashScenario(scenario);
     const countMisses = (): number => this.#misses.get(hash) ?? 0;
     // A repro that leaves its check nothing to judge can never show that the bug is fixed. A guess is accepted all the
     // same, because it saves most of the time.
@@ -321,7 +321,7 @@ class RealShrinker {
     let needsFresh = scenario.operations === undefined;
     let failures = 0;
     while (countMisses() < threshold.misses) {
-      const latestStartMs = this.#deadlineMs - this.#reserveForFinalMeasurementMs - lengthOf(scenario);
+      const latestStartMs = this.#deadlineMs - this.#reserveForFinalMeasurementMs - measureLengthMs(scenario);
       const startMs = this.#now();
       const tried = await this.#runAsPlanned(scenario, { needsFresh, latestStartMs });
       if (tried === undefined) {
@@ -377,7 +377,7 @@ class RealShrinker {
     const wasLucky = fails.times === 0 && fails.of >= rerunsMin;
     if (!wasLucky || this.#path.length === 1) return false;
     this.#path.pop();
-    this.#misses.set(digestOf(scenario), Infinity);
+    this.#misses.set(hashScenario(scenario), Infinity);
     return true;
   }
 
@@ -438,7 +438,11 @@ class RealShrinker {
       if (!(error instanceof UsageError)) throw error;
       // The best scenario has run without this error before, so there it counts as a failure of the harness.
       const harnessFailed = scenario === this.#best.scenario;
-      return { outcome: { ...UNMADE, unknown: error.message, harnessFailed }, guesses: [], isFresh: true };
+      return {
+        outcome: { ...HARNESS_FAILURE_OUTCOME, unknown: error.message, harnessFailed },
+        guesses: [],
+        isFresh: true,
+      };
     }
   }
 
@@ -456,7 +460,7 @@ class RealShrinker {
       needsEachFault: finished && this.#needsEachFault(),
       ...(!hasShrunk && { unchanged: true }),
       ...(fails.of > 0 && { fails }),
-      ...(this.#isHarnessBroken && { trouble: this.#harnessFailures[0] }),
+      ...(this.#isHarnessBroken && { harnessFailure: this.#harnessFailures[0] }),
     };
   }
 
@@ -470,14 +474,15 @@ class RealShrinker {
     const failsReliably = fails.times > 0 && (!this.#isRecipe || fails.times === fails.of);
     const hasMissedWithout = (index: number): boolean => {
       const without = withFaults(scenario, scenario.faults.toSpliced(index, 1));
-      return Number.isFinite(this.#misses.get(digestOf(without)));
+      return Number.isFinite(this.#misses.get(hashScenario(without)));
     };
     return failsReliably && [...scenario.faults.keys()].every(hasMissedWithout);
   }
 }
 
 function onlyForLongRuns(pass: Pass): Pass {
-  return (scenario, cursor, rules) => (lengthOf(scenario) > LONG_RUN_MS ? pass(scenario, cursor, rules) : []);
+  return (scenario, cursor, rules) =>
+    measureLengthMs(scenario) > LONG_RUN_MS ? pass(scenario, cursor, rules) : [];
 }
 
 /** The gap after delayed requests is not idle time. If the delay ended sooner, the requests would race only by luck. */
@@ -517,11 +522,11 @@ function isWorthTrying(candidate: Scenario, best: Scenario): boolean {
   if (best.operations === undefined) return isLighterRecipe(candidate, best);
   if (countListed(candidate) !== countListed(best)) return countListed(candidate) < countListed(best);
   if (isMuchShorter(candidate, best)) return true;
-  return lengthOf(candidate) === lengthOf(best) && countPhases(candidate) < countPhases(best);
+  return measureLengthMs(candidate) === measureLengthMs(best) && countPhases(candidate) < countPhases(best);
 }
 
 function isMuchShorter(candidate: Scenario, best: Scenario): boolean {
-  return lengthOf(candidate) < WORTHWHILE_SHARE * lengthOf(best);
+  return measureLengthMs(candidate) < WORTHWHILE_SHARE * measureLengthMs(best);
 }
 
 /** Whether the candidate is a recipe that is smaller in some way, and has neither more time nor more faults. */

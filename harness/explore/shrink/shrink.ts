@@ -17,17 +17,17 @@ import { STARTUP } from '../../history/external/startup.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { findKind } from '../../run/kind.ts';
 import { plansRemoval } from '../../run/phases/audit/plan.ts';
-import type { KeptRepro, Repro, Share } from '../../run/repro/repro.ts';
+import type { ReproDraft, Repro, MeasuredFailureRate } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { hasDatabase } from '../../run/target/load-target.ts';
 import { rangesByWorkload } from '../../run/target/search-options.ts';
 import { labelFault } from '../../store/fault-record.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
 import { type FailingRun, ScenarioArbitrary, type ShrinkRules } from './arbitrary.ts';
-import { ShrinkSession, type ShrinkOptions, type ShrinkProgress } from './search.ts';
+import { ShrinkSession, type ShrinkOptions, type ShrinkProgress } from './session.ts';
 import { countPortabilityGain, portableFaults } from './simplify/faults.ts';
 import { countPerformed, estimateCost, hasDoneLess } from './size.ts';
-import { unscheduledOf } from './troubles.ts';
+import { listUnscheduledTroubles } from './troubles.ts';
 
 /**
  * Even the smallest run of a server or an application starts whole programs. Polishing such a run would use up the time
@@ -51,16 +51,16 @@ export interface Shrunk extends ShrinkProgress {
    */
   readonly isProved?: boolean;
   /** On real clusters: in how many reruns the result failed. Absent if there was no time to measure that. */
-  readonly fails?: Share;
+  readonly fails?: MeasuredFailureRate;
   /** On real clusters: the failure of the harness that ended shrinking. */
-  readonly trouble?: string;
+  readonly harnessFailure?: string;
 }
 
 /** What shrinking may change in the scenarios of this target, and how much effort a candidate is worth. */
-export function rulesOf({ families, target }: ShrinkOptions['testbed']): ShrinkRules {
-  const { hasAlikeNodes, isCostly } = findKind(target);
+export function buildShrinkRules({ families, target }: ShrinkOptions['testbed']): ShrinkRules {
+  const { hasInterchangeableNodes, isCostly } = findKind(target);
   // Unless any node can stand for any other, shrinking neither removes nodes nor picks other faults for them.
-  const nodeRules = hasAlikeNodes
+  const nodeRules = hasInterchangeableNodes
     ? { families, nodesMin: target.nodesMin ?? 1 }
     : { families: [], nodesMin: Infinity };
   const pollingWorkloads = target.workloads
@@ -81,11 +81,11 @@ export async function shrink(
   evaluator: Evaluator,
   options: ShrinkOptions,
 ): Promise<Shrunk> {
-  const { leads: guesses, processes, proofMs = 0 } = options;
+  const { guesses, processes, proofMs = 0 } = options;
   const session = new ShrinkSession(evaluator, failure, options);
   const deadlineMs = session.now() + options.budgetMs;
   const guessedCost = guesses && estimateCost(scenario, guesses.performed.operations);
-  const rules = { ...rulesOf(options.testbed), processes, guessedCost };
+  const rules = { ...buildShrinkRules(options.testbed), processes, guessedCost };
 
   const isInSteps = scenario.steps !== undefined;
   const hasStarted = !isInSteps && (await session.startFromGuess(deadlineMs));
@@ -108,17 +108,17 @@ export async function shrink(
 }
 
 /** The content of `repro.json` for the result of shrinking. */
-export function reproOf(
+export function buildShrunkRepro(
   { scenario, outcome, finished, needsEachFault, isProved, fails }: Shrunk,
   failure: Failure,
   notes: Pick<NonNullable<Repro['shrunk']>, 'recipe' | 'unchanged' | 'added'> = {},
-): KeptRepro {
+): ReproDraft {
   const { faults, families } = outcome;
   const scheduled = families?.map((family, index) => labelFault(family, faults[index])) ?? faults;
   // Lost messages and the removal of a minority at the end are not in any schedule. They are listed as faults all the
   // same, because a report would otherwise say that the failure needs no fault.
   const wasSimulated = isProved !== undefined;
-  const unscheduled = wasSimulated ? unscheduledOf(scenario).map(({ words }) => words) : [];
+  const unscheduled = wasSimulated ? listUnscheduledTroubles(scenario).map(({ words }) => words) : [];
   // Prefer what the run did over the plan: a run may stop before the removal, and a single node has no minority.
   const hasRemoval = outcome.hasRemoval ?? (scenario.progressLimitMs > 0 || plansRemoval(scenario));
   const removal = hasRemoval ? [labelFault(PROGRESS, 'a majority left alone at the end')] : [];

@@ -15,9 +15,9 @@ import { type ScheduledFault, groupSteps } from '../../run/faults/schedule.ts';
 import { withoutRemoval } from '../../run/phases/audit/plan.ts';
 import { type Scenario, withoutFaultsAfter } from '../../run/repro/scenario.ts';
 import type { Evidence } from '../evaluate/evaluate.ts';
-import { type Clues, pickTimedProblem, readClues } from './excerpt.ts';
+import { type Clues, pickTimedProblem, readClues } from './clues.ts';
 import { withFaults } from './simplify/faults.ts';
-import { unscheduledOf } from './troubles.ts';
+import { listUnscheduledTroubles } from './troubles.ts';
 
 /** The numbers of consecutive steps that are tried alone. Each is about half as large again, to keep the list short. */
 const WINDOW_SIZES = [1, 2, 3, 4, 6, 9, 14, 22];
@@ -152,7 +152,7 @@ function listQuieterRuns(scenario: Scenario): Scenario[] {
     if (steps.burstShare > 0) quieter.push({ ...scenario, steps: { ...steps, burstShare: 0 } });
     if (steps.isSteady) quieter.push({ ...scenario, steps: { ...steps, isSteady: false } });
   }
-  return [...quieter, ...unscheduledOf(scenario).map(({ without }) => without)];
+  return [...quieter, ...listUnscheduledTroubles(scenario).map(({ without }) => without)];
 }
 
 /** The first try keeps the scenario's own seed. */

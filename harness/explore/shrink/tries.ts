@@ -31,10 +31,10 @@ import {
   hasLeftClusterHealthy,
   hasOnlyKeyedOperations,
 } from '../evaluate/kept-cluster.ts';
-import { outcomeOfRun } from '../evaluate/real-evaluator.ts';
-import { UNMADE } from '../explore.ts';
-import { pickProblem } from './excerpt.ts';
-import { listLeads } from './leads.ts';
+import { summarizeRecord } from '../evaluate/real-evaluator.ts';
+import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
+import { pickProblem } from './clues.ts';
+import { listGuesses } from './guesses.ts';
 import type { Trier, Try } from './real.ts';
 
 /** After this many failures on a shared application that a fresh start did not repeat, sharing only wastes tries. */
@@ -43,14 +43,14 @@ const UNCONFIRMED_FAILURES_MAX = 2;
 const faultPlansShape = z.array(z.object({ family: z.string(), kind: z.string(), parameters: z.json() }));
 
 /** Reads a finished run of this scenario as a try on a fresh cluster, with the guesses that its failure suggests. */
-export async function tryOf(
+export async function readTry(
   scenario: Scenario,
   { directory, record }: WrittenRun,
   kind: Kind['name'],
   runtime: Runtime,
 ): Promise<Try> {
   const { history, results } = record;
-  const outcome = outcomeOfRun(record);
+  const outcome = summarizeRecord(record);
   const check = results.checks.find(({ checker }) => checker === outcome.failure?.kind);
   const problem = pickProblem(check?.problems ?? []);
   const tried = { outcome, guesses: [], hasJudged: (check?.examined?.judged ?? 0) > 0, isFresh: true };
@@ -58,7 +58,7 @@ export async function tryOf(
   const accesses = await readAccesses(directory, record);
   const injectedPlans = readInjectedPlans(directory);
   const run = { scenario, history, checker: check.checker, problem, accesses, injectedPlans };
-  return { ...tried, guesses: listLeads(run, kind, runtime) };
+  return { ...tried, guesses: listGuesses(run, kind, runtime) };
 }
 
 /** The faults as they were injected, with the nodes that they hit. Empty if the run's directory does not say. */
@@ -76,7 +76,7 @@ interface RestoredTry {
   readonly effect: string | undefined;
 }
 
-export class Tries implements Trier {
+export class ClusterTrier implements Trier {
   readonly #testbed: Testbed;
   readonly #runtime: Runtime;
   readonly #signal: AbortSignal;
@@ -111,7 +111,7 @@ export class Tries implements Trier {
       if (!(error instanceof HarnessError)) throw error;
       // Prefer the cause, because the error that wraps it names a directory that is about to be removed.
       const reason = messageOf(error.cause instanceof HarnessError ? error.cause : error);
-      return { outcome: { ...UNMADE, unknown: reason }, guesses: [], isFresh: true };
+      return { outcome: { ...HARNESS_FAILURE_OUTCOME, unknown: reason }, guesses: [], isFresh: true };
     }
   }
 
@@ -191,7 +191,7 @@ export class Tries implements Trier {
         reporters: [],
         signal: this.#signal,
       });
-      const tried = await tryOf(scenario, run, this.#kind, this.#runtime);
+      const tried = await readTry(scenario, run, this.#kind, this.#runtime);
       if (tried.outcome.valid === false) {
         const directory = join(this.#scratchDirectory, `failed-${this.#failedDirectories.size}`);
         discardDisks(run.directory, scenario.nodes);

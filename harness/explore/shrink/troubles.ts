@@ -8,7 +8,7 @@ import { describeStartTrouble } from '../../history/external/startup.ts';
 import { plansRemoval, withoutRemoval } from '../../run/phases/audit/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
-import { withLate } from './simplify/cluster.ts';
+import { withLateRules } from './simplify/cluster.ts';
 import { withFaults } from './simplify/faults.ts';
 
 export interface Trouble {
@@ -19,7 +19,7 @@ export interface Trouble {
 }
 
 /** The troubles that are not in the schedule, and that therefore leave no record of a fault in the run. */
-export function unscheduledOf(scenario: Scenario): Trouble[] {
+export function listUnscheduledTroubles(scenario: Scenario): Trouble[] {
   const { settings, habits } = scenario;
   const { loss, duplicates, delays, late = [], splits = 0, joins = 0 } = settings;
   const troubles: Trouble[] = [];
@@ -32,7 +32,10 @@ export function unscheduledOf(scenario: Scenario): Trouble[] {
   if (joins > 0) addSetting('TCP writes that arrive together', { joins: 0 });
   if (delays.length > 0) addSetting('delayed messages', { delays: [] });
   for (const [index, rule] of late.entries())
-    troubles.push({ words: describeLateRule(rule), without: withLate(scenario, late.toSpliced(index, 1)) });
+    troubles.push({
+      words: describeLateRule(rule),
+      without: withLateRules(scenario, late.toSpliced(index, 1)),
+    });
 
   if (habits?.impatience !== undefined) {
     const { impatience: _impatience, ...patientHabits } = habits;
@@ -55,7 +58,7 @@ export function listWithoutEachTrouble(scenario: Scenario): Scenario[] {
     // The progress phase and the recovery audit each take a minority of the nodes away.
     ...(progressLimitMs > 0 ? [{ ...scenario, progressLimitMs: 0 }] : []),
     ...(plansRemoval(scenario) ? [withoutRemoval(scenario)] : []),
-    ...unscheduledOf(scenario).map(({ without }) => without),
+    ...listUnscheduledTroubles(scenario).map(({ without }) => without),
     ...faults.map((_, index) => withFaults(scenario, faults.toSpliced(index, 1))),
   ];
 }

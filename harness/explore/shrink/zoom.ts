@@ -11,7 +11,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Evidence } from '../evaluate/evaluate.ts';
-import { recordedOf, timedOf } from '../evaluate/recorded.ts';
+import { withListedOperations, withActualFaultTimes } from '../evaluate/recorded.ts';
 import { SHORT_GAP_MS, cutExcerpt } from './cut-excerpt.ts';
 import {
   type Clues,
@@ -20,7 +20,7 @@ import {
   listRecentCalls,
   pickTimedProblem,
   readClues,
-} from './excerpt.ts';
+} from './clues.ts';
 import { withFaults } from './simplify/faults.ts';
 import { endedAt, startedAt } from './simplify/times.ts';
 import { countListed, estimateCost } from './size.ts';
@@ -58,8 +58,8 @@ export function guessFromEvidence(
 
 export function zoomIn(clues: Clues): ZoomGuesses {
   const { scenario, history, problem, calls, sameKeyCalls, fromMs } = clues;
-  const listed = recordedOf(clues);
-  const fullRun = timedOf({ scenario: listed, history }) ?? listed;
+  const listed = withListedOperations(clues);
+  const fullRun = withActualFaultTimes({ scenario: listed, history }) ?? listed;
   const focusCalls = findFocusCalls(clues);
   const focusStartMs = Math.min(focusCalls.at(0)?.at ?? fromMs, fullRun.timeLimitMs);
 

@@ -88,7 +88,7 @@ export function createApplicationTurns(
       ...planStalls(faults, runSpace),
     };
   };
-  return { turns: space.workloads.length * turns.length, draw, hasFewRuns: true };
+  return { cycleLength: space.workloads.length * turns.length, draw, hasFewRuns: true };
 }
 
 /** The simulator skips a turn whose faults the search lacks, because a brief turn has no room for other faults. */

@@ -76,7 +76,7 @@ export function planFirstAttacks(request: AttackRequest, limitMs: number, random
 }
 
 /** A schedule of the attacks and then the later faults. The later faults are postponed, and cut off at `limitMs`. */
-export function followWith(
+export function appendAfterAttacks(
   attacks: Attacks,
   laterFaults: readonly ScheduledFault[],
   limitMs: number,

@@ -14,7 +14,7 @@ import { type ScheduledFault, generateSchedule } from '../../run/faults/schedule
 import { GOALS, drawCoveringPartitions, formatPartition } from './covering.ts';
 import { mergeFaults, pickPartnerIndex } from './scenario-helpers.ts';
 import type { SearchSpace } from './strategy.ts';
-import { WEIGHTS, familyWeights } from './weights.ts';
+import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
 /** A fault that lasts for the whole run gets the time limit divided by this as its interval, so it begins early. */
 const EARLY_START_DIVISOR = 10;
@@ -51,7 +51,7 @@ export function drawFocus(
 }
 
 function hasSearchShare({ family }: NemesisPart): boolean {
-  return familyWeights(family).searchShare !== undefined;
+  return getFamilyWeights(family).searchShare !== undefined;
 }
 
 /**
@@ -113,7 +113,7 @@ export function drawFamilies({ parts, rareParts = [] }: SearchSpace, random: Ran
   const isPicked = (family: FaultFamily, chance: number): boolean => random.fork(family.name).chance(chance);
   return [
     ...parts.filter(({ family }) =>
-      isPicked(family, Math.max(baseChance, familyWeights(family).searchShare ?? 0)),
+      isPicked(family, Math.max(baseChance, getFamilyWeights(family).searchShare ?? 0)),
     ),
     ...rareParts.filter(({ family }) => isPicked(family, rareChance)),
   ];
@@ -132,7 +132,7 @@ export function drawSchedule(
     const random = scheduleRandom.fork(`${family.name}/schedule`);
     const pickedKinds = part.kinds.filter(() => random.chance(kindChance));
     const kinds = pickedKinds.length === 0 ? [random.pick(part.kinds)] : pickedKinds;
-    const low = familyWeights(family).intervalMsMin ?? defaultRange.low;
+    const low = getFamilyWeights(family).intervalMsMin ?? defaultRange.low;
     const intervalMs = logBetween(random, { low, high: Math.max(low, intervalMsMax ?? defaultRange.high) });
     const times = { limitMs: fixed.timeLimitMs, intervalMs };
     const faults = generateSchedule([{ ...part, kinds }], nodes, random, times);

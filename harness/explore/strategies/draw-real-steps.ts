@@ -22,7 +22,7 @@ import {
   drawStepSettings,
   planIfAllowed,
 } from './draw-steps.ts';
-import { WEIGHTS, familyWeights } from './weights.ts';
+import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
 export type Deck = keyof typeof WEIGHTS.realSteps.decks;
 type Card = (typeof WEIGHTS.realSteps.decks)[Deck][number];
@@ -118,7 +118,7 @@ function createCardPlanner(
     const { family } = part;
     const dealKind = kindDealers[parts.indexOf(part)];
     const { kind, aim } = splitKind(dealKind());
-    const { intervalMsMin = 0 } = familyWeights(family);
+    const { intervalMsMin = 0 } = getFamilyWeights(family);
     const lastsMs = Math.max(WEIGHTS.realSteps.faultMs, intervalMsMin / INTERVAL_PER_FAULT_DURATION);
     return { plan: family.plan(kind, nodes, random, aim), lastsMs, keepsNodes: true };
   };

@@ -12,12 +12,12 @@
 import { requiredAbilities, splitKind } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import { UNPREPARED } from '../evaluate/kept-cluster.ts';
+import { ON_DEMAND_ABILITIES } from '../evaluate/kept-cluster.ts';
 import { listAttackParts } from './attacks.ts';
 import type { Deck, StepsRequest } from './draw-real-steps.ts';
 import type { Stretch, StretchPlan } from './schedule-stretches.ts';
 import type { SearchSpace } from './strategy.ts';
-import { WEIGHTS, familyWeights } from './weights.ts';
+import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
 export interface RoundRequest extends Pick<SearchSpace, 'attacks'> {
   readonly workloads: readonly string[];
@@ -129,7 +129,7 @@ function planRemainingFamilies(
     .filter((recipe) => !hasSmallerCluster(recipe, request))
     .flatMap(({ stretches }) => stretches.map(({ part }) => part));
   const plannedFamilies = new Set([...triedParts, ...soloParts].map(({ family }) => family));
-  const priority = ({ family }: NemesisPart): number => familyWeights(family).searchShare ?? 0;
+  const priority = ({ family }: NemesisPart): number => getFamilyWeights(family).searchShare ?? 0;
   const remaining = candidates
     .filter(({ family, kinds }) => kinds.length > 0 && !plannedFamilies.has(family))
     .sort((a, b) => priority(b) - priority(a))
@@ -189,7 +189,7 @@ function resolveStretch(
 function suitsSteps({ family }: NemesisPart, kind: string): boolean {
   const destroysData = WEIGHTS.round.soloFamilies.some((name) => name === family.name);
   const abilities = requiredAbilities(family, splitKind(kind).kind);
-  return !destroysData && !abilities.some((ability) => UNPREPARED.includes(ability));
+  return !destroysData && !abilities.some((ability) => ON_DEMAND_ABILITIES.includes(ability));
 }
 
 function damagesFiles(stretches: readonly Stretch[]): boolean {

@@ -85,7 +85,7 @@ export class RealBudget {
   }
 
   /** Call after each run, with the time from the end of its work to its verdict. */
-  noteClosing(closingMs: number): void {
+  recordClosingTime(closingMs: number): void {
     this.#closingMs = Math.max(this.#closingMs, Math.min(closingMs, CLOSING_SHARE_MAX * this.#budgetMs));
   }
 }

@@ -21,15 +21,13 @@ import { scheduleStretches } from './schedule-stretches.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
 
-export type { RoundRequest };
-
 /** Picks the clients of a run whose faults are known, and whatever else differs between node programs and servers. */
 type DrawLoad = (space: SearchSpace, run: Conditions & PlannedRun, random: Random) => Load;
 
 export function createRounds(space: SearchSpace, request: RoundRequest, drawLoad: DrawLoad): Strategy {
   const round = planRound(request);
   return {
-    turns: round.length,
+    cycleLength: round.length,
     hasFewRuns: true,
     needsWholeRuns: true,
     listPlanned: (workload) =>

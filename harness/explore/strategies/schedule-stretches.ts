@@ -13,7 +13,7 @@ import { splitKind } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, generateSchedule } from '../../run/faults/schedule.ts';
-import { WEIGHTS, familyWeights } from './weights.ts';
+import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
 export interface Stretch {
   /** The family of the stretch, with the kinds to pick from. */
@@ -98,7 +98,7 @@ function planRepeatedFaults(
 ): ScheduledFault[] {
   const offsetMs = Math.round(span.start);
   const limitMs = span.end - span.start;
-  const { intervalMsMin = 0 } = familyWeights(part.family);
+  const { intervalMsMin = 0 } = getFamilyWeights(part.family);
   const intervalMs = Math.min(limitMs, Math.max(logBetween(random, WEIGHTS.round.intervalMs), intervalMsMin));
   return generateSchedule([part], nodes, random, { limitMs, intervalMs }).map((fault) => ({
     ...fault,

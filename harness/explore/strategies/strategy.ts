@@ -9,7 +9,12 @@
  */
 import { sum } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
-import { FAILOVER, type Requirement, requiredFaults, underFault } from '../../run/checks/requirements.ts';
+import {
+  FAILOVER,
+  type Requirement,
+  listRequiredFaults,
+  underFaultRequirement,
+} from '../../run/checks/requirements.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../run/target/search-options.ts';
@@ -59,7 +64,7 @@ export interface SearchSpace {
 
 export interface Strategy {
   /** The number of seeds after which the strategy repeats its order of runs. That order begins at seed 1. */
-  readonly turns: number;
+  readonly cycleLength: number;
   /** Returns the scenario for a seed. The same seed always gives the same scenario. */
   readonly draw: (seed: string) => Scenario;
   /** Whether a search has so few runs that it could miss a workload. A pass then needs evidence for each workload. */
@@ -94,7 +99,7 @@ export function mixStrategies(
   const strategies = spaces.map(create);
   return {
     ...strategies[0],
-    turns: sum(strategies.map((strategy) => strategy.turns)),
+    cycleLength: sum(strategies.map((strategy) => strategy.cycleLength)),
     draw: (seed) => createSearchRandom(seed).fork('claims').pick(strategies).draw(seed),
     listPlanned: (workload) =>
       spaces.flatMap(({ workloads, parts }) => (workloads.includes(workload) ? parts : [])),
@@ -116,15 +121,15 @@ export function listRequirements(
   // `leftOut` lists the faults that the claims exclude. A search that has left out every fault must not pass.
   const couldHaveFaults = listParts(space).length > 0 || space.fixed.leftOut !== undefined;
   const needsFaults = couldHaveFaults && faultlessWorkloads.length < space.workloads.length;
-  const faults = needsFaults ? requiredFaults(nemesis) : [];
+  const faults = needsFaults ? listRequiredFaults(nemesis) : [];
   const requireWorkload = (name: string): Requirement =>
     faults.length === 0 || faultlessWorkloads.includes(name)
       ? `workload ${name}`
-      : underFault(`workload ${name}`);
+      : underFaultRequirement(`workload ${name}`);
   const workloads = strategy.hasFewRuns ? space.workloads.map(requireWorkload) : [];
   // Brief runs alone say nothing about devices that come back after a long time.
   const longParts = space.hasDevices ? space.parts.filter(({ family }) => family.lastsMs !== undefined) : [];
-  const longFaults = longParts.flatMap(({ family }) => requiredFaults(family.name));
+  const longFaults = longParts.flatMap(({ family }) => listRequiredFaults(family.name));
   // A strategy that attacks the leader does so in its first run.
   const needsFailover = nemesis === undefined && attacksLeader(strategy.draw('1'));
   return [...new Set([...faults, ...longFaults]), ...(needsFailover ? [FAILOVER] : []), ...workloads];

@@ -15,7 +15,7 @@ import type { Random } from '../../base/random.ts';
 import { LATEST_RULES } from '../../cluster/rules.ts';
 import type { NodeId } from '../../node/program.ts';
 import { nodeNames } from '../../run/cluster-nodes.ts';
-import { sparesWanted } from '../../run/faults/nemesis-spec.ts';
+import { countSpareNodes } from '../../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, listScheduledFamilies } from '../../run/faults/schedule.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type OptionRanges, drawOptions } from '../../run/target/search-options.ts';
@@ -47,7 +47,7 @@ export function createSwarm(space: SearchSpace): Strategy {
     const scenario = withFailovers(drawScenario(space, seed), space, WEIGHTS.steps.programChance);
     return { ...scenario, ...planSpares(space, scenario) };
   };
-  return { turns: ATTACK_EVERY_RUNS, draw, hasFewRuns: false };
+  return { cycleLength: ATTACK_EVERY_RUNS, draw, hasFewRuns: false };
 }
 
 /** A run of node programs whose faults follow a schedule. */
@@ -79,7 +79,7 @@ export function drawProgramLoad(
 export function createServerSwarm(space: SearchSpace, fixedNodes: readonly NodeId[] | undefined): Strategy {
   const draw = (seed: string): Scenario =>
     withFailovers(drawServerScenario(space, seed, fixedNodes), space, SERVER_STEPS_CHANCE);
-  return { turns: ATTACK_EVERY_RUNS, draw, hasFewRuns: true };
+  return { cycleLength: ATTACK_EVERY_RUNS, draw, hasFewRuns: true };
 }
 
 /** A run of a server whose faults follow a schedule. */
@@ -171,7 +171,7 @@ function planSpares(
   { nodes, faults }: Pick<Scenario, 'nodes' | 'faults'>,
 ): Pick<Scenario, 'spares'> {
   const families = listParts(space).map(({ family }) => family);
-  const spareCount = sparesWanted(listScheduledFamilies(faults, families));
+  const spareCount = countSpareNodes(listScheduledFamilies(faults, families));
   return spareCount > 0 ? { spares: nodeNames(spareCount, nodes.length) } : {};
 }
 

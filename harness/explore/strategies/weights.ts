@@ -298,6 +298,6 @@ export const WEIGHTS = {
 } as const;
 
 /** The weights of a family. The weights that a user's family declares replace the built-in weights. */
-export function familyWeights(family: FaultFamily): FamilyWeights {
+export function getFamilyWeights(family: FaultFamily): FamilyWeights {
   return { ...FAMILIES[family.name], ...family };
 }

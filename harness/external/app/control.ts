@@ -22,7 +22,7 @@ import type { NodeId } from '../../node/program.ts';
 import type { Tracer } from '../origins/tracer.ts';
 import { listFactsToSave } from '../../databases/statements/decode.ts';
 import type { StatementProxy } from '../../databases/statements/proxy.ts';
-import { findKind } from '../../databases/kinds.ts';
+import { findKind } from '../service-kinds.ts';
 import { CONTROL, CONTROL_PORT, type InstanceInfo } from './instance-protocol.ts';
 
 const SAVE_MS = 500;

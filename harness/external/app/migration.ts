@@ -91,7 +91,7 @@ async function migrate(
     seed: job,
     directory,
     progress,
-    trial: { alone: job },
+    startAttempt: { alone: job },
   });
   try {
     progress(`running ${job}, whose result all runs begin with`);
@@ -100,7 +100,7 @@ async function migrate(
     await cluster.collect({ disks: true });
     return directory;
   } catch (error) {
-    // No trial can make a finding of it: it has happened without faults and without concurrency.
+    // No further start attempt can make a finding of it: it has happened without faults and without concurrency.
     if (!(error instanceof UsageError)) throw error;
     throw new UsageError([error.message, ...(cluster.notes ?? [])].join('\n'), { cause: error });
   } finally {

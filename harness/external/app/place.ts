@@ -2,7 +2,7 @@
 import { hostAndPort } from '../../cluster/access.ts';
 import type { NodeId } from '../../node/program.ts';
 import { CREDENTIALS } from '../../databases/credentials.ts';
-import { findKind } from '../../databases/kinds.ts';
+import { findKind } from '../service-kinds.ts';
 import type { Place, Placement, Role } from '../system.ts';
 import { INSTANCE_PORT } from './instance-protocol.ts';
 

@@ -31,7 +31,9 @@ export class ClusterStart {
   readonly #order: StartOrder;
   readonly #disturbed: DisturbedStart | undefined;
   #starting: Promise<void> | undefined;
-  /** Whether all nodes have been ready once. A trial of one instance ends there, and cannot show a later exit. */
+  /**
+   * Whether all nodes have been ready once. A start attempt of one instance ends there, so cannot show a later exit.
+   */
   #wasReady = false;
 
   constructor(parts: ClusterParts) {
@@ -44,7 +46,7 @@ export class ClusterStart {
         await this.#requireReady(role.nodes);
         if (role.spec.initialData === undefined) await this.#setUp(role.spec.setup, role.nodes[0]);
       },
-      plan.trial?.alone,
+      plan.startAttempt?.alone,
     );
     this.readiness = new Readiness(parts, () => this.hasStarted);
     if (plan.startTrouble !== undefined && application !== undefined)
@@ -68,7 +70,7 @@ export class ClusterStart {
     await this.#starting;
     await this.#requireReady(this.serving);
     this.#wasReady = true;
-    if (plan.trial?.alone !== undefined) return;
+    if (plan.startAttempt?.alone !== undefined) return;
     await workers?.awaitConnections(() => this.#requireUp());
     if (this.#disturbed !== undefined)
       await this.#disturbed.end().then(() => this.#requireReady(this.serving));

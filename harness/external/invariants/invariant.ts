@@ -15,7 +15,7 @@ import { within } from '../../base/settle.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
 import type { InvariantReads } from '../../history/external/background.ts';
 import type { Operation } from '../../history/operation.ts';
-import { findKind } from '../../databases/kinds.ts';
+import { findKind } from '../service-kinds.ts';
 import { PROTOCOLS } from '../../databases/wire.ts';
 import type { ReaderOptions, Readers } from '../../databases/reader.ts';
 import { type Database, Reads } from './reads.ts';

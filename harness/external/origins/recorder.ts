@@ -16,7 +16,7 @@ import { captureStack, findFrames, findLatestFrames, isForConnection } from './f
 import { type Progress, StackSampler } from './sampler.ts';
 import { nameDialled } from '../../cluster/links/connection-name.ts';
 import { followReceivedRequests, followSentRequests, whenConnected } from './requests.ts';
-import { wrapMethod } from './wrap-method.ts';
+import { wrapMethod } from '../../base/wrap-method.ts';
 
 /** The position of what happens when a connection ends. */
 export const END = Number.MAX_SAFE_INTEGER;

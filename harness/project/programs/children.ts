@@ -3,7 +3,7 @@ import childProcess from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import workerThreads from 'node:worker_threads';
-import { wrapMethod } from '../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../base/wrap-method.ts';
 import { type LaunchSettings, SETTINGS_FILE, prepareChild } from './launch.ts';
 
 /**

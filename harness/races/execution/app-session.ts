@@ -17,12 +17,12 @@ import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Change } from '../../databases/change.ts';
-import { ChangeLog } from '../../databases/change-log.ts';
+import { ChangeLog } from '../../external/change-log.ts';
 import type { DataInvariant } from '../../external/invariants/invariant.ts';
 import { type ObservedTrial, type Violation, isOk } from '../observation/observation.ts';
 import type { StartingState } from '../planning/starting-state.ts';
-import { type AppProfile, PATIENT_MS } from '../profile/profile.ts';
-import { Background, GAP_MS } from './background.ts';
+import { type AppProfile, LATE_WORK_WAIT_MS } from '../profile/profile.ts';
+import { Background, TIMESTAMP_GAP_MS } from './background.ts';
 import { Invariants } from './invariants.ts';
 import type { WatchOptions } from './job-watch.ts';
 import { LeakWatch } from './leak-watch.ts';
@@ -40,7 +40,7 @@ const LATE_WORK_TRIES_MAX = 3;
 const UNDO_AGE_MAX_MS = 250;
 
 /** The advice for a request that gives different results in equal trials. */
-export const USUAL_CAUSES =
+export const UNREPEATABLE_RUN_CAUSES =
   'The usual causes are background work, and files or other stores that splitbrain cannot take back';
 const CAUSES_IN_TESTS = 'The usual causes are a cache, a rate limit, and a mock that responds only once';
 
@@ -105,7 +105,7 @@ export class AppSession implements RunningApp {
   readonly isInTests: boolean;
   readonly background: Background;
   /** Whether a leaked transaction has used up a connection of the tests' process. The tests must then run again. */
-  isSpoilt = false;
+  hasLeakedInTests = false;
   readonly #checkTime: () => void;
   readonly #invariants: Invariants;
   #entered: EnteredState | undefined;
@@ -155,7 +155,7 @@ export class AppSession implements RunningApp {
     const detail = difference === undefined ? '' : `: ${difference}`;
     return this.isInTests
       ? `${subject}${detail}. ${CAUSES_IN_TESTS}`
-      : `${subject}, even after a restart${detail}. ${USUAL_CAUSES}`;
+      : `${subject}, even after a restart${detail}. ${UNREPEATABLE_RUN_CAUSES}`;
   }
 
   async close(): Promise<void> {
@@ -190,7 +190,7 @@ export class AppSession implements RunningApp {
       await this.application.resetConnections(this.system.entries[0]);
     await this.undo();
     await this.#start(instances);
-    await this.background.awaitCalm();
+    await this.background.awaitStartupWork();
     // The start itself may have written data.
     await this.undo();
     this.#isFreshlyRestarted = true;
@@ -220,14 +220,14 @@ export class AppSession implements RunningApp {
       const trial = await this.#runOnce(requests, plan, precautions);
       if (trial.leaks?.length) throw new LeakedTransaction({ schedule: plan, precautions, trial });
       if (plan.breakpoint === undefined) profile.learnSerialRun(trial);
-      await traffic.poll();
+      await traffic.refresh();
       // A job queue's cleanup of its internal data does not count, because that data is not compared.
       const hasLateWork = traffic.statements.some(
         (late) => late.role !== 'work' || !profile.queues.owns(late),
       );
       if (!hasLateWork) return trial;
       profile.lengthenLags(requests);
-      await this.background.settle(profile.findLag(requests));
+      await this.background.settle(profile.findLagMs(requests));
       await this.undo();
       if (tries === LATE_WORK_TRIES_MAX) return { ...trial, isSettled: false };
     }
@@ -269,7 +269,7 @@ export class AppSession implements RunningApp {
     const needsRestart = mayStillWork || hasExited || record.hasLostWorker;
     const repeatTrial = needsRestart ? undefined : (): Promise<TrialRecord> => this.undo().then(sendRequests);
     const leaks = await this.leakWatch.findLeaks({ ...record, responses }, repeatTrial);
-    if (leaks.length > 0) this.isSpoilt = this.isInTests;
+    if (leaks.length > 0) this.hasLeakedInTests = this.isInTests;
     await (needsRestart || leaks.length > 0 ? this.restart() : this.undo());
     return {
       ...record,
@@ -299,15 +299,15 @@ export class AppSession implements RunningApp {
     const { profile } = this;
     // A worker's polls show when its jobs are over. For the work of a timer, only a long silence shows that.
     const hasTimerJob = (name: string): boolean =>
-      profile.data.lags.has(name) && !profile.jobs.hasWorker(name);
+      profile.data.lagsMs.has(name) && !profile.jobs.hasWorker(name);
     const mayWorkAfterSilence = fault === 'kill' || requests.some(hasTimerJob);
     const needsLongSilence = isPatient || (isCareful && mayWorkAfterSilence);
     return {
       requests,
       isPatient,
       isCareful,
-      quietMs: needsLongSilence ? PATIENT_MS : 0,
-      lagMs: profile.findLag(requests),
+      quietMs: needsLongSilence ? LATE_WORK_WAIT_MS : 0,
+      lagMs: profile.findLagMs(requests),
       isDisturbed: breakpoint !== undefined,
     };
   }
@@ -348,7 +348,7 @@ export class AppSession implements RunningApp {
     // A job that has reported its failure is retried only if it has a time that still lies ahead. After a kill, the
     // statements of the restarting worker look like such a report, so there any time counts.
     const hasReportedFailure = job.state === 'failed' && fault !== 'kill';
-    return this.profile.queues.hasDeadline(changes, hasReportedFailure ? trialEndedMs - GAP_MS : 0);
+    return this.profile.queues.hasDeadline(changes, hasReportedFailure ? trialEndedMs - TIMESTAMP_GAP_MS : 0);
   }
 
   /** Returns the invariants that hold in the starting state, but not after the trial. */

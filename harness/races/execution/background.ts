@@ -8,13 +8,18 @@
  */
 import type { Reading } from '../../history/external/statement.ts';
 import { now } from '../observation/statement.ts';
-import { PATIENT_MS } from '../profile/profile.ts';
-import { POLL_INTERVAL_MAX_MS, learnIdleTraffic, listSleepers, wakesSoon } from './idle-watch.ts';
+import { LATE_WORK_WAIT_MS } from '../profile/profile.ts';
+import {
+  POLL_INTERVAL_MAX_MS,
+  learnIdleTraffic,
+  listLikelyWorkers,
+  isShortBlockingCommand,
+} from './idle-watch.ts';
 import { JobWatch, SETTLE_LIMIT_MS } from './job-watch.ts';
 import type { RunningApp } from './running-app.ts';
 
 /** A little over a second. Two moments this far apart have different timestamps, even in whole seconds. */
-export const GAP_MS = 1100;
+export const TIMESTAMP_GAP_MS = 1100;
 /** A scheduler may run each of its tasks once at a random time soon after its start, so it needs a long silence. */
 const SCHEDULER_START = { quietMs: 7000, limitMs: 30_000 };
 /** The silence that ends the start of an application without any sign of background work. Each restart costs this. */
@@ -24,7 +29,7 @@ const UNLIKELY_POLL_WAIT_MS = POLL_INTERVAL_MAX_MS / 3;
 /** A restarted worker gets time for its start and for one polling interval. */
 const FIRST_POLL_LIMIT_MS = 2 * POLL_INTERVAL_MAX_MS;
 /** Timers are watched for longer in an application with a scheduler, to see more of its tasks. */
-const SCHEDULER_TIMER_WATCH_MS = 2 * PATIENT_MS;
+const SCHEDULER_TIMER_WATCH_MS = 2 * LATE_WORK_WAIT_MS;
 
 export class Background {
   readonly #app: RunningApp;
@@ -45,8 +50,8 @@ export class Background {
   }
 
   /** Waits until the timestamps from before this session can no longer be mistaken for the time of a trial. */
-  async letStateAge(): Promise<void> {
-    await this.#collectTrafficFor(this.#openedMs + GAP_MS - performance.now());
+  async awaitTimestampGap(): Promise<void> {
+    await this.#collectTrafficFor(this.#openedMs + TIMESTAMP_GAP_MS - performance.now());
   }
 
   /**
@@ -58,7 +63,7 @@ export class Background {
   async watchIdle(suspectedWorkers: readonly string[] = []): Promise<void> {
     const { profile, signal, traffic, application } = this.#app;
     const begunMs = now();
-    await this.letStateAge();
+    await this.awaitTimestampGap();
     const connectedInstances = await application.listCallers();
     // Blocking polls such as BRPOP are recognised on sight. Any other known poll comes from an earlier watch.
     const isFirstWatch = profile.idle.polls.every(({ isBlocking }) => isBlocking);
@@ -68,18 +73,20 @@ export class Background {
     const expectedWorkers = [...declaredWorkers, ...suspectedWorkers];
     const expectedPollNames = isFirstWatch ? await application.listEarlyPolls() : [];
     const expectsPolls =
-      expectedWorkers.length > 0 || expectedPollNames.length > 0 || traffic.withIdle.some(wakesSoon);
+      expectedWorkers.length > 0 ||
+      expectedPollNames.length > 0 ||
+      traffic.allStatements.some(isShortBlockingCommand);
     const hasTraffic = traffic.statements.length > 0;
     if (expectsPolls || hasTraffic || profile.idle.polls.length > 0) profile.data.hasBackground = true;
     if (!expectsPolls) {
       if (!hasTraffic) return;
       // The traffic may be only the end of the start. It then stops, and no instance looks like a sleeping worker.
-      const hasStopped = await traffic.settle(PATIENT_MS, PATIENT_MS);
-      if (hasStopped && listSleepers(traffic.statements).length === 0) return;
+      const hasStopped = await traffic.settle(LATE_WORK_WAIT_MS, LATE_WORK_WAIT_MS);
+      if (hasStopped && listLikelyWorkers(traffic.statements).length === 0) return;
     }
     this.#showProgress('watching how often the workers poll');
     await learnIdleTraffic(traffic, profile.idle, {
-      expectedSenders: [...expectedWorkers, ...listSleepers(traffic.statements)],
+      expectedSenders: [...expectedWorkers, ...listLikelyWorkers(traffic.statements)],
       expectedPollNames,
       withinMs: expectsPolls ? POLL_INTERVAL_MAX_MS : UNLIKELY_POLL_WAIT_MS,
       begunMs,
@@ -89,11 +96,11 @@ export class Background {
   }
 
   /** Waits for the work that follows a start of the application. */
-  async awaitCalm(): Promise<void> {
+  async awaitStartupWork(): Promise<void> {
     const { hasBackground, hasScheduler } = this.#app.profile.data;
     await this.awaitPolls(this.#app.application.instances);
     if (hasScheduler) await this.settle(SCHEDULER_START.quietMs, SCHEDULER_START.limitMs);
-    else await this.settle(hasBackground ? PATIENT_MS : PLAIN_START_QUIET_MS);
+    else await this.settle(hasBackground ? LATE_WORK_WAIT_MS : PLAIN_START_QUIET_MS);
   }
 
   /** Waits until each worker among the instances has polled. A worker has no port that shows when it is ready. */
@@ -103,7 +110,7 @@ export class Background {
     const isReady = (instance: string): boolean => {
       const expectedPolls = profile.jobs.polls.filter(({ senders }) => senders.has(instance));
       if (expectedPolls.length === 0) return true;
-      return traffic.withIdle
+      return traffic.allStatements
         .filter(({ from, isOpen, atMs }) => from === instance && (isOpen || atMs > sinceMs))
         .some(({ poll }) => poll !== undefined && expectedPolls.includes(poll));
     };
@@ -113,7 +120,7 @@ export class Background {
   /** Waits for this long, and returns whether nothing but idle traffic has come meanwhile. */
   async staysSilent(durationMs: number): Promise<boolean> {
     const { traffic } = this.#app;
-    await traffic.poll();
+    await traffic.refresh();
     traffic.clear();
     await this.#collectTrafficFor(durationMs);
     return traffic.statements.length === 0;
@@ -144,10 +151,10 @@ export class Background {
   async #learnTimers(): Promise<void> {
     const { profile, log } = this.#app;
     let logPosition = await log.mark();
-    if (!(await this.staysSilent(PATIENT_MS))) {
+    if (!(await this.staysSilent(LATE_WORK_WAIT_MS))) {
       // Work beyond the idle traffic suggests a scheduler. Its one-time tasks must end before its timers are watched.
       profile.data.hasScheduler = true;
-      await this.awaitCalm();
+      await this.awaitStartupWork();
       logPosition = await log.mark();
       await this.staysSilent(SCHEDULER_TIMER_WATCH_MS);
     }

@@ -62,7 +62,9 @@ export class Gate {
   async admitNext(runningRequest: string | undefined): Promise<void> {
     if (!this.isClosed) return;
     const { application, traffic } = this.#app;
-    const waitingPolls = traffic.withIdle.filter(({ isGated }) => isGated).sort((a, b) => a.atMs - b.atMs);
+    const waitingPolls = traffic.allStatements
+      .filter(({ isGated }) => isGated)
+      .sort((a, b) => a.atMs - b.atMs);
     if (waitingPolls.length === 0) return;
     const isStalled =
       performance.now() - Math.max(this.#lastProgressMs, this.#findLastNewStatementMs()) > STALL_MS;
@@ -77,7 +79,7 @@ export class Gate {
     if (next === undefined) return;
     this.noteProgress();
     await application.admit(next.service, next.id);
-    await traffic.poll();
+    await traffic.refresh();
   }
 
   /** Returns the polls that take the requests' jobs. If those jobs are still to be discovered, any poll may do so. */
@@ -93,7 +95,7 @@ export class Gate {
   #countStall(request: string): void {
     if (this.#watch.options.isDisturbed) return;
     const { data } = this.#app.profile;
-    data.stalls.set(request, (data.stalls.get(request) ?? 0) + 1);
+    data.gateStalls.set(request, (data.gateStalls.get(request) ?? 0) + 1);
   }
 
   #isBetweenJobs(): boolean {
@@ -102,7 +104,7 @@ export class Gate {
 
   /** Returns the polls that have passed the gate and await their reply, except for blocking commands such as BRPOP. */
   #listRunningPolls(): ClassifiedStatement[] {
-    const running = this.#app.traffic.withIdle.filter(({ isOpen, isGated }) => isOpen && !isGated);
+    const running = this.#app.traffic.allStatements.filter(({ isOpen, isGated }) => isOpen && !isGated);
     return running.filter(({ poll }) => poll?.isBlocking === false);
   }
 

@@ -16,13 +16,13 @@ import {
   touchesData,
 } from '../observation/statement.ts';
 import type { IdleTraffic } from '../profile/idle-traffic.ts';
-import { PATIENT_MS } from '../profile/profile.ts';
+import { LATE_WORK_WAIT_MS } from '../profile/profile.ts';
 import type { Traffic } from './traffic.ts';
 
 /** The longest wait for a worker's poll. A worker that polls more rarely goes unnoticed. */
 export const POLL_INTERVAL_MAX_MS = 15_000;
 /** The shortest watch after the backlog. A queue in SQL needs longer, because its cleanups are rarer than its polls. */
-const WATCH_MIN_MS = { normal: 2 * PATIENT_MS, sqlQueue: 5500 };
+const WATCH_MIN_MS = { normal: 2 * LATE_WORK_WAIT_MS, sqlQueue: 5500 };
 /** The longest watch, including the backlog. Only a backlog that never ends reaches this limit. */
 const WATCH_MAX_MS = 3 * POLL_INTERVAL_MAX_MS;
 /** The watch goes on for this long after a poll, so that it also sees the statements that follow the poll. */
@@ -47,7 +47,7 @@ const isQueueStatement = ({ traits }: SentStatement): boolean => traits.takesWor
 const listEnded = (statements: Statements): SentStatement[] => statements.filter(({ isOpen }) => !isOpen);
 
 /** Returns the instances whose latest query has found nothing. That is how a worker looks just before it sleeps. */
-export function listSleepers(statements: Statements): string[] {
+export function listLikelyWorkers(statements: Statements): string[] {
   const latestByInstance = new Map(statements.filter(touchesData).map((query) => [query.from, query]));
   return [...latestByInstance.values()].filter(foundNothing).map(({ from }) => from);
 }
@@ -56,7 +56,7 @@ export function listSleepers(statements: Statements): string[] {
  * Whether the statement is a blocking command, such as `BRPOP jobs 5`, that times out within a watch. What its worker
  * does after the timeout is idle traffic too, so the watch waits for that.
  */
-export function wakesSoon({ traits: { blocksMs = Infinity } }: SentStatement): boolean {
+export function isShortBlockingCommand({ traits: { blocksMs = Infinity } }: SentStatement): boolean {
   return blocksMs < POLL_INTERVAL_MAX_MS;
 }
 
@@ -69,9 +69,9 @@ export async function learnIdleTraffic(
   const { begunMs, withinMs, signal } = options;
   let idleSinceMs = begunMs;
   const hasSeenEnough = (): boolean => {
-    const statements = traffic.withIdle;
+    const statements = traffic.allStatements;
     // The last job of the backlog, or the work of the last request, gets some time to finish.
-    idleSinceMs = Math.max(begunMs, findEndOfBacklogMs(statements)) + PATIENT_MS;
+    idleSinceMs = Math.max(begunMs, findEndOfBacklogMs(statements)) + LATE_WORK_WAIT_MS;
     const hasSqlQueue = statements.filter(isQueueStatement).some(({ dataKind }) => dataKind === 'row');
     const watchedMs = now() - idleSinceMs;
     if (watchedMs < (hasSqlQueue ? WATCH_MIN_MS.sqlQueue : WATCH_MIN_MS.normal)) return false;
@@ -83,7 +83,7 @@ export async function learnIdleTraffic(
 
   const isEmptyPoll = (statement: SentStatement): boolean =>
     isQueueStatement(statement) && foundNothing(statement);
-  const idleStatements = listEnded(traffic.withIdle)
+  const idleStatements = listEnded(traffic.allStatements)
     .sort((a, b) => a.atMs - b.atMs)
     .filter((statement) => statement.atMs >= idleSinceMs || isEmptyPoll(statement));
   idle.learn(idleStatements, Math.min(POLL_INTERVAL_MAX_MS, now() - begunMs));
@@ -107,7 +107,7 @@ function hasSeenExpectedPolls(
 
   // Each blocking command with a short timeout must have timed out once.
   const completedNames = new Set(completed.map(({ pollName }) => pollName));
-  return statements.filter(wakesSoon).every(({ pollName }) => completedNames.has(pollName));
+  return statements.filter(isShortBlockingCommand).every(({ pollName }) => completedNames.has(pollName));
 }
 
 /** Returns when a worker last took a job of the backlog, in milliseconds since 1970, or 0 if there was no backlog. */

@@ -20,8 +20,8 @@ import {
   now,
 } from '../observation/statement.ts';
 import type { Job } from '../profile/data.ts';
-import { feeds, findPrefix, sharesQueue } from '../profile/idle-traffic.ts';
-import { type AppProfile, JOB_PAUSE_MAX_MS, PATIENT_MS } from '../profile/profile.ts';
+import { mayCreateJobFor, findQueuePrefix, sharesQueue } from '../profile/idle-traffic.ts';
+import { type AppProfile, JOB_PAUSE_MAX_MS, LATE_WORK_WAIT_MS } from '../profile/profile.ts';
 import type { RunningApp } from './running-app.ts';
 import { type Traffic, filterByTurn } from './traffic.ts';
 
@@ -94,7 +94,7 @@ export class JobWatch {
   get pollAllowanceMs(): number {
     const { polls } = this.#profile.idle;
     if (polls.length === 0) return 0;
-    const claimCount = this.#traffic.withIdle.filter(isClaim).length;
+    const claimCount = this.#traffic.allStatements.filter(isClaim).length;
     const rounds = POLL_ROUNDS.base + Math.min(claimCount, POLL_ROUNDS.claimsMax);
     const roundMs = Math.max(...polls.map((poll) => poll.intervalMs)) + DETOUR_SILENCE_MS;
     return POLL_DELAY_MS + rounds * roundMs;
@@ -109,7 +109,7 @@ export class JobWatch {
     if (!isQuietFor(quietMs)) return false;
     if (this.jobs.length === 0 && this.#profile.idle.polls.length === 0) return isQuietFor(lagMs);
     // A blocking poll is gated (gate.ts) only when its reply has a job, so that job has yet to run.
-    if (traffic.withIdle.some(({ isGated, poll }) => isGated && poll?.isBlocking)) return false;
+    if (traffic.allStatements.some(({ isGated, poll }) => isGated && poll?.isBlocking)) return false;
 
     const statements = filterByTurn(traffic.statements, turn);
     const dueJobs = this.#profile.jobs.list(phase.requests);
@@ -142,7 +142,7 @@ export class JobWatch {
     const silenceMsByState = {
       ended: 0,
       unclear: this.jobs.length === 0 ? DETOUR_SILENCE_MS : lagMs,
-      running: lagMs + PATIENT_MS,
+      running: lagMs + LATE_WORK_WAIT_MS,
     };
     return traffic.isQuiet(silenceMsByState[this.#findLastJobState(statements)], 0, turn);
   }
@@ -152,7 +152,7 @@ export class JobWatch {
     const { lagMs, isPatient, isCareful } = this.options;
     // An empty queue does not rule out a job that was enqueued with a delay, so the silence must outlast that delay.
     const jobPausesMs = dueJobs.map(({ silenceMs }) => Math.min(JOB_PAUSE_MAX_MS, PAUSE_FACTOR * silenceMs));
-    const detourMs = Math.max(lagMs, ...jobPausesMs) + (isCareful ? PATIENT_MS : DETOUR_SILENCE_MS);
+    const detourMs = Math.max(lagMs, ...jobPausesMs) + (isCareful ? LATE_WORK_WAIT_MS : DETOUR_SILENCE_MS);
     const state = this.#findLastJobState(statements);
     if (state === 'running') return Math.max(detourMs, isPatient ? POLL_DELAY_MS : 0);
     if (!haveAllEndings) return detourMs;
@@ -165,7 +165,9 @@ export class JobWatch {
     const { jobs, data } = this.#profile;
     // The undisturbed runs came first. If they have shown no worker at all, a disturbed trial expects none either.
     if (this.options.isDisturbed && jobs.polls.length === 0) return [];
-    const typicalNames = new Set(this.jobs.flatMap(({ withRequest }) => withRequest.map(({ name }) => name)));
+    const typicalNames = new Set(
+      this.jobs.flatMap(({ statementsWithRequest }) => statementsWithRequest.map(({ name }) => name)),
+    );
     return statements
       .filter(hasWritten)
       .filter((write) => !typicalNames.has(write.name) && !data.joblessWrites.has(this.#toWriteKey(write)));
@@ -180,13 +182,13 @@ export class JobWatch {
   #listPollsFedBy(writes: Statements, statements: Statements): Poll[] {
     const { jobs, idle, queues } = this.#profile;
     const claimingPolls = [...jobs.polls, ...statements.filter(isClaim).flatMap(({ poll }) => poll ?? [])];
-    const queuePrefixes = claimingPolls.flatMap((poll) => findPrefix(poll) ?? []);
+    const queuePrefixes = claimingPolls.flatMap((poll) => findQueuePrefix(poll) ?? []);
     // Once it is known which poll takes a queue's jobs, the other polls of that queue's tables are taken for cleanups.
     const isCleanup = (poll: Poll): boolean => {
       if (claimingPolls.some(({ pollName }) => pollName === poll.pollName)) return false;
-      return queues.isMaintenance(poll) || queuePrefixes.some((prefix) => prefix === findPrefix(poll));
+      return queues.isMaintenance(poll) || queuePrefixes.some((prefix) => prefix === findQueuePrefix(poll));
     };
-    const fedPolls = idle.polls.filter((poll) => writes.some((write) => feeds(write, poll)));
+    const fedPolls = idle.polls.filter((poll) => writes.some((write) => mayCreateJobFor(write, poll)));
     return fedPolls.filter((poll) => !poll.isRare && !isCleanup(poll));
   }
 
@@ -196,7 +198,7 @@ export class JobWatch {
    */
   #isDrained(poll: Poll, statements: Statements, { sinceMs, heldInstance }: Phase): boolean {
     const lastFedMs = Math.max(sinceMs, this.#findLastFeedMs(statements));
-    const seen = this.#traffic.withIdle;
+    const seen = this.#traffic.allStatements;
     // If a blocking command wakes the worker, the poll follows at once, whatever its interval is.
     const isWokenAtOnce = this.#profile.idle.listBlockingPolls(poll).length > 0;
     const awaitsReply =
@@ -243,7 +245,7 @@ export class JobWatch {
     );
     if (lastEndingIndex >= 0) return lastEndingIndex === statements.length - 1 ? 'ended' : 'unclear';
     // A worker that polls again may have finished on a detour, but it may also run several jobs at once.
-    const laterOfWorker = this.#traffic.withIdle.filter(
+    const laterOfWorker = this.#traffic.allStatements.filter(
       ({ from, atMs }) => from === claim.from && atMs > claim.atMs,
     );
     return laterOfWorker.some((statement) => sharesQueue(statement.poll, poll)) ? 'unclear' : 'running';
@@ -253,7 +255,7 @@ export class JobWatch {
 /** Whether the ending of each job has come as often as it normally does for all these jobs together. */
 function haveSentAllEndings(jobs: readonly Job[], statements: Statements): boolean {
   const countExpected = (name: string): number =>
-    sum(jobs.map(({ withRequest }) => countCompleted(withRequest, name)));
+    sum(jobs.map(({ statementsWithRequest }) => countCompleted(statementsWithRequest, name)));
   return jobs.every(({ ending }) => countCompleted(statements, ending) >= countExpected(ending));
 }
 

@@ -84,7 +84,7 @@ export class LeakWatch {
   async awaitEnds(listSent: () => Statements, respondedMs: ResponseTimes): Promise<OpenTransaction[]> {
     const traffic = this.#traffic;
     if (this.#isRepeating) return [];
-    if (!traffic.withIdle.some((statement) => traffic.isLatestOfOpenTransaction(statement))) return [];
+    if (!traffic.allStatements.some((statement) => traffic.isLatestOfOpenTransaction(statement))) return [];
     const listOpen = (): OpenTransaction[] =>
       groupByConnection(listSent()).flatMap((statements) => this.#findOpen(statements, respondedMs) ?? []);
     const hasWaitedEnough = ({ isHarmful, silentSinceMs }: OpenTransaction): boolean => {

@@ -19,7 +19,7 @@ import {
   touchesData,
 } from '../observation/statement.ts';
 import type { Job } from '../profile/data.ts';
-import { feeds } from '../profile/idle-traffic.ts';
+import { mayCreateJobFor } from '../profile/idle-traffic.ts';
 import type { AppProfile } from '../profile/profile.ts';
 
 export interface UnfinishedJob {
@@ -73,7 +73,9 @@ export function findUnfinishedJob(
 
 /** Whether a statement with which the requests normally enqueue their jobs has succeeded. True if none is known. */
 function mayHaveEnqueued(statements: Statements, jobs: readonly Job[], { queues }: AppProfile): boolean {
-  const requestStatements = jobs.flatMap(({ withRequest }) => withRequest).filter(({ isJob }) => !isJob);
+  const requestStatements = jobs
+    .flatMap(({ statementsWithRequest }) => statementsWithRequest)
+    .filter(({ isJob }) => !isJob);
   const enqueues = requestStatements.filter((statement) => queues.writesPolledTable(statement));
   return enqueues.length === 0 || enqueues.some(({ name }) => countCompleted(statements, name) > 0);
 }
@@ -89,7 +91,7 @@ function listSweepers(statements: Statements, { idle, jobs, queues }: AppProfile
   const searches = idle.polls.filter(({ isEmpty, traits }) => isEmpty && traits.verb !== 'delete');
   const belongsToQueue = (poll: Poll): boolean => jobs.polls.includes(poll) || queues.owns(poll);
   return searches.filter(
-    (poll) => !belongsToQueue(poll) && committedWrites.some((write) => feeds(write, poll)),
+    (poll) => !belongsToQueue(poll) && committedWrites.some((write) => mayCreateJobFor(write, poll)),
   );
 }
 

@@ -5,7 +5,7 @@
  */
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
-import type { ChangeLog } from '../../databases/change-log.ts';
+import type { ChangeLog } from '../../external/change-log.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import type { LeakWatch } from './leak-watch.ts';
 import type { Traffic } from './traffic.ts';

@@ -9,7 +9,7 @@
  */
 import { sleep } from '../../base/time.ts';
 import type { Application, TracedStatement } from '../../cluster/application.ts';
-import type { ChangeLog } from '../../databases/change-log.ts';
+import type { ChangeLog } from '../../external/change-log.ts';
 import { findFootprint } from '../../databases/footprint.ts';
 import { PROTOCOLS } from '../../databases/wire.ts';
 import {
@@ -79,13 +79,13 @@ export class Traffic {
   }
 
   /** All statements since the last `clear`, including the idle traffic. */
-  get withIdle(): ClassifiedStatement[] {
+  get allStatements(): ClassifiedStatement[] {
     return [...this.#statementsByKey.values()];
   }
 
   /** The statements since the last `clear`, without the idle traffic, in the order of arrival. */
   get statements(): ClassifiedStatement[] {
-    return this.withIdle.filter((statement) => !this.#isIdle(statement)).sort((a, b) => a.atMs - b.atMs);
+    return this.allStatements.filter((statement) => !this.#isIdle(statement)).sort((a, b) => a.atMs - b.atMs);
   }
 
   /** Whether any transaction that has written or taken a lock is still open. */
@@ -121,7 +121,7 @@ export class Traffic {
   }
 
   /** Fetches the new and the updated statements from the proxies. */
-  async poll(): Promise<void> {
+  async refresh(): Promise<void> {
     const traces = await this.#application.takeTraces();
     for (const [serviceIndex, { statements }] of traces.entries())
       for (const statement of statements) this.#add(statement, serviceIndex);
@@ -141,7 +141,7 @@ export class Traffic {
     const { fastMs, slowMs, slowAfterMs } = REFRESH_INTERVAL;
     const begunMs = performance.now();
     while (signal?.aborted !== true) {
-      await this.poll();
+      await this.refresh();
       if (await condition()) return true;
       const waitedMs = performance.now() - begunMs;
       if (waitedMs >= limitMs) break;
@@ -159,7 +159,7 @@ export class Traffic {
   isQuiet(quietMs: number, sinceMs: number, turn?: number): boolean {
     if (performance.now() - Math.max(this.#lastActivityMs, sinceMs) < quietMs) return false;
     const unfinished = [
-      ...this.withIdle.filter(({ isOpen }) => isOpen),
+      ...this.allStatements.filter(({ isOpen }) => isOpen),
       ...this.#uncommittedKeys.flatMap((key) => this.#statementsByKey.get(key) ?? []),
     ];
     return filterByTurn(unfinished, turn).every((statement) => this.#isIdle(statement));

@@ -128,7 +128,7 @@ export class TrialRunner {
   /** Call once. */
   async run(): Promise<TrialRecord> {
     const { traffic, leakWatch, timeoutMs } = this.#app;
-    await traffic.poll();
+    await traffic.refresh();
     traffic.clear();
     await this.#gate.close();
     const { hold, unfinishedJob } = await this.#followPlan().finally(() => this.#gate.open());
@@ -307,12 +307,12 @@ export class TrialRunner {
     if (fault === undefined && job.state !== 'failed') return undefined;
     // A wait in vain costs the whole timeout, so the same wait is repeated only if the trial must be careful.
     const key = toRedeliveryKey(job, fault);
-    if (profile.data.overdue.has(key) && !this.#watch.options.isCareful) return job;
+    if (profile.data.timedOutRedeliveries.has(key) && !this.#watch.options.isCareful) return job;
     const hasFinished = await this.#waitUntil(
       () => findJob() === undefined,
       () => timeoutMs,
     );
-    if (!hasFinished) profile.data.overdue.add(key);
+    if (!hasFinished) profile.data.timedOutRedeliveries.add(key);
     await this.#awaitAllWork();
     return findJob();
   }
@@ -367,7 +367,7 @@ export class TrialRunner {
 
   /** Whether the request or job that has this turn waits for a lock. Remembers a blocked statement for the report. */
   async #isWaitingForLock(turn: number): Promise<boolean> {
-    const statements = filterByTurn(this.#app.traffic.withIdle, turn);
+    const statements = filterByTurn(this.#app.traffic.allStatements, turn);
     const work = statements.filter(({ role }) => role !== 'idle');
     if (isSpinning(work, this.#plan.serialRuns ?? [])) return true;
     // A worker's blocked poll delays only the job, so it counts only after the request has responded.

@@ -3,7 +3,7 @@
  * request run. If the paused request has a lock that the running request needs, the pause must end, or neither request
  * would finish. A request can wait inside the database (`findBlocked`), or by retrying in a loop (`isSpinning`).
  */
-import type { ChangeLog } from '../../databases/change-log.ts';
+import type { ChangeLog } from '../../external/change-log.ts';
 import type { Observation } from '../observation/observation.ts';
 import { type SentStatement, now } from '../observation/statement.ts';
 

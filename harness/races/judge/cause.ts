@@ -3,7 +3,7 @@
  * its name, as in `lost update [item.stock]`. patterns.ts recognises the patterns, and ranking.ts orders the causes.
  */
 import type { Anomaly } from '../../history/external/races.ts';
-import type { InTable, Row } from '../observation/state.ts';
+import type { TableRef, Row } from '../observation/state.ts';
 
 /** The patterns, from the most specific to the least specific. docs/reference/races.md defines each of them. */
 export const CAUSE_KINDS = [
@@ -34,7 +34,7 @@ export interface Cause {
    * Present if `row` was written atomically, but the decision to write came from an outdated read of this other table.
    * The finding is then named after this table.
    */
-  readonly staleTable?: InTable;
+  readonly staleTable?: TableRef;
   /** Whether a request that is refused in a serial order reads the table of `row`. */
   readonly isReadBeforeRefusal?: boolean;
   /**

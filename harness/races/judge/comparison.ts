@@ -10,12 +10,12 @@ import { isOk, listStatements } from '../observation/observation.ts';
 import {
   type Mismatch,
   type State,
-  expires,
+  isExpiringKey,
   groupByTable,
-  isEntryOrCount,
+  isInsertOrIncrement,
   listMismatches,
   listTables,
-  nameTable,
+  toTableKey,
 } from '../observation/state.ts';
 import { type ObservedStatement, writes } from '../observation/statement.ts';
 import { isWrittenBeforeReads } from './conditions.ts';
@@ -46,7 +46,7 @@ interface RawComparison {
   readonly result: AllowedResult;
   readonly excuses: Excuses;
   readonly differences: readonly Mismatch[];
-  /** The tables of the differences, as `nameTable` names them. */
+  /** The tables of the differences, as `toTableKey` names them. */
   readonly differingTables: ReadonlySet<string>;
 }
 
@@ -57,16 +57,16 @@ export function compareWithAllowedResults(evidence: Evidence): Comparison[] {
     const differences = listMismatches(trialState, result.expected).filter(
       (mismatch) => !excuses.tryExcuse(mismatch.table, 'cache', { mismatch, serialStates }),
     );
-    return { result, excuses, differences, differingTables: new Set(differences.map(nameTable)) };
+    return { result, excuses, differences, differingTables: new Set(differences.map(toTableKey)) };
   });
   return rawComparisons.map((raw) => applyPairRules(raw, rawComparisons, evidence));
 }
 
-/** Returns the comparison with only the mismatches of some tables. `isKept` gets the name that `nameTable` gives. */
+/** Returns the comparison with only the mismatches of some tables. `isKept` gets the name that `toTableKey` gives. */
 export function filterTables(comparison: Comparison, isKept: (table: string) => boolean): Comparison {
   return {
     ...comparison,
-    mismatches: comparison.mismatches.filter((mismatch) => isKept(nameTable(mismatch))),
+    mismatches: comparison.mismatches.filter((mismatch) => isKept(toTableKey(mismatch))),
   };
 }
 
@@ -104,10 +104,10 @@ function applyPairRules(
   rawComparisons: readonly RawComparison[],
   { trial, profile, trialState, alone, aloneStates }: Evidence,
 ): Comparison {
-  const changedTables = listTables(trialState).filter((table) => !expires(table));
+  const changedTables = listTables(trialState).filter((table) => !isExpiringKey(table));
   const contestedTables = aloneStates
     .flatMap(listTables)
-    .filter((table) => !expires(table) && !differingTables.has(nameTable(table)));
+    .filter((table) => !isExpiringKey(table) && !differingTables.has(toTableKey(table)));
   const loserStatements = result.losers.flatMap((position) => listStatements(trial, position));
   const losingStatements = result.losers.flatMap((position) =>
     listLosingStatements(listStatements(trial, position), alone[position].sent, contestedTables),
@@ -122,8 +122,9 @@ function applyPairRules(
     const isWrittenWhileLosing = losingStatements.some(writesTable);
     const tableFacts = {
       isWrittenByLoser,
-      fitsOtherResult: rawComparisons.some((raw) => !raw.differingTables.has(nameTable(table))),
-      isEntryOfLoser: isWrittenByLoser && !isWrittenWhileLosing && tableDifferences.every(isEntryOrCount),
+      fitsOtherResult: rawComparisons.some((raw) => !raw.differingTables.has(toTableKey(table))),
+      isEntryOfLoser:
+        isWrittenByLoser && !isWrittenWhileLosing && tableDifferences.every(isInsertOrIncrement),
       precedesReads: isWrittenBeforeReads(table, trial, changedTables),
     };
     for (const mismatch of tableDifferences) {

@@ -6,16 +6,16 @@
  * Redis key or call that differs between the trial (`found`) and an undisturbed run (`expected`). Either side is
  * undefined if that run has not written the row.
  */
-import { type Observation, findDisturbed, listStatements } from '../observation/observation.ts';
+import { type Observation, findBreakpointStatement, listStatements } from '../observation/observation.ts';
 import {
-  type InTable,
+  type TableRef,
   type Mismatch,
   type Row,
   type State,
-  expires,
+  isExpiringKey,
   findRow,
-  isEntryOrCount,
-  isMissing,
+  isInsertOrIncrement,
+  isMissingWrite,
   listTables,
 } from '../observation/state.ts';
 import { isWrite, matchStatements, reads, writes } from '../observation/statement.ts';
@@ -30,7 +30,7 @@ export function isEmptyCache({ row, found }: Mismatch, serialStates: readonly St
   const existsAfter = (written: Row | undefined): boolean =>
     (written === undefined ? row.before : written.after) !== null;
   if (row.kind !== 'key' || existsAfter(found)) return false;
-  if (expires(row)) return true;
+  if (isExpiringKey(row)) return true;
   const hasFixedName = row.id !== undefined;
   return hasFixedName && serialStates.some((state) => !existsAfter(findRow(state, row)));
 }
@@ -47,7 +47,7 @@ export function isDifferentNewRow({ found, expected, row }: Mismatch): boolean {
  *
  * @param changedRows the data that the requests change
  */
-export function isWrittenBeforeReads(table: InTable, run: Observation, changedRows: State): boolean {
+export function isWrittenBeforeReads(table: TableRef, run: Observation, changedRows: State): boolean {
   if (run.sent.some((statement) => reads(statement, table))) return false;
   if (!run.sent.some((statement) => writes(statement, table))) return false;
   const changedTables = listTables(changedRows);
@@ -74,11 +74,11 @@ export function hasRecordedError(
   alone: Observation,
   mismatches: readonly Mismatch[],
 ): boolean {
-  const faultyService = findDisturbed(trial)?.service;
+  const faultyService = findBreakpointStatement(trial)?.service;
   const isInOtherService = ({ service }: { readonly service: string }): boolean => service !== faultyService;
   const inFaultyService = mismatches.filter((mismatch) => !isInOtherService(mismatch));
   if (inFaultyService.length === 0 || inFaultyService.some(({ row }) => row.kind === 'row')) return false;
-  const hasLeftRecord = mismatches.filter(isInOtherService).some((mismatch) => !isMissing(mismatch));
+  const hasLeftRecord = mismatches.filter(isInOtherService).some((mismatch) => !isMissingWrite(mismatch));
   // The target's `ignore` may hide the table of that record, so an additional write statement counts too.
   const counterparts = matchStatements(trial.sent, alone.sent);
   const additionalStatements = trial.sent.filter((_, index) => counterparts[index] === undefined);
@@ -92,5 +92,5 @@ export function hasRecordedError(
 export function isJobAttempt(mismatch: Mismatch): boolean {
   if (mismatch.row.kind === 'key') return true;
   const columnMismatches = mismatch.columns.map((column) => ({ ...mismatch, columns: [column] }));
-  return columnMismatches.filter(overshoots).every(isEntryOrCount);
+  return columnMismatches.filter(overshoots).every(isInsertOrIncrement);
 }

@@ -9,7 +9,7 @@
  * the counter of a rate limiter. A *loser* is a request that was refused or has failed in a race.
  */
 import type { Fault, Observation } from '../observation/observation.ts';
-import { type Mismatch, type State, expires, hasTable, isExtraRow } from '../observation/state.ts';
+import { type Mismatch, type State, isExpiringKey, hasTable, isExtraRow } from '../observation/state.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import {
   hasRecordedError,
@@ -193,7 +193,7 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       verdict: 'warning',
       reason: 'An application must get along without a key that expires.',
       example: 'The refresh of a cached profile is lost, and the old value stays.',
-      applies: ({ mismatch }) => expires(mismatch.row),
+      applies: ({ mismatch }) => isExpiringKey(mismatch.row),
     },
     {
       name: 'lost write before any read',
@@ -217,14 +217,14 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       verdict: 'pass',
       reason: 'A key that an attempt leaves behind does no harm if it expires.',
       example: 'A retry takes a second lock with a random name.',
-      applies: ({ mismatch }) => expires(mismatch.row) && isExtraRow(mismatch),
+      applies: ({ mismatch }) => isExpiringKey(mismatch.row) && isExtraRow(mismatch),
     },
     {
       name: 'expiring counter',
       verdict: 'warning',
       reason: 'A rate limiter may count a request twice, and a quota must not. Nothing tells the two apart.',
       example: 'The driver resends a script that adds 5 to a key that expires after a month.',
-      applies: ({ mismatch }) => expires(mismatch.row),
+      applies: ({ mismatch }) => isExpiringKey(mismatch.row),
     },
     {
       name: 'bookkeeping of a repeated job',
@@ -255,7 +255,7 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       verdict: 'pass',
       reason: 'A key that expires is not a lasting part of the work.',
       example: 'A request fails after it has filled a cache.',
-      applies: ({ mismatch }) => expires(mismatch.row),
+      applies: ({ mismatch }) => isExpiringKey(mismatch.row),
     },
     {
       name: 'stop after a lost reply',

@@ -6,7 +6,12 @@
  * then for a job that was never done, and last for missing writes of the request itself (both in lost-writes.ts).
  */
 import type { Anomaly } from '../../history/external/races.ts';
-import { type Fault, describeFault, findDisturbed, hasSucceeded } from '../observation/observation.ts';
+import {
+  type Fault,
+  describeFault,
+  findBreakpointStatement,
+  hasSucceeded,
+} from '../observation/observation.ts';
 import { type Mismatch, type State, listMismatches, toMismatch } from '../observation/state.ts';
 import type { Evidence } from './evidence.ts';
 import type { FaultEvidence } from './fault-evidence.ts';
@@ -20,7 +25,7 @@ export function judgeFault(evidence: Evidence, fault: Fault): Anomaly[] {
     (mismatch) => !excuses.tryExcuse(mismatch.table, 'cache', { mismatch, serialStates: [] }),
   );
   if (differences.length === 0) return [];
-  const isInJob = findDisturbed(trial)?.isJob === true;
+  const isInJob = findBreakpointStatement(trial)?.isJob === true;
   const sentenceStart = `with ${describeFault(fault)}, ${trial.requests[0]}`;
   const faultFacts = { ...evidence, fault, sentenceStart, isInJob, expected };
 

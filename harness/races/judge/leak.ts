@@ -4,7 +4,7 @@
  * so no comparison with other runs is needed.
  */
 import type { Anomaly } from '../../history/external/races.ts';
-import { type ObservedTrial, nameRoute } from '../observation/observation.ts';
+import { type ObservedTrial, toRouteName } from '../observation/observation.ts';
 import type { ObservedStatement } from '../observation/statement.ts';
 import { describeOutcome } from './show.ts';
 
@@ -26,7 +26,7 @@ export function reportLeak(
   return {
     severity: 'failure',
     kind: LEAKED_TRANSACTION,
-    origin: nameRoute(request),
+    origin: toRouteName(request),
     sentence: `${request} ${outcome}, and left a transaction open in ${service} (trial: ${trialDescription})`,
     remedy:
       'Commit or roll back on every path, also after an early return or an error, and release the connection in a ' +

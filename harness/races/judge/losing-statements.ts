@@ -6,7 +6,7 @@
  * which finds no row because another edit was faster. The request loses from the SELECT to the UPDATE. What it writes
  * before or after these statements, it would also write if it were refused for any other reason.
  */
-import type { InTable } from '../observation/state.ts';
+import type { TableRef } from '../observation/state.ts';
 import {
   type ObservedStatement,
   hasFailed,
@@ -29,7 +29,7 @@ import {
 export function listLosingStatements(
   racedStatements: readonly ObservedStatement[],
   aloneStatements: readonly ObservedStatement[],
-  contestedTables: readonly InTable[],
+  contestedTables: readonly TableRef[],
 ): readonly ObservedStatement[] {
   const stopper = findStoppingStatement(racedStatements, aloneStatements, contestedTables);
   if (stopper === undefined) return racedStatements;
@@ -46,7 +46,7 @@ export function listLosingStatements(
 function findStoppingStatement(
   racedStatements: readonly ObservedStatement[],
   aloneStatements: readonly ObservedStatement[],
-  contestedTables: readonly InTable[],
+  contestedTables: readonly TableRef[],
 ): ObservedStatement | undefined {
   const counterparts = matchStatements(racedStatements, aloneStatements);
   const newError = racedStatements.find(

@@ -7,8 +7,15 @@
  * them. And once a request is accepted, its background job must be done.
  */
 import type { Anomaly } from '../../history/external/races.ts';
-import { type Observation, findDisturbed, hasSucceeded } from '../observation/observation.ts';
-import { type Mismatch, type Row, type State, expires, isMissing, toMismatch } from '../observation/state.ts';
+import { type Observation, findBreakpointStatement, hasSucceeded } from '../observation/observation.ts';
+import {
+  type Mismatch,
+  type Row,
+  type State,
+  isExpiringKey,
+  isMissingWrite,
+  toMismatch,
+} from '../observation/state.ts';
 import {
   type ObservedStatement,
   isCommit,
@@ -52,7 +59,7 @@ export function judgeSuccessfulRequest(evidence: FaultEvidence): Anomaly[] {
     fault === 'lose' && excuses.tryExcuse(mismatch.table, 'recovered', { mismatch });
   const unexcused = mismatches.filter((mismatch) => !isRecovery(mismatch));
   if (unexcused.length === 0) return [];
-  const mainMismatch = unexcused.find(isMissing) ?? unexcused[0];
+  const mainMismatch = unexcused.find(isMissingWrite) ?? unexcused[0];
   return [reportWrongSuccess([mainMismatch, ...mismatches], 'warning', evidence)];
 }
 
@@ -60,7 +67,7 @@ export function judgeSuccessfulRequest(evidence: FaultEvidence): Anomaly[] {
 function groupLostWrites(evidence: FaultEvidence): Mismatch[][] {
   const { trial, profile, expected, mismatches } = evidence;
   const [alone] = evidence.alone;
-  const faultedStatement = findDisturbed(trial);
+  const faultedStatement = findBreakpointStatement(trial);
   const countAttempts = ({ sent }: Observation): number =>
     sent.filter(({ template }) => template === faultedStatement?.template).length;
   // A wrong value in the service with the fault means a lost update, unless the request has sent the statement again.
@@ -69,7 +76,7 @@ function groupLostWrites(evidence: FaultEvidence): Mismatch[][] {
   const hasWrongValue = ({ service, columns }: Mismatch): boolean =>
     service === faultedStatement?.service && columns.length > 0;
   const isLost = (mismatch: Mismatch): boolean =>
-    isMissing(mismatch) || (!isRetried && hasWrongValue(mismatch));
+    isMissingWrite(mismatch) || (!isRetried && hasWrongValue(mismatch));
   const isExempt = (mismatch: Mismatch): boolean =>
     findExemption('lostWrite', { mismatch, trial, profile, alone, expected, mismatches }) !== undefined;
   return groupReadTablesFirst(mismatches.filter(isLost), evidence).filter(([first]) => !isExempt(first));
@@ -84,7 +91,7 @@ function reportWrongSuccess(
   const [mismatch] = shown;
   const { table, row } = mismatch;
   // Earlier releases only warn about a lost update, and users may list that warning as a known failure.
-  const isLostUpdate = severity === 'failure' && !isMissing(mismatch);
+  const isLostUpdate = severity === 'failure' && !isMissingWrite(mismatch);
   return {
     severity,
     kind: severity === 'warning' ? OTHER_DATA_KIND : 'lost write',
@@ -106,7 +113,7 @@ export function judgeFailedRequest(evidence: FaultEvidence, keptRows: State): An
   // A row that the request writes only after a fault, such as a record of the error, is not a part of its work.
   const extraRows = new Set(mismatches.filter((mismatch) => !mismatch.expected).map(({ row }) => row));
   const madeWrites = keptRows.filter((row) => !extraRows.has(row)).map((row) => toMismatch(row));
-  const missingWrites = mismatches.filter(isMissing);
+  const missingWrites = mismatches.filter(isMissingWrite);
   if (madeWrites.length === 0 || missingWrites.length === 0) return judgeAmounts(evidence);
 
   const matters = (mismatch: Mismatch): boolean =>
@@ -139,7 +146,7 @@ function judgeAmounts(evidence: FaultEvidence): Anomaly[] {
   // An amount is a column that some statement increments or decrements.
   const amountColumns = trial.sent.flatMap(({ traits }) => traits.increments ?? []);
   const wrongAmounts = mismatches
-    .filter(({ row }) => !expires(row))
+    .filter(({ row }) => !isExpiringKey(row))
     .flatMap((mismatch) => {
       const columns = mismatch.columns.filter(
         (column) => amountColumns.includes(column.toLowerCase()) && isOutOfRange(mismatch, column),
@@ -166,7 +173,7 @@ function judgeAmounts(evidence: FaultEvidence): Anomaly[] {
  */
 export function judgeLostJob(evidence: FaultEvidence, keptRows: State): Anomaly[] {
   const { trial, expected, sentenceStart, isInJob, excuses } = evidence;
-  const isJobDue = hasSucceeded(trial) || !keptRows.every(expires);
+  const isJobDue = hasSucceeded(trial) || !keptRows.every(isExpiringKey);
   if (!isJobDue) return [];
   const lost = listLostJobWrites(evidence).filter(
     (mismatch) => !excuses.tryExcuse(mismatch.table, 'unfinished', { mismatch, hasLostReply: false }),
@@ -202,7 +209,7 @@ function listLostJobWrites({ trial, alone, mismatches, fault }: FaultEvidence): 
   return mismatches.filter((mismatch) => {
     if (mismatch.expected === undefined) return false;
     // If the job has committed its write after all, a different value may just count the attempts.
-    const suspectWrites = isMissing(mismatch) ? expectedWrites : uncommitted;
+    const suspectWrites = isMissingWrite(mismatch) ? expectedWrites : uncommitted;
     return suspectWrites.some((statement) => mayWrite(statement, mismatch));
   });
 }

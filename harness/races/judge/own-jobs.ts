@@ -5,7 +5,7 @@
  * request.
  */
 import type { Anomaly } from '../../history/external/races.ts';
-import { findDisturbed, hasSucceeded } from '../observation/observation.ts';
+import { findBreakpointStatement, hasSucceeded } from '../observation/observation.ts';
 import { type Mismatch, type State, listMismatches } from '../observation/state.ts';
 import { writes } from '../observation/statement.ts';
 import { type Evidence, groupReadTablesFirst } from './evidence.ts';
@@ -43,7 +43,7 @@ interface SerialComparison {
 export function judgeOwnJobs(evidence: Evidence): Anomaly[] {
   const { trial, trialState } = evidence;
   const [request] = trial.requests;
-  const kind = findDisturbed(trial)?.isJob === true ? 'concurrent jobs' : 'early job';
+  const kind = findBreakpointStatement(trial)?.isJob === true ? 'concurrent jobs' : 'early job';
   const { inTrial, inSerialRun, remedy } = WORDING[kind];
   const { expected, mismatches, excuses } = compareWithSerialRuns(evidence);
   for (const [table, rule] of excuses) evidence.excuses.set(table, rule);

@@ -8,7 +8,13 @@
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { isOk, listStatements } from '../observation/observation.ts';
-import { type Mismatch, filterTable, isSameTable, measureDistance, nameTable } from '../observation/state.ts';
+import {
+  type Mismatch,
+  filterByTable,
+  isSameTable,
+  measureDistance,
+  toTableKey,
+} from '../observation/state.ts';
 import { type Cause, type CauseKind, addFormerCauses, nameCause } from './cause.ts';
 import { type Comparison, filterTables } from './comparison.ts';
 import { type Evidence, type JudgedAnomaly, groupReadTablesFirst, otherPosition } from './evidence.ts';
@@ -25,7 +31,7 @@ const KINDS_WITH_SEPARATE_RACES = new Set<CauseKind>(['lost update', 'duplicate 
  * Returns a failure for the likeliest cause, and further failures for the wrong tables. Each failure compares the data
  * with the serial order that is nearest to it.
  *
- * @param wrongTables the tables that match no correct result, as `nameTable` names them
+ * @param wrongTables the tables that match no correct result, as `toTableKey` names them
  */
 export function reportWrongData(
   evidence: Evidence,
@@ -45,7 +51,7 @@ export function reportWrongData(
   );
   return causes.map((cause, index) => {
     // The first anomaly shows the rows of all tables, and each further anomaly shows only its own table.
-    const table = nameTable(cause.row);
+    const table = toTableKey(cause.row);
     const showsOneTable = index > 0 && wrongTables.has(table);
     const comparison = showsOneTable ? filterTables(nearest, (name) => name === table) : nearest;
     return reportCause(evidence, comparison, cause);
@@ -60,7 +66,7 @@ function selectCauses(
 ): Cause[] {
   const [likeliest, ...lessLikely] = ranked;
   const selected = [likeliest];
-  for (const cause of lessLikely.filter(({ row }) => wrongTables.has(nameTable(row)))) {
+  for (const cause of lessLikely.filter(({ row }) => wrongTables.has(toTableKey(row)))) {
     const inSameTable = selected.filter(({ row }) => isSameTable(row, cause.row));
     if (inSameTable.length === 0 || isSeparateRace(cause, inSameTable, mismatches)) selected.push(cause);
   }
@@ -95,7 +101,7 @@ function reportCause(evidence: Evidence, { expected, mismatches }: Comparison, c
   // The sentence describes the mismatch that is closest to the cause.
   const described =
     mismatches.find(({ row }) => row === cause.row) ??
-    filterTable(mismatches, cause.row).at(0) ??
+    filterByTable(mismatches, cause.row).at(0) ??
     orderedMismatches[0];
   const { did, instead, verb } = describeMismatch(described, trialState, expected, cause.column);
   const decidedBy = findDecidingStatement(evidence, cause.row, cause.staleTable);

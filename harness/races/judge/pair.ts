@@ -8,7 +8,7 @@
  * 3. The responses must agree with that result (responses.ts).
  */
 import { isOk } from '../observation/observation.ts';
-import { nameTable } from '../observation/state.ts';
+import { toTableKey } from '../observation/state.ts';
 import { type Comparison, compareWithAllowedResults, filterTables } from './comparison.ts';
 import { type Evidence, type JudgedAnomaly, hasSerialOutcome } from './evidence.ts';
 import { reportPartialCommit, reportWarnings, reportWrongData } from './pair-anomalies.ts';
@@ -50,9 +50,9 @@ function findComparisonWithWinnerAlone(
   return comparisons.find((comparison) => comparison.losers.includes(losers[0]));
 }
 
-/** Returns the tables as `nameTable` names them. */
+/** Returns the tables as `toTableKey` names them. */
 function findTablesThatMatchNoResult(comparisons: readonly Comparison[]): Set<string> {
-  const differingTables = comparisons.map(({ mismatches }) => new Set(mismatches.map(nameTable)));
+  const differingTables = comparisons.map(({ mismatches }) => new Set(mismatches.map(toTableKey)));
   return differingTables.reduce((common, tables) => common.intersection(tables));
 }
 

@@ -10,7 +10,7 @@ import {
   type Mismatch,
   type Row,
   type State,
-  filterTable,
+  filterByTable,
   findRow,
   hasTable,
   isDeleted,
@@ -111,7 +111,7 @@ function classifyExtraRow(row: Row, race: RaceEvidence): Cause {
   // An application may check a limit by listing the rows, without count(*). If the new rows also differ from each
   // other, they are not duplicates, and a unique constraint would not help.
   const hasListedRows = race.checks.some((check) => Number(check.reply.rows) > 1 && reads(check, row));
-  const insertedRows = filterTable(sampleRows(race.trialState), row).filter(isInserted);
+  const insertedRows = filterByTable(sampleRows(race.trialState), row).filter(isInserted);
   const haveDifferentValues = new Set(insertedRows.map(({ text }) => text)).size > 1;
   const areDifferentRequests = new Set(race.trial.requests).size > 1;
   const isOverLimit = hasListedRows && haveDifferentValues && areDifferentRequests;
@@ -127,7 +127,7 @@ function findKindOfExtraRow(row: Row, race: RaceEvidence): CauseKind {
   const joinSortedValues = ({ cells }: Row): string => [...cells.values()].sort().join();
   const mirrorsRow = (candidate: Row): boolean =>
     candidate.text !== row.text && joinSortedValues(candidate) === joinSortedValues(row);
-  if (filterTable(sampleRows(trialState), row).some(mirrorsRow)) return 'write skew';
+  if (filterByTable(sampleRows(trialState), row).some(mirrorsRow)) return 'write skew';
   const deletesFromTable = aloneStates.some((state) => hasTable(state.filter(isDeleted), row));
   return deletesFromTable ? 'phantom row' : 'duplicate row';
 }
@@ -161,7 +161,7 @@ function classifyWrongValues(mismatch: Mismatch, race: RaceEvidence): Cause {
 /** Whether another new row has the same number in a wrong column, as when two invoices both get `INV-0007`. */
 function repeatsSerialNumber({ row, found, columns }: Mismatch, { trialState }: Evidence): boolean {
   const numberColumns = columns.filter((column) => SERIAL_NUMBER.test(row.cells.get(column) ?? ''));
-  const otherNewRows = filterTable(trialState, row).filter(
+  const otherNewRows = filterByTable(trialState, row).filter(
     (sibling) => sibling !== found && isInserted(sibling),
   );
   return otherNewRows.some(({ cells }) =>
@@ -178,7 +178,7 @@ interface Link {
 /** Lists the columns in which one request has written the key of a row that only the other request deletes. */
 function listLinksToDeletedRows(row: Row, { trialState, aloneStates }: Evidence): Link[] {
   const deletedRows = sampleRows(trialState).filter((parent) => isDeleted(parent) && parent.key.length === 1);
-  const writerStates = aloneStates.filter((state) => !filterTable(state, row).every(isDeleted));
+  const writerStates = aloneStates.filter((state) => !filterByTable(state, row).every(isDeleted));
   const parents = deletedRows.filter((parent) => writerStates.some((state) => !hasEqualRow(state, parent)));
   return parents.flatMap((parent) => {
     const parentKey = parent.before?.[parent.key[0]];
@@ -208,7 +208,7 @@ function classifyPossibleOrphan(
   if (referenceColumn !== undefined) return { ...orphan, formerCauses: listWithFormerCauses(fallback) };
 
   // The schema rules out an orphan. But a row cannot be a duplicate either if the trial has written no second row.
-  const isFalseDuplicate = fallback.kind === 'duplicate row' && filterTable(trialState, row).length === 1;
+  const isFalseDuplicate = fallback.kind === 'duplicate row' && filterByTable(trialState, row).length === 1;
   if (!isFalseDuplicate) return { ...fallback, formerCauses: [orphan] };
   const isMissedByDelete = trial.sent.some(
     (statement) => statement.traits.verb === 'delete' && writes(statement, row),

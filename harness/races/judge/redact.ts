@@ -6,7 +6,7 @@
 import { type Json, type JsonObject, isJsonObject } from '../../base/json.ts';
 import { HIDDEN, hidePasswords, hideSecrets, nameField, namesSecret } from '../../base/passwords.ts';
 import type { Row } from '../observation/state.ts';
-import { WORD, isTime, looksRandom, openJson } from '../observation/words.ts';
+import { WORD, isTime, looksRandom, parseEmbeddedJson } from '../observation/words.ts';
 
 /** Applies to one cell or one message. A higher limit shows more of a large document, and makes reports longer. */
 const TEXT_LENGTH_MAX = 200;
@@ -37,11 +37,11 @@ export function redactRow(row: Row, values: JsonObject | null): JsonObject {
 }
 
 function redactValue(name: string, value: Json): Json {
-  const withoutSecrets = (hideSecrets({ [name]: openJson(value) }) as JsonObject)[name];
+  const withoutSecrets = (hideSecrets({ [name]: parseEmbeddedJson(value) }) as JsonObject)[name];
   if (typeof withoutSecrets === 'string') return redactText(withoutSecrets);
   const isNested = isJsonObject(withoutSecrets) || Array.isArray(withoutSecrets);
   // A nested value is parsed again after the cuts. If it was shortened, it is invalid JSON, and stays a text.
-  return isNested ? openJson(redactText(JSON.stringify(withoutSecrets))) : withoutSecrets;
+  return isNested ? parseEmbeddedJson(redactText(JSON.stringify(withoutSecrets))) : withoutSecrets;
 }
 
 function redactText(text: string): string {

@@ -3,7 +3,7 @@
  * advise something that the application already has. For example, if a table with duplicates has a unique constraint,
  * the remedy explains why that constraint did not help. So the choice looks at the statements and at the schema too.
  */
-import { type Row, expires } from '../observation/state.ts';
+import { type Row, isExpiringKey } from '../observation/state.ts';
 import { type ObservedStatement, isLocking, isWrite, writes } from '../observation/statement.ts';
 import { hasMask } from '../observation/words.ts';
 import type { Cause, CauseKind } from './cause.ts';
@@ -76,7 +76,7 @@ export function suggestRemedy(
 }
 
 function suggestForRedisKey({ kind, row }: Cause): string {
-  if (kind === 'inconsistent data' && expires(row))
+  if (kind === 'inconsistent data' && isExpiringKey(row))
     return `If \`${row.table}\` is a cache, it is stale. Put a version into its key, or fill it under a lock.`;
   return (
     `Check and change \`${row.table}\` in one step: with one command whose reply decides (INCR, SET NX, GETDEL), ` +

@@ -8,7 +8,7 @@
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import type { Observation } from '../observation/observation.ts';
-import { type InTable, type Mismatch, type Row, hasTable } from '../observation/state.ts';
+import { type TableRef, type Mismatch, type Row, hasTable } from '../observation/state.ts';
 import { type ObservedStatement, mayWrite, tookEffect } from '../observation/statement.ts';
 import { overshoots } from './amounts.ts';
 import { groupReadTablesFirst } from './evidence.ts';
@@ -35,7 +35,7 @@ export function judgeRepeatedWrites(evidence: FaultEvidence): Anomaly[] {
 }
 
 /** Whether a statement that writes the table without the fault has taken effect more often in the trial. */
-function isWrittenMoreOften(table: InTable, evidence: FaultEvidence): boolean {
+function isWrittenMoreOften(table: TableRef, evidence: FaultEvidence): boolean {
   const [alone] = evidence.alone;
   if (!hasTable(alone.changes, table)) return false;
   const groupWritesByName = ({ sent }: Observation): Map<string, ObservedStatement[]> =>

@@ -3,16 +3,16 @@
  * all rows, and a request may write 100,000 rows. Whether the data is wrong is always decided on all rows.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import type { InTable } from '../observation/state.ts';
+import type { TableRef } from '../observation/state.ts';
 
 /** A higher limit could find a better name for a race in a bulk write, and would take more time. */
 const ROWS_PER_TABLE_MAX = 20;
 
 /** Caches the sample of each list, because loops over rows ask for the same sample many times. */
-const samplesByList = new WeakMap<readonly InTable[], InTable[]>();
+const samplesByList = new WeakMap<readonly TableRef[], TableRef[]>();
 
 /** Returns the first rows of each table, in their original order. The caller must not change either list. */
-export function sampleRows<Item extends InTable>(rows: readonly Item[]): Item[] {
+export function sampleRows<Item extends TableRef>(rows: readonly Item[]): Item[] {
   const countsByTable = new Map<string, number>();
   const isWithinLimit = ({ table }: Item): boolean => {
     const count = countsByTable.get(table) ?? 0;

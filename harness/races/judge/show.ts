@@ -14,12 +14,12 @@ import {
   type Mismatch,
   type Row,
   type State,
-  filterTable,
+  filterByTable,
   groupByTable,
   isDeleted,
   isInserted,
 } from '../observation/state.ts';
-import { hasMask, isNumber, maskGenerated, openJson } from '../observation/words.ts';
+import { hasMask, isNumber, maskGenerated, parseEmbeddedJson } from '../observation/words.ts';
 import type { Evidence } from './evidence.ts';
 import { cutTokens, redactMessage, redactRow, shorten } from './redact.ts';
 
@@ -111,8 +111,8 @@ function compareCounts(
   expected: State,
   isCounted: (row: Row) => boolean,
 ): { foundCount: number; rows: string; instead: string } {
-  const foundCount = filterTable(found, row).filter(isCounted).length;
-  const expectedCount = filterTable(expected, row).filter(isCounted).length;
+  const foundCount = filterByTable(found, row).filter(isCounted).length;
+  const expectedCount = filterByTable(expected, row).filter(isCounted).length;
   const rows = foundCount === 0 ? `no ${row.kind}` : plural(foundCount, row.kind);
   if (expectedCount === 0) return { foundCount, rows, instead: 'none' };
   return { foundCount, rows, instead: expectedCount === foundCount ? 'another' : formatCount(expectedCount) };
@@ -148,8 +148,8 @@ interface ValueDifference {
  * differs in more than generated ids and times, and that is not a secret.
  */
 function narrowToProperty(difference: ValueDifference): ValueDifference {
-  const found = openJson(difference.found);
-  const expected = openJson(difference.expected);
+  const found = parseEmbeddedJson(difference.found);
+  const expected = parseEmbeddedJson(difference.expected);
   if (!isJsonObject(found) || !isJsonObject(expected)) return difference;
   const mask = (value: Json | undefined): string => maskGenerated(JSON.stringify(value ?? null));
   const name = Object.keys(found).find(
@@ -226,7 +226,7 @@ function showRows(mismatches: readonly Mismatch[], side: 'found' | 'expected', s
   if (differOnlyInValues) return rows;
   // A reader recognises a duplicate only beside the row that it repeats, so the other new rows are shown too.
   const mismatchingRows = new Set(mismatches.map((mismatch) => mismatch[side]));
-  const otherNewRows = filterTable(state, shown[0])
+  const otherNewRows = filterByTable(state, shown[0])
     .filter((row) => isInserted(row) && !mismatchingRows.has(row))
     .slice(0, ROWS_PER_TABLE_MAX - rows.length);
   return [...otherNewRows.map((row) => redactRow(row, row.after)), ...rows];

@@ -8,8 +8,8 @@
  * that it gets when its request comes first, but gets another reply when its request comes second. For example, both
  * requests have read `stock = 1`, although the second request of a serial order reads `stock = 0`.
  */
-import { findInOrder, listStatements } from '../observation/observation.ts';
-import { type InTable, type Row, type State, isUpdated } from '../observation/state.ts';
+import { findInSerialRun, listStatements } from '../observation/observation.ts';
+import { type TableRef, type Row, type State, isUpdated } from '../observation/state.ts';
 import {
   type ObservedStatement,
   hasSameReply,
@@ -50,7 +50,7 @@ type SuspectFilter = (statement: ObservedStatement, asSecond: ObservedStatement)
  */
 export function findDecidingStatement(
   evidence: Evidence,
-  wrongTable: InTable,
+  wrongTable: TableRef,
   preferredTable = wrongTable,
 ): ObservedStatement | undefined {
   const readsChangedData = (statement: ObservedStatement): boolean =>
@@ -75,8 +75,8 @@ export function findDecidingStatement(
  */
 export function findStaleRead(
   evidence: Evidence,
-  wrongTable?: InTable,
-  preferredTable?: InTable,
+  wrongTable?: TableRef,
+  preferredTable?: TableRef,
 ): ObservedStatement | undefined {
   const takesNoLock = ({ statement }: Suspect): boolean => !isLocking(statement);
   const mayCauseWrongData = ({ changesPath, laterWrites }: Suspect): boolean =>
@@ -149,8 +149,8 @@ function listSuspectsOfRequest(
   isWanted: SuspectFilter,
 ): Suspect[] {
   const statements = listStatements(trial, position);
-  const runAsFirst = findInOrder(orders, position, 0);
-  const runAsSecond = findInOrder(orders, position, 1);
+  const runAsFirst = findInSerialRun(orders, position, 0);
+  const runAsSecond = findInSerialRun(orders, position, 1);
   const counterpartsAsFirst = matchStatements(statements, runAsFirst.sent);
   const counterpartsAsSecond = matchStatements(statements, runAsSecond.sent);
   return statements.flatMap((statement, index) => {
@@ -165,7 +165,10 @@ function listSuspectsOfRequest(
 }
 
 /** Returns a text that is equal for two runs if, after the statement, they send the same writes and end alike. */
-function summarizePath({ sent, outcome }: ReturnType<typeof findInOrder>, after: ObservedStatement): string {
+function summarizePath(
+  { sent, outcome }: ReturnType<typeof findInSerialRun>,
+  after: ObservedStatement,
+): string {
   const laterWrites = sent.slice(sent.indexOf(after) + 1).filter((statement) => !isRead(statement));
   return [...laterWrites.map(({ name }) => name), outcome.type].join('\n');
 }

@@ -12,7 +12,7 @@ import { type Observation, isOk, listStatements } from '../observation/observati
 import {
   type Row,
   type State,
-  filterTable,
+  filterByTable,
   isInserted,
   isSameState,
   toMismatch,
@@ -50,7 +50,7 @@ export function judgeUnexplainedSuccess(
   if (haveBothSucceeded && excuses.tryExcuse(row.table, 'doubleSuccess', compareSuccesses(evidence, row)))
     return [];
 
-  const trialRow = filterTable(trialState, row).find(({ id }) => id === row.id);
+  const trialRow = filterByTable(trialState, row).find(({ id }) => id === row.id);
   const mismatch = trialRow === undefined ? toMismatch(undefined, row) : toMismatch(trialRow);
   const { did } = describeMismatch(mismatch, trialState, [], cause?.column);
   return [

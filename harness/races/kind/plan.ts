@@ -16,8 +16,8 @@ import { findBarrierObstacle } from '../../project/barrier/barrier.ts';
 import { runtimeOfSystem } from '../../external/runtimes.ts';
 import { RACES, type RaceSettings, hasCommand, readRaceSettings } from '../../history/external/races.ts';
 import type { RunKindSettings } from '../../history/external/run-traits.ts';
-import { targetInCommand } from '../../run/checkout.ts';
-import { requireOperations } from '../../run/target/load-target.ts';
+import { formatTargetForCommand } from '../../run/checkout.ts';
+import { assertClientHasOperations } from '../../run/target/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { findSystem } from '../../run/target/target.ts';
 import type { Testbed } from '../../run/testbed.ts';
@@ -103,7 +103,7 @@ export function planRaces(
   const { variant, param, operationTimeout, seed = RACES } = options;
   assertCanRace(testbed.target, { runtime: runtime.name, variant }, races);
   const plan = createPlan(subject, { variant, param, operationTimeout, seed }, RACES, { hasClients: false });
-  requireOperations(testbed.target, { name: RACES, operations: {} }, variant);
+  assertClientHasOperations(testbed.target, { name: RACES, operations: {} }, variant);
 
   // The plan stores where the user's command has run, so that a replay from another directory runs it there too.
   const targetDirectory = dirname(fileURLToPath(testbed.modules.targetModule));
@@ -122,7 +122,12 @@ export function planRaces(
     ...defined({ recordedIn }),
   });
   const commandOptions = { variant, param, operationTimeout, runtime: runtime.name };
-  const command = formatCommand(RACES, [targetInCommand(reference)], commandOptions, toRaceFlags(races));
+  const command = formatCommand(
+    RACES,
+    [formatTargetForCommand(reference)],
+    commandOptions,
+    toRaceFlags(races),
+  );
 
   const requirements = listRequirements(runtime, races);
   // The shards of a search must meet the requirements together, so a single shard requires nothing.

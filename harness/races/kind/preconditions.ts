@@ -8,7 +8,7 @@
  */
 import { UsageError } from '../../base/errors.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import { findKind } from '../../databases/kinds.ts';
+import { findKind } from '../../external/service-kinds.ts';
 import { isMock, placeRoles } from '../../external/roles.ts';
 import type { System } from '../../external/system.ts';
 import { RACES, type RaceSettings } from '../../history/external/races.ts';

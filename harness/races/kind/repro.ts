@@ -24,7 +24,7 @@ import {
 import type { KeptFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import type { History } from '../../history/operation.ts';
-import { type KeptRepro, type Repro, writeRepro } from '../../run/repro/repro.ts';
+import { type ReproDraft, type Repro, writeRepro } from '../../run/repro/repro.ts';
 import { type Scenario, toScenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import type { RunRecord } from '../../store/reporter.ts';
@@ -47,7 +47,7 @@ export function writeRaceRepro(directory: string, plan: RunRecord['plan'], histo
 export function narrowToFindings(
   { scenario, runtime }: Pick<Repro, 'scenario' | 'runtime'>,
   findings: readonly KeptFinding[],
-): KeptRepro {
+): ReproDraft {
   // The original run's known failures, its shard and its required changes do not apply to the repro.
   const { races, known: _known, ...commonFields } = scenario;
   const { part: _part, mustChange: _mustChange, ...settings } = { ...races };
@@ -120,7 +120,7 @@ export function assertKeepable(scenario: Scenario): void {
 }
 
 /** Returns the options of the smallest entry in a suite's configuration that runs a search like that of this repro. */
-export function suggestEntry({ scenario }: KeptRepro): Partial<SuiteTest> {
+export function suggestEntry({ scenario }: ReproDraft): Partial<SuiteTest> {
   const { record, tests, migrate, database, allow } = readRaceSettings(scenario);
   assert(record !== true, 'such a run cannot be kept');
   const usesRequestsOfTarget = record === undefined && tests === undefined;

@@ -39,7 +39,7 @@ export function limitTime(scenario: Scenario, leftMs: number): Scenario {
 }
 
 /** Whether the suite must make such runs one at a time. A project's own tests may use fixed ports and files. */
-export function needsTurns(scenario: Scenario): boolean {
+export function mustRunOneAtATime(scenario: Scenario): boolean {
   return readRaceSettings(scenario).tests !== undefined;
 }
 

@@ -120,7 +120,7 @@ export const hasSucceeded = ({ outcomes }: Observation): boolean => isOk(outcome
  * Returns the route of a recorded request. When a recording pairs two different requests of one route, it names them
  * `POST /orders` and `another POST /orders`. Both have the route `POST /orders`.
  */
-export const nameRoute = (request: string): string => request.replace(/^another (?=[A-Z]+ \/)/, '');
+export const toRouteName = (request: string): string => request.replace(/^another (?=[A-Z]+ \/)/, '');
 
 export function describeFault(fault: Fault): string {
   return { break: 'a broken connection', lose: 'a lost reply', kill: 'a killed process' }[fault];
@@ -132,12 +132,12 @@ export function listStatements({ sent }: Observation, position: number): Observe
 }
 
 /** Returns the statement that was held or got the fault, or undefined if the run has reached no breakpoint. */
-export function findDisturbed({ sent }: Observation): ObservedStatement | undefined {
+export function findBreakpointStatement({ sent }: Observation): ObservedStatement | undefined {
   return sent.find(({ isAtBreakpoint }) => isAtBreakpoint);
 }
 
 /** Returns the schedules of a pair's serial runs. A request that is paired with itself needs only one schedule. */
-export function listOrders([first, second]: readonly string[]): Schedule[] {
+export function listSerialSchedules([first, second]: readonly string[]): Schedule[] {
   return first === second ? [{ order: [0, 1] }] : [{ order: [0, 1] }, { order: [1, 0] }];
 }
 
@@ -147,7 +147,7 @@ export function listOrders([first, second]: readonly string[]): Schedule[] {
  * @param orders the pair's serial runs, as in `Experiment.orders`
  * @param place 0 for the run in which the request ran first, 1 for the run in which it ran second
  */
-export function findInOrder(
+export function findInSerialRun(
   orders: readonly Observation[],
   position: number,
   place: 0 | 1,

@@ -23,10 +23,10 @@ export interface Row extends Change {
 /** The rows that one run has changed, sorted by `Row.text`. */
 export type State = readonly Row[];
 /** Names a table of one service. Every change, row and mismatch can be passed as a reference to its own table. */
-export type InTable = Pick<Change, 'service' | 'table'>;
+export type TableRef = Pick<Change, 'service' | 'table'>;
 
 /** A row that differs between the state that was found and the state that was expected. */
-export interface Mismatch extends InTable {
+export interface Mismatch extends TableRef {
   /** The row in the found state. Undefined if that run has not changed the row. */
   readonly found: Row | undefined;
   /** The row in the expected state. Undefined if that run has not changed the row. */
@@ -38,30 +38,30 @@ export interface Mismatch extends InTable {
 }
 
 /** Returns the key for a table in a Map or Set. */
-export const nameTable = ({ service, table }: InTable): string => `${service}\n${table}`;
-export const isSameTable = (a: InTable, b: InTable): boolean =>
+export const toTableKey = ({ service, table }: TableRef): string => `${service}\n${table}`;
+export const isSameTable = (a: TableRef, b: TableRef): boolean =>
   a.table === b.table && a.service === b.service;
-export const hasTable = (items: readonly InTable[], table: InTable): boolean =>
+export const hasTable = (items: readonly TableRef[], table: TableRef): boolean =>
   items.some((item) => isSameTable(item, table));
 export const isInserted = ({ before }: Change): boolean => before === null;
 export const isDeleted = ({ after }: Change): boolean => after === null;
 export const isUpdated = (change: Change): boolean => !isInserted(change) && !isDeleted(change);
 /** Whether the change is to a Redis key that has an expiry. */
-export const expires = ({ kind, before, after }: Change): boolean =>
+export const isExpiringKey = ({ kind, before, after }: Change): boolean =>
   kind === 'key' && (after ?? before)?.['expires'] === true;
 /** Whether the found state has a new row that the expected state lacks. */
 export const isExtraRow = ({ row, expected }: Mismatch): boolean => expected === undefined && isInserted(row);
 
-export function filterTable<Item extends InTable>(items: readonly Item[], table: InTable): Item[] {
+export function filterByTable<Item extends TableRef>(items: readonly Item[], table: TableRef): Item[] {
   return items.filter((item) => isSameTable(item, table));
 }
 
-export function groupByTable<Item extends InTable>(items: readonly Item[]): Item[][] {
-  return [...Map.groupBy(items, nameTable).values()];
+export function groupByTable<Item extends TableRef>(items: readonly Item[]): Item[][] {
+  return [...Map.groupBy(items, toTableKey).values()];
 }
 
 /** Lists each table once, represented by the first item that belongs to the table. */
-export function listTables<Item extends InTable>(items: readonly Item[]): Item[] {
+export function listTables<Item extends TableRef>(items: readonly Item[]): Item[] {
   return groupByTable(items).map(([first]) => first);
 }
 
@@ -76,7 +76,7 @@ export function labelRow({ key, before }: Change): string {
   return splitWords(label).some(looksGenerated) ? 'old' : label;
 }
 
-const toRowKey = (row: Row): string => `${nameTable(row)}\n${row.id}`;
+const toRowKey = (row: Row): string => `${toTableKey(row)}\n${row.id}`;
 /** A cache for `findRow`: the rows of each state, by `toRowKey`. */
 const rowIndexes = new WeakMap<State, Map<string, Row>>();
 
@@ -133,7 +133,7 @@ function listDifferingColumns(found: Row | undefined, expected: Row | undefined)
 }
 
 /** Whether the found state lacks an expected write, as opposed to having another value or an extra row. */
-export function isMissing({ found, expected, columns }: Mismatch): boolean {
+export function isMissingWrite({ found, expected, columns }: Mismatch): boolean {
   if (found === undefined) return true;
   if (expected === undefined) return false;
   const isUnwritten = (column: string): boolean => (found.cells.get(column) ?? 'null') === 'null';
@@ -144,7 +144,7 @@ export function isMissing({ found, expected, columns }: Mismatch): boolean {
  * Whether the found state only has an extra row, or counters that are higher by one, apart from masked values. A log
  * or a rate limiter differs in this way. Data that uses something up or moves an amount does not.
  */
-export function isEntryOrCount({ found, expected, columns }: Mismatch): boolean {
+export function isInsertOrIncrement({ found, expected, columns }: Mismatch): boolean {
   if (!found?.after) return false;
   const { after, before, cells } = found;
   const baseline = expected === undefined ? before : expected.after;

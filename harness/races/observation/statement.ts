@@ -12,7 +12,7 @@
 import type { TracedStatement } from '../../cluster/application.ts';
 import type { Change } from '../../databases/change.ts';
 import { ANY, type Footprint } from '../../databases/footprint.ts';
-import type { InTable } from './state.ts';
+import type { TableRef } from './state.ts';
 
 export interface SentStatement extends TracedStatement {
   readonly service: string;
@@ -98,33 +98,33 @@ export function hasSameReply(statement: SentStatement, counterpart: SentStatemen
 }
 
 /** Whether the statement's text names the table as one that it reads. */
-export function reads({ service, footprint }: TableUser, target: InTable): boolean {
+export function reads({ service, footprint }: TableUser, target: TableRef): boolean {
   return service === target.service && footprint.reads.includes(target.table);
 }
 
 /** Whether the statement's text names the table as one that it writes. */
-export function writes({ service, footprint }: TableUser, target: InTable): boolean {
+export function writes({ service, footprint }: TableUser, target: TableRef): boolean {
   return service === target.service && footprint.writes.includes(target.table);
 }
 
 /** Like `reads`, but a statement that uses a function or a view counts as reading every table of its service. */
-export function mayRead(statement: TableUser, target: InTable): boolean {
+export function mayRead(statement: TableUser, target: TableRef): boolean {
   const mayReadAnyTable = statement.footprint.mayRead.includes(ANY);
   return mayReadAnyTable ? statement.service === target.service : reads(statement, target);
 }
 
 /** Like `writes`, but a statement that runs a function, trigger or script counts as writing every table there. */
-export function mayWrite(statement: TableUser, target: InTable): boolean {
+export function mayWrite(statement: TableUser, target: TableRef): boolean {
   const mayWriteAnyTable = statement.footprint.mayWrite.includes(ANY);
   return mayWriteAnyTable ? statement.service === target.service : writes(statement, target);
 }
 
 /** Returns the tables that the statement's text names. */
-export function listUsedTables({ service, footprint }: TableUser): InTable[] {
+export function listUsedTables({ service, footprint }: TableUser): TableRef[] {
   return [...footprint.reads, ...footprint.writes].map((table) => ({ service, table }));
 }
 
-export function hasNamed(statements: readonly SentStatement[], name: string): boolean {
+export function hasStatementNamed(statements: readonly SentStatement[], name: string): boolean {
   return statements.some((statement) => statement.name === name);
 }
 

@@ -87,7 +87,7 @@ export const maskGenerated = (text: string): string =>
   text.replaceAll(WORD, (word) => (looksGenerated(word) ? FRESH : word));
 
 /** Parses a string that holds a JSON object or array, as text columns often do. Returns any other value unchanged. */
-export function openJson(value: Json): Json {
+export function parseEmbeddedJson(value: Json): Json {
   if (typeof value !== 'string' || !/^[[{]/.test(value)) return value;
   try {
     return JSON.parse(value) as Json;
@@ -112,7 +112,7 @@ export function renderValue(
   transform: (text: string, path: string) => string,
   path = '',
 ): string {
-  const parsed = openJson(value);
+  const parsed = parseEmbeddedJson(value);
   if (parsed === null || typeof parsed === 'boolean') return String(parsed);
   if (typeof parsed !== 'object') return `"${transform(String(parsed), path)}"`;
   if (!isJsonObject(parsed)) {

@@ -14,7 +14,7 @@
  */
 import { ANY } from '../../databases/footprint.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
-import { type InTable, filterTable, hasTable, listTables } from '../observation/state.ts';
+import { type TableRef, filterByTable, hasTable, listTables } from '../observation/state.ts';
 import {
   type ObservedStatement,
   hasSameReply,
@@ -26,7 +26,7 @@ import {
   tookEffect,
 } from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
-import { type Step, listSteps, overlap, toBreakpoints } from './steps.ts';
+import { type Step, listSteps, tablesOverlap, toBreakpoints } from './steps.ts';
 
 /**
  * An UPDATE that all requests send counts as routine only if there are this many requests. With fewer requests, the
@@ -62,13 +62,13 @@ export class HoldPlanner {
     if (serialRuns.length === 1) otherSteps.push(...steps);
 
     const routineTables = this.#listRoutineTables(serialRuns, steps);
-    const listWrites = (step: Step): InTable[] =>
+    const listWrites = (step: Step): TableRef[] =>
       step.writes.filter((table) => !hasTable(routineTables, table));
     const otherWrites = listTables(otherSteps.flatMap(listWrites));
     const otherUses = listTables([...otherSteps.flatMap((step) => step.reads), ...otherWrites]);
-    const isConflictingWrite = (step: Step): boolean => overlap(listWrites(step), otherUses);
+    const isConflictingWrite = (step: Step): boolean => tablesOverlap(listWrites(step), otherUses);
     const firstConflictIndex = steps.findIndex(
-      (step) => isConflictingWrite(step) || overlap(step.reads, otherWrites),
+      (step) => isConflictingWrite(step) || tablesOverlap(step.reads, otherWrites),
     );
     const conflictingWrites = steps.filter((step) => isConflictingWrite(step) && !isClaim(step.statement));
 
@@ -105,10 +105,10 @@ export class HoldPlanner {
     serialRuns: readonly Observation[],
     heldPosition: number,
     steps: readonly Step[],
-    otherWrites: readonly InTable[],
+    otherWrites: readonly TableRef[],
   ): Step[] {
     const changedTables = serialRuns.flatMap((run) => this.#listChangedTables(run));
-    const changedByOther = changedTables.filter((table) => overlap([table], otherWrites));
+    const changedByOther = changedTables.filter((table) => tablesOverlap([table], otherWrites));
     const sentAsSecond =
       serialRuns.length === 1
         ? listStatements(serialRuns[0], 1 - heldPosition)
@@ -118,15 +118,15 @@ export class HoldPlanner {
       sentAsSecond,
     );
     const hasOtherResult = (step: Step, index: number): boolean =>
-      overlap(step.reads, changedByOther) && !hasSameReply(step.statement, counterparts[index]);
+      tablesOverlap(step.reads, changedByOther) && !hasSameReply(step.statement, counterparts[index]);
     // A hold gives a serial run unless the request has already used data that the other request changes.
     const firstSharedIndex = steps.findIndex(
-      (step, index) => overlap(step.writes, otherWrites) || hasOtherResult(step, index),
+      (step, index) => tablesOverlap(step.writes, otherWrites) || hasOtherResult(step, index),
     );
     if (firstSharedIndex < 0) return [];
 
     const lastWriteIndex = steps.findLastIndex(({ writes }) => writes.length > 0);
-    const tablesOfSkippedReads: InTable[] = [];
+    const tablesOfSkippedReads: TableRef[] = [];
     return steps.filter((step, index) => {
       const { statement } = step;
       if (index <= firstSharedIndex || !isRead(statement)) return false;
@@ -143,7 +143,7 @@ export class HoldPlanner {
   }
 
   /** Returns the tables in which the run has changed more than noise (generated ids, current times and the like). */
-  #listChangedTables(run: Observation): InTable[] {
+  #listChangedTables(run: Observation): TableRef[] {
     return listTables(this.#profile.noise.findState(run));
   }
 
@@ -152,10 +152,10 @@ export class HoldPlanner {
    * Writes there do not count as conflicts, or every pair would conflict. A time that only some requests set still
    * counts, because it may guard against repetition, as the time of the last daily reward does.
    */
-  #listRoutineTables(serialRuns: readonly Observation[], steps: readonly Step[]): InTable[] {
-    const hasEffect = (table: InTable): boolean =>
+  #listRoutineTables(serialRuns: readonly Observation[], steps: readonly Step[]): TableRef[] {
+    const hasEffect = (table: TableRef): boolean =>
       serialRuns.some((run) =>
-        this.#profile.noise.hasEffect({ ...run, changes: filterTable(run.changes, table) }),
+        this.#profile.noise.hasEffect({ ...run, changes: filterByTable(run.changes, table) }),
       );
     const routineSteps = steps.filter(({ statement }) => this.#routineUpdates.has(statement.template));
     return routineSteps

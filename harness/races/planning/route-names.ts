@@ -11,9 +11,9 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
-import { nameRoute } from '../observation/observation.ts';
+import { toRouteName } from '../observation/observation.ts';
 import type { Ignored } from '../profile/ignored.ts';
-import { isNamed, toFormerName } from './selection.ts';
+import { matchesGivenNames, toFormerName } from './selection.ts';
 
 export class RouteNames {
   /** For each name that `pick` has returned: the literal names of its requests. */
@@ -27,14 +27,14 @@ export class RouteNames {
 
   constructor(ignored: Ignored, only: RaceSettings['only'] = []) {
     this.#ignored = ignored;
-    this.#selectedRoutes = only.flat().map(nameRoute);
+    this.#selectedRoutes = only.flat().map(toRouteName);
   }
 
   /** Returns the general name, unless the target's `ignore`, `--only` or a regression has the literal name. */
   pick(generalName: string, literalName: string): string {
     const isLiteralInUse =
       this.#ignored.hasTable(literalName) ||
-      this.#selectedRoutes.some((route) => isNamed([literalName], [route]));
+      this.#selectedRoutes.some((route) => matchesGivenNames([literalName], [route]));
     const name = isLiteralInUse ? literalName : generalName;
     getOrInsert(this.#literalNames, name, () => new Set()).add(literalName);
     return name;
@@ -59,8 +59,8 @@ export class RouteNames {
   }
 
   /** Returns the other names that earlier releases gave this request. A known failure with such a name matches too. */
-  listFormer(name: string): string[] {
-    const route = nameRoute(name);
+  listFormerNames(name: string): string[] {
+    const route = toRouteName(name);
     const literalNames = [...(this.#literalNames.get(route) ?? [route])];
     const formerRoutes = new Set(
       literalNames.flatMap((literalName) => [literalName, toFormerName(literalName)]),

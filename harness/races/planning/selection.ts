@@ -9,7 +9,7 @@ import { UsageError, didYouMean } from '../../base/errors.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import { toRoute } from '../../databases/route.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
-import { type Pair, type StartingState, namePair } from './starting-state.ts';
+import { type Pair, type StartingState, toRequestsKey } from './starting-state.ts';
 
 /** The lowest bits of FNV-1a are poorly mixed: all pairs of a request with itself have the same last bit. */
 const WEAK_HASH_BITS = 8;
@@ -39,10 +39,10 @@ export function selectTrials(state: StartingState, settings: RaceSettings): Sele
 
 /** Whether the pair or single request passes `--only`, and belongs to this shard. */
 export function isSelected(requests: readonly string[], { only, part }: RaceSettings): boolean {
-  if (only !== undefined && !only.some((givenNames) => isNamed(requests, givenNames))) return false;
+  if (only !== undefined && !only.some((givenNames) => matchesGivenNames(requests, givenNames))) return false;
   if (part === undefined) return true;
   // Each shard makes its own recording, so the names are all that two shards can be sure to agree on.
-  const hash = fnv1a(namePair(requests)) >>> WEAK_HASH_BITS;
+  const hash = fnv1a(toRequestsKey(requests)) >>> WEAK_HASH_BITS;
   return hash % part.count === part.index - 1;
 }
 
@@ -53,19 +53,23 @@ export function isSelected(requests: readonly string[], { only, part }: RaceSett
 export const toFormerName = (name: string): string => name.replace(PATH_IN_NAME, toRoute);
 
 /** Whether `givenNames` are the current or former names of exactly these one or two requests, in any order. */
-export function isNamed(requests: readonly string[], givenNames: readonly string[]): boolean {
+export function matchesGivenNames(requests: readonly string[], givenNames: readonly string[]): boolean {
   const formerNames = requests.map(toFormerName);
   // If two different requests had the same former name, the second was called `another POST /api/:id`.
   const haveSameFormerName = requests[0] !== requests[1] && formerNames[0] === formerNames[1];
   if (haveSameFormerName) formerNames[1] = `another ${formerNames[1]}`;
-  const givenKey = namePair(givenNames);
-  return givenKey === namePair(requests) || givenKey === namePair(formerNames);
+  const givenKey = toRequestsKey(givenNames);
+  return givenKey === toRequestsKey(requests) || givenKey === toRequestsKey(formerNames);
 }
 
 /** Throws a UsageError if `--only` names a request that is not among `knownNames`, unless that list is empty. */
-export function assertKnown(knownNames: readonly string[], { only, record, tests }: RaceSettings): void {
+export function assertKnownRequests(
+  knownNames: readonly string[],
+  { only, record, tests }: RaceSettings,
+): void {
   const acceptedNames = knownNames.flatMap((name) => [name, `another ${name}`]);
-  const isKnown = (givenName: string): boolean => acceptedNames.some((name) => isNamed([name], [givenName]));
+  const isKnown = (givenName: string): boolean =>
+    acceptedNames.some((name) => matchesGivenNames([name], [givenName]));
   const unknownName = only?.flat().find((name) => !isKnown(name));
   if (unknownName === undefined || knownNames.length === 0) return;
   const source = (record ?? tests) === undefined ? 'target' : 'recording';

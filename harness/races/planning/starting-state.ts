@@ -6,7 +6,7 @@
  * user's tests gives many: the data as it was before a recorded request wrote to it.
  */
 import type { RaceRequest } from '../../external/app/requests.ts';
-import type { Position } from '../../databases/change-log.ts';
+import type { Position } from '../../external/change-log.ts';
 import type { TestName } from '../../history/external/races.ts';
 
 /** The names of two requests that are raced. The names are equal if a request is raced against a copy of itself. */
@@ -31,4 +31,4 @@ export interface StartingState {
 }
 
 /** Returns the key for a pair, or a single request, in a Map or Set. The order of the names does not matter. */
-export const namePair = (requests: readonly string[]): string => JSON.stringify(requests.toSorted());
+export const toRequestsKey = (requests: readonly string[]): string => JSON.stringify(requests.toSorted());

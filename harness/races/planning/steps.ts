@@ -7,7 +7,7 @@
  */
 import { ANY } from '../../databases/footprint.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
-import { type InTable, listTables } from '../observation/state.ts';
+import { type TableRef, listTables } from '../observation/state.ts';
 import {
   type ObservedStatement,
   isClaim,
@@ -29,17 +29,17 @@ export interface Step {
   /** Which of the request's statements with this name it is, counted from 1. */
   readonly occurrence: number;
   /** The tables that the statement may read. */
-  readonly reads: readonly InTable[];
+  readonly reads: readonly TableRef[];
   /** The tables that the statement may write. A commit counts as writing all that its transaction has written. */
-  readonly writes: readonly InTable[];
+  readonly writes: readonly TableRef[];
 }
 
 /** Whether the two lists may have a table in common. */
-export function overlap(tables: readonly InTable[], otherTables: readonly InTable[]): boolean {
+export function tablesOverlap(tables: readonly TableRef[], otherTables: readonly TableRef[]): boolean {
   return tables.some((table) => otherTables.some((otherTable) => mayBeSameTable(table, otherTable)));
 }
 
-function mayBeSameTable(a: InTable, b: InTable): boolean {
+function mayBeSameTable(a: TableRef, b: TableRef): boolean {
   if (a.service !== b.service) return false;
   return a.table === b.table || a.table === ANY || b.table === ANY;
 }
@@ -48,7 +48,7 @@ function mayBeSameTable(a: InTable, b: InTable): boolean {
 export function listSteps(run: Observation, position: number, profile: AppProfile): Step[] {
   const cascadeTables = listCascadeTables(run, profile);
   const countsByName = new Map<string, number>();
-  const uncommittedByConnection = new Map<string, readonly InTable[]>();
+  const uncommittedByConnection = new Map<string, readonly TableRef[]>();
   return listStatements(run, position).map((statement) => {
     const { service, name, continues, footprint } = statement;
     const occurrence = (countsByName.get(name) ?? 0) + 1;
@@ -67,16 +67,16 @@ export function listSteps(run: Observation, position: number, profile: AppProfil
 }
 
 /** Returns the tables that have changed although no statement names them, as with `ON DELETE CASCADE`. */
-function listCascadeTables(run: Observation, profile: AppProfile): InTable[] {
+function listCascadeTables(run: Observation, profile: AppProfile): TableRef[] {
   const namedTables = listTables(
     run.sent.flatMap(({ service, footprint }) => listComparedTables(service, footprint.mayWrite, profile)),
   );
   const changes = profile.ignored.filter(run.changes).filter((change) => !profile.queues.has(change));
-  return listTables(changes).filter((table) => !overlap([table], namedTables));
+  return listTables(changes).filter((table) => !tablesOverlap([table], namedTables));
 }
 
 /** Returns those of the service's tables that the target's `ignore` does not name. */
-function listComparedTables(service: string, tables: readonly string[], { ignored }: AppProfile): InTable[] {
+function listComparedTables(service: string, tables: readonly string[], { ignored }: AppProfile): TableRef[] {
   return tables
     .filter((table) => table === ANY || !ignored.hasTable(table))
     .map((table) => ({ service, table }));

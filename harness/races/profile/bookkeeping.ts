@@ -12,18 +12,18 @@
  */
 import { type Observation, hasSucceeded, listStatements } from '../observation/observation.ts';
 import {
-  type InTable,
+  type TableRef,
   type Mismatch,
   type Row,
   type State,
-  expires,
+  isExpiringKey,
   groupByTable,
   hasTable,
-  isEntryOrCount,
+  isInsertOrIncrement,
   isInserted,
   listMismatches,
   listTables,
-  nameTable,
+  toTableKey,
   toMismatch,
 } from '../observation/state.ts';
 import { writes } from '../observation/statement.ts';
@@ -72,11 +72,11 @@ export class Bookkeeping {
     const breakIndex = brokenRun.sent.findIndex(({ isAtBreakpoint }) => isAtBreakpoint);
     const [brokenState, normalState] = this.#noise.mask([brokenRun, aloneRun]);
     // Only a table's first write counts. A later write after the break may be a retry of the request's real work.
-    const isFirstWrittenAfterBreak = (table: InTable): boolean =>
+    const isFirstWrittenAfterBreak = (table: TableRef): boolean =>
       brokenRun.sent.findIndex((statement) => writes(statement, table)) > breakIndex;
     const tables = listTables(normalState).filter(isFirstWrittenAfterBreak);
     const rows = brokenState.filter((row) => hasTable(tables, row));
-    this.#remember(brokenRun.requests[0], listMismatches(rows, []).filter(isEntryOrCount));
+    this.#remember(brokenRun.requests[0], listMismatches(rows, []).filter(isInsertOrIncrement));
   }
 
   /** Whether the mismatch lies entirely in the bookkeeping of these requests. */
@@ -103,8 +103,8 @@ export class Bookkeeping {
   }
 }
 
-function toBookkeepingKey(request: string, table: InTable, column: string): string {
-  return `${request}\n${nameTable(table)}\n${column}`;
+function toBookkeepingKey(request: string, table: TableRef, column: string): string {
+  return `${request}\n${toTableKey(table)}\n${column}`;
 }
 
 function listColumns({ row, columns }: Mismatch): readonly string[] {
@@ -114,5 +114,5 @@ function listColumns({ row, columns }: Mismatch): readonly string[] {
 
 /** Whether the row is a Redis key with a number and an expiry, which is how rate limiters count. */
 function isExpiringCounter(row: Row): boolean {
-  return expires(row) && typeof row.after?.['value'] === 'number';
+  return isExpiringKey(row) && typeof row.after?.['value'] === 'number';
 }

@@ -7,7 +7,7 @@
  * such as generated ids. A *job* is work that a worker or a timer does for a request. A *poll* is a statement with
  * which a worker looks for a job.
  */
-import type { InTable } from '../observation/state.ts';
+import type { TableRef } from '../observation/state.ts';
 import type { ObservedStatement, Poll } from '../observation/statement.ts';
 import type { Change } from '../../databases/change.ts';
 import type { Variation } from './variation.ts';
@@ -39,7 +39,7 @@ export interface Job {
   readonly polls: readonly Poll[];
   readonly statements: readonly ObservedStatement[];
   /** The job's statements together with the statements of its request. */
-  readonly withRequest: readonly ObservedStatement[];
+  readonly statementsWithRequest: readonly ObservedStatement[];
   /** The name of the last statement. Its arrival shows that the work is over. */
   readonly ending: string;
   /** If there are several jobs: the name of the last statement of each job but the final job. */
@@ -55,13 +55,13 @@ export interface QueueTables {
   /** All polls that were known when these tables were learned. */
   readonly polls: readonly Poll[];
   /** The tables from which workers take jobs. */
-  readonly polled: readonly InTable[];
+  readonly polled: readonly TableRef[];
   /** The schemas and key prefixes that belong to a queue as a whole. Here, `table` is a prefix such as `pgboss.`. */
-  readonly prefixes: readonly InTable[];
+  readonly prefixes: readonly TableRef[];
   /** The polled tables that also hold the application's data, such as `orders` with a column `state`. */
-  readonly shared: readonly InTable[];
+  readonly sharedWithApplication: readonly TableRef[];
   /** The Redis keys that a job writes but leaves as they were, such as a list of the jobs in progress. */
-  readonly transient: readonly InTable[];
+  readonly transient: readonly TableRef[];
 }
 
 export class ProfileData {
@@ -87,7 +87,7 @@ export class ProfileData {
   readonly idleReplies = new Map<string, Set<string>>();
   /** The known polls, by `toQueueKey` (idle-traffic.ts). */
   readonly polls = new Map<string, Poll>();
-  queues: QueueTables = { polls: [], polled: [], prefixes: [], shared: [], transient: [] };
+  queues: QueueTables = { polls: [], polled: [], prefixes: [], sharedWithApplication: [], transient: [] };
   /** By request name: the latest few runs of the request by itself. */
   readonly recentRuns = new Map<string, TypicalRun[]>();
   /** By request name: what most of its `recentRuns` have in common. */
@@ -97,11 +97,11 @@ export class ProfileData {
   /** The instances that have worked on a job. */
   readonly workers = new Set<string>();
   /** By request name: how often the request has got stuck while the polls were held back (execution/gate.ts). */
-  readonly stalls = new Map<string, number>();
+  readonly gateStalls = new Map<string, number>();
   /** The writes that have turned out to create no job, by `#toWriteKey` (execution/job-watch.ts). */
   readonly joblessWrites = new Set<string>();
   /** The redeliveries of jobs that a trial has waited for in vain, by `toRedeliveryKey` (execution/redelivery.ts). */
-  readonly overdue = new Set<string>();
+  readonly timedOutRedeliveries = new Set<string>();
 
   /** Whether the application has shown any sign of work outside requests. */
   hasBackground = false;
@@ -112,11 +112,11 @@ export class ProfileData {
   /** Whether a request was handled by another instance than the instance that it was meant for. */
   ignoresInstance = false;
   /** For each request whose work goes on after its response: how long a silence shows that the work is over. */
-  readonly lags = new Map<string, number>();
+  readonly lagsMs = new Map<string, number>();
   /** The requests that give repeatable results only on freshly started instances, usually because of a cache. */
   readonly needsRestart = new Set<string>();
   /** The requests that have been watched for jobs. A request that recurs in a recording is watched only once. */
-  readonly watched = new Set<string>();
+  readonly watchedRequests = new Set<string>();
   /** By request name: the route to which the request redirects when it succeeds, or '' if it does not redirect. */
   readonly redirects = new Map<string, string>();
 

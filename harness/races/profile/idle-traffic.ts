@@ -115,7 +115,7 @@ export class IdleTraffic {
 }
 
 /** Returns the tables that a poll takes jobs from: those it writes, or else the first it reads, without joins. */
-export function listPolled({ footprint: { reads, writes } }: TableUser): readonly string[] {
+export function listPolledTableNames({ footprint: { reads, writes } }: TableUser): readonly string[] {
   const tables = writes.length > 0 ? writes : reads.slice(0, 1);
   // A Redis key without any plain word has the pattern `*`, which would be mistaken for "every table".
   return tables.filter((table) => table !== ANY);
@@ -125,8 +125,8 @@ export function listPolled({ footprint: { reads, writes } }: TableUser): readonl
  * Returns what the names of all the poll's tables begin with: an SQL schema such as `pgboss.`, or the prefix of a
  * script's keys such as `bull:mail:`. Returns undefined if there is no such prefix.
  */
-export function findPrefix(poll: Poll): string | undefined {
-  const tables = listPolled(poll);
+export function findQueuePrefix(poll: Poll): string | undefined {
+  const tables = listPolledTableNames(poll);
   const isScriptWithSeveralKeys = poll.traits.verb === 'script' && tables.length > 1;
   const pattern = isScriptWithSeveralKeys ? KEY_PREFIX : SCHEMA_PREFIX;
   const prefix = pattern.exec(tables.at(0) ?? '')?.[0];
@@ -140,16 +140,16 @@ export function sharesQueue(poll: Poll | undefined, otherPoll: Poll): boolean {
   if (poll.isBlocking === otherPoll.isBlocking) return poll === otherPoll;
   const blockingCommand = poll.isBlocking ? poll : otherPoll;
   const script = poll.isBlocking ? otherPoll : poll;
-  const prefix = findPrefix(script);
-  return prefix !== undefined && listPolled(blockingCommand).some((key) => key.startsWith(prefix));
+  const prefix = findQueuePrefix(script);
+  return prefix !== undefined && listPolledTableNames(blockingCommand).some((key) => key.startsWith(prefix));
 }
 
 /** Whether the statement may have written a job that the poll can find. */
-export function feeds(statement: SentStatement, poll: TableUser): boolean {
+export function mayCreateJobFor(statement: SentStatement, poll: TableUser): boolean {
   if (statement.service !== poll.service || !tookEffect(statement)) return false;
   const { writes, mayWrite } = statement.footprint;
   const writtenTables = writes.length > 0 ? writes : mayWrite;
-  const polledTables = listPolled(poll);
+  const polledTables = listPolledTableNames(poll);
   const mayPollAnyTable = polledTables.length === 0 && poll.footprint.mayRead.includes(ANY);
   if (mayPollAnyTable) return writtenTables.length > 0;
   return writtenTables.some((table) => table === ANY || polledTables.includes(table));
@@ -177,7 +177,8 @@ function toPollKey({ service, pollName }: SentStatement): string {
  * are sorted, because some workers list their queues in a random order.
  */
 function toQueueKey(statement: SentStatement): string {
-  const words = statement.dataKind === 'key' ? listPolled(statement) : withoutIds(statement.text).split(' ');
+  const words =
+    statement.dataKind === 'key' ? listPolledTableNames(statement) : withoutIds(statement.text).split(' ');
   return `${toPollKey(statement)} ${words.toSorted().join(' ')}`;
 }
 

@@ -9,7 +9,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { canonical, equal } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';
-import { type InTable, isInserted, isUpdated, labelRow, nameTable } from '../observation/state.ts';
+import { type TableRef, isInserted, isUpdated, labelRow, toTableKey } from '../observation/state.ts';
 import { WORD, looksRandom } from '../observation/words.ts';
 import type { ProfileData, TimerWrites } from './data.ts';
 
@@ -37,8 +37,8 @@ export class Ignored {
   }
 
   /** Whether a timer has been seen to write to the table. */
-  hasTimer(table: InTable): boolean {
-    return this.#data.timers.has(nameTable(table));
+  hasTimer(table: TableRef): boolean {
+    return this.#data.timers.has(toTableKey(table));
   }
 
   /**
@@ -47,7 +47,7 @@ export class Ignored {
    */
   learnTimer(change: Change): string[] {
     const { table, before, after } = change;
-    const timerWrites = getOrInsert(this.#data.timers, nameTable(change), (): TimerWrites => ({
+    const timerWrites = getOrInsert(this.#data.timers, toTableKey(change), (): TimerWrites => ({
       columns: new Map(),
       shapes: new Set(),
     }));
@@ -65,7 +65,7 @@ export class Ignored {
   filter(changes: readonly Change[]): readonly Change[] {
     if (this.#patterns.size === 0 && this.#data.timers.size === 0) return changes;
     return changes.flatMap((change) => {
-      const timerWrites = this.#data.timers.get(nameTable(change));
+      const timerWrites = this.#data.timers.get(toTableKey(change));
       if (this.hasTable(change.table) || this.#isIgnoredKey(change)) return [];
       const isRowOfTimer = !isUpdated(change) && timerWrites?.shapes.has(toRowShape(change)) === true;
       return isRowOfTimer ? [] : this.#revertIgnoredColumns(change, timerWrites);

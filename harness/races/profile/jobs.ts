@@ -8,10 +8,16 @@
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { Observation } from '../observation/observation.ts';
-import { listTables, nameTable } from '../observation/state.ts';
-import { type ObservedStatement, type Poll, hasNamed, isClaim, isWrite } from '../observation/statement.ts';
+import { listTables, toTableKey } from '../observation/state.ts';
+import {
+  type ObservedStatement,
+  type Poll,
+  hasStatementNamed,
+  isClaim,
+  isWrite,
+} from '../observation/statement.ts';
 import type { Job, ProfileData, TypicalRun } from './data.ts';
-import { feeds } from './idle-traffic.ts';
+import { mayCreateJobFor } from './idle-traffic.ts';
 import type { Queues } from './queues.ts';
 
 /** Three is the smallest number of runs in which a majority can outvote one unusual run. */
@@ -54,7 +60,7 @@ export class Jobs {
    * for its own job, or which sends the same statement as a poll.
    */
   mayGate(requests: readonly string[]): boolean {
-    return requests.every((request) => (this.#data.stalls.get(request) ?? 0) < GATE_STALLS_MAX);
+    return requests.every((request) => (this.#data.gateStalls.get(request) ?? 0) < GATE_STALLS_MAX);
   }
 
   /** Returns the typical statements of the request and its job. Empty if the request has never run by itself. */
@@ -64,8 +70,8 @@ export class Jobs {
 
   /** Whether the statement is background work or queue traffic that has fallen into the request's run by chance. */
   isUnrelated(request: string, statement: ObservedStatement): boolean {
-    if (statement.isJob) return !hasNamed(this.find(request)?.statements ?? [], statement.name);
-    return this.#queues.owns(statement) && !hasNamed(this.listTypical(request), statement.name);
+    if (statement.isJob) return !hasStatementNamed(this.find(request)?.statements ?? [], statement.name);
+    return this.#queues.owns(statement) && !hasStatementNamed(this.listTypical(request), statement.name);
   }
 
   /** Learns from a run of one request without a fault. */
@@ -95,7 +101,7 @@ export class Jobs {
     const tablesByRun = recentRuns.map((run) => run.changed);
     const typicalRun = {
       sent: keepMajority(statementsByRun, ({ isJob, name }) => `${isJob} ${name}`),
-      changed: keepMajority(tablesByRun, nameTable),
+      changed: keepMajority(tablesByRun, toTableKey),
     };
     this.#data.typicalRuns.set(request, typicalRun);
     return typicalRun;
@@ -113,7 +119,7 @@ export class Jobs {
     return {
       polls,
       statements,
-      withRequest: sent,
+      statementsWithRequest: sent,
       ending: last.name,
       endings: beforeClaims.map(({ name }) => name),
       acks: acks.map(({ name }) => name),
@@ -137,7 +143,7 @@ function findLongestJobSilenceMs(sent: Statements): number {
 function listClaimsCausedByRun(sent: Statements): ObservedStatement[] {
   const claims = sent.filter(isClaim);
   const work = sent.filter(({ role }) => role === 'work');
-  const causedClaims = claims.filter((claim) => work.some((statement) => feeds(statement, claim)));
+  const causedClaims = claims.filter((claim) => work.some((statement) => mayCreateJobFor(statement, claim)));
   return causedClaims.length > 0 ? causedClaims : claims;
 }
 

@@ -10,7 +10,7 @@ import { getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';
-import { type Row, isUpdated, nameTable } from '../observation/state.ts';
+import { type Row, isUpdated, toTableKey } from '../observation/state.ts';
 import {
   NOW,
   UNKNOWN,
@@ -55,7 +55,7 @@ export function maskChange(change: Change, findMask: (column: string) => CellMas
   }
   if (isUpdated(change) && cells.size === 0) return undefined;
   const id = identifyRow(change, cells);
-  const text = [nameTable(change), id, written].join('\0');
+  const text = [toTableKey(change), id, written].join('\0');
   // The fields are listed because `...change` is slow, and one write may change 100,000 rows.
   return { kind, service, table, key, roles, constraints, before, after, id, cells, text };
 }

@@ -20,7 +20,7 @@ import {
   isDeleted,
   isInserted,
   labelRow,
-  nameTable,
+  toTableKey,
 } from '../observation/state.ts';
 import { renderValue } from '../observation/words.ts';
 import type { CellNoise, NoiseByCell, ProfileData, QueueTables } from './data.ts';
@@ -40,7 +40,7 @@ interface WrittenCell {
 /** For each run: its masked states, by `toRequestsKey` of the requests whose noise is masked. */
 type StatesByRun = WeakMap<Observation, Map<string, State>>;
 
-const toRowKey = (change: Change): string => `${nameTable(change)}\n${labelRow(change)}`;
+const toRowKey = (change: Change): string => `${toTableKey(change)}\n${labelRow(change)}`;
 const toCellKey = (rowKey: string, column: string): string => `${rowKey}\n${column}`;
 const toRequestsKey = (requests: readonly string[]): string => JSON.stringify(requests.toSorted());
 
@@ -102,7 +102,7 @@ export class Noise {
    * Forgets which words were constant in the noisy cells. Call this before runs that begin with other data: an id that
    * is newly generated in one starting state can belong to an existing row in another.
    */
-  forgetWords(): void {
+  forgetConstantWords(): void {
     for (const noiseByCell of this.#data.noise.values())
       for (const cellNoise of noiseByCell.values())
         for (const variation of cellNoise.values())

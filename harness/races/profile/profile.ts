@@ -10,7 +10,7 @@
 import { getOrInsert } from '../../base/collections.ts';
 import { ANY } from '../../databases/footprint.ts';
 import type { Observation } from '../observation/observation.ts';
-import { type InTable, isInserted, nameTable } from '../observation/state.ts';
+import { type TableRef, isInserted, toTableKey } from '../observation/state.ts';
 import { type ObservedStatement, isClaim } from '../observation/statement.ts';
 import { maskGenerated, splitWords } from '../observation/words.ts';
 import { Bookkeeping } from './bookkeeping.ts';
@@ -25,9 +25,9 @@ import { Queues } from './queues.ts';
  * How long the search waits for background work that it does not know yet. Work that begins after a longer silence is
  * noticed only if a worker polls for it. A larger value would find slower timers, but slow down every search.
  */
-export const PATIENT_MS = 1500;
+export const LATE_WORK_WAIT_MS = 1500;
 /** The longest pause within a known job that a run waits for. */
-export const JOB_PAUSE_MAX_MS = 2 * PATIENT_MS;
+export const JOB_PAUSE_MAX_MS = 2 * LATE_WORK_WAIT_MS;
 /** A lag is a multiple of the longest pause that was seen, plus a margin, because the next pause may be longer. */
 const LAG = { pauseFactor: 2, marginMs: 25 };
 /** In a list of the indexes of differing words, this entry says that the number of words differs. */
@@ -86,35 +86,35 @@ export class AppProfile {
   }
 
   /** Whether any request or job reads, updates or deletes rows of the table. A pure log only gets new rows. */
-  isRead(table: InTable): boolean {
-    return this.data.readTables.has(nameTable(table));
+  isRead(table: TableRef): boolean {
+    return this.data.readTables.has(toTableKey(table));
   }
 
   /** Like `isRead`, but also true if a function, a view, a script or a mock may read any table of that service. */
-  mayBeRead(table: InTable): boolean {
+  mayBeRead(table: TableRef): boolean {
     return this.isRead(table) || this.isRead({ service: table.service, table: ANY });
   }
 
   /** Returns the longest lag of these requests, which is 0 if none of them works after its response. */
-  findLag(requests: readonly string[]): number {
-    return Math.max(...requests.map((request) => this.data.lags.get(request) ?? 0));
+  findLagMs(requests: readonly string[]): number {
+    return Math.max(...requests.map((request) => this.data.lagsMs.get(request) ?? 0));
   }
 
   /** Call when work of these requests has come after their run was thought to be over. */
   lengthenLags(requests: readonly string[]): void {
     for (const request of requests)
-      this.data.lags.set(request, Math.min(PATIENT_MS, addLagMargin(this.findLag([request]))));
+      this.data.lagsMs.set(request, Math.min(LATE_WORK_WAIT_MS, addLagMargin(this.findLagMs([request]))));
   }
 
   #learnReadTables({ sent, changes }: Observation): void {
     const { readTables } = this.data;
-    for (const change of changes) if (!isInserted(change)) readTables.add(nameTable(change));
+    for (const change of changes) if (!isInserted(change)) readTables.add(toTableKey(change));
     for (const { service, footprint, reading } of sent) {
       const tables = [...footprint.reads];
       if (footprint.mayRead.includes(ANY)) tables.push(ANY);
       const onlyAppends = reading.tables?.every(([action]) => APPEND_ONLY_ACTIONS.includes(action)) === true;
       if (!onlyAppends) tables.push(...footprint.writes);
-      for (const table of tables) readTables.add(nameTable({ service, table }));
+      for (const table of tables) readTables.add(toTableKey({ service, table }));
     }
   }
 
@@ -127,14 +127,14 @@ export class AppProfile {
     const polls = work.some(isClaim) ? [] : this.idle.polls.filter(({ isBlocking }) => !isBlocking);
     const pollWaitMs = polls.length === 0 ? 0 : Math.min(...polls.map((poll) => poll.intervalMs));
     // In a pair, the work is put down to the request that is known to have a lag, or else to both requests.
-    const knownToLag = requests.filter((request) => this.data.lags.has(request));
+    const knownToLag = requests.filter((request) => this.data.lagsMs.has(request));
     for (const request of knownToLag.length > 0 ? knownToLag : requests) {
       const job = this.jobs.find(request);
       if (job === undefined || job.polls.length === 0) {
-        this.data.lags.set(request, Math.max(computeLagMs(work, pollWaitMs), this.findLag([request])));
+        this.data.lagsMs.set(request, Math.max(computeLagMs(work, pollWaitMs), this.findLagMs([request])));
       } else if (requests.length === 1) {
         // The known statements of a worker's job include no chance traffic, so they may also shorten the lag.
-        this.data.lags.set(request, computeLagMs(job.statements, 0));
+        this.data.lagsMs.set(request, computeLagMs(job.statements, 0));
       }
     }
   }

@@ -12,9 +12,9 @@
 import type { Json } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';
 import {
-  type InTable,
-  expires,
-  filterTable,
+  type TableRef,
+  isExpiringKey,
+  filterByTable,
   hasTable,
   isInserted,
   listTables,
@@ -30,7 +30,7 @@ import {
 } from '../observation/statement.ts';
 import { listTimes } from '../observation/words.ts';
 import type { ProfileData, QueueTables, TypicalRun } from './data.ts';
-import { findPrefix, listPolled, sharesQueue } from './idle-traffic.ts';
+import { findQueuePrefix, listPolledTableNames, sharesQueue } from './idle-traffic.ts';
 
 export class Queues {
   readonly #data: ProfileData;
@@ -47,14 +47,14 @@ export class Queues {
     const runs = this.#typicalRuns;
     const transient = runs.flatMap(listTransientKeys);
     // This much is stored first, because `#hasApplicationDataUnder` needs the polled tables.
-    this.#data.queues = { polls, polled, prefixes: [], shared: [], transient };
+    this.#data.queues = { polls, polled, prefixes: [], sharedWithApplication: [], transient };
 
     const prefixes = listTables(queuePolls.flatMap(listPrefix)).filter(
       (prefix) => !runs.some((run) => this.#hasApplicationDataUnder(prefix, run)),
     );
     const unprefixed = polled.filter((table) => !prefixes.some((prefix) => isUnder(table, prefix)));
     const applicationData = unprefixed.filter((table) => runs.some((run) => isApplicationData(table, run)));
-    this.#data.queues = { ...this.#tables, prefixes, shared: applicationData };
+    this.#data.queues = { ...this.#tables, prefixes, sharedWithApplication: applicationData };
   }
 
   /** The data that is not compared, as the report names it: `pgboss.*`, `outbox`. */
@@ -67,7 +67,7 @@ export class Queues {
   }
 
   /** Whether the table holds jobs or their state. It may hold the application's data as well. */
-  has(table: InTable): boolean {
+  has(table: TableRef): boolean {
     return this.#isPolled(table) || this.#hasQueuePrefix(table);
   }
 
@@ -121,7 +121,7 @@ export class Queues {
       const { after } = change;
       if (after === null) return false;
       if (!this.has(change)) return hasTable(this.#tables.transient, change) && containsTime(after);
-      if (change.kind === 'key') return expires(change) || containsTime(after);
+      if (change.kind === 'key') return isExpiringKey(change) || containsTime(after);
       const workerColumns = this.#listWorkerColumns(change);
       const columns = Object.keys(after).filter((column) => workerColumns.includes(column.toLowerCase()));
       return columns.some((column) => containsTime(after[column], afterMs));
@@ -137,25 +137,25 @@ export class Queues {
   }
 
   /** Returns the columns that workers set or compare in the table. A column that only sorts the jobs is not listed. */
-  #listWorkerColumns(queue: InTable): string[] {
+  #listWorkerColumns(queue: TableRef): string[] {
     if (!this.#isPolled(queue)) return [];
-    const polls = this.#tables.polls.filter((poll) => listPolled(poll).includes(queue.table));
+    const polls = this.#tables.polls.filter((poll) => listPolledTableNames(poll).includes(queue.table));
     const jobWrites = this.#typicalRuns
       .flatMap(listJobStatements)
       .filter((statement) => writes(statement, queue));
     return [...polls, ...jobWrites].flatMap(({ traits }) => traits.operands ?? []);
   }
 
-  #isPolled(table: InTable): boolean {
+  #isPolled(table: TableRef): boolean {
     return hasTable(this.#tables.polled, table);
   }
 
-  #hasQueuePrefix(table: InTable): boolean {
+  #hasQueuePrefix(table: TableRef): boolean {
     return this.#tables.prefixes.some((prefix) => isUnder(table, prefix));
   }
 
-  #isInternal(table: InTable): boolean {
-    return this.has(table) && !hasTable(this.#tables.shared, table);
+  #isInternal(table: TableRef): boolean {
+    return this.has(table) && !hasTable(this.#tables.sharedWithApplication, table);
   }
 
   #enqueuesJob({ sent, changed }: TypicalRun): boolean {
@@ -170,7 +170,7 @@ export class Queues {
   }
 
   /** Whether the run has changed data under the prefix that seems to belong to the application, and not to a queue. */
-  #hasApplicationDataUnder(prefix: InTable, { sent, changed }: TypicalRun): boolean {
+  #hasApplicationDataUnder(prefix: TableRef, { sent, changed }: TypicalRun): boolean {
     const applicationStatements = sent.filter(
       (statement) => statement.poll === undefined && !this.writesPolledTable(statement),
     );
@@ -188,20 +188,20 @@ export class Queues {
  * Whether the run shows that a polled table holds the application's data. With a pure queue, requests only insert, no
  * existing row changes, and the rows have no foreign keys.
  */
-function isApplicationData(table: InTable, { sent, changed }: TypicalRun): boolean {
+function isApplicationData(table: TableRef, { sent, changed }: TypicalRun): boolean {
   const requestStatements = sent.filter(({ isJob }) => !isJob);
   if (requestStatements.some((statement) => reads(statement, table))) return true;
   const verbs = requestStatements
     .filter((statement) => writes(statement, table))
     .map(({ traits }) => traits.verb);
   if (verbs.includes('update') || verbs.includes('delete')) return true;
-  const rows = filterTable(changed, table).filter(({ kind }) => kind !== 'key');
+  const rows = filterByTable(changed, table).filter(({ kind }) => kind !== 'key');
   const hasForeignKey = ({ roles = {} }: Change): boolean => Object.values(roles).includes('reference');
   return rows.some((row) => !isInserted(row) || hasForeignKey(row));
 }
 
 /** Returns the keys in a queue's Redis that the run's jobs write but leave unchanged, such as a list of active jobs. */
-function listTransientKeys(run: TypicalRun): InTable[] {
+function listTransientKeys(run: TypicalRun): TableRef[] {
   const redisClaims = run.sent.filter((statement) => isClaim(statement) && statement.dataKind === 'key');
   const queueServices = redisClaims.map(({ service }) => service);
   const statements = listJobStatements(run).filter(({ service }) => queueServices.includes(service));
@@ -215,17 +215,17 @@ function listJobStatements({ sent }: TypicalRun): ObservedStatement[] {
   return sent.filter(({ isJob }) => isJob);
 }
 
-function listPolledTables(poll: TableUser): InTable[] {
-  return listPolled(poll).map((table) => ({ service: poll.service, table }));
+function listPolledTables(poll: TableUser): TableRef[] {
+  return listPolledTableNames(poll).map((table) => ({ service: poll.service, table }));
 }
 
 /** Returns the prefix of the poll's tables in the form of `QueueTables.prefixes`, or nothing if there is none. */
-function listPrefix(poll: Poll): InTable[] {
-  const prefix = findPrefix(poll);
+function listPrefix(poll: Poll): TableRef[] {
+  const prefix = findQueuePrefix(poll);
   return prefix === undefined ? [] : [{ service: poll.service, table: prefix }];
 }
 
-function isUnder({ service, table }: InTable, prefix: InTable): boolean {
+function isUnder({ service, table }: TableRef, prefix: TableRef): boolean {
   return service === prefix.service && table.startsWith(prefix.table);
 }
 

@@ -17,7 +17,7 @@ import {
 } from '../execution/app-session.ts';
 import { withExceptions } from '../execution/exception.ts';
 import type { JudgedAnomaly } from '../judge/evidence.ts';
-import { ALONE, type Schedule, isHold, listOrders } from '../observation/observation.ts';
+import { ALONE, type Schedule, isHold, listSerialSchedules } from '../observation/observation.ts';
 import { type ObservedStatement, matchStatements } from '../observation/statement.ts';
 import type { RouteNames } from '../planning/route-names.ts';
 import type { LiveExperiment, SerialRuns } from './experiment.ts';
@@ -114,7 +114,7 @@ async function runSerially(
   precautions: Precautions,
 ): Promise<SerialRuns | undefined> {
   const distinctNames = [...new Set(requests)];
-  const pairSchedules = requests.length === 2 ? listOrders(requests) : [];
+  const pairSchedules = requests.length === 2 ? listSerialSchedules(requests) : [];
   const aloneRuns: Trial[] = [];
   const orders: Trial[] = [];
   for (const name of distinctNames) aloneRuns.push(await session.run([name], ALONE, precautions));
@@ -176,7 +176,7 @@ function addFormerRouteNames(anomaly: Anomaly, requests: readonly string[], rout
     // The code of a database error may follow the request, as in `POST /api/sendOTP, error 1062`.
     if (origin !== request && !origin.startsWith(`${request},`)) return [];
     const suffix = origin.slice(request.length);
-    return routes.listFormer(request).map((formerRequest) => formerRequest + suffix);
+    return routes.listFormerNames(request).map((formerRequest) => formerRequest + suffix);
   };
   const distinctRequests = [...new Set(requests)];
   const routeNames = [anomaly, ...formerNames].flatMap(({ kind, origin }) => {

@@ -71,7 +71,7 @@ export class SearchContext {
   /** When the budget ends, by `performance.now()`. The time in which a person records requests extends it. */
   deadlineMs: number;
   /** Undefined unless the search runs inside the user's tests. */
-  tests: TestRunProgress | undefined;
+  firstTestRun: TestRunProgress | undefined;
   /** A confirmation goes on after the deadline, because it can turn an unknown verdict into a failure. */
   #isConfirming = false;
   #hasAnnouncedFailure = false;
@@ -105,7 +105,7 @@ export class SearchContext {
    * Returns a signal for the user's command, which aborts when the search is interrupted or its budget ends. A command
    * that confirms a finding gets a whole budget of its own.
    */
-  limitTime(): AbortSignal {
+  createTimeLimit(): AbortSignal {
     const remainingMs = this.#isConfirming
       ? this.options.settings.budgetMs
       : this.deadlineMs - performance.now();
@@ -115,7 +115,8 @@ export class SearchContext {
     const limit = AbortSignal.any([this.options.signal, timeout.signal]);
     // A test runner that is stopped prints its tests as failed. The output from before shows what they were doing.
     limit.addEventListener('abort', () => {
-      if (this.tests?.requests === 0) this.tests.outputAtEnd ??= tryReadFile(this.tests.outputFile);
+      if (this.firstTestRun?.requests === 0)
+        this.firstTestRun.outputAtEnd ??= tryReadFile(this.firstTestRun.outputFile);
     });
     return limit;
   }
@@ -134,7 +135,7 @@ export class SearchContext {
   }
 
   /** Prints the first failure before it is confirmed, because a fresh start may take longer than the search so far. */
-  announce(): void {
+  announceFirstFailure(): void {
     if (this.#hasAnnouncedFailure) return;
     const failure = this.findings.listUnconfirmed('failure').at(0);
     if (failure === undefined) return;
@@ -145,7 +146,7 @@ export class SearchContext {
   /** @param reproduce starts the application afresh and calls `findings.confirm`. Skipped if no anomaly is waiting. */
   async confirmPending(reproduce: () => Promise<void>): Promise<void> {
     if (this.findings.listUnconfirmed().length === 0) return;
-    this.announce();
+    this.announceFirstFailure();
     this.showProgress(`repeating a finding after a fresh start; ${this.tally.progress}`);
     this.#isConfirming = true;
     await reproduce().finally(() => (this.#isConfirming = false));

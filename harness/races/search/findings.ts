@@ -9,12 +9,12 @@
 import { channel } from 'node:diagnostics_channel';
 import { getOrInsert } from '../../base/collections.ts';
 import type { Anomaly, UnknownReason, RaceExcuse, RaceFinding } from '../../history/external/races.ts';
-import { type AppSession, USUAL_CAUSES } from '../execution/app-session.ts';
+import { type AppSession, UNREPEATABLE_RUN_CAUSES } from '../execution/app-session.ts';
 import { type Judgement, judge } from '../judge/judge.ts';
 import { toSingleLine } from '../judge/show.ts';
 import { isHold } from '../observation/observation.ts';
 import type { RouteNames } from '../planning/route-names.ts';
-import { type StartingState, namePair } from '../planning/starting-state.ts';
+import { type StartingState, toRequestsKey } from '../planning/starting-state.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import { type Confirmation, rerunExperiment, runUntilLeak, toFinding } from './confirm.ts';
 import type { LiveExperiment } from './experiment.ts';
@@ -32,7 +32,7 @@ const UNCONFIRMED_MESSAGES = {
     `Not confirmed, because the rerun of the tests never sent these requests: ${sentence}. ` +
     "The tests' logs in the run's directory may say why.",
   notSeenAgain: (sentence: string) =>
-    `Not confirmed, because it did not occur again after a fresh start: ${sentence}. ${USUAL_CAUSES}.`,
+    `Not confirmed, because it did not occur again after a fresh start: ${sentence}. ${UNREPEATABLE_RUN_CAUSES}.`,
 };
 /** Runs do not store experiments, which hold the application's secrets. test/tools/races/capture.ts listens here. */
 const EXPERIMENT_CHANNEL = channel('splitbrain:races:experiment');
@@ -125,7 +125,7 @@ export class Findings {
       if (racesOwnJobs && isFailure(suspicion))
         getOrInsert(this.#ownJobRaces, nameHeldWork(experiment), () => new Set()).add(nameWrongData(anomaly));
       if (anomaly === likeliestCause) suspicion.follows = undefined;
-      suspicion.pairs.set(namePair(pair), pair);
+      suspicion.pairs.set(toRequestsKey(pair), pair);
       if (suspicion.finding === undefined && !suspicion.experiments.includes(experiment))
         suspicion.experiments.push(experiment);
     }
@@ -135,12 +135,12 @@ export class Findings {
    * Keeps the pending anomalies as they are until they are confirmed. Call this before the search moves on to other
    * starting data. What the search learns about varying values there must not explain these anomalies away.
    */
-  postpone(): void {
+  freezePending(): void {
     for (const suspicion of this.#refreshPending()) suspicion.isFrozen = true;
   }
 
   /** For each pending anomaly: the user's tests whose requests have shown it. */
-  listSources(): NonNullable<StartingState['source']>[][] {
+  listPendingSources(): NonNullable<StartingState['source']>[][] {
     return this.#refreshPending().map(({ experiments }) =>
       experiments.flatMap(({ trial }) => trial.source ?? []),
     );
@@ -162,7 +162,7 @@ export class Findings {
       await this.#rerunInRounds(suspicions, isFromState, session);
     this.#judgeAgain();
     // If a leak has stopped the reruns, the suspicions stay pending for the next run of the tests.
-    if (session.isSpoilt) return;
+    if (session.hasLeakedInTests) return;
     for (const suspicion of pending) {
       suspicion.experiments = suspicion.experiments.filter((experiment) => !isFromState(experiment));
       suspicion.whyUnconfirmed = 'notSeenAgain';
@@ -173,14 +173,14 @@ export class Findings {
    * Does the work that rebuilds a starting state after a fresh start. If a request leaves a transaction open during
    * that work, this confirms the pending leak and returns undefined.
    */
-  async confirmDuring<T>(session: AppSession, work: () => Promise<T>): Promise<T | undefined> {
+  async confirmLeakDuring<T>(session: AppSession, work: () => Promise<T>): Promise<T | undefined> {
     const { result, leak } = await runUntilLeak(session, work);
     if (leak !== undefined) this.#acceptConfirmation(leak);
     return result;
   }
 
   /** Ends all pending suspicions as unconfirmed. Call this if the reruns of the tests have not sent their requests. */
-  giveUp(): void {
+  giveUpPending(): void {
     for (const suspicion of this.#refreshPending()) {
       suspicion.experiments = [];
       suspicion.whyUnconfirmed = 'notSentAgain';
@@ -206,7 +206,7 @@ export class Findings {
   }
 
   async #rerun(experiment: LiveExperiment, session: AppSession): Promise<void> {
-    if (session.isSpoilt) return;
+    if (session.hasLeakedInTests) return;
     const confirmation = await rerunExperiment(session, experiment);
     if (confirmation !== undefined) this.#acceptConfirmation(confirmation);
   }

@@ -10,7 +10,7 @@ import { UNEXPLAINED_SUCCESS } from '../judge/unexplained-success.ts';
 /** An anomaly, such as a lost update, with the circumstances in which the search has seen it. */
 export interface Sighting {
   readonly anomaly: JudgedAnomaly;
-  /** The pairs, or single requests, that have shown the anomaly. The key is `namePair`. */
+  /** The pairs, or single requests, that have shown the anomaly. The key is `toRequestsKey`. */
   readonly pairs: Map<string, readonly string[]>;
   /**
    * One run of the requests can show several anomalies, and the judge puts the likeliest cause first. This is the name

@@ -13,7 +13,7 @@ import type { AppSession, Precautions, Trial } from '../execution/app-session.ts
 import type { TrialPlan } from '../execution/trial-runner.ts';
 import { otherPosition } from '../judge/evidence.ts';
 import { listStatements } from '../observation/observation.ts';
-import { type InTable, isInserted, listTables } from '../observation/state.ts';
+import { type TableRef, isInserted, listTables } from '../observation/state.ts';
 import {
   type ObservedStatement,
   hasSameReply,
@@ -96,7 +96,7 @@ function overwritesBlindly(run: Trial, plainRun: Trial, first: number, { queues 
     .filter(({ isJob, role }) => isJob && role === 'work')
     .filter((statement) => touchesData(statement) && !queues.owns(statement));
   const secondStatements = listStatementsWithoutJobs(run, otherPosition(first));
-  const isWrittenByBoth = (table: InTable): boolean =>
+  const isWrittenByBoth = (table: TableRef): boolean =>
     anyWrites(jobStatements, table) && anyWrites(secondStatements, table);
   if (!run.changes.some((row) => !isInserted(row) && isWrittenByBoth(row))) return false;
   return jobStatements.every((plain) =>
@@ -144,7 +144,7 @@ function secondSeesFirst(plainRun: Trial, first: number, { queues }: AppProfile)
   );
   const secondStatements = listStatementsWithoutJobs(plainRun, otherPosition(first));
   const secondNonInserts = secondStatements.filter(({ traits }) => traits.verb !== 'insert');
-  const isSeenBySecond = (table: InTable): boolean =>
+  const isSeenBySecond = (table: TableRef): boolean =>
     secondStatements.some((statement) => reads(statement, table)) || anyWrites(secondNonInserts, table);
   return listTables(plainRun.changes).some(
     (table) => isSeenBySecond(table) && anyWrites(firstStatements, table),
@@ -165,6 +165,6 @@ function listStatementsWithoutJobs(run: Trial, position: number): ObservedStatem
   return listStatements(run, position).filter(({ isJob }) => !isJob);
 }
 
-function anyWrites(statements: readonly ObservedStatement[], table: InTable): boolean {
+function anyWrites(statements: readonly ObservedStatement[], table: TableRef): boolean {
   return statements.some((statement) => writes(statement, table));
 }

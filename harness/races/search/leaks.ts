@@ -7,7 +7,7 @@
  * further leak would take another connection from the application's pool.
  */
 import { LeakedTransaction } from '../execution/app-session.ts';
-import { nameRoute } from '../observation/observation.ts';
+import { toRouteName } from '../observation/observation.ts';
 import type { Selection } from '../planning/selection.ts';
 import type { StartingState } from '../planning/starting-state.ts';
 import type { StateContext } from './submit.ts';
@@ -24,13 +24,13 @@ export interface SelectionContext extends StateContext {
 
 /** Returns whether the requests may still run. If not, marks their verdict as unknown in the tally. */
 export function mayTry(requests: readonly string[], { session, findings, tally }: StateContext): boolean {
-  const leaking = requests.find((name) => findings.leakingRoutes.has(nameRoute(name)));
+  const leaking = requests.find((name) => findings.leakingRoutes.has(toRouteName(name)));
   if (leaking !== undefined) {
     tally.markUnknown([leaking], `${leaking} was not raced any further, because it left a transaction open`);
     return false;
   }
   // An application inside the user's tests cannot be restarted, so a leak there ends the session for all requests.
-  if (session.isSpoilt) {
+  if (session.hasLeakedInTests) {
     tally.markUnknown(
       requests,
       `The races of ${requests.join(' and ')} were left out, because another request had left a transaction open`,
@@ -62,7 +62,7 @@ export async function catchLeak<T>(work: Promise<T>, context: SelectionContext):
     const { requests, leaks = [] } = error.run.trial;
     const pair = context.pair ?? findPairForReplay(error.run, selection);
     findings.add({ ...error.run, orders: [], alone: [], pair });
-    for (const { by: position } of leaks) findings.leakingRoutes.add(nameRoute(requests[position]));
+    for (const { by: position } of leaks) findings.leakingRoutes.add(toRouteName(requests[position]));
     // This call is only made to mark the affected pairs as unknown.
     dropLeaking(selection, context);
     return undefined;

@@ -6,7 +6,7 @@
 import { formatList } from '../../base/words.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
 import type { AppSession } from '../execution/app-session.ts';
-import { isNamed } from '../planning/selection.ts';
+import { matchesGivenNames } from '../planning/selection.ts';
 import type { SearchContext } from './context.ts';
 import type { Tally } from './tally.ts';
 
@@ -19,7 +19,7 @@ export async function noteLimits({ tally, options }: SearchContext, session: App
 
 function noteUntestedRequests(tally: Tally, session: AppSession, { part, only = [] }: RaceSettings): void {
   // The message would mislead if no request was selected, or if the user's tests have a more specific problem.
-  const hasOtherExplanation = tally.isEmpty || (session.isInTests && tally.isUnknown);
+  const hasOtherExplanation = tally.isEmpty || (session.isInTests && tally.hasUnknownReasons);
   if (tally.writingRequests.size === 0 && !hasOtherExplanation)
     tally.markUnknown(
       [],
@@ -28,7 +28,7 @@ function noteUntestedRequests(tally: Tally, session: AppSession, { part, only = 
   // With `--shard`, a pair that `--only` names may belong to another shard.
   if (part !== undefined) return;
   for (const requests of only)
-    if (!tally.planned.some((planned) => isNamed(planned, requests)))
+    if (!tally.plannedRequests.some((planned) => matchesGivenNames(planned, requests)))
       tally.markUnknown(requests, `The recording has no state from which to race ${requests.join(' and ')}`);
 }
 

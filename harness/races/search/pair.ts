@@ -10,10 +10,10 @@ import type { Precautions, Trial } from '../execution/app-session.ts';
 import type { TrialPlan } from '../execution/trial-runner.ts';
 import { otherPosition } from '../judge/evidence.ts';
 import { findMaskedConflict } from '../judge/repetition.ts';
-import { isOk, listOrders } from '../observation/observation.ts';
-import { listEarlier } from '../planning/breakpoints.ts';
+import { isOk, listSerialSchedules } from '../observation/observation.ts';
+import { listEarlierBreakpoints } from '../planning/breakpoints.ts';
 import type { HoldPlanner } from '../planning/holds.ts';
-import { type Pair, namePair } from '../planning/starting-state.ts';
+import { type Pair, toRequestsKey } from '../planning/starting-state.ts';
 import { planRacesWithDeferredJobs } from './job-orders.ts';
 import { hasOnlyQueued } from './queueing.ts';
 import { repeatSerialRun, runToBreakpoint } from './repeat.ts';
@@ -75,7 +75,7 @@ export async function tryPair(context: PairContext): Promise<readonly Trial[]> {
 
 async function attemptPair(precautions: Precautions, context: PairContext): Promise<SerialResult> {
   const { session, findings, tally, planner, pair, alone, optionalPositions } = context;
-  const serialSchedules = listOrders(pair);
+  const serialSchedules = listSerialSchedules(pair);
   const orders: Trial[] = [];
   for (const schedule of serialSchedules) orders.push(await session.run(pair, schedule, precautions));
   const difference = describeChangedOutcome(orders, context);
@@ -83,14 +83,14 @@ async function attemptPair(precautions: Precautions, context: PairContext): Prom
   const neverSucceeds = (position: number): boolean =>
     !orders.some(({ outcomes }) => isOk(outcomes[position]));
   if (optionalPositions.some(neverSucceeds)) {
-    tally.drop(pair);
+    tally.dropPair(pair);
     return { runs: [] };
   }
 
   const deferred = await planRacesWithDeferredJobs(session, orders, precautions, planner);
   const plans = [...planHolds(orders, planner), ...deferred.plans];
   const chosenPlans = context.isQuick ? pickLikeliest(plans) : plans;
-  if (chosenPlans.length < plans.length) tally.shortenedPairs.add(namePair(pair));
+  if (chosenPlans.length < plans.length) tally.shortenedPairs.add(toRequestsKey(pair));
   const interleavings = await runInterleavings(chosenPlans, orders, precautions, context);
   const repeated = interleavings.length > 0 ? await repeatOrders(orders, precautions, context) : { runs: [] };
   if ('difference' in repeated) return repeated;
@@ -170,11 +170,11 @@ async function runInterleavings(
     interleavings.push({ schedule, trial: { ...trial, hold: 'reached' } });
     const [held] = plan.order;
     const plannedHolds = new Set(plans.map(identifyHold));
-    const earlierPlans = listEarlier(orders[held], held, plan.breakpoint, session.profile)
+    const earlierPlans = listEarlierBreakpoints(orders[held], held, plan.breakpoint, session.profile)
       .map((breakpoint) => ({ ...schedule, breakpoint }))
       .filter((earlierPlan) => !plannedHolds.has(identifyHold(earlierPlan)));
     const freeSlots = isQuick ? Math.max(0, QUICK_HOLDS_PER_PAIR - plans.length) : Infinity;
-    if (earlierPlans.length > freeSlots) tally.shortenedPairs.add(namePair(pair));
+    if (earlierPlans.length > freeSlots) tally.shortenedPairs.add(toRequestsKey(pair));
     plans.push(...earlierPlans.slice(0, freeSlots));
   }
   return interleavings;
@@ -189,7 +189,7 @@ async function repeatOrders(
   // Only the last attempt is patient. It also restarts the instances, so no cache can explain a difference there.
   const options = { isCacheRuledOut: precautions.isPatient === true };
   const runs: Trial[] = [];
-  for (const [index, schedule] of listOrders(pair).entries()) {
+  for (const [index, schedule] of listSerialSchedules(pair).entries()) {
     const { difference, run } = await repeatSerialRun(session, orders[index], schedule, precautions, options);
     if (difference !== undefined) return { difference };
     runs.push(run);

@@ -6,7 +6,7 @@
  */
 import type { Trial } from '../execution/app-session.ts';
 import type { Schedule } from '../observation/observation.ts';
-import { type Step, listSteps, overlap } from '../planning/steps.ts';
+import { type Step, listSteps, tablesOverlap } from '../planning/steps.ts';
 import type { AppProfile } from '../profile/profile.ts';
 
 /**
@@ -22,6 +22,6 @@ export function hasOnlyQueued(schedule: Schedule, trial: Trial, profile: AppProf
   const heldWrites = heldSteps.flatMap(({ writes }) => writes);
   const heldReads = heldSteps.flatMap(({ reads }) => reads);
   const conflicts = ({ reads, writes }: Step): boolean =>
-    overlap([...reads, ...writes], heldWrites) || overlap(writes, heldReads);
+    tablesOverlap([...reads, ...writes], heldWrites) || tablesOverlap(writes, heldReads);
   return !secondSteps.slice(0, firstWaitIndex).some(conflicts);
 }

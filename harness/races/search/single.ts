@@ -8,7 +8,7 @@
  */
 import type { Trial } from '../execution/app-session.ts';
 import { type Breakpoint, type Fault, describeFault, hasSucceeded } from '../observation/observation.ts';
-import { type ObservedStatement, hasNamed, isClaim, isWrite } from '../observation/statement.ts';
+import { type ObservedStatement, hasStatementNamed, isClaim, isWrite } from '../observation/statement.ts';
 import { listBreaks, listEffects, listReadsBefore } from '../planning/breakpoints.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import type { LiveExperiment } from './experiment.ts';
@@ -141,8 +141,9 @@ export class SingleSearch {
     if (resets) this.#reactionsToReset.set(identifyBreakpoint(breakpoint), summarizeReaction(trial));
     this.#profile.bookkeeping.learnFailure(trial, this.#alone);
     const { untilFault, afterFault } = splitAtFault(trial);
-    const isRetry = ({ name }: ObservedStatement): boolean => hasNamed(untilFault, name);
-    const isCompensation = ({ name }: ObservedStatement): boolean => !hasNamed(this.#alone.sent, name);
+    const isRetry = ({ name }: ObservedStatement): boolean => hasStatementNamed(untilFault, name);
+    const isCompensation = ({ name }: ObservedStatement): boolean =>
+      !hasStatementNamed(this.#alone.sent, name);
     if (afterFault.filter(isWrite).some((write) => isRetry(write) || isCompensation(write)))
       this.#recoveringBreakpoints.add(identifyBreakpoint(breakpoint));
     return experiment;

@@ -37,7 +37,7 @@ export async function searchState(
   session: AppSession,
   task: StateTask,
 ): Promise<void> {
-  search.profile.noise.forgetWords();
+  search.profile.noise.forgetConstantWords();
   const context = { session, findings: search.findings, tally: task.tally ?? search.tally, selection: task };
   const remainingTask = dropLeaking(task, context);
   const names = [...new Set([...remainingTask.pairs.flat(), ...remainingTask.singles])];
@@ -183,7 +183,7 @@ class StateSearch {
     if (alone.length < pair.length) {
       // An untestable request that must succeed leaves the pair unknown. Any other such request removes the pair.
       if (optionalPositions.some((position) => !this.#survey.alone.has(pair[position])))
-        this.#context.tally.drop(pair);
+        this.#context.tally.dropPair(pair);
       return;
     }
     const serialRuns = await tryPair({

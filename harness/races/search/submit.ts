@@ -68,7 +68,7 @@ async function recheckNewAnomaly(
       compareEqualRuns([run, await session.run(run.requests, ALONE, precautions)], profile);
 
   // Work that a request does after its response may have come too late for the trial. A careful run waits longer.
-  const hasLateWork = profile.data.lags.size > 0;
+  const hasLateWork = profile.data.lagsMs.size > 0;
   if (!hasLateWork || !findings.showsNewAnomaly(experiment)) return experiment;
   const carefulTrial = await session.run(trial.requests, schedule, precautions);
   return carefulTrial.hold === 'reached' ? { ...experiment, trial: carefulTrial } : experiment;

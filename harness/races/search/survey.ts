@@ -10,8 +10,8 @@
  * for each of its runs.
  */
 import type { AppSession, Trial } from '../execution/app-session.ts';
-import { GAP_MS } from '../execution/background.ts';
-import { listSleepers } from '../execution/idle-watch.ts';
+import { TIMESTAMP_GAP_MS } from '../execution/background.ts';
+import { listLikelyWorkers } from '../execution/idle-watch.ts';
 import { ALONE, hasSucceeded } from '../observation/observation.ts';
 import { listBreaks } from '../planning/breakpoints.ts';
 import type { AppProfile } from '../profile/profile.ts';
@@ -51,7 +51,7 @@ export async function surveyRequests(
   const { profile } = session;
   const { data } = profile;
   // A recording has one request in many starting states, and it is enough to look for its late work once.
-  const unwatched = names.filter((name) => !data.watched.has(name));
+  const unwatched = names.filter((name) => !data.watchedRequests.has(name));
   const patientNames = data.hasBackground && firstRuns === undefined ? unwatched : [];
   const quick = await (firstRuns === undefined
     ? runPasses(names, session, { patientNames, pauses: unwatched.length > 0 })
@@ -88,7 +88,7 @@ export async function surveyRequests(
     if ('run' in result) survey.alone.set(name, result.run);
     else survey.obstacles.set(name, result.obstacle);
   }
-  for (const name of names) data.watched.add(name);
+  for (const name of names) data.watchedRequests.add(name);
   return survey;
 }
 
@@ -113,9 +113,9 @@ async function runPasses(
     runs.push(await session.run(requests, { ...ALONE, instance: 1, skips: ids }));
   }
   // The third pass begins over a second after the first, so that even times in whole seconds show as noise.
-  const pauseMs = Math.max(WATCH_MIN_MS, GAP_MS - (performance.now() - firstPassEndedMs));
+  const pauseMs = Math.max(WATCH_MIN_MS, TIMESTAMP_GAP_MS - (performance.now() - firstPassEndedMs));
   const wasSilent = !pauses || (await session.background.staysSilent(pauseMs));
-  const sleepers = listSleepers(session.traffic.statements);
+  const sleepers = listLikelyWorkers(session.traffic.statements);
   if (!wasSilent) await session.undo();
   for (const runs of runsByRequest) runs.push(await session.run(runs[0].requests, ALONE));
   return { runsByRequest, wasSilent, sleepers };
@@ -237,7 +237,7 @@ function explainOneTimeWrite(veryFirstRun: Trial, laterRun: Trial, session: AppS
   if (!hasSucceeded(laterRun)) return undefined;
   const laterTables = listChangedTables(laterRun);
   // The first run may include the late work of other requests, so any write of the later run is enough then.
-  const hasLateWork = data.lags.size > 0;
+  const hasLateWork = data.lagsMs.size > 0;
   if (hasLateWork && laterTables.length > 0) return undefined;
   const skippedTable = listChangedTables(veryFirstRun).find((table) => !laterTables.includes(table));
   if (skippedTable === undefined) return undefined;

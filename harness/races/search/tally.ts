@@ -9,7 +9,7 @@
 import { getOrInsert, sum } from '../../base/collections.ts';
 import { formatList, plural } from '../../base/words.ts';
 import type { PairResult, UnknownReason, RaceFinding, RaceReport } from '../../history/external/races.ts';
-import { type Pair, namePair } from '../planning/starting-state.ts';
+import { type Pair, toRequestsKey } from '../planning/starting-state.ts';
 
 interface PairCounts {
   readonly requests: Pair;
@@ -24,7 +24,7 @@ interface PairCounts {
 
 /** Whether the reason is about this pair, or about one of its requests. */
 export function concernsPair({ requests }: UnknownReason, pair: Pair): boolean {
-  return requests.length === 1 ? pair.includes(requests[0]) : namePair(requests) === namePair(pair);
+  return requests.length === 1 ? pair.includes(requests[0]) : toRequestsKey(requests) === toRequestsKey(pair);
 }
 
 export class Tally {
@@ -34,11 +34,11 @@ export class Tally {
   readonly writingRequests = new Set<string>();
   /** The tables that the requests change when they do not overlap. */
   readonly changedTables = new Set<string>();
-  /** The pairs, by `namePair`, for which a quick search has skipped some schedules. */
+  /** The pairs, by `toRequestsKey`, for which a quick search has skipped some schedules. */
   readonly shortenedPairs = new Set<string>();
   /** Only inside the user's tests: the routes that write the same table, but were never raced with each other. */
   unpaired: RaceReport['unpaired'];
-  /** The key is `namePair`. */
+  /** The key is `toRequestsKey`. */
   readonly #pairs = new Map<string, PairCounts>();
   /** The key is the sentence. */
   readonly #unknownReasons = new Map<string, UnknownReason>();
@@ -60,7 +60,7 @@ export class Tally {
     return `${finishedCount} of ${plural(pairs.length, 'pair')}, ${plural(scheduleCount, 'interleaving')}${faults}`;
   }
 
-  get isUnknown(): boolean {
+  get hasUnknownReasons(): boolean {
     return this.#unknownReasons.size > 0;
   }
 
@@ -70,7 +70,7 @@ export class Tally {
   }
 
   /** Each planned request as a list of one name, followed by each planned pair. */
-  get planned(): (readonly string[])[] {
+  get plannedRequests(): (readonly string[])[] {
     return [
       ...this.#listRequests().map((name) => [name]),
       ...[...this.#pairs.values()].map(({ requests }) => requests),
@@ -90,13 +90,13 @@ export class Tally {
         schedules: 0,
         queuedSchedules: 0,
       });
-      getOrInsert(this.#pairs, namePair(requests), create).planned++;
+      getOrInsert(this.#pairs, toRequestsKey(requests), create).planned++;
     }
   }
 
   /** @param isQueued whether a lock has kept the two requests apart in each of these schedules */
   finishPair(pair: Pair, scheduleCount: number, isQueued = false): void {
-    const counts = this.#pairs.get(namePair(pair));
+    const counts = this.#pairs.get(toRequestsKey(pair));
     if (counts === undefined) return;
     counts.finished++;
     counts.schedules += scheduleCount;
@@ -108,11 +108,11 @@ export class Tally {
   }
 
   /** Takes back one `plan` of the pair, as when two recorded requests do not both work on the same data. */
-  drop(pair: Pair): void {
-    const counts = this.#pairs.get(namePair(pair));
+  dropPair(pair: Pair): void {
+    const counts = this.#pairs.get(toRequestsKey(pair));
     if (counts === undefined) return;
     counts.planned--;
-    if (counts.planned === 0) this.#pairs.delete(namePair(pair));
+    if (counts.planned === 0) this.#pairs.delete(toRequestsKey(pair));
   }
 
   /** Adds the fault counts, writing requests, changed tables and notes of another tally, but not its verdicts. */
@@ -129,7 +129,7 @@ export class Tally {
   /**
    * Adds the pairs of another tally that have a verdict, and its facts. Returns false, and adds nothing, if none has.
    */
-  addFinished(source: Tally): boolean {
+  mergeFinishedPairs(source: Tally): boolean {
     const finished = source.toReport().pairs.filter(({ state }) => state !== 'unknown');
     if (finished.length === 0) return false;
     for (const { requests, schedules, isQueued } of finished) {
@@ -228,8 +228,8 @@ function findPairState(
   findings: readonly RaceFinding[],
   reasons: readonly UnknownReason[],
 ): PairResult['state'] {
-  const pairName = namePair(requests);
-  const pairFindings = findings.filter(({ pairs }) => pairs.some((pair) => namePair(pair) === pairName));
+  const pairName = toRequestsKey(requests);
+  const pairFindings = findings.filter(({ pairs }) => pairs.some((pair) => toRequestsKey(pair) === pairName));
   if (pairFindings.some(({ severity }) => severity === 'failure')) return 'failed';
   if (finished < planned || reasons.some((reason) => concernsPair(reason, requests))) return 'unknown';
   if (pairFindings.length > 0) return 'warned';

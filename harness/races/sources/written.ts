@@ -12,7 +12,7 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import { CREDENTIALS } from '../../history/external/background.ts';
 import type { AppSession } from '../execution/app-session.ts';
 import { prepareRequests } from '../execution/send.ts';
-import { assertKnown, selectTrials } from '../planning/selection.ts';
+import { assertKnownRequests, selectTrials } from '../planning/selection.ts';
 import type { Pair, StartingState } from '../planning/starting-state.ts';
 import type { SearchContext } from '../search/context.ts';
 import { noteLimits } from '../search/limits.ts';
@@ -42,7 +42,7 @@ export class WrittenSearch {
     const { cluster, settings } = search.options;
     search.showProgress('making the starting state');
     return this.#withStartingState(cluster, async (session, state) => {
-      assertKnown(Object.keys(state.requests), settings);
+      assertKnownRequests(Object.keys(state.requests), settings);
       const selection = selectTrials(state, settings);
       search.tally.plan(selection.pairs, selection.singles);
       const reproduce = (): Promise<void> => this.#reproduce(session, state);
@@ -68,8 +68,8 @@ export class WrittenSearch {
       // What the idle application sends is learned once. A second cluster only has to finish its startup work.
       if (cluster === options.cluster) await background.watchIdle();
       else {
-        await background.letStateAge();
-        await background.awaitCalm();
+        await background.awaitTimestampGap();
+        await background.awaitStartupWork();
       }
       const state = { start: await session.log.mark(), requests, pairs: listAllPairs(Object.keys(requests)) };
       const violation = (await session.enter(state, successes)).at(0);

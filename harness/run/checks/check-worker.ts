@@ -45,7 +45,7 @@ shortenOwnImports();
 const { toStorableResult, filterApplicable, runChecker } = await import('./check-run.ts');
 const { collectCheckers, pickTargetContext } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../target/load-target.ts');
-const { checkPastKnown } = await import('./known-failures.ts');
+const { checkBeyondKnownFailures } = await import('./known-failures.ts');
 const { checkUnderClaims } = await import('./early-violations.ts');
 const { isPrefixClosed } = await import('./online-checks.ts');
 const { unpack } = await import('../../history/formats/packed.ts');
@@ -134,7 +134,7 @@ async function checkAllowingForGaps(checker: Checker, run: LoadedRun): Promise<C
   });
   const logs = gaps.includes('logs') ? trackedLogs : run.logs;
   const timeoutMs = Math.max(1, deadlineMs - performance.now());
-  const result = await checkPastKnown(checker, run, timeoutMs, (entries) =>
+  const result = await checkBeyondKnownFailures(checker, run, timeoutMs, (entries) =>
     runChecker(checker, entries, {
       logs,
       timeoutMs,

@@ -16,7 +16,7 @@ import { INVARIANTS } from '../../history/external/background.ts';
 import { isClient } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
 import { PROGRESS } from '../../history/progress.ts';
-import { familiesIn } from '../faults/nemesis-spec.ts';
+import { listFamilyNames } from '../faults/nemesis-spec.ts';
 import type { CheckResult, ClaimResult, RunResults, TestPlan } from '../../store/results.ts';
 import type { Claim, Happenings, Need } from '../target/claim.ts';
 import type { Target } from '../target/target.ts';
@@ -94,7 +94,7 @@ function judgeCoverage(
   { plan, checks }: ClaimsRequest,
 ): Pick<ClaimResult, 'property' | 'checker' | 'claimed' | 'earlyChecks'> {
   const { property, checker } = claim;
-  const coversAllFaults = isClaimed(claim, familiesIn(plan.nemesis), plan.claims);
+  const coversAllFaults = isClaimed(claim, listFamilyNames(plan.nemesis), plan.claims);
   const earlyChecks = checks
     .filter(({ brokenEarly }) => brokenEarly?.includes(property))
     .map((check) => check.checker);
@@ -110,7 +110,7 @@ function judgeCoverage(
  * The default faults omit the fault types that a claim does not cover (`plan.leftOut`). Returns a note that lists those
  * types, each with such a claim. Returns no note if nothing was left out.
  */
-export function describeLeftOut({ plan, target, checks }: ClaimsRequest): string[] {
+export function describeLeftOutFaults({ plan, target, checks }: ClaimsRequest): string[] {
   const wasChecked = (claim: Claim): boolean => checks.some(({ checker }) => checker === claim.checker);
   const checkedClaimsFirst = [...target.claims.filter(wasChecked), ...target.claims];
   const familiesByClaim = Map.groupBy(plan.leftOut ?? [], (family) =>

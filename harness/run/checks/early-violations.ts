@@ -15,7 +15,7 @@ import { faultSpans } from '../../history/faults.ts';
 import type { History } from '../../history/operation.ts';
 import { type CheckResult, type FaultRecord, type TestPlan, listClaimsOn } from '../../store/results.ts';
 import type { Claim } from '../target/claim.ts';
-import { familiesIn } from '../faults/nemesis-spec.ts';
+import { listFamilyNames } from '../faults/nemesis-spec.ts';
 import { isClaimed, isViolated } from './claims.ts';
 import { isPrefixClosed } from './online-checks.ts';
 
@@ -57,7 +57,7 @@ export async function checkUnderClaims(
   if (plan === undefined) return check(run);
   const relevantClaims = listClaimsOn(checker.name, claims);
   const excusableClaims = relevantClaims.filter(
-    (claim) => !isClaimed(claim, familiesIn(plan.nemesis), plan.claims),
+    (claim) => !isClaimed(claim, listFamilyNames(plan.nemesis), plan.claims),
   );
   if (excusableClaims.length === 0) return check(run);
 
@@ -114,7 +114,7 @@ function listFaultStarts(plan: ClaimedPlan, { history, faults = [] }: RecordedRu
   const unscheduled: FaultStart[] = [];
   if (startTrouble) unscheduled.push({ family: 'statements', start: BEFORE_THE_TEST });
   if (disturbsClients) unscheduled.push({ family: 'clients', start: BEFORE_THE_TEST });
-  const plannedFamilies = familiesIn(plan.nemesis);
+  const plannedFamilies = listFamilyNames(plan.nemesis);
   return [...unscheduled, ...faultSpans(history), ...faults]
     .filter(({ family }) => plannedFamilies.includes(family))
     .sort((a, b) => a.start - b.start);
@@ -126,7 +126,7 @@ function cutRunBefore(endNs: number, { history, logs, startedMs }: RecordedRun, 
   // Without `startedMs`, the logs cannot be aligned with the history, and no entry is certain to be earlier.
   const endMs = (startedMs ?? -Infinity) + endNs / NANOS_PER_MS - lagMs;
   // An entry's `time` is by the node's clock, which clock faults change. A failed assertion also has a `trueTime`.
-  const areClocksRight = !familiesIn(plan.nemesis).includes('clock');
+  const areClocksRight = !listFamilyNames(plan.nemesis).includes('clock');
   const isEarlier = ({ time, trueTime }: LogEntry): boolean =>
     typeof trueTime === 'number' ? trueTime < endMs : areClocksRight && time < endMs;
   const firstLaterIndex = history.findIndex(({ time }) => time >= endNs);

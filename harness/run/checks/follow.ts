@@ -64,7 +64,7 @@ const CATCH_UP_LIMIT_MS = 2000;
 const HEAP_MIB = 2048;
 
 /** Returns a follower that checks each entry in the calling thread, before the run goes on. */
-export async function followHere(
+export async function followInThisThread(
   checkers: readonly Checker[],
   showNote: ShowNote = () => undefined,
 ): Promise<Follower> {

@@ -47,7 +47,7 @@ export interface RunWithKnown {
  * @param timeoutMs the time limit of the check
  * @param check runs the checker on a history
  */
-export async function checkPastKnown(
+export async function checkBeyondKnownFailures(
   checker: Checker,
   { history, faults = [], known = [] }: RunWithKnown,
   timeoutMs: number,

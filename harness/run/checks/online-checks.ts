@@ -16,7 +16,7 @@ import type { History, Operation } from '../../history/operation.ts';
 import { isJsonObject } from '../../base/json.ts';
 import { collectCheckers } from './checkers.ts';
 import { isClaimed } from './claims.ts';
-import { familiesIn } from '../faults/nemesis-spec.ts';
+import { listFamilyNames } from '../faults/nemesis-spec.ts';
 import { decides, type TestPlan } from '../../store/results.ts';
 import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
@@ -52,7 +52,7 @@ export function selectStoppingCheckers(
  * more, and need the rest of the run, such as its final reads.
  */
 function mayStopRun(checker: string, claims: Target['claims'], plan: ClaimsPlan): boolean {
-  const families = familiesIn(plan.nemesis);
+  const families = listFamilyNames(plan.nemesis);
   const claimResults = claims.map((claim) => ({
     checker: claim.checker,
     claimed: isClaimed(claim, families, plan.claims) ? ('yes' as const) : ('no' as const),

@@ -23,7 +23,7 @@ import {
 } from '../../cluster/fault.ts';
 import { SKIPPED } from '../../history/faults.ts';
 import type { FaultRecord, Shown, TestPlan } from '../../store/results.ts';
-import { familiesIn } from '../faults/nemesis-spec.ts';
+import { listFamilyNames } from '../faults/nemesis-spec.ts';
 import { findKind } from '../kind.ts';
 import { type Target, listDataInvariants } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
@@ -49,7 +49,7 @@ export const UNCONFIRMED = 'not confirmed: ';
 export const SKIPPED_WITHOUT_LEADER = SKIPPED + NO_LEADER;
 const MET_ONLY_IN_UNCOUNTED_RUNS = 'except in runs that tested too little';
 
-export interface Missing {
+export interface MissingRequirement {
   readonly requirement: Requirement;
   /** Why a run did not meet the requirement, in words, if that is known. */
   readonly obstacle?: string | undefined;
@@ -59,7 +59,7 @@ export interface Missing {
 
 /** Tracks which requirements a series of runs has not met yet. */
 export class Checklist {
-  readonly #unmet: Map<Requirement, Missing>;
+  readonly #unmet: Map<Requirement, MissingRequirement>;
   readonly #preconditions: readonly Requirement[];
   /** The requirements that were met by runs which lack a precondition. They only improve the explanation. */
   readonly #metInUncountedRuns = new Set<Requirement>();
@@ -91,7 +91,7 @@ export class Checklist {
   }
 
   /** Empty if the runs have met all requirements. Omits what only follows from another missing requirement. */
-  get missing(): Missing[] {
+  get missing(): MissingRequirement[] {
     const missedReadBack = this.#unmet.get(READ_BACK);
     if (missedReadBack !== undefined) return [missedReadBack];
     // "The fault kill never occurred" says more than "no fault was injected".
@@ -106,7 +106,10 @@ export class Checklist {
 }
 
 /** Returns only the part of a run's evidence that a checklist with these requirements reads, for a suite's journal. */
-export function keepRelevant({ met, obstacles = {} }: Shown, requirements: readonly Requirement[]): Shown {
+export function keepRelevantEvidence(
+  { met, obstacles = {} }: Shown,
+  requirements: readonly Requirement[],
+): Shown {
   const relevant = [COMPLETE_RUN, ANY_FAULT, READ_BACK, ...requirements];
   const relevantObstacles = Object.entries(obstacles).filter(([requirement]) =>
     relevant.includes(requirement),
@@ -133,9 +136,9 @@ function parseFaultName(name: string): { family: string; kind: string | undefine
  * Returns the requirements of a `--nemesis`: `partition,kill:one+leader` needs a partition of any kind, and both kinds
  * of kill. Without the option, the faults are defaults, and any one of them is enough.
  */
-export function requiredFaults(nemesis: string | undefined): Requirement[] {
+export function listRequiredFaults(nemesis: string | undefined): Requirement[] {
   if (nemesis === undefined) return [ANY_FAULT];
-  if (familiesIn(nemesis).length === 0) return [];
+  if (listFamilyNames(nemesis).length === 0) return [];
   return nemesis.split(',').flatMap((part) => {
     const { family, kind: kinds } = parseFaultName(part);
     return kinds?.split('+').map((kind) => `fault ${family}:${kind}`) ?? `fault ${family}`;
@@ -147,7 +150,7 @@ export function requiredFaults(nemesis: string | undefined): Requirement[] {
  *
  * @param lacks the abilities that the cluster has turned out to lack after its start, each with the reason
  */
-export function assertWithinReach(
+export function assertFaultsCanTakeEffect(
   requirements: readonly Requirement[],
   lacks: Cluster['lacks'],
   families: readonly FaultFamily[],
@@ -166,7 +169,7 @@ export function assertWithinReach(
 }
 
 /** Returns the requirements for a target's parts: its data invariants, and an application's operations and services. */
-export function requiredParts(
+export function listRequiredParts(
   target: Target,
   workloads: readonly Workload[],
   runtime: Runtime,
@@ -181,7 +184,7 @@ export function requiredParts(
   ];
 }
 
-export function isFault(requirement: Requirement): boolean {
+export function isFaultRequirement(requirement: Requirement): boolean {
   return requirement === ANY_FAULT || isNamedFault(requirement);
 }
 
@@ -193,17 +196,22 @@ function isNamedFault(requirement: Requirement): boolean {
 type FaultName = Pick<FaultRecord, 'family' | 'kind'> & { readonly aim?: string | undefined };
 
 /** Returns the requirement for exactly this fault, spelt as in `--nemesis`: `fault family:kind@aim`. */
-export function exactFault({ family, kind, aim }: FaultName): Requirement {
+export function exactFaultRequirement({ family, kind, aim }: FaultName): Requirement {
   return `fault ${family}:${kind}${aim === undefined ? '' : `@${aim}`}`;
 }
 
 /** Returns the requirements that this fault meets if it takes effect, from the most general to the most specific. */
 export function listRequirementsMetByFault({ family, kind, aim }: FaultName): Requirement[] {
-  return [ANY_FAULT, `fault ${family}`, exactFault({ family, kind }), exactFault({ family, kind, aim })];
+  return [
+    ANY_FAULT,
+    `fault ${family}`,
+    exactFaultRequirement({ family, kind }),
+    exactFaultRequirement({ family, kind, aim }),
+  ];
 }
 
 /** Like `listRequirementsMetByFault`, for a fault that is only planned so far. */
-export function metByPlan(plan: FaultPlan): Requirement[] {
+export function listRequirementsMetByPlan(plan: FaultPlan): Requirement[] {
   return listRequirementsMetByFault({ ...plan, aim: plannedAim(plan) });
 }
 
@@ -220,7 +228,7 @@ export function hasTestedFailover(faults: readonly FaultRecord[], nodes: readonl
 }
 
 /** Given `workload register`, returns the stricter requirement that a run of that workload also had a fault. */
-export function underFault(workload: Requirement): Requirement {
+export function underFaultRequirement(workload: Requirement): Requirement {
   return `${workload} under a confirmed fault`;
 }
 
@@ -229,11 +237,11 @@ type FaultOptions = Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | '
 /** Whether the user has asked for faults. A replay has not: its faults are given, and may all be without effect. */
 export function asksForFaults({ nemesis, intervalMs, scheduleFile }: FaultOptions): boolean {
   const hasFaultSource = intervalMs > 0 || scheduleFile !== undefined;
-  return familiesIn(nemesis).length > 0 && hasFaultSource;
+  return listFamilyNames(nemesis).length > 0 && hasFaultSource;
 }
 
 /** Returns what a single run of this plan must show. */
-export function runRequirements(plan: FaultOptions): readonly Requirement[] {
+export function listRunRequirements(plan: FaultOptions): readonly Requirement[] {
   return plan.requires ?? (asksForFaults(plan) ? [ANY_FAULT] : []);
 }
 
@@ -266,7 +274,7 @@ const DESCRIBED_MAX = 3;
  *
  * @param defaultRemedy how to test more, in the terms of the command: `raise --time-limit`
  */
-export function describeMissing(missing: readonly Missing[], defaultRemedy: string): string {
+export function describeMissing(missing: readonly MissingRequirement[], defaultRemedy: string): string {
   assert(missing.length > 0, 'something is missing');
   const [first] = missing;
   // This obstacle is a complete explanation with its own remedy.

@@ -21,8 +21,8 @@ import {
   UNCONFIRMED,
   hasTestedFailover,
   listRequirementsMetByFault,
-  metByPlan,
-  underFault,
+  listRequirementsMetByPlan,
+  underFaultRequirement,
 } from './requirements.ts';
 
 interface CheckedRun extends Pick<RunResults, 'checks' | 'claims' | 'faults'> {
@@ -49,7 +49,7 @@ export function collectRunEvidence(run: CheckedRun): Shown {
       ...faultEvidence.met,
       ...failoverEvidence.met,
       workloadRequirement,
-      ...(hadConfirmedFault ? [underFault(workloadRequirement)] : []),
+      ...(hadConfirmedFault ? [underFaultRequirement(workloadRequirement)] : []),
       ...Object.entries(outcomeCounts).flatMap(([name, { ok }]) => (ok > 0 ? `operation ${name}` : [])),
       ...checks.flatMap(({ checker, valid }) => (valid === true ? `check ${checker}` : [])),
       ...invariants.flatMap(([name, outcome]) => (outcome === true ? `invariant ${name}` : [])),
@@ -71,7 +71,7 @@ function collectFaultEvidence({ history, faults }: CheckedRun): Shown {
   const obstacles: Record<Requirement, string> = {};
   for (const { family, kind, parameters, whySkipped } of listRequestedFaults(history)) {
     if (whySkipped === undefined || typeof kind !== 'string') continue;
-    for (const requirement of metByPlan({ family, kind, parameters }))
+    for (const requirement of listRequirementsMetByPlan({ family, kind, parameters }))
       obstacles[requirement] ??= SKIPPED + whySkipped;
   }
   const met = new Set<Requirement>();

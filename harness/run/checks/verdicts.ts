@@ -29,13 +29,13 @@ import {
   type ClaimsRequest,
   NO_DATABASE,
   NONE_SUCCEEDED,
-  describeLeftOut,
+  describeLeftOutFaults,
   judgeClaims,
   lacksSuccess,
 } from './claims.ts';
 import { hasOnlyKnownFailures } from './known-failures.ts';
 import { listNotes } from './notes.ts';
-import { Checklist, describeMissing, runRequirements } from './requirements.ts';
+import { Checklist, describeMissing, listRunRequirements } from './requirements.ts';
 import { addCompleteness, collectRunEvidence } from './run-evidence.ts';
 import {
   type CheckResult,
@@ -83,7 +83,7 @@ export interface Judgement {
   /** Failures of the harness, and a violation that the final check did not confirm. */
   readonly problems: readonly Problem[];
   /** Reasons why the run does not pass although no check failed: one clause each, without a full stop. */
-  readonly doubts: readonly string[];
+  readonly unknownReasons: readonly string[];
   /** What a reader must know to trust the verdict (notes.ts). */
   readonly notes: readonly string[];
   /** How well the system has served its clients. */
@@ -138,14 +138,14 @@ export function judgeRun(evidence: Evidence): Judgement {
   const notes = [
     ...(valid === true ? (evidence.passNotes ?? []) : []),
     ...listNotes(evidence, valid),
-    ...(valid === false ? [] : describeLeftOut(evidence)),
+    ...(valid === false ? [] : describeLeftOutFaults(evidence)),
   ];
   return {
     valid,
     checks: sortForHeadline(checks, evidence),
     claims,
     problems,
-    doubts: unknownReasons,
+    unknownReasons,
     notes,
     service,
     shown,
@@ -187,7 +187,7 @@ export function buildResults(
     ...(canSimulate && { canSimulate }),
     harnessProblems: judgement.problems,
   };
-  return { ...results, summary: summarize(plan, results, judgement.doubts) };
+  return { ...results, summary: summarize(plan, results, judgement.unknownReasons) };
 }
 
 /** Turns a pass into `unknown` if acknowledged writes were not read back, because those writes may be lost. */
@@ -231,7 +231,7 @@ function sortForHeadline(checks: readonly CheckResult[], { plan, faults, stopped
 /** Says what the plan requires and the run has not shown, with the remedy. Undefined if nothing is missing. */
 function describeUnmetRequirements(plan: Evidence['plan'], runEvidence: Shown): string | undefined {
   // The checklist has no preconditions, because whether the run is complete is still being decided.
-  const { missing } = new Checklist(runRequirements(plan), []).add(runEvidence);
+  const { missing } = new Checklist(listRunRequirements(plan), []).add(runEvidence);
   if (missing.length === 0) return undefined;
   const remedy =
     plan.scheduleFile === undefined

@@ -23,7 +23,7 @@ import { CUT } from '../../history/time-up.ts';
 import { BackgroundWork } from '../application/background.ts';
 import { runAudit } from './audit/audit.ts';
 import { describeViolation } from '../checks/online-checks.ts';
-import { assertWithinReach } from '../checks/requirements.ts';
+import { assertFaultsCanTakeEffect } from '../checks/requirements.ts';
 import { CutWatch } from './cut.ts';
 import { watchRuntime } from '../cluster-health.ts';
 import { type DriveOutcome, type DriveRequest, moveToHost } from './request.ts';
@@ -49,7 +49,7 @@ export async function drive(
 async function runPhases(run: LiveRun): Promise<DriveOutcome> {
   const { signal, note, plan, nemesis, runtime } = run.request;
   const families = nemesis.map(({ family }) => family);
-  assertWithinReach(plan.requires ?? [], run.cluster.lacks, families, runtime);
+  assertFaultsCanTakeEffect(plan.requires ?? [], run.cluster.lacks, families, runtime);
   note?.({ startedMs: run.startedMs });
   const unsubscribe = stopOnOnlineViolation(run);
   const watcher = createWatcher(run);
@@ -169,13 +169,14 @@ function createWatcher(run: LiveRun): Watcher {
     return watchInvariants({
       cluster: run.cluster,
       target,
-      watched: (names) => {
+      onFirstCheck: (names) => {
         run.watchedInvariants = names;
         note?.({ watched: names });
       },
       continuesAfterViolation: plan.known !== undefined,
-      broken: (value) => run.earlyStopper.onAssertionFailed(value, run.recordMarker(ASSERTIONS, value).index),
-      mistake: abortRun,
+      onBroken: (value) =>
+        run.earlyStopper.onAssertionFailed(value, run.recordMarker(ASSERTIONS, value).index),
+      onTargetBug: abortRun,
       signal: run.stopped,
     });
   // The nodes of a Maelstrom program expose neither statuses nor data, so there is nothing to watch.

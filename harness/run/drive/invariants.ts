@@ -28,13 +28,13 @@ export interface InvariantWatchOptions {
   readonly cluster: Cluster;
   readonly target: Pick<ProgramTarget, 'name' | 'invariants'>;
   /** Called once with the names of the invariants, when the first statuses are tested. */
-  readonly watched: (names: readonly string[]) => void;
+  readonly onFirstCheck: (names: readonly string[]) => void;
   /** Whether to keep watching the other invariants after an invariant has broken. */
   readonly continuesAfterViolation?: boolean;
   /** Called for the first invariant that breaks or, with `continuesAfterViolation`, for each invariant that breaks. */
-  readonly broken: (value: Broken) => void;
+  readonly onBroken: (value: Broken) => void;
   /** Called if an invariant throws, or does not return a boolean. The watch then ends. */
-  readonly mistake: (error: UsageError) => void;
+  readonly onTargetBug: (error: UsageError) => void;
   readonly signal: AbortSignal;
 }
 
@@ -137,7 +137,7 @@ class StatusWatcher {
     if (!this.#hasSeenStatuses) {
       if (Object.keys(statuses).length === 0) return undefined;
       this.#hasSeenStatuses = true;
-      this.#options.watched(this.#names);
+      this.#options.onFirstCheck(this.#names);
     }
     for (const name of this.#names)
       if (!this.#reported.has(name) && !this.#holds(name, this.#invariants[name], statuses))
@@ -157,9 +157,9 @@ class StatusWatcher {
     } catch (error) {
       why = `it threw ${describeThrown(error, invariant)}; a node that is down has no status`;
     }
-    const { target, mistake } = this.#options;
+    const { target, onTargetBug } = this.#options;
     this.#isOver = true;
-    mistake(new UsageError(`${target.name}: invariants: "${name}": ${why}`));
+    onTargetBug(new UsageError(`${target.name}: invariants: "${name}": ${why}`));
     return true;
   }
 
@@ -167,7 +167,7 @@ class StatusWatcher {
     if (broken === undefined || this.#isOver) return;
     this.#isOver = this.#options.continuesAfterViolation !== true;
     this.#reported.add(broken.broken);
-    this.#options.broken(broken);
+    this.#options.onBroken(broken);
   }
 }
 

@@ -11,7 +11,7 @@ import type { RunFacts } from '../../store/running.ts';
 import type { Follower } from '../checks/follow.ts';
 import type { NemesisPart } from '../faults/nemesis-spec.ts';
 import type { GivenFault } from '../faults/schedule.ts';
-import { findWorkload, requireTarget } from '../target/load-target.ts';
+import { findWorkload, assertTarget } from '../target/load-target.ts';
 import type { ScheduledOperation } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
 
@@ -36,7 +36,7 @@ export interface RunObserver {
   live(read: () => LiveCounts): void;
 }
 
-export const SILENT: RunObserver = { phase: () => undefined, live: () => undefined };
+export const SILENT_OBSERVER: RunObserver = { phase: () => undefined, live: () => undefined };
 
 /** The part of a request that is known before the cluster starts. */
 export interface RunSetup extends ProgressRequest {
@@ -106,7 +106,7 @@ export function createEmptyOutcome(startedMs: number): DriveOutcome {
  * timers and with a freshly loaded copy of the target, so that no state is left from an earlier run.
  */
 export function moveToHost(request: DriveRequest, { target: copy }: Cluster): DriveRequest {
-  if (copy !== undefined) requireTarget(copy, request.plan.target);
+  if (copy !== undefined) assertTarget(copy, request.plan.target);
   const target = copy ?? request.target;
   // Progress lines need real timers, so the observer is bound to the async context outside the simulator.
   const { observer } = request;

@@ -86,7 +86,7 @@ function describeKinds({ kinds, explicit, aimed }: FaultFamily): string {
 }
 
 /** The families of which the runtime supports at least one kind and that the target allows. */
-export function ableFamilies(
+export function listUsableFamilies(
   families: readonly FaultFamily[],
   { abilities }: Pick<Runtime, 'abilities'>,
   target?: Pick<Target, 'membership' | 'system'>,
@@ -126,7 +126,7 @@ function findTargetObstacle(
 }
 
 /** Throws a UsageError that lists the alternatives if the runtime or the target does not support this kind. */
-export function requireAble(
+export function requireSupported(
   where: string,
   family: FaultFamily,
   kind: string,
@@ -141,7 +141,7 @@ export function requireAble(
   const otherKinds = supportedKinds(family, runtime.abilities).map(
     (supported) => `${family.name}:${supported}`,
   );
-  const otherFamilies = ableFamilies(families, runtime, target)
+  const otherFamilies = listUsableFamilies(families, runtime, target)
     .map(({ name }) => name)
     .filter((name) => name !== family.name);
   const alternatives = [...otherKinds, ...otherFamilies].join(', ') || 'no fault at all';
@@ -154,7 +154,7 @@ export function requireAble(
 }
 
 /** The names of the families in a `--nemesis` text, without validation: `kill:one,pause` gives `kill` and `pause`. */
-export function familiesIn(text: string): string[] {
+export function listFamilyNames(text: string): string[] {
   if (text === 'none' || text === '') return [];
   return text.split(',').map((part) => part.split(':', 1)[0] ?? '');
 }
@@ -193,7 +193,7 @@ function parsePart(partText: string, environment: FaultEnvironment): NemesisPart
   if (kindsText === undefined) {
     const kinds = supportedKinds(family, environment.runtime.abilities);
     // If no kind is supported, the family's first kind gives the error message.
-    requireAble(`--nemesis ${name}`, family, kinds.at(0) ?? Object.keys(family.kinds)[0], environment);
+    requireSupported(`--nemesis ${name}`, family, kinds.at(0) ?? Object.keys(family.kinds)[0], environment);
     const { nodes, runtime, hasLeader = true } = environment;
     // The simulator keeps even useless kinds, because dropping them would change the faults of every seed.
     if (runtime.simulates === true) return { family, kinds };
@@ -206,7 +206,7 @@ function parsePart(partText: string, environment: FaultEnvironment): NemesisPart
   const kinds = kindsText.split('+');
   for (const kind of kinds) {
     requireKind(`--nemesis ${name}:${kind}`, family, kind, environment);
-    requireAble(`--nemesis ${name}:${kind}`, family, kind, environment);
+    requireSupported(`--nemesis ${name}:${kind}`, family, kind, environment);
   }
   return { family, kinds };
 }
@@ -220,6 +220,6 @@ export function collectAbilities(parts: readonly NemesisPart[]): Set<Ability> {
 }
 
 /** The number of spare nodes that these faults need, for example to add members. */
-export function sparesWanted(parts: readonly NemesisPart[]): number {
+export function countSpareNodes(parts: readonly NemesisPart[]): number {
   return Math.max(0, ...parts.map(({ family }) => family.spares ?? 0));
 }

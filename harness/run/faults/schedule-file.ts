@@ -16,7 +16,7 @@ import { parseDuration } from '../../base/time.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
 import {
   findFamily,
-  requireAble,
+  requireSupported,
   requireKind,
   type FaultEnvironment,
   type NemesisPart,
@@ -105,7 +105,7 @@ function formatFieldPrefix(path: readonly PropertyKey[]): string {
 function validateFault(where: string, given: GivenFault, environment: ScheduleEnvironment): void {
   const family = findFamily(`${where}.family`, given.family, environment);
   requireKind(`${where}.kind`, family, formatKind(given), environment);
-  requireAble(where, family, given.kind, environment);
+  requireSupported(where, family, given.kind, environment);
   if ((given.start ?? 0) >= environment.timeLimitMs)
     throw new UsageError(
       `${where}.start: must be before the end of the test at ${environment.timeLimitMs} ms (--time-limit)`,
@@ -161,7 +161,10 @@ function describeJsonType(value: Json): string {
 }
 
 /** The families of these faults, each with the kinds that occur. */
-export function partsOf(faults: readonly GivenFault[], families: readonly FaultFamily[]): NemesisPart[] {
+export function groupByFamily(
+  faults: readonly GivenFault[],
+  families: readonly FaultFamily[],
+): NemesisPart[] {
   return families.flatMap((family) => {
     const kinds = faults.filter((given) => given.family === family.name).map(formatKind);
     return kinds.length === 0 ? [] : [{ family, kinds: [...new Set(kinds)] }];

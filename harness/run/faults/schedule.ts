@@ -79,7 +79,7 @@ export interface ScheduleRequest {
  *
  * @param generate picks the random faults; applications have their own function (stretches.ts)
  */
-export function scheduleFor(
+export function createTestSchedule(
   { plan, nemesis, faults }: ScheduleRequest,
   generate = generateSchedule,
 ): ScheduledFault[] {

@@ -15,7 +15,10 @@ import type { ScheduledFault } from '../faults/schedule.ts';
 const FAMILIES_WITH_DISTINCT_KINDS = ['hunt', 'scenario', 'membership'];
 
 /** Returns the faults of a shrunk run that are not simpler forms of any original fault, each as `family:kind`. */
-export function listAdded(shrunk: readonly ScheduledFault[], original: readonly ScheduledFault[]): string[] {
+export function listAddedFaults(
+  shrunk: readonly ScheduledFault[],
+  original: readonly ScheduledFault[],
+): string[] {
   const isOriginal = (plan: FaultPlan): boolean => original.some((fault) => isSimplerForm(plan, fault.plan));
   const added = shrunk.filter(({ plan }) => !isOriginal(plan));
   return [...new Set(added.map(({ plan }) => `${plan.family}:${plan.kind}`))];

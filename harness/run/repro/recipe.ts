@@ -7,11 +7,11 @@
  */
 import type { History } from '../../history/operation.ts';
 import type { Recipe } from '../../store/reporter.ts';
-import type { Share } from './repro.ts';
+import type { MeasuredFailureRate } from './repro.ts';
 import { type Scenario, toRealReplay } from './scenario.ts';
 
 /** A run with more operations than this is stored as a recipe. */
-export const LISTED_MAX = 1000;
+export const LISTED_OPERATIONS_MAX = 1000;
 /** The accepted chance that all repetitions of a repro pass although its bug is still there. */
 const ACCEPTED_MISS_CHANCE = 0.05;
 /** Real runs are slow, so a very rare failure gets only this many repetitions, at a higher chance of a miss. */
@@ -19,8 +19,8 @@ const REPEATS_MAX = 30;
 const MS_PER_TENTH_SECOND = 100;
 
 /** Whether the scenario lists its operations, and few enough of them for a repro. */
-export function isShortList({ operations }: Scenario): boolean {
-  return operations !== undefined && operations.length <= LISTED_MAX;
+export function hasShortOperationList({ operations }: Scenario): boolean {
+  return operations !== undefined && operations.length <= LISTED_OPERATIONS_MAX;
 }
 
 /** Returns the scenario to store as the repro of a real run: a list of its operations if they are few, or a recipe. */
@@ -28,7 +28,7 @@ export function asListOrRecipe(scenario: Scenario, history: History): Scenario {
   const replay = toRealReplay(scenario, history);
   // A scenario that came with a list, or whose steps choose the operations, has no plain generator to fall back on.
   const canBeRecipe = scenario.operations === undefined && scenario.steps === undefined;
-  return canBeRecipe && !isShortList(replay) ? scenario : replay;
+  return canBeRecipe && !hasShortOperationList(replay) ? scenario : replay;
 }
 
 /** Returns the numbers by which reports describe a recipe. Undefined if the scenario lists its operations. */
@@ -49,14 +49,17 @@ export function summarizeRecipe(scenario: Scenario): Recipe | undefined {
  * Returns how many runs it takes until the chance that all of them pass is at most `missChance`. For example, a repro
  * that failed in 3 of 10 runs needs 8 runs for a `missChance` of 0.05.
  */
-export function countRunsToFail({ times: failures, of: runs }: Share, missChance: number): number {
+export function countRunsToFail(
+  { times: failures, of: runs }: MeasuredFailureRate,
+  missChance: number,
+): number {
   // The extra half failure in one extra run keeps a few measured runs from counting as "always" or "never".
   const failureChance = (failures + 0.5) / (runs + 1);
   return Math.ceil(Math.log(missChance) / Math.log(1 - failureChance));
 }
 
 /** Returns how often a repro must pass before its bug counts as fixed. `failureRate` is undefined if not measured. */
-export function countRepeats(failureRate: Share | undefined, repeatsMin: number): number {
+export function countRepeats(failureRate: MeasuredFailureRate | undefined, repeatsMin: number): number {
   if (failureRate === undefined) return repeatsMin;
   return Math.max(repeatsMin, Math.min(REPEATS_MAX, countRunsToFail(failureRate, ACCEPTED_MISS_CHANCE)));
 }

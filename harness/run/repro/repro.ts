@@ -13,7 +13,7 @@ import { version } from '../../base/version.ts';
 import { decodeFinding, encodeRelated, type KeptFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
 import { isPath } from '../target/load-target.ts';
-import { locateReproTarget, targetFrom } from '../checkout.ts';
+import { locateReproTarget, relativeTargetPath } from '../checkout.ts';
 import { findKind } from '../kind.ts';
 import type { Target } from '../target/target.ts';
 import type { RunRepro } from '../../store/reporter.ts';
@@ -31,7 +31,7 @@ const REPLAY_COMMAND = `npx splitbrain replay ${RUN_FILES.repro}`;
 const FORMAT_VERSION = 1;
 
 /** How often a repro has failed: in `times` out of `of` runs. The field names are stored in the file. */
-export interface Share {
+export interface MeasuredFailureRate {
   readonly times: number;
   readonly of: number;
 }
@@ -44,7 +44,7 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
   /** The runtime to repeat the run on. Default: the simulator for a node program, or else the system's usual one. */
   readonly runtime?: string | undefined;
   /** How often the scenario has failed on fresh clusters of that runtime. Absent if that was not measured. */
-  readonly fails?: Share;
+  readonly fails?: MeasuredFailureRate;
   /** The event after which the failure is certain: nearly all reruns from there fail. The debugger stops at it. */
   readonly certain?: {
     readonly node: string;
@@ -72,7 +72,7 @@ export interface Repro extends Pick<RunRepro, 'shrunk'> {
 }
 
 /** A repro as a caller provides it. `prepareRepro` completes it. */
-export type KeptRepro = Omit<Repro, 'versions'>;
+export type ReproDraft = Omit<Repro, 'versions'>;
 
 /** A finding is about one request, or about a pair of requests. */
 const REQUESTS_PER_FINDING_MAX = 2;
@@ -129,23 +129,25 @@ const fileShape = z.looseObject({
 });
 
 /** Returns the `runtime` for the repro of a simulated run: undefined if the simulator is the target's default. */
-export function nameSimulator(target: Target): Repro['runtime'] {
+export function runtimeFieldForSimulation(target: Target): Repro['runtime'] {
   return findKind(target).prefersSimulator ? undefined : 'sim';
 }
 
 /** Completes a repro for a file in `directory`: adds the versions, and makes the target's path relative. */
-export function reproFor(directory: string, { scenario, ...otherFields }: KeptRepro): Repro {
+export function prepareRepro(directory: string, { scenario, ...otherFields }: ReproDraft): Repro {
   // With a path relative to the file, both the file and the target can be moved and committed with the project.
-  const target = isPath(scenario.target) ? targetFrom(directory, resolve(scenario.target)) : scenario.target;
+  const target = isPath(scenario.target)
+    ? relativeTargetPath(directory, resolve(scenario.target))
+    : scenario.target;
   const versions = { splitbrain: version(), node: process.versions.node };
   return { ...otherFields, versions, scenario: { ...scenario, target } };
 }
 
 /** Writes `repro.json` into the directory, and returns its path. A simulated repro also gets a mocha test. */
-export function writeRepro(directory: string, draft: KeptRepro): string {
+export function writeRepro(directory: string, draft: ReproDraft): string {
   const absoluteDirectory = resolve(directory);
-  const repro = reproFor(absoluteDirectory, draft);
-  writeRunFile(absoluteDirectory, RUN_FILES.repro, reproText(repro));
+  const repro = prepareRepro(absoluteDirectory, draft);
+  writeRunFile(absoluteDirectory, RUN_FILES.repro, formatRepro(repro));
   const { scenario, failure, versions, runtime } = repro;
   if (runtime === undefined || runtime === 'sim')
     writeMochaFile(absoluteDirectory, {
@@ -204,7 +206,7 @@ export function formatReplayCommand(runtime = 'sim'): string {
  *
  * @param command stored as `repeat`, to tell a person who opens the file how to run it
  */
-export function reproText(repro: Repro, command = formatReplayCommand(repro.runtime)): string {
+export function formatRepro(repro: Repro, command = formatReplayCommand(repro.runtime)): string {
   const { scenario, failure, runtime, shrunk, fails, certain, kept, versions } = repro;
   const mapFindingsByName = (pick: (finding: KeptFinding) => unknown): object | undefined =>
     repro.findings &&

@@ -9,14 +9,14 @@ import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import type { History } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
-import { targetFrom } from '../checkout.ts';
+import { relativeTargetPath } from '../checkout.ts';
 import type { RunOutline } from '../../store/load.ts';
 import type { RunRecord, RunRepro } from '../../store/reporter.ts';
 import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { familyInLabel } from '../../store/fault-record.ts';
-import { listAdded } from './added-faults.ts';
-import { type Repro, readRepro, formatReplayCommand, reproText } from './repro.ts';
+import { listAddedFaults } from './added-faults.ts';
+import { type Repro, readRepro, formatReplayCommand, formatRepro } from './repro.ts';
 import { toScenario } from './scenario.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
@@ -31,7 +31,7 @@ export function loadRunRepro(
 ): Pick<RunRecord, 'repro'> {
   const failure = findDecidingCheck(results, false);
   if (failure === undefined) return {};
-  const reproOnDisk = storedRepro(directory);
+  const reproOnDisk = readStoredRepro(directory);
   // Shrinking in the simulator may find another failure than this run's. Such a repro is ignored.
   const stored = reproOnDisk?.failure.kind === failure.kind ? reproOnDisk : undefined;
   const shortHistory = history !== undefined && history.length <= HISTORY_ENTRIES_MAX ? history : undefined;
@@ -44,8 +44,8 @@ export function loadRunRepro(
     // Without its runtime, a simulated application would be repeated on real processes.
     runtime: plan.runtime === 'sim' ? plan.runtime : undefined,
   };
-  const target = targetFrom(plan.cwd ?? process.cwd(), plan.target);
-  const text = reproText({ ...metadata, scenario: { ...scenario, target } });
+  const target = relativeTargetPath(plan.cwd ?? process.cwd(), plan.target);
+  const text = formatRepro({ ...metadata, scenario: { ...scenario, target } });
   const command = formatReplayCommand((stored ?? plan).runtime);
   const shrunk = stored && summarizeShrinking(stored, { plan, results });
   return { repro: { text, command, ...defined({ shrunk, fails: stored?.fails }) } };
@@ -70,7 +70,7 @@ function findAddedFaults({ scenario, shrunk }: Repro, original: JudgedRun): stri
   // A run may stop at its failure, before its last scheduled faults. So only the families that occurred count.
   const originalFamilies = new Set(original.results.faults.map(({ family }) => family));
   const shrunkFamilies = new Set(shrunk?.faults.map(familyInLabel));
-  const added = listAdded(
+  const added = listAddedFaults(
     scenario.faults.filter(({ plan }) => shrunkFamilies.has(plan.family)),
     toScenario(original.plan, RUN_FILES.plan).faults.filter(({ plan }) => originalFamilies.has(plan.family)),
   );
@@ -86,7 +86,7 @@ export function withRepro<Run extends RunOutline>(run: Run): Run & Pick<RunRecor
 }
 
 /** Reads the `repro.json` in a run's directory. Undefined if the file is missing or malformed. */
-export function storedRepro(directory: string): Repro | undefined {
+export function readStoredRepro(directory: string): Repro | undefined {
   const file = join(directory, RUN_FILES.repro);
   return existsSync(file) ? unlessMalformed(() => readRepro(file)) : undefined;
 }

@@ -26,7 +26,7 @@ import type { FieldShapes } from '../../store/field-shapes.ts';
 import type { RunFields, TestPlan } from '../../store/results.ts';
 import { runFieldShapes } from '../../store/shapes.ts';
 import { type ScheduledFault, groupSteps } from '../faults/schedule.ts';
-import { operationsOf, type ScheduledOperation } from '../operations.ts';
+import { listRecordedOperations, type ScheduledOperation } from '../operations.ts';
 import { untilShape } from '../faults/pace.ts';
 import { triggerShape } from '../faults/triggers.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
@@ -42,7 +42,7 @@ export interface Scenario extends RunFields {
   readonly operations?: readonly ScheduledOperation[];
   /** Whether the workload's final operations run after the faults are healed. */
   readonly final: boolean;
-  /** The time nestedPath which a healthy majority must make progress after the faults. 0 disables this check. */
+  /** The time within which a healthy majority must make progress after the faults. 0 disables this check. */
   readonly progressLimitMs: number;
 }
 
@@ -183,7 +183,7 @@ export function toRealReplay(scenario: Scenario, history: History): Scenario {
   if (scenario.steps !== undefined) return withoutFaultsAfter(Infinity, scenario, history);
   // A run that never recovered keeps its generator, because a list would end before the wait for recovery does.
   const hasNeverRecovered = waitsIn(history).some(({ value }) => value.stuck !== undefined);
-  return hasNeverRecovered ? scenario : asRecorded(scenario, history);
+  return hasNeverRecovered ? scenario : withRecordedOperations(scenario, history);
 }
 
 /**
@@ -216,7 +216,7 @@ export function withoutGenerator({ rate: _rate, habits, ...scenario }: Scenario)
 }
 
 /** Whether the scenario's operations say which node they go to. That is so if it was recorded from a run in steps. */
-export function namesNodes({ operations = [] }: Scenario): boolean {
+export function hasOperationsWithNodes({ operations = [] }: Scenario): boolean {
   return operations.some(({ node }) => node !== undefined);
 }
 
@@ -240,7 +240,7 @@ function withRecordedAudit(scenario: Scenario, history: History): Scenario {
  * Returns the scenario with the recorded operations of its run in place of the workload's generator. If waits have
  * moved the faults and the time limit, both get their actual times, so that the operations meet the same faults again.
  */
-export function asRecorded(scenario: Scenario, history: History): Scenario {
+export function withRecordedOperations(scenario: Scenario, history: History): Scenario {
   // These fields let a run wait or choose, and the recorded times replace them.
   const {
     stallMs: _stallMs,
@@ -258,7 +258,10 @@ export function asRecorded(scenario: Scenario, history: History): Scenario {
   const { endNs, hasMoved } = findEndOfWorkload(scenario, history);
   // Listed operations may end before the time limit. The final operations that follow must not join the list: shrinking
   // would move them into a fault, or ahead of the time that the system gets to settle.
-  const operations = operationsOf(history, scenario.concurrency, endNs).slice(0, scenario.operations?.length);
+  const operations = listRecordedOperations(history, scenario.concurrency, endNs).slice(
+    0,
+    scenario.operations?.length,
+  );
   if (!hasMoved) return { ...fixed, operations };
   const timeLimitMs = Math.ceil(endNs / NANOS_PER_MS);
   return { ...fixed, timeLimitMs, faults: listRecordedFaults(scenario, history, timeLimitMs), operations };

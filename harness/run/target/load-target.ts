@@ -51,7 +51,7 @@ export function followRenamedFolder(path: string): string {
  * @param reference a registered name or a path
  * @param registered the URLs of the built-in targets, by name
  */
-export function targetModuleOf(reference: string, registered: Readonly<Record<string, string>>): string {
+export function resolveTargetModule(reference: string, registered: Readonly<Record<string, string>>): string {
   const registeredUrl = Object.hasOwn(registered, reference) ? registered[reference] : undefined;
   if (registeredUrl !== undefined) return registeredUrl;
   if (!isPath(reference)) {
@@ -108,7 +108,7 @@ function passParamToPrograms(target: Target, url: string): Target {
 }
 
 /** Like `loadTarget`, but synchronous and without parameters. The module must have no top-level `await`. */
-export function loadTargetNow(url: string): Target {
+export function loadTargetSync(url: string): Target {
   let module: Readonly<Record<string, unknown>>;
   try {
     module = requireUserModule(url);
@@ -128,7 +128,7 @@ function readDefaultExport(module: Readonly<Record<string, unknown>>, url: strin
   const resemblesTarget = typeof target === 'object' && target !== null && 'name' in target;
   // Misspelt fields are reported first, because a misspelling explains why a field is missing.
   if (resemblesTarget) checkTargetFields(target as Partial<DefinedTarget>, pathOf(url));
-  requireTarget(target, url);
+  assertTarget(target, url);
   assertAllowedErrorsNameOperations(target, url);
   return target;
 }
@@ -171,7 +171,7 @@ const externalTargetShape = externalFieldsShape.refine(
 );
 
 /** Throws a UsageError that names the first wrong field, unless the value is a valid target. */
-export function requireTarget(value: unknown, url: string): asserts value is Target {
+export function assertTarget(value: unknown, url: string): asserts value is Target {
   const isExternal = (value as Partial<Target> | null | undefined)?.system !== undefined;
   const issue = (isExternal ? externalTargetShape : programTargetShape).safeParse(value).error?.issues[0];
   if (issue === undefined) return;
@@ -186,7 +186,7 @@ export function requireTarget(value: unknown, url: string): asserts value is Tar
 }
 
 /** Throws a UsageError for an external system. `feature` is the command or function that needs a node program. */
-export function requireNodeProgram(
+export function assertNodeProgram(
   target: Target | DefinedTarget,
   feature: string,
 ): asserts target is ProgramTarget {
@@ -206,7 +206,7 @@ export function requireNodeProgram(
  * Throws a UsageError if an external system's client has no function for an operation of the workload, or if the
  * variant's client has a function that would never be called. A client that is not made of named functions passes.
  */
-export function requireOperations(
+export function assertClientHasOperations(
   target: Target,
   workload: Pick<Workload, 'name' | 'operations'>,
   variant = '',
@@ -237,7 +237,7 @@ export function requireOperations(
  * Throws a UsageError if the target names a checker that never runs. A claim with such a checker would never be tested,
  * and the bug of an external system's variant with such a `caughtBy` would never be caught.
  */
-export function requireClaims(target: Target, standardCheckers: readonly Checker[]): void {
+export function assertCheckersExist(target: Target, standardCheckers: readonly Checker[]): void {
   const { workloads, checkers = [], claims } = target;
   const allCheckers = [
     ...workloads.flatMap((workload) => workload.checkers),
@@ -263,7 +263,7 @@ export function requireClaims(target: Target, standardCheckers: readonly Checker
 }
 
 /** Throws a UsageError if a claim names a fault type that is not among `families`, and so could never be tested. */
-export function requireFamilies(
+export function assertClaimedFaultsExist(
   { name, claims }: Target,
   families: readonly { readonly name: string }[],
 ): void {
@@ -282,7 +282,7 @@ export function requireFamilies(
 }
 
 /** Throws a UsageError if the target has no workloads. Only `splitbrain races` can test such a target. */
-export function requireWorkloads(target: Target): void {
+export function assertHasWorkloads(target: Target): void {
   if (target.workloads.length > 0) return;
   const flag = target.requests === undefined ? ' with --record' : '';
   const advice = target.system && hasDatabase(target.system) ? `, or run splitbrain races${flag}` : '';

@@ -6,13 +6,13 @@
 import { defined } from '../../base/json.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import type { TrialResult } from '../../explore/trial.ts';
+import type { MeasurementResult } from '../../explore/measurement.ts';
 import { recoveryMs, servedShare } from '../../history/availability.ts';
 import type { Validity } from '../../history/checker.ts';
 import type { ClaimResult } from '../../store/results.ts';
 import type { CapCell, CapClaim, CapFigures, CapRun, Kept } from '../../../reports/index.ts';
 
-export interface Trial {
+export interface MeasuredRun {
   readonly scenario: Scenario;
   readonly outcome: Outcome;
 }
@@ -23,19 +23,19 @@ const ENOUGH = 20;
 const BETWEEN_RUNS: readonly Kept[] = ['broken', 'unknown', 'kept', 'not tested', 'not claimed'];
 const BETWEEN_CLAIMS: readonly Kept[] = ['broken', 'unknown', 'not tested', 'kept', 'not claimed'];
 
-type Clients = TrialResult['clients'];
+type Clients = MeasurementResult['clients'];
 
-export function buildCell(family: string, trials: readonly Trial[]): CapCell {
-  const results = trials.map(({ outcome }) => outcome.trial);
-  const skipped = results.map((trial) => trial?.skipped);
-  const runs = trials.map(summarizeRun);
-  const failed = trials.find(({ outcome }) => outcome.valid === false)?.outcome.failure;
+export function buildCell(family: string, measurements: readonly MeasuredRun[]): CapCell {
+  const results = measurements.map(({ outcome }) => outcome.availability);
+  const skipped = results.map((result) => result?.skipped);
+  const runs = measurements.map(summarizeRun);
+  const failed = measurements.find(({ outcome }) => outcome.valid === false)?.outcome.failure;
   if (failed === undefined && skipped.every((why) => why !== undefined))
     return notApplicable(family, skipped.at(0) ?? '', runs);
-  const claims = mergeClaims(trials);
+  const claims = mergeClaims(measurements);
   const verdicts = claims.map(({ verdict }) => verdict);
   const verdict = failed === undefined ? mostSevere(BETWEEN_CLAIMS, verdicts) : 'broken';
-  const injected = results.flatMap((trial) => (trial && wasInjected(trial) ? [trial.clients] : []));
+  const injected = results.flatMap((result) => (result && wasInjected(result) ? [result.clients] : []));
   return {
     family,
     verdict,
@@ -66,19 +66,19 @@ export function judgeCells(cells: readonly Pick<CapCell, 'verdict'>[]): Validity
 }
 
 /** Whether the run's fault took effect. True for a run without a fault. */
-function wasInjected({ skipped, fault }: TrialResult): boolean {
+function wasInjected({ skipped, fault }: MeasurementResult): boolean {
   return skipped === undefined && fault?.confirmed !== false;
 }
 
-function summarizeRun({ scenario: { seed }, outcome }: Trial): CapRun {
-  const { valid, trial, failure, unknown, harnessFailed } = outcome;
-  const isJudged = trial === undefined || trial.claims.some(({ claimed }) => claimed === 'yes');
-  const why = failure?.summary ?? trial?.skipped ?? (isJudged ? unknown : undefined);
+function summarizeRun({ scenario: { seed }, outcome }: MeasuredRun): CapRun {
+  const { valid, availability, failure, unknown, harnessFailed } = outcome;
+  const isJudged = availability === undefined || availability.claims.some(({ claimed }) => claimed === 'yes');
+  const why = failure?.summary ?? availability?.skipped ?? (isJudged ? unknown : undefined);
   return {
     seed,
     valid,
-    ...(trial && wasInjected(trial) && computeFigures([trial.clients])),
-    ...defined({ fault: trial?.fault?.description, evidence: trial?.fault?.evidence, why }),
+    ...(availability && wasInjected(availability) && computeFigures([availability.clients])),
+    ...defined({ fault: availability?.fault?.description, evidence: availability?.fault?.evidence, why }),
     ...(harnessFailed && { harnessFailed }),
   };
 }
@@ -113,9 +113,9 @@ function median(times: readonly (number | null)[]): number | null {
   return sorted[Math.floor(sorted.length / 2)];
 }
 
-function mergeClaims(trials: readonly Trial[]): CapClaim[] {
-  const seen = trials.flatMap(({ outcome }) =>
-    (outcome.trial?.claims ?? []).map((claim) => ({ claim, verdict: judgeClaim(claim, outcome) })),
+function mergeClaims(measurements: readonly MeasuredRun[]): CapClaim[] {
+  const seen = measurements.flatMap(({ outcome }) =>
+    (outcome.availability?.claims ?? []).map((claim) => ({ claim, verdict: judgeClaim(claim, outcome) })),
   );
   const byName = Map.groupBy(seen, ({ claim: { property, checker } }) => `${property}\n${checker}`);
   return [...byName.values()].map((results) => {
@@ -131,15 +131,15 @@ function mergeClaims(trials: readonly Trial[]): CapClaim[] {
 
 function judgeClaim(
   { valid, claimed, untested }: ClaimResult,
-  { trial, thin, harnessFailed }: Outcome,
+  { availability, thin, harnessFailed }: Outcome,
 ): Kept {
   if (claimed === 'no') return 'not claimed';
   if (valid === false) return 'broken';
   if (harnessFailed === true) return 'unknown';
-  const tested = trial !== undefined && wasInjected(trial) && trial.succeeded >= ENOUGH;
+  const tested = availability !== undefined && wasInjected(availability) && availability.succeeded >= ENOUGH;
   // A run also counts as `thin` if the target does not make its main claims under this fault. Such a run still tests
   // the other claims, so `thin` matters only if the target makes all claims.
-  const isThin = thin === true && trial?.claims.every((claim) => claim.claimed === 'yes') === true;
+  const isThin = thin === true && availability?.claims.every((claim) => claim.claimed === 'yes') === true;
   if (!tested || untested === true || isThin) return 'not tested';
   return valid === true ? 'kept' : 'unknown';
 }

@@ -1,4 +1,4 @@
-/** Runs the trials of `splitbrain cap`, in the simulator on all cores, and makes its table. */
+/** Runs the measurements of `splitbrain cap`, in the simulator on all cores, and makes its table. */
 import { join } from 'node:path';
 import { type CapCell, type CapReport, type CapTarget, capPage } from '../../../reports/index.ts';
 import { HarnessError, messageOf } from '../../base/errors.ts';
@@ -7,9 +7,9 @@ import { fromHere } from '../../base/shell.ts';
 import { version } from '../../base/version.ts';
 import type { Evaluator, Outcome } from '../../explore/evaluate/evaluate.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
-import { evaluatorOn } from '../../explore/evaluate/real-evaluator.ts';
-import { UNMADE } from '../../explore/explore.ts';
-import { PHASES } from '../../explore/trial.ts';
+import { createStoringEvaluator } from '../../explore/evaluate/real-evaluator.ts';
+import { HARNESS_FAILURE_OUTCOME } from '../../explore/explore.ts';
+import { MEASUREMENT_PHASES } from '../../explore/measurement.ts';
 import type { CapPlan, PlannedTarget } from '../../plan/cap.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { reporters } from '../../stock/reports.ts';
@@ -18,7 +18,7 @@ import type { Watch } from '../common/cluster-steps.ts';
 import { withEvaluator } from '../common/runs.ts';
 import { type FailureContext, storeFailure } from '../failure/store.ts';
 import { summarizeFailure } from '../failure/summary.ts';
-import { buildCell, notApplicable, type Trial, judgeCells } from './cell.ts';
+import { buildCell, notApplicable, type MeasuredRun, judgeCells } from './cell.ts';
 
 type Context = PlannedTarget & Required<FailureContext> & { readonly store: string };
 
@@ -31,7 +31,7 @@ export async function measureTargets(plan: CapPlan, watch: Watch): Promise<CapRe
     if (watch.signal.aborted) break;
     const evaluator = runtime.simulates
       ? poolEvaluator(target.testbed.modules, { jobs })
-      : evaluatorOn(target.testbed, { runtime, store, reporters, ...watch });
+      : createStoringEvaluator(target.testbed, { runtime, store, reporters, ...watch });
     const position = plan.targets.length === 1 ? '' : ` (${index + 1} of ${plan.targets.length})`;
     const context = { ...target, evaluator, store, watch };
     const measured = await withEvaluator(evaluator, watch.signal, () => measureTarget(context, position));
@@ -44,7 +44,7 @@ export async function measureTargets(plan: CapPlan, watch: Watch): Promise<CapRe
     runtime: runtime.name,
     seed: seeds[0],
     runsEach: seeds.length,
-    phases: PHASES,
+    phases: MEASUREMENT_PHASES,
     operationTimeoutMs: plan.targets[0].values.operationTimeout,
     targets,
     command,
@@ -67,7 +67,7 @@ async function measureTarget(context: Context, position: string): Promise<CapTar
   const { evaluator, watch } = context;
   const { name, summary } = context.testbed.target;
   const all = context.cells.flatMap(({ scenarios }) => scenarios);
-  const done = new Map<Scenario, Trial>();
+  const done = new Map<Scenario, MeasuredRun>();
   watch.observer.watch((columns) =>
     `${name}${position}: ${done.size} of ${all.length} runs`.slice(0, columns),
   );
@@ -81,9 +81,10 @@ async function measureTarget(context: Context, position: string): Promise<CapTar
   if (watch.signal.aborted) return undefined;
   const cells: CapCell[] = [];
   for (const { family, scenarios, notApplicable: why } of context.cells) {
-    const trials = scenarios.flatMap((scenario) => done.get(scenario) ?? []);
+    const measurements = scenarios.flatMap((scenario) => done.get(scenario) ?? []);
     if (why !== undefined) cells.push(notApplicable(family, why));
-    else cells.push({ ...buildCell(family, trials), ...(await storeFirstFailure(trials, context)) });
+    else
+      cells.push({ ...buildCell(family, measurements), ...(await storeFirstFailure(measurements, context)) });
   }
   return { name, summary, workload: context.workloads[0].name, nodes: context.nodes.length, cells };
 }
@@ -91,18 +92,18 @@ async function measureTarget(context: Context, position: string): Promise<CapTar
 /** A run in which the harness fails gets no verdict, and the other runs go on. */
 async function evaluate(evaluator: Evaluator, scenario: Scenario): Promise<Outcome> {
   try {
-    return await evaluator.evaluate(scenario, { trial: true });
+    return await evaluator.evaluate(scenario, { availability: true });
   } catch (error) {
     if (!(error instanceof HarnessError)) throw error;
-    return { ...UNMADE, unknown: messageOf(error) };
+    return { ...HARNESS_FAILURE_OUTCOME, unknown: messageOf(error) };
   }
 }
 
 async function storeFirstFailure(
-  trials: readonly Trial[],
+  measurements: readonly MeasuredRun[],
   context: Context,
 ): Promise<Pick<CapCell, 'repeat'>> {
-  const failed = trials.find(({ outcome }) => outcome.valid === false);
+  const failed = measurements.find(({ outcome }) => outcome.valid === false);
   if (failed?.outcome.failure === undefined) return {};
   const { failure, directory } = failed.outcome;
   const found = { scenario: failed.scenario, failure, directory };

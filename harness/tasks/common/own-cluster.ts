@@ -10,7 +10,7 @@ import type { Cluster, ClusterPlan, Runtime } from '../../cluster/cluster.ts';
 import { MEMORY_MIB_MIN } from '../../programs/docker/settings.ts';
 import { ownMark } from '../../platform/owner.ts';
 import { messageOf, UsageError } from '../../base/errors.ts';
-import { clusterNodes, nodeNames, nodesOn } from '../../run/cluster-nodes.ts';
+import { planClusterNodes, nodeNames, listNodesOnRuntime } from '../../run/cluster-nodes.ts';
 import type { Target } from '../../run/target/target.ts';
 import { RUN_FILES, discardDisks } from '../../store/directory.ts';
 import { noteFacts } from '../../store/running.ts';
@@ -66,12 +66,12 @@ export async function withOwnCluster<T>(
   await runtime.prepare?.({ progress: say, signal });
   // Keeps `splitbrain serve` from deleting the directory.
   noteFacts(directory, { owner: ownMark() });
-  const nodes = nodesOn(runtime, rest.nodes);
+  const nodes = listNodesOnRuntime(runtime, rest.nodes);
   const spares = nodeNames(rest.spares ?? 0, nodes.length);
   const all = [...nodes, ...spares];
   const seed = randomUUID().slice(0, 8);
   const cluster = runtime.create({
-    ...clusterNodes({ ...rest, nodes, spares }, target, new Set()),
+    ...planClusterNodes({ ...rest, nodes, spares }, target, new Set()),
     ...(rest.nodeOptions && { options: rest.nodeOptions }),
     runId: `${target.name}-${seed}`,
     seed,

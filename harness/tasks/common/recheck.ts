@@ -5,7 +5,7 @@
 import { fatalStack } from '../../history/failure-name.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
-import { checkHere } from '../../run/testbed.ts';
+import { checkInThisThread } from '../../run/testbed.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { leadLines } from '../../history/checker.ts';
 import {
@@ -20,7 +20,7 @@ import { addTimeoutAdvice } from '../../history/time-up.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { withParam } from '../../base/loading/parameters.ts';
 import { locateTarget } from '../../run/checkout.ts';
-import { findWorkload, loadTarget, targetModuleOf } from '../../run/target/load-target.ts';
+import { findWorkload, loadTarget, resolveTargetModule } from '../../run/target/load-target.ts';
 import { type CheckResult, decides, formatProblem } from '../../store/results.ts';
 import { type Evidence, type Judgement, judgeRun, buildResults } from '../../run/checks/verdicts.ts';
 import { isRunning, loadRun, type LoadedRun } from '../../store/load.ts';
@@ -51,7 +51,7 @@ export async function recheck(directory: string, timeoutMs: number): Promise<Rec
     valid: judged.valid,
     checks,
     claims: judged.claims,
-    notes: [...run.notes, ...judged.problems.map(formatProblem), ...judged.doubts, ...judged.notes],
+    notes: [...run.notes, ...judged.problems.map(formatProblem), ...judged.unknownReasons, ...judged.notes],
   };
 }
 
@@ -103,7 +103,7 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
     harnessProblems: problems,
     gaps = [],
   } = run.results;
-  const targetModule = withParam(targetModuleOf(locateTarget(plan, run.directory), targets), plan.param);
+  const targetModule = withParam(resolveTargetModule(locateTarget(plan, run.directory), targets), plan.param);
   const target = await loadTarget(targetModule);
   const explained = downgradeExpectedErrors(logs, faults, problems);
   const recorded = { history, logs: explained, faults, startedMs, watched, misreports };
@@ -120,7 +120,7 @@ async function gatherEvidence(run: LoadedRun, timeoutMs: number): Promise<Eviden
           gaps: areLogsComplete(logs) ? gaps : [...gaps, 'logs'],
           timeoutMs,
         })
-      : await checkHere({ ...recorded, plan }, target, checkers, timeoutMs);
+      : await checkInThisThread({ ...recorded, plan }, target, checkers, timeoutMs);
   const placed = await addCodeLocations([...fatalChecks(run), ...found], { plan, target, targetModule });
   const checks = await addStatements(placed, run.directory, { history, startedMs });
   return { plan, target, history, logs, checks, faults, stopped, problems };

@@ -15,8 +15,8 @@ import {
   resolveRaceRuntime,
 } from '../../races/kind/plan.ts';
 import { assertKeepable, narrowToFindings, requireChanges, suggestEntry } from '../../races/kind/repro.ts';
-import { limitTime, narrowForBase, needsTurns, readFailure } from '../../races/kind/suite.ts';
-import type { KeptRepro, Repro } from '../../run/repro/repro.ts';
+import { limitTime, narrowForBase, mustRunOneAtATime, readFailure } from '../../races/kind/suite.ts';
+import type { ReproDraft, Repro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { CLIENTS_AND_NEMESIS, type Driver } from '../../run/run.ts';
 import type { Testbed } from '../../run/testbed.ts';
@@ -39,11 +39,14 @@ interface RunKind {
   confirm?(testbed: Testbed, scenario: Scenario, mayAsk?: boolean): Promise<void>;
   assertKeepable?(scenario: Scenario): void;
   /** The repro that repeats only these findings. */
-  readonly narrow?: (run: Pick<Repro, 'scenario' | 'runtime'>, findings: readonly KeptFinding[]) => KeptRepro;
+  readonly narrow?: (
+    run: Pick<Repro, 'scenario' | 'runtime'>,
+    findings: readonly KeptFinding[],
+  ) => ReproDraft;
   /** The scenario that passes only if it has tested these findings. */
   requireTested?(scenario: Scenario, findings?: readonly KeptFinding[]): Scenario;
   /** The options of the smallest entry in a suite that has runs like this repro. */
-  suggestEntry(repro: KeptRepro): Partial<SuiteTest>;
+  suggestEntry(repro: ReproDraft): Partial<SuiteTest>;
 
   /** The scenario that ends with the suite's budget. */
   limitTime?(scenario: Scenario, leftMs: number): Scenario;
@@ -75,7 +78,7 @@ const RUN_KINDS = {
     requireTested: requireChanges,
     suggestEntry,
     limitTime,
-    needsTurns,
+    needsTurns: mustRunOneAtATime,
     readFailure,
     narrowForBase,
   },

@@ -12,7 +12,7 @@ import type { SavedStatement } from '../../history/external/statement.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { FunctionOutcome, NodeId } from '../../node/program.ts';
 import { findClient } from '../../run/drive/clients.ts';
-import { findWorkload, requireNodeProgram } from '../../run/target/load-target.ts';
+import { findWorkload, assertNodeProgram } from '../../run/target/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { supervised, type Supervisor, type TurnCause } from '../../simulator/guard/supervisor.ts';
 import { EVENT, type SimJournal } from '../../simulator/world.ts';
@@ -167,7 +167,7 @@ function describeCause(cause: TurnCause): string {
 
 function traceMarks({ variant: name = '', workload }: Scenario, testbed: Testbed): Tracer {
   const { target } = testbed;
-  requireNodeProgram(target, '--debug');
+  assertNodeProgram(target, '--debug');
   const requests: Request[] = [];
   const variant = target.variants?.[name];
   const client = markRequests(findClient(target, findWorkload(target, workload), name), requests);

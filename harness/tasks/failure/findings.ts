@@ -8,13 +8,13 @@ import { basename } from 'node:path';
 import type { SearchFinding } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import { joinFindings, listTriggers } from '../../explore/findings/join.ts';
-import { calmDown, listPlannedKinds, listSuspects } from '../../explore/findings/scenarios.ts';
-import type { Witnessed } from '../../explore/findings/triage.ts';
+import { withoutAnyFault, listPlannedKinds, listSuspectedFaults } from '../../explore/findings/scenarios.ts';
+import type { TriagedFinding } from '../../explore/findings/triage.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { failureName } from '../../history/failure-name.ts';
 import { isNamed } from '../../history/findings/finding.ts';
 import { formatFailure, formatName, hasFaults } from '../../history/findings/key.ts';
-import { nameSimulator } from '../../run/repro/repro.ts';
+import { runtimeFieldForSimulation } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { createRun } from '../../run/run.ts';
 import { loadRun } from '../../store/load.ts';
@@ -43,12 +43,12 @@ export interface FindingsContext extends FailureContext {
 const STORED_MAX = { usual: 50, interrupted: 3 };
 
 export async function followUpFindings(
-  findings: readonly Witnessed[],
+  findings: readonly TriagedFinding[],
   context: FindingsContext,
 ): Promise<SearchFinding[]> {
   const { shrinking, watch, runtime } = context;
   const names = findings.flatMap(({ key, also = [] }) => [formatFailure(key), ...also]);
-  const stored = new Map<Witnessed, StoredFailure>();
+  const stored = new Map<TriagedFinding, StoredFailure>();
   for (const finding of findings) {
     if (stored.size >= STORED_MAX[watch.signal.aborted ? 'interrupted' : 'usual']) break;
     try {
@@ -57,7 +57,7 @@ export async function followUpFindings(
       watch.observer.phase(`the run of "${formatName(finding.key)}" could not be saved: ${messageOf(error)}`);
     }
   }
-  const listed: (Omit<Witnessed, 'witness'> & Pick<SearchFinding, 'example'>)[] = [];
+  const listed: (Omit<TriagedFinding, 'witness'> & Pick<SearchFinding, 'example'>)[] = [];
   let leftMs = shrinking?.allMs ?? 0;
   for (const [at, finding] of findings.entries()) {
     const { witness, ...fields } = finding;
@@ -88,14 +88,14 @@ export async function followUpFindings(
 
 /** A smallest run that fails without a fault that seemed to be needed has the last word. */
 function correctNeeds(
-  finding: Witnessed,
+  finding: TriagedFinding,
   shrunk: ShrunkFailure | undefined,
   { testbed, runtime }: FindingsContext,
-): Partial<Witnessed> {
+): Partial<TriagedFinding> {
   if (shrunk?.outcome.symptoms?.names[0] !== formatFailure(finding.key)) return {};
-  if (calmDown(shrunk.scenario) === shrunk.scenario)
+  if (withoutAnyFault(shrunk.scenario) === shrunk.scenario)
     return { needs: [], triggers: undefined, isProved: true };
-  const left = listSuspects(listPlannedKinds(shrunk.scenario), testbed.families);
+  const left = listSuspectedFaults(listPlannedKinds(shrunk.scenario), testbed.families);
   // Other runs of a finding with several triggers had other faults.
   if (listTriggers(finding).length > 1 || !hasFaults(finding.needs, left)) return {};
   const isProved = finding.isProved || (runtime.simulates === true && shrunk.isProved === true);
@@ -104,7 +104,7 @@ function correctNeeds(
 
 /** @param names the failures of all findings, which a smaller run may show as well */
 async function storeFinding(
-  finding: Witnessed,
+  finding: TriagedFinding,
   names: readonly string[],
   context: FindingsContext,
 ): Promise<StoredFailure> {
@@ -125,12 +125,16 @@ async function storeFinding(
   const own = stored.record && findDecidingCheck(stored.record.results, false);
   if (decides || own === undefined) return stored;
   if (real === undefined)
-    keepRepro(stored.directory, { scenario, failure: own, runtime: nameSimulator(testbed.target) });
+    keepRepro(stored.directory, {
+      scenario,
+      failure: own,
+      runtime: runtimeFieldForSimulation(testbed.target),
+    });
   return { ...stored, failure: own };
 }
 
 /** The scenario in which these failures are known, except the one that is to decide. */
-function setAside(scenario: Scenario, others: readonly string[], finding: Witnessed): Scenario {
+function setAside(scenario: Scenario, others: readonly string[], finding: TriagedFinding): Scenario {
   const known = [...new Set([...(scenario.known ?? []), ...others])].filter((one) => !isNamed(finding, one));
   // The rest of a run would only cost time. Other failures get their names when the run is over.
   const stops = finding.key.check === INVARIANTS && scenario.keepsGoing === true;

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
-import { abortOnClock, createPatientClock, readRealTime } from '../../explore/shrink/clock.ts';
+import { abortOnClock, createLoadAdjustedClock, readRealTime } from '../../explore/shrink/clock.ts';
 import { CHECK_LIMIT_MS, checkRun, downgradeExpectedErrors } from '../../run/checks/check-run.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
@@ -113,7 +113,7 @@ async function shrinkInTime(
   // Most runs pass, and need not load the shrinkers.
   const { shrinkFailure } = await import('./shrink.ts');
   const runDirectory = stored.record && stored.directory;
-  const now = isPatient === true ? createPatientClock(context.evaluator) : readRealTime;
+  const now = isPatient === true ? createLoadAdjustedClock(context.evaluator) : readRealTime;
   const limit = limitMs === undefined ? undefined : abortOnClock(limitMs, now);
   limit?.addEventListener('abort', () => void context.evaluator?.close());
   const signal = limit ? AbortSignal.any([watch.signal, limit]) : watch.signal;

@@ -3,12 +3,12 @@ import { defined } from '../../base/json.ts';
 import { formatCount, plural, printable, printableLines } from '../../base/words.ts';
 import { describeActualFaults, describeScenario } from '../../explore/describe.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
-import type { ShrinkProgress } from '../../explore/shrink/search.ts';
+import type { ShrinkProgress } from '../../explore/shrink/session.ts';
 import { countPerformed } from '../../explore/shrink/size.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
-import type { KeptRepro } from '../../run/repro/repro.ts';
+import type { ReproDraft } from '../../run/repro/repro.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import { describeNeeds } from '../../../reports/cause.ts';
@@ -90,7 +90,7 @@ export function formatShrunk(shrunk: Diagnosed, details: ShrinkDetails): string 
 }
 
 /** What `keep` says of a regression that is large, or that may become smaller. `path` names its run. */
-export function formatKeptSize({ scenario, shrunk, runtime }: KeptRepro, path: string): string[] {
+export function formatKeptSize({ scenario, shrunk, runtime }: ReproDraft, path: string): string[] {
   if (!findRunTraits(scenario).hasClients) return [];
   const operations = shrunk?.operations ?? scenario.operations?.length ?? Infinity;
   const faults = (shrunk ?? scenario).faults.length;

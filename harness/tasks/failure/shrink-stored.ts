@@ -10,9 +10,9 @@ import {
   assertRuntimeSupports,
   defaultReplayRuntime,
 } from '../../explore/replay.ts';
-import { createPatientClock } from '../../explore/shrink/clock.ts';
+import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
 import { countPerformed } from '../../explore/shrink/size.ts';
-import { slowDown } from '../../explore/slow-down.ts';
+import { slowDownForRealNodes } from '../../explore/slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
@@ -104,16 +104,16 @@ function trySimulator(
     }
     // A run that `test` has shrunk a little goes on from there.
     const begun = path !== file && repro?.shrunk && { ...repro.scenario, target: scenario.target };
-    const leads =
+    const guesses =
       begun && symptoms
         ? { scenarios: [begun], symptoms, performed: countPerformed({ scenario, outcome }) }
         : undefined;
     const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.simulated);
-    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, leads, runDirectory };
+    const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs, guesses, runDirectory };
     const found = { ...(path === file ? repro : await loadRepeatedRun(stored, outcome)), scenario, failure };
     const byDefault = options.budget === undefined && {
       isThorough: true,
-      now: createPatientClock(evaluator),
+      now: createLoadAdjustedClock(evaluator),
     };
     return shrinkFailure(found, { ...context, ...byDefault });
   });
@@ -140,7 +140,7 @@ async function tryClusters(
   const given = record
     ? { scenario: { ...toScenario(record.plan, stored.file), target: scenario.target } }
     : repro;
-  const slowed = defined({ scenario: slowDown(stored, runtime) });
+  const slowed = defined({ scenario: slowDownForRealNodes(stored, runtime) });
   const found = { scenario, ...given, ...slowed, failure, directory: path, record };
   const budgetMs = duration('--budget', options.budget ?? SHRINK_BUDGET.real);
   try {

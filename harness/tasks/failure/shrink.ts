@@ -8,21 +8,21 @@ import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/di
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
 import type { StoredRun } from '../../explore/replay.ts';
-import { pickTimedProblem } from '../../explore/shrink/excerpt.ts';
-import { listLeads } from '../../explore/shrink/leads.ts';
+import { pickTimedProblem } from '../../explore/shrink/clues.ts';
+import { listGuesses } from '../../explore/shrink/guesses.ts';
 import { shrinkReal } from '../../explore/shrink/real.ts';
-import { failsAlike, type ShrinkProgress } from '../../explore/shrink/search.ts';
-import { reproOf } from '../../explore/shrink/shrink.ts';
-import type { Processes } from '../../explore/shrink/simplify/pass.ts';
+import { failsAlike, type ShrinkProgress } from '../../explore/shrink/session.ts';
+import { buildShrunkRepro } from '../../explore/shrink/shrink.ts';
+import type { ProcessSupport } from '../../explore/shrink/simplify/pass.ts';
 import type { Performed } from '../../explore/shrink/size.ts';
-import { Tries, tryOf } from '../../explore/shrink/tries.ts';
+import { ClusterTrier, readTry } from '../../explore/shrink/tries.ts';
 import { isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { readAccesses } from '../../run/checks/evidence/statements.ts';
 import { findKind } from '../../run/kind.ts';
-import { listAdded } from '../../run/repro/added-faults.ts';
+import { listAddedFaults } from '../../run/repro/added-faults.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
-import { type KeptRepro, type Repro, nameSimulator } from '../../run/repro/repro.ts';
+import { type ReproDraft, type Repro, runtimeFieldForSimulation } from '../../run/repro/repro.ts';
 import { withoutFaultsAfter } from '../../run/repro/scenario.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import { resolveRuntime } from '../../stock/registry.ts';
@@ -38,7 +38,7 @@ import type { FailureContext, FoundFailure } from './store.ts';
 const RERUNS_MIN = 5;
 
 interface ShrinkContext
-  extends FailureContext, Pick<DiagnoseOptions, 'budgetMs' | 'now' | 'leads' | 'isThorough'> {
+  extends FailureContext, Pick<DiagnoseOptions, 'budgetMs' | 'now' | 'guesses' | 'isThorough'> {
   /** The directory of the run whose reports will show the result. The shrunk run is stored in it. */
   readonly runDirectory?: string | undefined;
 }
@@ -48,7 +48,7 @@ type Shrinking = ShrinkContext & {
 };
 
 export interface ShrunkFailure extends Diagnosed {
-  readonly repro: KeptRepro;
+  readonly repro: ReproDraft;
   readonly tookMs: number;
   readonly recipe?: Recipe;
 }
@@ -82,18 +82,20 @@ export async function shrinkFailure(found: FoundFailure, context: ShrinkContext)
   const unchanged = isWhole ? shrunk.unchanged : undefined;
   const earlier = found.shrunk?.added ?? [];
   const own = found.scenario.faults.filter(({ plan }) => !earlier.includes(`${plan.family}:${plan.kind}`));
-  const names = listAdded(shrunk.scenario.faults, own);
+  const names = listAddedFaults(shrunk.scenario.faults, own);
   const added = names.length === 0 ? undefined : names;
   const diagnosis = shrunk.diagnosis && { ...shrunk.diagnosis, ...defined({ added }) };
   const repro = {
-    ...reproOf(shrunk, found.failure, defined({ recipe, unchanged, added })),
+    ...buildShrunkRepro(shrunk, found.failure, defined({ recipe, unchanged, added })),
     ...locateCertainEvent(shrunk),
-    runtime: runtime ?? nameSimulator(context.testbed.target),
+    runtime: runtime ?? runtimeFieldForSimulation(context.testbed.target),
   };
   return { ...shrunk, ...defined({ recipe, diagnosis }), repro, tookMs: performance.now() - begun };
 }
 
-/** The record of a simulated run whose repetition has failed in the same words. It has the statements for the leads. */
+/**
+ * The record of a simulated run whose repetition has failed in the same words. It has the statements for the guesses.
+ */
 export async function loadRepeatedRun(
   { path, runtime, results, failure }: StoredRun,
   repeated: Outcome,
@@ -117,8 +119,8 @@ function locateCertainEvent({ diagnosis }: Diagnosed): Pick<Repro, 'certain'> {
 
 async function shrinkSimulated(found: FoundFailure, shrinking: Shrinking): Promise<Diagnosed> {
   assert.ok(shrinking.evaluator, 'a simulated failure needs an evaluator');
-  const { leads, processes } = await prepareShrinking(found, shrinking.testbed);
-  const options = { ...shrinking, leads: shrinking.leads ?? leads, processes };
+  const { guesses, processes } = await prepareShrinking(found, shrinking.testbed);
+  const options = { ...shrinking, guesses: shrinking.guesses ?? guesses, processes };
   const shrunk = await diagnose(found.scenario, found.failure, shrinking.evaluator, options);
   if (shrinking.runDirectory !== undefined && shrunk.diagnosis !== undefined)
     await storeSimulatedShrunkRun(shrinking.runDirectory, shrunk, shrinking.testbed).catch(
@@ -138,25 +140,25 @@ function noteUnstored({ watch }: Pick<Shrinking, 'watch'>): (error: unknown) => 
 export async function prepareShrinking(
   found: FoundFailure,
   testbed: Testbed,
-): Promise<Pick<DiagnoseOptions, 'leads' | 'processes'>> {
-  return { leads: await findLeads(found, testbed), processes: await findProcesses(found, testbed) };
+): Promise<Pick<DiagnoseOptions, 'guesses' | 'processes'>> {
+  return { guesses: await findGuesses(found, testbed), processes: await findProcesses(found, testbed) };
 }
 
 /** Undefined if the target cannot run as processes. */
 async function findProcesses(
   { scenario: { variant } }: FoundFailure,
   { target, modules, families }: Testbed,
-): Promise<Processes | undefined> {
+): Promise<ProcessSupport | undefined> {
   const wanted = { runtime: 'process', variant };
   const runtime = await resolveRuntime(target, modules.targetModule, wanted).catch(ignoreErrors(UsageError));
   return runtime && { families, abilities: runtime.abilities };
 }
 
 /** Small scenarios that the checker's evidence suggests. */
-async function findLeads(
+async function findGuesses(
   { directory, record, scenario, failure }: FoundFailure,
   testbed: Testbed,
-): Promise<DiagnoseOptions['leads']> {
+): Promise<DiagnoseOptions['guesses']> {
   if (directory === undefined || record === undefined || isFatal(failure.kind)) return undefined;
   const { results, plan } = record;
   const { problems = [] } = results.checks.find(({ checker }) => checker === failure.kind) ?? {};
@@ -166,7 +168,7 @@ async function findLeads(
   const accesses = await readAccesses(directory, record);
   const run = { scenario, history: record.history, checker: failure.kind, problem, accesses };
   const runtime = await findSimRuntime(testbed, scenario.variant);
-  const scenarios = listLeads(run, findKind(testbed.target, runtime).name, runtime);
+  const scenarios = listGuesses(run, findKind(testbed.target, runtime).name, runtime);
   return { scenarios, symptoms, performed: countRecorded(record) };
 }
 
@@ -181,11 +183,11 @@ async function shrinkOnClusters(
   const deadline = performance.now() + budgetMs;
   const reruns = countRepeats(fails, RERUNS_MIN);
   const { name } = findKind(testbed.target, runtime);
-  const tries = new Tries(testbed, runtime, signal);
+  const tries = new ClusterTrier(testbed, runtime, signal);
   try {
     const isStored = directory !== undefined && record?.plan.runtime === runtime.name;
     let first = isStored
-      ? await tryOf(given, { directory, record }, name, runtime)
+      ? await readTry(given, { directory, record }, name, runtime)
       : await tries.attempt(given, true);
     const misses: Outcome[] = [];
     while (!failsAlike(first.outcome, { failure })) {
@@ -197,8 +199,8 @@ async function shrinkOnClusters(
     const ran = isStored && misses.length === 0 ? withoutFaultsAfter(Infinity, given, record.history) : given;
     const options = { budgetMs: deadline - performance.now(), signal, progress };
     const shrunk = await shrinkReal({ ...first, scenario: ran }, tries, options);
-    if (shrunk.trouble !== undefined)
-      observer.phase(`stopping, because the harness keeps failing: ${shrunk.trouble}`);
+    if (shrunk.harnessFailure !== undefined)
+      observer.phase(`stopping, because the harness keeps failing: ${shrunk.harnessFailure}`);
     if (runDirectory === undefined || shrunk.unchanged) return shrunk;
     const diagnosis = await storeRealShrunkRun(runDirectory, shrunk, tries).catch(noteUnstored({ watch }));
     return { ...shrunk, ...defined({ diagnosis }) };

@@ -10,7 +10,7 @@ import { type WriteRunOptions, type WrittenRun, writeRun } from '../../run/write
 import { findKind } from '../../run/kind.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { asListOrRecipe } from '../../run/repro/recipe.ts';
-import { type KeptRepro, type Repro, nameSimulator, writeRepro } from '../../run/repro/repro.ts';
+import { type ReproDraft, type Repro, runtimeFieldForSimulation, writeRepro } from '../../run/repro/repro.ts';
 import { loadRunRepro } from '../../run/repro/run-repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { UnfinishedRun, createRun } from '../../run/run.ts';
@@ -71,7 +71,7 @@ export async function storeFailure(
   const killsProcess = isFatal(failure.kind);
   const wasChecked = !killsProcess && findKind(context.testbed.target).isCostly === true;
   const written = await storeSimulated(scenario, { ...destination, wasChecked }, context, killsProcess);
-  const runtime = nameSimulator(context.testbed.target);
+  const runtime = runtimeFieldForSimulation(context.testbed.target);
   const file = keepRepro(written.directory, { scenario, failure, runtime });
   return { scenario, failure, ...written, file, isRerun: true };
 }
@@ -116,7 +116,7 @@ function delayAbort(signal: AbortSignal): AbortSignal {
 }
 
 /** Writes `repro.json`, and returns the path to replay: the run's directory if the file does not fit on the disk. */
-export function keepRepro(directory: string, repro: KeptRepro): string {
+export function keepRepro(directory: string, repro: ReproDraft): string {
   try {
     return writeRepro(directory, repro);
   } catch (error) {

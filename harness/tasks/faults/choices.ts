@@ -3,8 +3,8 @@ import type { Runtime } from '../../cluster/cluster.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { UsageError } from '../../base/errors.ts';
 import { withParam } from '../../base/loading/parameters.ts';
-import { loadTarget, targetModuleOf } from '../../run/target/load-target.ts';
-import { ableFamilies } from '../../run/faults/nemesis-spec.ts';
+import { loadTarget, resolveTargetModule } from '../../run/target/load-target.ts';
+import { listUsableFamilies } from '../../run/faults/nemesis-spec.ts';
 import * as registry from '../../stock/registry.ts';
 
 interface Choices {
@@ -19,7 +19,7 @@ export async function findChoices(reference: string | undefined, param?: string)
   if (reference === undefined && param !== undefined)
     throw new UsageError('--param: name the target that has the parameter');
   if (reference === undefined) return registry;
-  const module = withParam(targetModuleOf(reference, registry.targets), param);
+  const module = withParam(resolveTargetModule(reference, registry.targets), param);
   const target = await loadTarget(module);
   const runtimes: Runtime[] = [];
   const obstacles: string[] = [];
@@ -35,6 +35,6 @@ export async function findChoices(reference: string | undefined, param?: string)
     }
   }
   if (runtimes.length === 0) throw new UsageError(obstacles.join('\n'));
-  const able = runtimes.flatMap((runtime) => ableFamilies(registry.faults, runtime, target));
+  const able = runtimes.flatMap((runtime) => listUsableFamilies(registry.faults, runtime, target));
   return { faults: registry.faults.filter((family) => able.includes(family)), runtimes, obstacles };
 }

@@ -4,7 +4,7 @@
  */
 import { plural, printable } from '../../base/words.ts';
 import type { Failure } from '../../explore/evaluate/evaluate.ts';
-import type { Comparison, StoredRun } from '../../explore/replay.ts';
+import type { HistoryComparison, StoredRun } from '../../explore/replay.ts';
 import type { Validity } from '../../history/checker.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
 import { equal, type Json } from '../../base/json.ts';
@@ -20,7 +20,7 @@ export interface Repeated {
 
 /** Tells whether the history equals the recorded one, or where they first differ and why that may be. */
 export function formatComparison(
-  comparison: Comparison,
+  comparison: HistoryComparison,
   { versions, complete }: Pick<StoredRun, 'versions' | 'complete'>,
 ): string[] {
   if (comparison.same) {
@@ -41,7 +41,7 @@ export function formatComparison(
 }
 
 /** Tells whether the run under a debugger was the same as the one without, and came to its stop. */
-export function formatDebugged(comparison: Comparison, isReached: boolean): string[] {
+export function formatDebugged(comparison: HistoryComparison, isReached: boolean): string[] {
   const missed = isReached ? [] : ['The run did not stop at the chosen point.'];
   if (comparison.same)
     return [

@@ -5,15 +5,15 @@
 import { HarnessError } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { CHECK_MS } from '../../explore/evaluate/evaluate.ts';
-import { recordedOf } from '../../explore/evaluate/recorded.ts';
+import { CHECKER_LIMIT_MS } from '../../explore/evaluate/evaluate.ts';
+import { withListedOperations } from '../../explore/evaluate/recorded.ts';
 import { type Diagnosis, type RunResults, findDecidingCheck } from '../../store/results.ts';
 import { judge, simulate } from '../../explore/evaluate/simulate.ts';
 import type { WrittenRun } from '../../run/write-run.ts';
 import { findKind } from '../../run/kind.ts';
-import { namesNodes } from '../../run/repro/scenario.ts';
+import { hasOperationsWithNodes } from '../../run/repro/scenario.ts';
 import {
-  type Comparison,
+  type HistoryComparison,
   type StoredRun,
   compareHistories,
   defaultReplayRuntime,
@@ -45,7 +45,7 @@ interface Judged extends RealRun {
 interface SimulatedReplay extends WrittenRun {
   readonly runs: readonly Judged[];
   /** Both are undefined after an interruption, because half a run cannot be compared. */
-  readonly comparison: Comparison | undefined;
+  readonly comparison: HistoryComparison | undefined;
   readonly repeated: Repeated | undefined;
 }
 
@@ -88,7 +88,7 @@ async function repeatInMemory(
   while (runs.length < times) {
     const run = await simulate(stored.scenario, testbed, { signal });
     if (signal.aborted) break;
-    runs.push(summarize(await judge(run, testbed, CHECK_MS), stored));
+    runs.push(summarize(await judge(run, testbed, CHECKER_LIMIT_MS), stored));
     same &&= compareHistories({ history, complete: true }, run.history).same;
   }
   return { runs: runs.length, failed: runs.filter(({ valid }) => valid === false).length, same };
@@ -106,10 +106,10 @@ export async function replayOnClusters(
   const isRecipe = !findKind(testbed.target).prefersSimulator || (stored.runtime ?? 'sim') !== 'sim';
   if (scenario.operations === undefined && !isRecipe) {
     observer.phase('simulating the run once to determine each operation and its time', 'routine');
-    scenario = recordedOf(await simulate(scenario, testbed, { signal }));
+    scenario = withListedOperations(await simulate(scenario, testbed, { signal }));
   }
   // Shrinking may have listed the final reads at simulated times, at which a real node has not restarted yet.
-  if (namesNodes(scenario)) scenario = { ...scenario, final: true };
+  if (hasOperationsWithNodes(scenario)) scenario = { ...scenario, final: true };
   const command = `npx splitbrain replay ${quoted(fromHere(path))} --runtime ${runtime.name} --runs ${times}`;
   const runs: (Judged & { readonly directory: string })[] = [];
   let error: HarnessError | undefined;

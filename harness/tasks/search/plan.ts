@@ -2,9 +2,9 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
-import { type ScannedProgram, requiredOf, scanTarget } from '../../explore/coverage/program.ts';
+import { type ScannedProgram, listRequiredAssertions, scanTarget } from '../../explore/coverage/program.ts';
 import { dropUnplannedAttack } from '../../explore/strategies/attacks.ts';
-import { keepGoing, withKnown } from '../../explore/findings/scenarios.ts';
+import { withKeepGoing, withKnownFailures } from '../../explore/findings/scenarios.ts';
 import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';
 import { type PlannedSearch, planSearch } from '../../plan/search.ts';
@@ -68,7 +68,7 @@ export async function prepareExploration(
   if (isReal) refuseSimulatorFlags(subject, flags);
   const shard = parseShard(flags.shard);
   const search = goPastFailures(planSearch(subject, flags), flags);
-  const seeds = parseSeeds(flags.seeds, search.strategy.turns);
+  const seeds = parseSeeds(flags.seeds, search.strategy.cycleLength);
   const { first: firstSeed, count: runs } = splitSeeds(seeds, shard);
   const drawRun = (run: number): Scenario => search.strategy.draw(String(seeds.first + run));
   const budgetMs = duration('--budget', flags.budget ?? (isReal ? REAL_SEARCH.budget : BUDGET));
@@ -76,7 +76,11 @@ export async function prepareExploration(
   prepareOutDirectory(flags.out);
   return {
     ...search,
-    requirements: dropUnplannedAttack(search.requirements, drawRun, seeds.count ?? search.strategy.turns),
+    requirements: dropUnplannedAttack(
+      search.requirements,
+      drawRun,
+      seeds.count ?? search.strategy.cycleLength,
+    ),
     flags,
     shard,
     firstSeed,
@@ -111,8 +115,8 @@ function goPastFailures(search: PlannedSearch, flags: ExploreOptions): PlannedSe
     ...search,
     createScenario(seed) {
       const drawn = { ...search.createScenario(seed), ...(isWhole && { failFast: false }) };
-      const scenario = search.kind.search?.keepsGoing === true ? keepGoing(drawn) : drawn;
-      return knownFailure === undefined ? scenario : withKnown(scenario, knownFailure);
+      const scenario = search.kind.search?.keepsGoing === true ? withKeepGoing(drawn) : drawn;
+      return knownFailure === undefined ? scenario : withKnownFailures(scenario, knownFailure);
     },
     command: (more) => search.command({ knownFailure, ...more }),
   };
@@ -135,7 +139,8 @@ async function planCoverage(
 ): Promise<Pick<PreparedExploration, 'required' | 'coverage'>> {
   if (coverage === undefined && requireSometimes === undefined) return {};
   const program = await scanTarget(testbed, variant, coverage !== undefined);
-  const required = requireSometimes === undefined ? {} : { required: requiredOf(program, requireSometimes) };
+  const required =
+    requireSometimes === undefined ? {} : { required: listRequiredAssertions(program, requireSometimes) };
   if (coverage === undefined) return required;
   const file = coverage === true ? join(out, LCOV) : coverage;
   prepareLcovFile(file);

@@ -10,13 +10,13 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import { ClusterReuse } from '../../explore/evaluate/cluster-reuse.ts';
 import { type Evaluator, type Outcome, markKnown } from '../../explore/evaluate/evaluate.ts';
-import { outcomeOfRun } from '../../explore/evaluate/real-evaluator.ts';
-import { isEvidence } from '../../explore/pairs.ts';
+import { summarizeRecord } from '../../explore/evaluate/real-evaluator.ts';
+import { countsAsPassed } from '../../explore/pairs.ts';
 import { RealBudget } from '../../explore/strategies/real-budget.ts';
 import { listParts } from '../../explore/strategies/strategy.ts';
 import { waitsIn } from '../../history/recovery.ts';
 import { explainLeftOut } from '../../plan/search.ts';
-import type { Missing } from '../../run/checks/requirements.ts';
+import type { MissingRequirement } from '../../run/checks/requirements.ts';
 import { abortAfter } from '../../run/drive/cut.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { CLIENTS_AND_NEMESIS, type Driver, createRun } from '../../run/run.ts';
@@ -57,10 +57,10 @@ export class RealRuns implements Evaluator {
     const { directory, record } = await this.#clusters.run(scenario, (runtime) =>
       this.#store(scenario, runtime),
     );
-    this.budget?.noteClosing(measureClosingMs(record));
-    const outcome = markKnown(outcomeOfRun(record), scenario.known);
+    this.budget?.recordClosingTime(measureClosingMs(record));
+    const outcome = markKnown(summarizeRecord(record), scenario.known);
     if (outcome.valid !== false) signal.throwIfAborted();
-    if (isEvidence(outcome)) for (const family of outcome.confirmed ?? []) this.#confirmed.add(family);
+    if (countsAsPassed(outcome)) for (const family of outcome.confirmed ?? []) this.#confirmed.add(family);
     observer.phase(`${outcome.isKnown ? 'KNOWN' : verdictWords(outcome.valid).word} ${fromHere(directory)}`);
     return outcome;
   }
@@ -106,7 +106,7 @@ export class RealRuns implements Evaluator {
 
   /** See `ClusterReuse.doubt`. */
   get doubt(): string | undefined {
-    return this.#clusters.doubt;
+    return this.#clusters.unknownReason;
   }
 
   get reach(): Omit<NonNullable<ExplorationReport['real']>, 'missing'> {
@@ -129,7 +129,7 @@ function measureClosingMs({ history, results: { startedMs, faults } }: WrittenRu
 }
 
 /** `real.missing` of the JSON report. Programs read it, so its words and their order do not change. */
-export function listMissing(missing: readonly Missing[]): string[] {
+export function listMissing(missing: readonly MissingRequirement[]): string[] {
   const names = (prefix: string): string[] =>
     missing.flatMap(({ requirement }) =>
       requirement.startsWith(prefix) ? requirement.slice(prefix.length) : [],

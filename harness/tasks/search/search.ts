@@ -3,17 +3,17 @@ import { type ExplorationReport, explorationLine } from '../../../reports/index.
 import { messageOf } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { printable } from '../../base/words.ts';
-import { writtenAssertions } from '../../explore/coverage/program.ts';
-import { Tally, unmet } from '../../explore/coverage/tally.ts';
+import { listSourceAssertions } from '../../explore/coverage/program.ts';
+import { CoverageTally, listUnmetAssertions } from '../../explore/coverage/tally.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { type Exploration, type ExploreRequest, Explorer } from '../../explore/explore.ts';
 import { Triage } from '../../explore/findings/triage.ts';
-import { Pairs } from '../../explore/pairs.ts';
-import { areEnoughJudged } from '../../explore/unjudged.ts';
+import { PairTally } from '../../explore/pairs.ts';
+import { hasEnoughVerdicts } from '../../explore/unknown-runs.ts';
 import type { Validity } from '../../history/checker.ts';
 import { awaitedChecker, explainLeftOut, listLeftOut } from '../../plan/search.ts';
 import { NoteTally } from '../../run/checks/notes.ts';
-import { Checklist, assertWithinReach, describeMissing } from '../../run/checks/requirements.ts';
+import { Checklist, assertFaultsCanTakeEffect, describeMissing } from '../../run/checks/requirements.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { writeCoverage } from '../common/coverage-files.ts';
 import { withEvaluator } from '../common/runs.ts';
@@ -42,7 +42,7 @@ export function runSearch(prepared: PreparedExploration, watch: Watch): Promise<
 /** A failure outranks everything. */
 export function judgeSearch({ found, runs, unjudged, interrupted }: Exploration): Validity {
   if (found.length > 0) return false;
-  return areEnoughJudged(runs, unjudged) && !interrupted ? true : 'unknown';
+  return hasEnoughVerdicts(runs, unjudged) && !interrupted ? true : 'unknown';
 }
 
 /** Whether the harness itself failed in most runs. */
@@ -53,17 +53,17 @@ export function didHarnessFail({ runs, unjudged, interrupted }: Exploration): bo
 async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   const { flags, testbed, coverage, required = [], shard, realRuns } = context;
   // The program is read while the search runs.
-  const written = coverage?.program.assertions ?? writtenAssertions(testbed.target, flags.variant);
+  const written = coverage?.program.assertions ?? listSourceAssertions(testbed.target, flags.variant);
   const journal = flags.shard === undefined ? undefined : openSearchJournal(context, await written);
-  const tally = new Tally();
-  const pairs = new Pairs(context.space, context.strategy);
+  const tally = new CoverageTally();
+  const pairs = new PairTally(context.space, context.strategy);
   const checklist = new Checklist(context.requirements);
   const notes = new NoteTally();
   const triage = flags.keepGoing === true ? createTriage(context) : undefined;
   const exploration = await search(context, triage, (scenario, outcome, ms) => {
     if (outcome.failure === undefined)
-      assertWithinReach(context.requirements, outcome.lacks, testbed.families, context.runtime);
-    tally.see(outcome);
+      assertFaultsCanTakeEffect(context.requirements, outcome.lacks, testbed.families, context.runtime);
+    tally.add(outcome);
     pairs.add(scenario.workload, outcome);
     checklist.add(outcome.shown, scenario.seed);
     notes.add(outcome.notes);
@@ -72,10 +72,10 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
   // A kept cluster would take CPU time and fixed ports from shrinking.
   await realRuns?.close();
   const allNotes = [...notes.notes, ...(realRuns?.notes ?? [])];
-  const assertions = tally.assertions(await written, required);
+  const assertions = tally.countAssertions(await written, required);
   // Shards meet the requirements together, so `merge` checks them.
   const missing = shard.count === 1 && exploration.found.length === 0 ? checklist.missing : [];
-  const neverTrue = shard.count === 1 ? unmet(assertions, required) : [];
+  const neverTrue = shard.count === 1 ? listUnmetAssertions(assertions, required) : [];
   const verdict = judgeSearch(exploration);
   const doubt = realRuns?.doubt;
   const lacksEvidence = neverTrue.length > 0 || missing.length > 0 || doubt !== undefined;
@@ -94,7 +94,7 @@ async function searchAndJudge(context: SearchContext): Promise<SearchResult> {
     ...(allNotes.length > 0 && { notes: allNotes }),
     assertions,
     ...(neverTrue.length > 0 && { unmet: neverTrue }),
-    ...(coverage && { coverage: writeCoverage(tally.coverage(coverage.program.files), coverage.file) }),
+    ...(coverage && { coverage: writeCoverage(tally.countCoverage(coverage.program.files), coverage.file) }),
     ...(await followUpSearch(exploration, triage, context)),
     ...(await storeUnknownRun(exploration, context)),
   };
@@ -124,7 +124,7 @@ async function search(
   const { observer, signal } = context.watch;
   const steers = triage !== undefined && context.strategy.needsWholeRuns !== true;
   const explorer = new Explorer({
-    draw: steers ? (seed) => triage.steer(createScenario(seed)) : createScenario,
+    draw: steers ? (seed) => triage.avoidKnownTriggers(createScenario(seed)) : createScenario,
     triage,
     evaluator,
     firstSeed,

@@ -15,7 +15,7 @@ import { fatalName } from '../../history/failure-name.ts';
 import { type Finding, isKnownFailure, isSameFinding } from '../../history/findings/finding.ts';
 import { parseName } from '../../history/findings/key.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
-import { readRepro, reproFor, reproText } from '../../run/repro/repro.ts';
+import { readRepro, prepareRepro, formatRepro } from '../../run/repro/repro.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { isPath } from '../../run/target/load-target.ts';
@@ -218,7 +218,7 @@ function includesFinding(names: readonly string[], finding: Finding): boolean {
 
 function findDoubt({ testbed }: PlannedEntry, base: BaseSettings): string | undefined {
   if (isUnchanged(base)) return 'the base commit is identical to the code under test';
-  return base.setup === undefined ? findKind(testbed.target).baseDoubt : undefined;
+  return base.setup === undefined ? findKind(testbed.target).baseCommitCaveat : undefined;
 }
 
 /** The kinds of failures that the run shows on the base. Rejects if it cannot be run there. */
@@ -286,6 +286,6 @@ function writeReplay(scenario: Scenario, runtime: string, { inBase, scratch }: B
   const target = isPath(scenario.target) ? (inBase(scenario.target) ?? '') : scenario.target;
   const file = join(home, RUN_FILES.repro);
   const failure = { kind: 'none', summary: 'a run of the change' };
-  writeFileSync(file, reproText(reproFor(home, { scenario: { ...scenario, target }, failure })));
+  writeFileSync(file, formatRepro(prepareRepro(home, { scenario: { ...scenario, target }, failure })));
   return ['replay', file, `--runtime=${runtime}`];
 }

@@ -4,7 +4,7 @@ import { describeExample } from '../../../reports/findings/finding.ts';
 import type { SearchFinding } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
-import type { Found } from '../../explore/explore.ts';
+import type { FailureGroup } from '../../explore/explore.ts';
 import type { Triage } from '../../explore/findings/triage.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/run.ts';
@@ -22,7 +22,7 @@ import { inStore } from './lines.ts';
 import { linkLatest } from '../../store/directory.ts';
 
 /** An entry's first run with a given kind of failure. Its directory has only the repro so far. */
-export interface FirstFailure extends Pick<Found, 'scenario' | 'failure'> {
+export interface FirstFailure extends Pick<FailureGroup, 'scenario' | 'failure'> {
   /** The index of the entry in the plan. */
   readonly place: number;
   readonly entry: PlannedEntry;

@@ -7,9 +7,15 @@ import { selectFindings, type StoredRun, readStoredRun } from '../../explore/rep
 import { formatName } from '../../history/findings/key.ts';
 import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
-import { type KeptRepro, type Repro, nameSimulator, reproFor, reproText } from '../../run/repro/repro.ts';
-import { createPatientClock } from '../../explore/shrink/clock.ts';
-import { failsAlike } from '../../explore/shrink/search.ts';
+import {
+  type ReproDraft,
+  type Repro,
+  runtimeFieldForSimulation,
+  prepareRepro,
+  formatRepro,
+} from '../../run/repro/repro.ts';
+import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
+import { failsAlike } from '../../explore/shrink/session.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
@@ -26,7 +32,7 @@ import { SHRINK_BUDGET } from '../failure/shrink-stored.ts';
 import { digest, regressionsDirectory } from './plan.ts';
 import { loadSource } from './suite.ts';
 import { isPath } from '../../run/target/load-target.ts';
-import { regressionRequirements } from '../../explore/regression/regression.ts';
+import { listRegressionRequirements } from '../../explore/regression/regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
 
 export interface KeepOptions {
@@ -53,7 +59,7 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
   const testbed = await loadStoredTestbed(stored);
   const all = splitFindings(stored, options) ?? [await shrinkIfSimulated(stored, testbed, budget, watch)];
   const messages = all.map((kept) => {
-    const file = writeRegression(directory, reproFor(directory, kept), testbed.target.name, options.name);
+    const file = writeRegression(directory, prepareRepro(directory, kept), testbed.target.name, options.name);
     const commit = `Commit it:\n  git add ${quoted(file)}`;
     const told =
       source === undefined
@@ -64,12 +70,12 @@ export async function keepRegression(path: string, options: KeepOptions, watch: 
   return [...messages, ...(source === undefined ? [suggestConfig(all[0])] : [])].join('\n');
 }
 
-function formatReplay(file: string, { runtime }: KeptRepro): string {
+function formatReplay(file: string, { runtime }: ReproDraft): string {
   return `npx splitbrain replay ${quoted(file)}${runtimeFlag(runtime)}`;
 }
 
 /** The smallest configuration whose suite runs the regression. */
-function suggestConfig(kept: KeptRepro): string {
+function suggestConfig(kept: ReproDraft): string {
   const { target } = kept.scenario;
   const test = {
     target: isPath(target) ? `./${relative('', target)}` : target,
@@ -86,7 +92,7 @@ function writeRegression(directory: string, repro: Repro, target: string, given:
   const defaultName = `${target}-${failure.slice(0, NAME_MAX)}-${digest(repro.scenario).slice(0, 6)}`;
   const name = `${(given ?? defaultName.replaceAll(/[^\w.-]+/g, '-')).replace(/\.json$/, '')}.json`;
   const file = fromHere(join(directory, name));
-  const text = reproText(repro, formatReplay(file, repro));
+  const text = formatRepro(repro, formatReplay(file, repro));
   if (existsSync(file) && readFileSync(file, 'utf8') !== text)
     throw new UsageError(`${file} already contains a different regression; choose another --name`);
   makeDirectory(directory);
@@ -95,7 +101,7 @@ function writeRegression(directory: string, repro: Repro, target: string, given:
 }
 
 /** A regression for each finding. Undefined unless the run is a search that has some. */
-function splitFindings(stored: StoredRun, options: KeepOptions): KeptRepro[] | undefined {
+function splitFindings(stored: StoredRun, options: KeepOptions): ReproDraft[] | undefined {
   const runKind = findRunKind(stored.scenario);
   runKind.assertKeepable?.(stored.scenario);
   const { narrow } = runKind;
@@ -117,14 +123,14 @@ async function shrinkIfSimulated(
   testbed: Testbed,
   budget: { readonly ms: number; readonly isDefault: boolean },
   watch: Watch,
-): Promise<KeptRepro> {
+): Promise<ReproDraft> {
   const { scenario, failure, repro, runtime } = stored;
   if (failure === undefined)
     throw new UsageError(
       `${fromHere(stored.path)} did not fail; name the directory or the repro.json of a failure`,
     );
-  const simulator = nameSimulator(testbed.target);
-  const given: KeptRepro = repro?.shrunk
+  const simulator = runtimeFieldForSimulation(testbed.target);
+  const given: ReproDraft = repro?.shrunk
     ? repro
     : { scenario, failure, runtime: runtime === 'sim' ? simulator : runtime };
   const symptoms = stored.results && symptomsOf(stored.results);
@@ -143,7 +149,7 @@ async function shrinkIfSimulated(
     if (given.shrunk?.finished === true) return noteEvidence(given, outcome);
     // A smaller run has other events. If the debugger had one to stop at, it gets one again, even after the budget.
     const isThorough = given.certain !== undefined;
-    const now = budget.isDefault ? createPatientClock(evaluator) : undefined;
+    const now = budget.isDefault ? createLoadAdjustedClock(evaluator) : undefined;
     const context = { testbed, runtime: simRuntime, evaluator, watch, budgetMs: budget.ms, now, isThorough };
     const run = given.shrunk === undefined && (await loadRepeatedRun(stored, outcome));
     const shrunk = await shrinkFailure({ ...given, ...run, failure }, context);
@@ -153,13 +159,13 @@ async function shrinkIfSimulated(
 
 /** Notes which failure the regression guards against, and which of its faults and operations took effect. */
 function noteEvidence(
-  repro: KeptRepro,
+  repro: ReproDraft,
   { symptoms, shown }: { readonly symptoms?: Symptoms | undefined; readonly shown?: Shown | undefined },
-): KeptRepro {
+): ReproDraft {
   // A run that ended its process is guarded by the name of its check.
   if (symptoms === undefined || isFatal(repro.failure.kind)) return repro;
   const kept = { failure: symptoms.names[0] };
   if (shown === undefined) return { ...repro, kept };
-  const met = regressionRequirements({ scenario: repro.scenario, kept: { ...kept, met: shown.met } });
+  const met = listRegressionRequirements({ scenario: repro.scenario, kept: { ...kept, met: shown.met } });
   return { ...repro, kept: { ...kept, met } };
 }

@@ -6,7 +6,7 @@ import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import { listTestedClaims } from '../../run/checks/claims.ts';
-import { keepRelevant } from '../../run/checks/requirements.ts';
+import { keepRelevantEvidence } from '../../run/checks/requirements.ts';
 import { withMoreTime } from '../../history/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import {
@@ -79,7 +79,7 @@ function toFacts(
     covered,
     failures: symptoms ? [...symptoms.names] : failure && [fatalName(failure.kind, failure.summary)],
     sentence: sentence?.slice(0, SENTENCE_MAX),
-    shown: keepRelevant(outcome.shown ?? { met: [] }, requires),
+    shown: keepRelevantEvidence(outcome.shown ?? { met: [] }, requires),
     notes: outcome.notes?.map((note) => note.slice(0, SENTENCE_MAX)),
     trouble: outcome.harnessFailed === true ? 'harness' : undefined,
   };

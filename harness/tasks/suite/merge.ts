@@ -5,9 +5,9 @@
 import { constants, cpSync, existsSync, lstatSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
-import { reproText } from '../../run/repro/repro.ts';
-import { storedRepro } from '../../run/repro/run-repro.ts';
-import { targetFrom } from '../../run/checkout.ts';
+import { formatRepro } from '../../run/repro/repro.ts';
+import { readStoredRepro } from '../../run/repro/run-repro.ts';
+import { relativeTargetPath } from '../../run/checkout.ts';
 import { isPath } from '../../run/target/load-target.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { RUN_FILES } from '../../store/directory.ts';
@@ -105,11 +105,11 @@ function copyRun(from: string, to: string, target: string): boolean {
     return false;
   const isPlain = (path: string): boolean => lstatSync(path).isDirectory() || lstatSync(path).isFile();
   cpSync(from, to, { recursive: true, mode: constants.COPYFILE_FICLONE, filter: isPlain });
-  const repro = isPath(target) ? storedRepro(to) : undefined;
+  const repro = isPath(target) ? readStoredRepro(to) : undefined;
   // A repro names its target by a path relative to itself, so the copy needs a new path.
   if (repro !== undefined) {
-    const scenario = { ...repro.scenario, target: targetFrom(to, resolve(target)) };
-    writeRunFile(to, RUN_FILES.repro, reproText({ ...repro, scenario }));
+    const scenario = { ...repro.scenario, target: relativeTargetPath(to, resolve(target)) };
+    writeRunFile(to, RUN_FILES.repro, formatRepro({ ...repro, scenario }));
   }
   return true;
 }

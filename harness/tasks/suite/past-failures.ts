@@ -1,7 +1,7 @@
 /** Plans how the runs of a suite get past failures: those of `knownFailures`, and with `keepGoing` all others too. */
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
-import { keepGoing, withKnown as avoidKnown } from '../../explore/findings/scenarios.ts';
+import { withKeepGoing, withKnownFailures as avoidKnown } from '../../explore/findings/scenarios.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Place } from '../../suite/config-shape.ts';
 import type { SuiteConfig } from '../../suite/config.ts';
@@ -24,7 +24,7 @@ export function goPastFailures(entry: PlannedEntry): PlannedEntry {
     ...entry,
     failFast: false,
     isTriaged: true,
-    createScenario: survives ? (seed) => keepGoing(createScenario(seed)) : createScenario,
+    createScenario: survives ? (seed) => withKeepGoing(createScenario(seed)) : createScenario,
   };
 }
 

@@ -6,7 +6,7 @@ import { loadStoredTestbed } from '../../stock/testbed.ts';
 import { UsageError, messageOf } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { countNeighbours, makeNeighbour } from '../../explore/regression/neighbours.ts';
-import { regressionRequirements } from '../../explore/regression/regression.ts';
+import { listRegressionRequirements } from '../../explore/regression/regression.ts';
 import { readStoredRun } from '../../explore/replay.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { RUN_FILES, isRunDirectory, makeDirectory } from '../../store/directory.ts';
@@ -20,7 +20,7 @@ import { writeRunFile } from '../../base/files/run-file.ts';
 import { fnv1a } from '../../base/fnv.ts';
 import { parseName } from '../../history/findings/key.ts';
 import { countRepeats } from '../../run/repro/recipe.ts';
-import { reproFor, reproText } from '../../run/repro/repro.ts';
+import { prepareRepro, formatRepro } from '../../run/repro/repro.ts';
 import type { JournalEntry } from '../../suite/journal.ts';
 import { findRunKind } from '../common/run-kinds.ts';
 
@@ -78,7 +78,7 @@ export async function planRegression(file: string, name: string): Promise<Planne
   return {
     about: {
       ...describeTarget(scenario.target, testbed, scenario.variant),
-      ...toJournalRequirements(isExhaustive ? [] : regressionRequirements({ ...stored.repro, scenario })),
+      ...toJournalRequirements(isExhaustive ? [] : listRegressionRequirements({ ...stored.repro, scenario })),
       ...mark,
       name,
       kind: 'regression',
@@ -104,7 +104,7 @@ export function writeReplay(
 ): string[] {
   const home = join(store, 'gate');
   const failure = { kind: parseName(kept?.failure ?? '').check, summary: name };
-  const text = reproText(reproFor(home, { scenario, failure, runtime }));
+  const text = formatRepro(prepareRepro(home, { scenario, failure, runtime }));
   const file = `regression-${fnv1a(text)}.json`;
   makeDirectory(home);
   writeRunFile(home, file, text);

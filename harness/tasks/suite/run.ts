@@ -12,7 +12,7 @@ import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { type Rerun, Triage } from '../../explore/findings/triage.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
-import { nameSimulator } from '../../run/repro/repro.ts';
+import { runtimeFieldForSimulation } from '../../run/repro/repro.ts';
 import { createRun } from '../../run/run.ts';
 import { leadOf } from '../../suite/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
@@ -195,7 +195,7 @@ class ShardRun {
     const { about, known } = entry;
     const triage = this.#triages.get(place);
     const drawn = entry.createScenario?.(seed);
-    const scenario = drawn && (triage?.steer(drawn) ?? drawn);
+    const scenario = drawn && (triage?.avoidKnownTriggers(drawn) ?? drawn);
     if (scenario === undefined || about.runtime !== 'sim') {
       const runKind = scenario && findRunKind(scenario);
       const listWords = (): string[] =>
@@ -221,7 +221,11 @@ class ShardRun {
     try {
       // The repro is written now, because the shard may be killed before it writes reports.
       const run = createRun(store, entry.about.targetName, seed);
-      keepRepro(run.directory, { scenario, failure, runtime: nameSimulator(entry.testbed.target) });
+      keepRepro(run.directory, {
+        scenario,
+        failure,
+        runtime: runtimeFieldForSimulation(entry.testbed.target),
+      });
       this.#firsts.set(key, { place, entry, scenario, failure, run, lead });
       return { ...facts, directory: inStore(store, run.directory) };
     } catch (error) {

@@ -2,8 +2,8 @@
 import { availableParallelism } from 'node:os';
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
-import { writtenAssertions } from '../../explore/coverage/program.ts';
-import { type Assertion, Tally, assertedIn } from '../../explore/coverage/tally.ts';
+import { listSourceAssertions } from '../../explore/coverage/program.ts';
+import { type Assertion, CoverageTally, findReachedAssertions } from '../../explore/coverage/tally.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
 import type { WrittenRun } from '../../run/write-run.ts';
@@ -31,7 +31,7 @@ interface SeriesSettings extends RunSettings {
 
 export interface Series {
   readonly verdicts: Validity[];
-  readonly reached: Tally;
+  readonly reached: CoverageTally;
   harnessFailed: boolean;
   /** Why the last run has no verdict. */
   error?: HarnessError;
@@ -45,7 +45,7 @@ const QUICK_COSTLY = { budgetMs: 15_000, limitMs: 20_000 };
 export async function runSeries(test: PlannedTest, settings: SeriesSettings, watch: Watch): Promise<Series> {
   const { seeds, store } = settings;
   const { observer, signal } = watch;
-  const series: Series = { verdicts: [], reached: new Tally(), harnessFailed: false };
+  const series: Series = { verdicts: [], reached: new CoverageTally(), harnessFailed: false };
   try {
     for (const [index, seed] of seeds.entries()) {
       if (seeds.length > 1) observer.phase(`run ${index + 1} of ${seeds.length}, seed ${seed}`, 'routine');
@@ -59,7 +59,7 @@ export async function runSeries(test: PlannedTest, settings: SeriesSettings, wat
       settings.onRun(run);
       const { valid, harnessProblems } = run.record.results;
       series.verdicts.push(valid);
-      series.reached.see({ valid, asserted: assertedIn(run.record.logs) });
+      series.reached.add({ valid, asserted: findReachedAssertions(run.record.logs) });
       series.harnessFailed = harnessProblems.length > 0;
       if (watch.signal.aborted || series.harnessFailed || (settings.failFast && valid !== true)) break;
     }
@@ -109,6 +109,6 @@ export async function findUnreached(
   { testbed, values }: PlannedTest,
   { reached }: Series,
 ): Promise<Assertion[]> {
-  const written = await writtenAssertions(testbed.target, values.variant);
-  return reached.assertions(written).filter(({ runs }) => runs === 0);
+  const written = await listSourceAssertions(testbed.target, values.variant);
+  return reached.countAssertions(written).filter(({ runs }) => runs === 0);
 }

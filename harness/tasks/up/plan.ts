@@ -6,7 +6,7 @@ import { parseOptions } from '../../plan/options.ts';
 import { planNodes, requireVariant } from '../../plan/plan.ts';
 import { parseNodeOptions } from './node-options.ts';
 import { assertFlagApplies } from '../../run/kind.ts';
-import { loadTarget, targetModuleOf } from '../../run/target/load-target.ts';
+import { loadTarget, resolveTargetModule } from '../../run/target/load-target.ts';
 import { parseHost, type OwnCluster } from '../common/own-cluster.ts';
 import { resolveRuntime, targets } from '../../stock/registry.ts';
 
@@ -18,7 +18,7 @@ export interface UpOptions extends ClusterOptions {
 }
 
 export async function planCluster(reference: string, options: UpOptions): Promise<OwnCluster> {
-  const targetModule = targetModuleOf(reference, targets);
+  const targetModule = resolveTargetModule(reference, targets);
   const target = await loadTarget(targetModule);
   const { system } = target;
   requireVariant(target, options.variant);

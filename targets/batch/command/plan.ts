@@ -8,7 +8,7 @@ import { parseJson } from '../../../harness/base/files/json-file.ts';
 import { didYouMean, messageOf, UsageError } from '../../../harness/base/errors.ts';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
-import { loadTarget, requireNodeProgram } from '../../../harness/run/target/load-target.ts';
+import { loadTarget, assertNodeProgram } from '../../../harness/run/target/load-target.ts';
 import { writeRunFile } from '../../../harness/base/files/run-file.ts';
 import { createRunDirectory } from '../../../harness/store/directory.ts';
 import { parseHost, type OwnCluster } from '../../../harness/tasks/common/own-cluster.ts';
@@ -71,7 +71,7 @@ export async function planJob(
 
   const host = parseHost(options);
   const target = await loadTarget(targets[engine]);
-  requireNodeProgram(target, 'job');
+  assertNodeProgram(target, 'job');
   const nodes = 1 + wholeNumber('--workers', options.workers, (target.nodesMin ?? 2) - 1);
   await requireJob(name, module, engine);
   const directory = newDirectory();

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { GenericContainer, Wait } from 'testcontainers';
 import { listenOnLoopback } from '../../../harness/cluster/ports.ts';
-import { ChangeLog } from '../../../harness/databases/change-log.ts';
+import { ChangeLog } from '../../../harness/external/change-log.ts';
 import { CREDENTIALS } from '../../../harness/databases/credentials.ts';
 import { serviceAsProcesses } from '../../../harness/external/processes/runtime.ts';
 import { app, testcontainer } from '../../../harness/index.ts';

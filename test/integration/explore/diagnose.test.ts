@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { HarnessError } from '../../../harness/base/errors.ts';
-import { findCertain } from '../../../harness/explore/diagnose/certainty.ts';
+import { findDecidingEvent } from '../../../harness/explore/diagnose/deciding-event.ts';
 import { diagnose } from '../../../harness/explore/diagnose/diagnose.ts';
-import { FUTURES, WORST, createFuture } from '../../../harness/explore/evaluate/future.ts';
+import { FUTURE_COUNT, WORST_FUTURE, createProgramFuture } from '../../../harness/explore/evaluate/future.ts';
 import { poolEvaluator } from '../../../harness/explore/evaluate/pool.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { listLeads } from '../../../harness/explore/shrink/leads.ts';
+import { listGuesses } from '../../../harness/explore/shrink/guesses.ts';
 import { shrink } from '../../../harness/explore/shrink/shrink.ts';
 import { fewerChoices } from '../../../harness/explore/shrink/simplify/choices.ts';
-import { unscheduledOf } from '../../../harness/explore/shrink/troubles.ts';
+import { listUnscheduledTroubles } from '../../../harness/explore/shrink/troubles.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { simRuntime } from '../../../harness/simulator/runtime.ts';
 import { symptomsOf } from '../../../harness/store/results.ts';
@@ -106,7 +106,7 @@ describe('diagnosis of a simulated failure', () => {
   });
 
   it('should find the event seconds before the wrong read, with its handler, its messages and the states', async () => {
-    const { event, earlier, states, futures } = await findCertain(
+    const { event, earlier, states, futures } = await findDecidingEvent(
       scenario,
       await witness(scenario),
       pool,
@@ -129,7 +129,7 @@ describe('diagnosis of a simulated failure', () => {
 
   const certainIn = async (small) => {
     const evaluator = evaluatorOf(await testbedOf(small.target));
-    return findCertain(small, await witness(small, evaluator), evaluator, NEVER);
+    return findDecidingEvent(small, await witness(small, evaluator), evaluator, NEVER);
   };
 
   it('should find the message that a paused node handles when it goes on', async () => {
@@ -147,7 +147,7 @@ describe('diagnosis of a simulated failure', () => {
   it('should end the worst future, although the nemesis waits for a node to run out of memory', async () => {
     const eaten = { ...scenario, faults: [fault(0, 'memory', 'n3', 1000)] };
     const { faults, simulatedMs } = await pool.evaluate(eaten, {
-      future: { kept: 60, number: WORST, isEndless: true },
+      future: { kept: 60, number: WORST_FUTURE, isEndless: true },
     });
     assert.match(faults.join(), /memory/);
     assert.ok(simulatedMs < 100_000);
@@ -156,7 +156,7 @@ describe('diagnosis of a simulated failure', () => {
   it('should not blame the next turn, if something else has decided', async () => {
     const witnessed = await witness(scenario);
     const turns = witnessed.turns.filter(({ what }) => what === 'timer');
-    assert.equal(await findCertain(scenario, { ...witnessed, turns }, pool, NEVER), undefined);
+    assert.equal(await findDecidingEvent(scenario, { ...witnessed, turns }, pool, NEVER), undefined);
   });
 
   it('should name no event after which more than one future escapes', async () => {
@@ -164,10 +164,13 @@ describe('diagnosis of a simulated failure', () => {
     const escaping = (count) => ({
       width: 1,
       evaluate: async (one, extras) =>
-        extras.future?.number >= FUTURES - count ? {} : pool.evaluate(one, extras),
+        extras.future?.number >= FUTURE_COUNT - count ? {} : pool.evaluate(one, extras),
     });
-    assert.equal((await findCertain(scenario, witnessed, escaping(1), NEVER)).futures.after, FUTURES - 1);
-    assert.equal(await findCertain(scenario, witnessed, escaping(2), NEVER), undefined);
+    assert.equal(
+      (await findDecidingEvent(scenario, witnessed, escaping(1), NEVER)).futures.after,
+      FUTURE_COUNT - 1,
+    );
+    assert.equal(await findDecidingEvent(scenario, witnessed, escaping(2), NEVER), undefined);
   });
 
   it('should show what a node has forgotten in a restart', async () => {
@@ -185,12 +188,14 @@ describe('diagnosis of a simulated failure', () => {
       return events;
     };
     const [kept, own, ends] = [60, await eventsOf({}), new Set()];
-    for (let number = 0; number < FUTURES; number++) {
-      const events = await eventsOf({ future: createFuture({ kept, number, isEndless: false }, scenario) });
+    for (let number = 0; number < FUTURE_COUNT; number++) {
+      const events = await eventsOf({
+        future: createProgramFuture({ kept, number, isEndless: false }, scenario),
+      });
       assert.deepEqual(events.slice(0, kept), own.slice(0, kept));
       ends.add(events.at(-1));
     }
-    assert.equal(ends.size, FUTURES);
+    assert.equal(ends.size, FUTURE_COUNT);
   });
 
   it('should shrink a long run from its evidence, without repeating it', async () => {
@@ -200,15 +205,15 @@ describe('diagnosis of a simulated failure', () => {
     const [problem] = judged.checks.find(({ valid }) => valid === false).problems;
     const { time } = run.history[problem.culprit];
     const failed = { scenario: long, history: run.history, problem: { ...problem, window: [time, time] } };
-    const scenarios = listLeads(failed, 'program', simRuntime);
+    const scenarios = listGuesses(failed, 'program', simRuntime);
     const tried = [];
     const evaluator = { width: 1, evaluate: (one, extras) => tried.push(one) && pool.evaluate(one, extras) };
     const performed = {
       operations: run.history.filter(({ type }) => type === 'invoke').length,
       faults: run.faults.length,
     };
-    const leads = { scenarios, symptoms: symptomsOf(judged), performed };
-    const { outcome } = await shrink(long, FAILURE, evaluator, { testbed, leads, ...ONLY_PROOF });
+    const guesses = { scenarios, symptoms: symptomsOf(judged), performed };
+    const { outcome } = await shrink(long, FAILURE, evaluator, { testbed, guesses, ...ONLY_PROOF });
     assert.deepEqual(outcome.faults, ['n3 killed']);
     assert.ok(tried[0].operations.length < 10);
     assert.ok(tried.every(({ timeLimitMs }) => timeLimitMs < long.timeLimitMs));
@@ -231,11 +236,11 @@ describe('diagnosis of a simulated failure', () => {
       const { failure } = await evaluator.evaluate(stored.scenario);
       const shrunk = await shrink(stored.scenario, failure, evaluator, { testbed: own, ...ONLY_PROOF });
       const witnessed = await witness(shrunk.scenario, evaluator);
-      const needs = [...witnessed.faults, ...unscheduledOf(shrunk.scenario)];
+      const needs = [...witnessed.faults, ...listUnscheduledTroubles(shrunk.scenario)];
       assert.equal(shrunk.isProved, true);
       assert.deepEqual(await untruths({ ...witnessed.small, needs }, shrunk.scenario, own), []);
       if (!leads) return;
-      const { event } = await findCertain(shrunk.scenario, witnessed, evaluator, NEVER);
+      const { event } = await findDecidingEvent(shrunk.scenario, witnessed, evaluator, NEVER);
       assert.ok(runsMistake(event));
     });
   }

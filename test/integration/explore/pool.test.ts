@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '../../../harness/base/errors.ts';
-import { evaluatorHere, type Evaluator } from '../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator, type Evaluator } from '../../../harness/explore/evaluate/evaluate.ts';
 import { CRASH, poolEvaluator, RUN_AWAY, type PoolOptions } from '../../../harness/explore/evaluate/pool.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
 import { moduleBeside } from '../../../harness/base/module-url.ts';
@@ -47,7 +47,7 @@ describe('a pool of evaluating processes', function () {
   it('should give the same outcomes as an evaluation in this process, with any number of processes', async () => {
     const raft = await testbedOf('raft');
     pool = poolEvaluator(raft.modules, { jobs: 2 });
-    const here = evaluatorHere(raft);
+    const here = createLocalEvaluator(raft);
     const scenarios = [1, 2, 3].map((seed) => scenarioOf(raft, { seed, timeLimitMs: 2000, rate: 20 }));
     const outcomes = await Promise.all(scenarios.map((one) => pool.evaluate(one, { features: true })));
     for (const [index, one] of scenarios.entries())

@@ -1,8 +1,12 @@
 /** Catches broken variants of Raft in long runs, and shrinks these runs to a few operations and faults. */
 import assert from 'node:assert/strict';
-import { evaluatorHere, type Evaluator, type Outcome } from '../../../harness/explore/evaluate/evaluate.ts';
+import {
+  createLocalEvaluator,
+  type Evaluator,
+  type Outcome,
+} from '../../../harness/explore/evaluate/evaluate.ts';
 import { simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { withLate } from '../../../harness/explore/shrink/simplify/cluster.ts';
+import { withLateRules } from '../../../harness/explore/shrink/simplify/cluster.ts';
 import { RECOVERY } from '../../../harness/history/recovery.ts';
 import { byName } from '../../../harness/simulator/late.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
@@ -36,7 +40,7 @@ describe('shrinking Raft', function () {
     faults: number,
   ): Promise<[Testbed, Shrunk]> {
     const testbed = await testbedOf('raft');
-    const evaluator = evaluatorHere(testbed);
+    const evaluator = createLocalEvaluator(testbed);
     const [scenario, { failure }] = await failing(testbed, evaluator, variant);
     assert.ok(failure !== undefined);
     const enough = new AbortController();
@@ -57,7 +61,7 @@ describe('shrinking Raft', function () {
       const [testbed, { scenario, outcome }] = await shrunkBelow(variant, 15, 4);
       assert.ok(outcome.operations <= 15, `${outcome.operations} operations`);
       assert.ok(scenario.faults.length <= 4, `${scenario.faults.length} faults`);
-      const evaluator = evaluatorHere(testbed);
+      const evaluator = createLocalEvaluator(testbed);
       for (let time = 0; time < TIMES; time++)
         assert.equal((await evaluator.evaluate(scenario)).checksum, outcome.checksum);
       const { variant: _, ...correct } = scenario;
@@ -81,12 +85,12 @@ describe('shrinking Raft', function () {
     ];
     const drawn = scenarioOf(testbed, options);
     const scenario = { ...drawn, recoveryLimitMs: 60_000, settings: { ...drawn.settings, late } };
-    const { recorded, messageTypes = [] } = await evaluatorHere(testbed).evaluate(scenario, {
+    const { recorded, messageTypes = [] } = await createLocalEvaluator(testbed).evaluate(scenario, {
       recorded: true,
       messageTypes: true,
     });
     assert.ok(recorded?.operations !== undefined && messageTypes.length > 0);
-    const named = withLate(
+    const named = withLateRules(
       recorded,
       late.map((rule) => byName(rule, messageTypes)),
     );

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { resolveRuntime } from '../../../harness/stock/registry.ts';
-import { Tries } from '../../../harness/explore/shrink/tries.ts';
+import { ClusterTrier } from '../../../harness/explore/shrink/tries.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { madeUp } from '../../unit/harness/explore/scenarios.ts';
 
@@ -14,7 +14,7 @@ describe('tries on a real service', () => {
     const runtime = await resolveRuntime(testbed.target, testbed.modules.targetModule, {});
     const clusters = [];
     const create = (plan) => clusters[clusters.push(runtime.create(plan)) - 1];
-    const tries = new Tries(testbed, { ...runtime, create }, new AbortController().signal);
+    const tries = new ClusterTrier(testbed, { ...runtime, create }, new AbortController().signal);
     const scenario = {
       ...madeUp('1'),
       ...{

@@ -46,7 +46,7 @@ describe('simulator: a program that ends itself', () => {
       const [first = ''] = lastWords(ended);
       assert.match(first, /^Error: the values are not saved/);
       assert.match(first, error);
-      assert.deepEqual([ended.valid, ended.problems, ended.doubts], [true, [], []]);
+      assert.deepEqual([ended.valid, ended.problems, ended.unknownReasons], [true, [], []]);
       assert.ok(
         ended.ran.history.findLast(({ type }) => type === 'ok')?.f === 'read',
         'it is up again at the end',

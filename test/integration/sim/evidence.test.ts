@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import type { RunOptions } from '../../../harness/plan/options.ts';
 import { loadSubject } from '../../../harness/plan/plan.ts';
 import { planTest } from '../../../harness/plan/test.ts';
-import { type Scenario, asRecorded } from '../../../harness/run/repro/scenario.ts';
+import { type Scenario, withRecordedOperations } from '../../../harness/run/repro/scenario.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { fromFunction } from '../../../harness/generator/index.ts';
@@ -42,9 +42,10 @@ async function tested(
   const run = await simulate({ ...scenario, ...more }, testbed);
   const judged = await judge(run, testbed, 20_000);
   const problems = judged.checks.flatMap((check) => check.problems);
-  const told = [...judged.doubts, ...problems.map((each) => `${each.sentence} ${each.explanation}`)].join(
-    '\n',
-  );
+  const told = [
+    ...judged.unknownReasons,
+    ...problems.map((each) => `${each.sentence} ${each.explanation}`),
+  ].join('\n');
   return { ...judged, run, testbed, told, failed: findDecidingCheck(judged, false)?.kind };
 }
 
@@ -127,7 +128,7 @@ describe('evidence for a pass', () => {
 
     it('should write out a prolonged run with the times that its faults had', async () => {
       const { run, testbed } = await tested({ recoverMs: 4000 }, { timeLimit: '12s' });
-      const recorded = asRecorded(run.scenario, run.history);
+      const recorded = withRecordedOperations(run.scenario, run.history);
       assert.equal(recorded.recoveryLimitMs, undefined);
       assert.ok(recorded.timeLimitMs > 20_000);
       const again = await simulate(recorded, testbed);

@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { outcomeOf } from '../../../harness/explore/evaluate/evaluate.ts';
-import { recordedOf } from '../../../harness/explore/evaluate/recorded.ts';
+import { toOutcome } from '../../../harness/explore/evaluate/evaluate.ts';
+import { withListedOperations } from '../../../harness/explore/evaluate/recorded.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
 import { compareHistories, readStoredRun } from '../../../harness/explore/replay.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
@@ -76,7 +76,7 @@ describe('simulated runs with --fail-fast', function () {
     const again = await simulate(scenario('local-reads'), testbed);
     assert.equal(textOf(again.history), textOf(first.history));
     assert.deepEqual([again.checksum, again.stopped], [first.checksum, first.stopped]);
-    const written = await simulate(recordedOf(first), testbed);
+    const written = await simulate(withListedOperations(first), testbed);
     assert.equal(textOf(written.history), textOf(first.history));
     const other = await simulate({ ...scenario('local-reads'), seed: 'other' }, testbed);
     assert.notEqual(textOf(other.history), textOf(first.history));
@@ -146,7 +146,7 @@ describe('simulated runs with --fail-fast', function () {
     };
     const run = await simulate({ ...scenario(), workload: workload.name }, mistaken);
     assert.equal(run.stopped?.operation, WRONG_FROM);
-    const outcome = outcomeOf(run, await judge(run, mistaken, CHECK_MS), {});
+    const outcome = toOutcome(run, await judge(run, mistaken, CHECK_MS), {});
     assert.deepEqual([outcome.valid, outcome.failure, outcome.thin], ['unknown', undefined, undefined]);
     assert.match(outcome.unknown ?? '', /stopped at a violation that was not confirmed/);
   });

@@ -9,7 +9,7 @@ import { simulate, type SimulatedRun } from '../../../harness/explore/evaluate/s
 import type { Testbed } from '../../../harness/run/testbed.ts';
 import { isClient, type Operation } from '../../../harness/history/operation.ts';
 import { filterApplicable, runChecker } from '../../../harness/run/checks/check-run.ts';
-import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
+import { planClusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
 import type { Target } from '../../../harness/run/target/target.ts';
 import type { Workload } from '../../../harness/run/target/workload.ts';
 import { SimCluster } from '../../../harness/simulator/cluster.ts';
@@ -28,7 +28,9 @@ const JUDGED_OTHERWISE: Readonly<Record<string, Record<string, string>>> = {
 
 /** A node lists its requests when it is sent one that it does not know. */
 async function offeredBy(target: Target): Promise<string[]> {
-  await using nodes = await simulated(clusterNodes({ nodes: nodeNames(target.nodes) }, target, new Set()));
+  await using nodes = await simulated(
+    planClusterNodes({ nodes: nodeNames(target.nodes) }, target, new Set()),
+  );
   const replies = await Promise.all(nodes.nodes.map((node) => nodes.call(node, 'no-such-request', {}, 1000)));
   return [...new Set(replies.flatMap(({ details }) => details.handlers ?? []))];
 }

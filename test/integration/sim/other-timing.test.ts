@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { evaluatorHere } from '../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../harness/explore/evaluate/evaluate.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { tryWithOtherTiming } from '../../support/targets/other-timing.ts';
 import { testbedOf } from '../../support/simulate.ts';
@@ -13,7 +13,7 @@ describe('a regression with other latencies and start times', () => {
   for (const file of readdirSync(FOLDER))
     it(`should catch its variant, and be green for the correct target: ${file}`, async () => {
       const repro = readRepro(join(FOLDER, file));
-      const evaluator = evaluatorHere(await testbedOf(repro.scenario.target));
+      const evaluator = createLocalEvaluator(await testbedOf(repro.scenario.target));
       const { caughtBy, falseAlarm } = await tryWithOtherTiming(repro, evaluator);
       assert.ok(caughtBy);
       assert.equal(falseAlarm, undefined);

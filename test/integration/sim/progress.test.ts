@@ -11,7 +11,7 @@ import {
 } from '../../../harness/explore/evaluate/simulate.ts';
 import { findProgress } from '../../../harness/history/progress.ts';
 import { formatLine } from '../../../harness/history/formats/jsonl.ts';
-import { ableFamilies } from '../../../harness/run/faults/nemesis-spec.ts';
+import { listUsableFamilies } from '../../../harness/run/faults/nemesis-spec.ts';
 import { simRuntime } from '../../../harness/simulator/runtime.ts';
 import { faults } from '../../../nemesis/index.ts';
 import { testbedOf, scenarioOf, type SimulationOptions } from '../../support/simulate.ts';
@@ -39,7 +39,7 @@ const failed = ({ judgement }: Judged): string[] =>
 describe('progress in the simulator', function () {
   it('should be made by the correct Raft after every family of faults, with 16 seeds of 20 seconds', async () => {
     // A node with an old disk breaks Raft's promises. Membership changes are tested elsewhere.
-    const promised = ableFamilies(faults, simRuntime).filter(
+    const promised = listUsableFamilies(faults, simRuntime).filter(
       ({ name, asks }) => name !== 'files' && asks === undefined,
     );
     const nemesis = promised.map(({ name }) => name).join(',');

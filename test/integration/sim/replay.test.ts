@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { recordedOf } from '../../../harness/explore/evaluate/recorded.ts';
+import { withListedOperations } from '../../../harness/explore/evaluate/recorded.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
 import { compareHistories, readStoredRun } from '../../../harness/explore/replay.ts';
 import type { Scenario } from '../../../harness/run/repro/scenario.ts';
@@ -63,7 +63,7 @@ describe('replaying simulated runs', function () {
   });
 
   it('should repeat a generated run and a written one from their directories, byte for byte', async () => {
-    const written = recordedOf(await simulate(generated, testbed));
+    const written = withListedOperations(await simulate(generated, testbed));
     const calm = { ...generated, faults: [], final: false, progressLimitMs: 0 };
     const slow = { ...calm, settings: { ...calm.settings, loss: 0.02, latencyMs: { constant: 3 } } };
     for (const scenario of [generated, written, slow]) {

@@ -5,7 +5,11 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { CHECK_MS, evaluatorHere, outcomeOf } from '../../../harness/explore/evaluate/evaluate.ts';
+import {
+  CHECKER_LIMIT_MS,
+  createLocalEvaluator,
+  toOutcome,
+} from '../../../harness/explore/evaluate/evaluate.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { findFalseClaimsOfRun } from '../../support/proofs/index.ts';
@@ -20,11 +24,11 @@ describe('stored repros', () => {
       const { variant: _variant, ...mended } = scenario;
       const testbed = await testbedOf(scenario.target);
       const run = await simulate(scenario, testbed);
-      const judgement = await judge(run, testbed, CHECK_MS);
-      const broken = outcomeOf(run, judgement, {});
+      const judgement = await judge(run, testbed, CHECKER_LIMIT_MS);
+      const broken = toOutcome(run, judgement, {});
       assert.deepEqual([broken.valid, broken.failure?.kind], [false, failure.kind]);
       const results = { ...judgement, faults: run.faults, harnessProblems: [] };
       assert.deepEqual(findFalseClaimsOfRun({ ...run, results }), []);
-      assert.notEqual((await evaluatorHere(testbed).evaluate(mended)).valid, false);
+      assert.notEqual((await createLocalEvaluator(testbed).evaluate(mended)).valid, false);
     });
 });

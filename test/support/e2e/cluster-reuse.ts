@@ -57,5 +57,5 @@ export async function runInTurn(steps: { fault?: string; operations: object[] }[
     await reuse.close();
   }
   for (const cluster of clusters) assert.equal(await cluster.state(nodes[0]).catch(() => 'down'), 'down');
-  return { runs, seen, plans, notes: reuse.notes, doubt: reuse.doubt };
+  return { runs, seen, plans, notes: reuse.notes, doubt: reuse.unknownReason };
 }

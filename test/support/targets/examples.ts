@@ -10,8 +10,8 @@ import { upCommand } from '../../../harness/cli/up.ts';
 import { parseNodeOptions } from '../../../harness/tasks/up/node-options.ts';
 import type { ClientContext } from '../../../harness/client/client.ts';
 import type { Reply } from '../../../harness/cluster/cluster.ts';
-import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
-import { loadTarget, targetModuleOf } from '../../../harness/run/target/load-target.ts';
+import { planClusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
+import { loadTarget, resolveTargetModule } from '../../../harness/run/target/load-target.ts';
 import { targets } from '../../../targets/index.ts';
 import { ROOT } from '../e2e/cli.ts';
 import { argumentsOf } from '../e2e/page-steps.ts';
@@ -131,10 +131,10 @@ export async function simulatedUp({ args }: Session): Promise<Simulated> {
     .action(() => undefined)
     .parse(args.slice(1), { from: 'user' });
   const { nodes: count, spares = 0, option, variant } = command.opts();
-  const target = await loadTarget(targetModuleOf(command.args[0], targets));
+  const target = await loadTarget(resolveTargetModule(command.args[0], targets));
   const nodes = nodeNames(Number(count ?? target.nodes));
   const members = { nodes, spares: nodeNames(Number(spares), nodes.length), variant };
   return simulated(
-    clusterNodes(members, { ...target, options: parseNodeOptions(target, option) }, new Set()),
+    planClusterNodes(members, { ...target, options: parseNodeOptions(target, option) }, new Set()),
   );
 }

@@ -13,7 +13,7 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Json, JsonObject } from '../../../harness/base/json.ts';
 import type { Client, ClientContext, Invocation } from '../../../harness/client/client.ts';
-import { clusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
+import { planClusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
 import { loadTarget } from '../../../harness/run/target/load-target.ts';
 import { targets } from '../../../targets/index.ts';
 import { simulated, type Simulated } from '../../support/targets/simulated.ts';
@@ -80,7 +80,7 @@ async function memoryOf({ cluster, nodes, sleep }: Simulated): Promise<number[]>
 async function sizesAfter(exercise: Exercise, rounds: number): Promise<Sizes[]> {
   const target = await loadTarget(targets[exercise.target]);
   const options = { ...target.options, ...exercise.options };
-  const plan = clusterNodes({ nodes: nodeNames(target.nodes) }, { ...target, options }, new Set());
+  const plan = planClusterNodes({ nodes: nodeNames(target.nodes) }, { ...target, options }, new Set());
   await using context = await simulated(plan);
   const { cluster, nodes } = context;
   const perform = exercise.open(context);

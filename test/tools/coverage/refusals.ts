@@ -10,7 +10,7 @@
  */
 import { stripTypeScriptTypes } from 'node:module';
 import { parse } from 'acorn';
-import { allIn } from '../../../harness/explore/coverage/syntax.ts';
+import { listAllNodes } from '../../../harness/explore/coverage/syntax.ts';
 
 const REFUSAL = /^(throw|return) (malformed\(|new UsageError\(|new Refusal\(\s*['`]bad-request)/;
 
@@ -23,7 +23,7 @@ export function refusalLines(source: string): Set<number> {
     lines[loc.start.line - 1].slice(0, loc.start.column).trim() === '';
   const onlyRefuses = ({ type, body }) =>
     type === 'FunctionDeclaration' && body.body.length === 1 && isRefusal(body.body[0]);
-  const nodes = allIn(parse(code, { ecmaVersion: 'latest', sourceType: 'module', locations: true }));
+  const nodes = listAllNodes(parse(code, { ecmaVersion: 'latest', sourceType: 'module', locations: true }));
   return new Set(
     nodes
       .filter((node) => isRefusal(node) || onlyRefuses(node))

@@ -57,7 +57,7 @@ export async function transcribe({ target, seed, options, isSearch }: Job): Prom
     },
   };
   const run = await simulate(createScenario(String(seed)), testbed, { journal });
-  const { valid, checks, problems, doubts } = await judge(run, testbed, CHECK_MS);
+  const { valid, checks, problems, unknownReasons } = await judge(run, testbed, CHECK_MS);
   const logs = Object.entries(run.logs).flatMap(([node, entries]) =>
     entries.map((entry) => `${node} ${JSON.stringify(entry)}`),
   );
@@ -68,7 +68,7 @@ export async function transcribe({ target, seed, options, isSearch }: Job): Prom
     objections: [
       ...failed.map((check) => `${check.checker}: ${check.problems[0]?.title}`),
       ...problems,
-      ...doubts,
+      ...unknownReasons,
     ],
     succeeded: run.history.filter(({ type, process }) => type === 'ok' && typeof process === 'number').length,
     faults: run.faults.filter(({ confirmed }) => confirmed).map(({ family }) => family),

@@ -3,7 +3,7 @@
  * test in containers is a single run. So each test has the default faults of `splitbrain test` and two more families in
  * turn. Then a mistake that needs wrong clocks or a hunted leader meets them in one of the first tries.
  */
-import { ableFamilies } from '../../../harness/run/faults/nemesis-spec.ts';
+import { listUsableFamilies } from '../../../harness/run/faults/nemesis-spec.ts';
 import type { Target } from '../../../harness/run/target/target.ts';
 import { isClaimed } from '../../../harness/run/checks/claims.ts';
 import type { FaultFamily } from '../../../harness/cluster/fault.ts';
@@ -35,7 +35,7 @@ export function faultsOfTry(
   runtime: Pick<Runtime, 'abilities'>,
 ): string[] {
   const fit = new Set(
-    ableFamilies(families, runtime, target)
+    listUsableFamilies(families, runtime, target)
       .map(({ name }) => name)
       .filter((name) => target.claims.every((claim) => isClaimed(claim, [name]))),
   );

@@ -75,13 +75,13 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'slow-failover-not-awaited': {
     file: 'harness/run/faults/pace.ts',
-    correct: '!this.#hasRunOut && !hasLearned) return',
-    wrong: '!this.#hasRunOut && hasLearned) return',
+    correct: '!this.#hasTimedOut && !hasLearned) return',
+    wrong: '!this.#hasTimedOut && hasLearned) return',
   },
   'clients-stay-with-old-leader': {
     file: 'harness/run/drive/failovers.ts',
-    correct: 'if (isSilent) this.#victims.set(',
-    wrong: 'if (!isSilent) this.#victims.set(',
+    correct: 'if (leavesRequestsHanging) this.#victimsByFault.set(',
+    wrong: 'if (!leavesRequestsHanging) this.#victimsByFault.set(',
   },
   'no-attack-counts-as-failover': {
     file: 'harness/run/checks/requirements.ts',
@@ -100,8 +100,8 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'regression-needs-no-fault': {
     file: 'harness/explore/regression/regression.ts',
-    correct: 'occurred?.includes(plan.family) !== false',
-    wrong: 'occurred?.includes(plan.kind) !== false',
+    correct: 'occurredTypes?.includes(plan.family) ?? true',
+    wrong: 'occurredTypes?.includes(plan.kind) ?? true',
   },
   'known-failure-excuses-regression': {
     file: 'harness/suite/findings.ts',
@@ -145,8 +145,8 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'noise-hides-race': {
     file: 'harness/races/search/pair.ts',
-    correct: 'const masked = held.length > 0 ?',
-    wrong: 'const masked = held.length === 0 ?',
+    correct: 'if (interleavings.length > 0) noteMaskedConflict(',
+    wrong: 'if (interleavings.length === 0) noteMaskedConflict(',
   },
 };
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { listAdded } from '../../../harness/run/repro/added-faults.ts';
+import { listAddedFaults } from '../../../harness/run/repro/added-faults.ts';
 import { writeRepro } from '../../../harness/run/repro/repro.ts';
 import { loadRunRepro } from '../../../harness/run/repro/run-repro.ts';
 import { toScenario } from '../../../harness/run/repro/scenario.ts';
@@ -55,9 +55,9 @@ describe('what a report attributes', () => {
 
     it('should tell an added fault from a simpler form of an original one', () => {
       const original = [delay(0.55, 149), disk('full'), schedule('kill:all'), schedule('scenario:power-cut')];
-      assert.deepEqual(listAdded([...original, delay(0.5, 100), schedule('kill:one')], original), []);
+      assert.deepEqual(listAddedFaults([...original, delay(0.5, 100), schedule('kill:one')], original), []);
       assert.deepEqual(
-        listAdded(
+        listAddedFaults(
           [delay(1, 100), disk('slow'), schedule('pause:all'), schedule('scenario:gray-failure')],
           original,
         ),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { linearizable } from '../../../checkers/index.ts';
 import { failureName } from '../../../harness/history/failure-name.ts';
-import { checkPastKnown } from '../../../harness/run/checks/known-failures.ts';
+import { checkBeyondKnownFailures } from '../../../harness/run/checks/known-failures.ts';
 import { summarizeFailure } from '../../../harness/tasks/failure/summary.ts';
 import { listFailures } from '../../../reports/findings/failure-lines.ts';
 import { buildStory } from '../../../reports/story.ts';
@@ -32,10 +32,15 @@ async function run(calls, faults = []) {
     node: `n${entry.process}`,
   }));
   const checker = linearizable('register');
-  const check = await checkPastKnown(checker, { history: entries, faults }, 60_000, async (part) => ({
-    ...(await checker.check(part, { logs: {}, timeoutMs: 60_000 })),
-    checker: checker.name,
-  }));
+  const check = await checkBeyondKnownFailures(
+    checker,
+    { history: entries, faults },
+    60_000,
+    async (part) => ({
+      ...(await checker.check(part, { logs: {}, timeoutMs: 60_000 })),
+      checker: checker.name,
+    }),
+  );
   return { ...SAMPLE, history: entries, results: { ...SAMPLE.results, checks: [check], faults } };
 }
 

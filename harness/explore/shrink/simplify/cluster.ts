@@ -86,10 +86,10 @@ export const fewerDelays: Pass = function* (scenario, startCursor, { partsMax })
 /** Removes rules for late messages, and then makes each remaining rule apply to fewer types of messages. */
 export const fewerLateMessages: Pass = function* (scenario) {
   const { late = [] } = scenario.settings;
-  for (const { kept } of withoutParts(late, [], Infinity)) yield { scenario: withLate(scenario, kept) };
+  for (const { kept } of withoutParts(late, [], Infinity)) yield { scenario: withLateRules(scenario, kept) };
   for (const [index, rule] of late.entries())
     for (const types of listFewerTypes(rule))
-      yield { scenario: withLate(scenario, late.with(index, { ...rule, types })) };
+      yield { scenario: withLateRules(scenario, late.with(index, { ...rule, types })) };
 };
 
 /** A rule either names its types of messages, or picks a share of all types by a seed. */
@@ -108,13 +108,13 @@ export const lessLateMessages: Pass = function* (scenario) {
   for (const [index, rule] of late.entries()) {
     for (const share of LATENESS_SHARES) {
       const shorter = late.with(index, { ...rule, mostMs: Math.floor(rule.mostMs * share) });
-      yield { scenario: withLate(scenario, shorter) };
+      yield { scenario: withLateRules(scenario, shorter) };
     }
   }
 };
 
 /** The scenario with these rules for late messages. Without any rule, the setting is left out of the repro. */
-export function withLate(scenario: Scenario, rules: readonly LateRule[]): Scenario {
+export function withLateRules(scenario: Scenario, rules: readonly LateRule[]): Scenario {
   const { late: _late, ...settings } = scenario.settings;
   return { ...scenario, settings: rules.length === 0 ? settings : { ...settings, late: [...rules] } };
 }

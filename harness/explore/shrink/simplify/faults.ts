@@ -18,7 +18,7 @@ import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { simRuntime } from '../../../simulator/runtime.ts';
 import { measureFaultPlan } from '../size.ts';
-import { mapNumbers, withoutParts, type Pass, type Processes } from './pass.ts';
+import { mapNumbers, withoutParts, type Pass, type ProcessSupport } from './pass.ts';
 
 /** A kind picks its nodes at random. So `simplerKinds` samples each kind this often, to get different nodes. */
 const SAMPLES_PER_KIND = 8;
@@ -73,13 +73,13 @@ export const portableFaults: Pass = function* (scenario, _startCursor, { process
 export function countPortabilityGain(
   candidate: Scenario,
   scenario: Scenario,
-  processes: Processes | undefined,
+  processes: ProcessSupport | undefined,
 ): number {
   return listUnportable(scenario, processes).length - listUnportable(candidate, processes).length;
 }
 
 /** Empty if the target cannot run as processes at all, because portability then gains nothing. */
-function listUnportable({ faults }: Scenario, processes: Processes | undefined): ScheduledFault[] {
+function listUnportable({ faults }: Scenario, processes: ProcessSupport | undefined): ScheduledFault[] {
   if (processes === undefined) return [];
   return faults.filter(({ plan }) => {
     const family = processes.families.find(({ name }) => name === plan.family);
@@ -91,7 +91,7 @@ function listUnportable({ faults }: Scenario, processes: Processes | undefined):
 function pickPortablePlan(
   original: FaultPlan,
   nodes: readonly NodeId[],
-  { families, abilities }: Processes,
+  { families, abilities }: ProcessSupport,
   attempt: number,
 ): FaultPlan | undefined {
   const family = families.find(({ name }) => name === original.family);

@@ -31,7 +31,7 @@ export interface Simplification {
 }
 
 /** The faults that the runtime of real processes can inject. A repro with other faults cannot be replayed there. */
-export interface Processes {
+export interface ProcessSupport {
   readonly families: readonly FaultFamily[];
   readonly abilities: Abilities;
 }
@@ -39,7 +39,7 @@ export interface Processes {
 /** What a pass may need to know besides the scenario. */
 export interface PassRules {
   /** Undefined if the target cannot run as real processes. */
-  readonly processes?: Processes | undefined;
+  readonly processes?: ProcessSupport | undefined;
   /** The fault families from which a pass may pick a simpler replacement for a fault. */
   readonly families: readonly FaultFamily[];
   /** The fewest nodes that the target supports. */

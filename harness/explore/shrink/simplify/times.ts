@@ -8,7 +8,7 @@
  */
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { listTimes } from '../size.ts';
-import { withLate } from './cluster.ts';
+import { withLateRules } from './cluster.ts';
 import { listSetupOperations } from './operations.ts';
 import type { Pass } from './pass.ts';
 
@@ -79,7 +79,7 @@ export const shorterGaps: Pass = function* (scenario) {
 export const lessIdle: Pass = (scenario) =>
   scenario.operations === undefined
     ? []
-    : GAP_LIMITS_MS.map((gapMaxMs) => ({ scenario: paced(scenario, gapMaxMs) }));
+    : GAP_LIMITS_MS.map((gapMaxMs) => ({ scenario: withShortGaps(scenario, gapMaxMs) }));
 
 /**
  * Rounds times down: first all of them to the same unit, and then each moment alone. The cursor holds the next unit for
@@ -104,7 +104,7 @@ function roundDown(ms: number, unitMs: number): number {
  * The same operations and faults in the same order, at whole milliseconds, with no gap above `gapMaxMs`. A gap that the
  * order depends on, such as between a fault and the next operation, is widened to at least `MARGIN_MS`.
  */
-export function paced(scenario: Scenario, gapMaxMs: number): Scenario {
+export function withShortGaps(scenario: Scenario, gapMaxMs: number): Scenario {
   const { faults, operations = [] } = scenario;
   const faultEnds = new Set(faults.map(({ end }) => end));
   const faultEdges = new Set([...faultEnds, ...faults.map(({ start }) => start)]);
@@ -136,7 +136,7 @@ export function paced(scenario: Scenario, gapMaxMs: number): Scenario {
 }
 
 /** How long the scenario keeps the system busy: until its last listed operation or fault, or else its time limit. */
-export function lengthOf(scenario: Scenario): number {
+export function measureLengthMs(scenario: Scenario): number {
   if (scenario.operations === undefined) return scenario.timeLimitMs;
   return Math.min(scenario.timeLimitMs, listMomentsWithoutLimit(scenario).at(-1) ?? 0);
 }
@@ -183,7 +183,7 @@ export function mapTimes(scenario: Scenario, mapTime: (ms: number) => number): S
 function withTimeLimit(scenario: Scenario, timeLimitMs: number): Scenario {
   const { late = [] } = scenario.settings;
   const endedRules = late.map((rule) => ({ ...rule, untilMs: Math.min(rule.untilMs, timeLimitMs) }));
-  return withLate({ ...scenario, timeLimitMs }, endedRules);
+  return withLateRules({ ...scenario, timeLimitMs }, endedRules);
 }
 
 /** Each moment once, in order. */

@@ -25,8 +25,8 @@ import type { Foreign } from '../../../project/foreign.ts';
 import { ROUTES_VARIABLE, type Routes, redirectUrls } from '../../../project/routes.ts';
 import { writeWrappers } from '../../../project/wrappers.ts';
 import { RunMarks } from '../../../platform/process/marks.ts';
-import { listSearchPath, runSender } from '../record/senders.ts';
-import { PATIENT_MS } from '../../profile/profile.ts';
+import { buildSearchPath, runSender } from '../record/senders.ts';
+import { LATE_WORK_WAIT_MS } from '../../profile/profile.ts';
 import { MONOREPO_VARIABLES } from './monorepo.ts';
 import {
   type HarnessCalls,
@@ -106,7 +106,7 @@ export class TestCommand {
       harnessPorts: this.#harnessPorts,
       routes,
       allowed,
-      lateMsMax: PATIENT_MS,
+      lateMsMax: LATE_WORK_WAIT_MS,
       files,
       timeoutMsMin,
       tracer,
@@ -182,7 +182,7 @@ export class TestCommand {
   #prepareEnvironment(script: string, routes: Routes, env: InstanceSettings['env']): Record<string, string> {
     const requireOption = `--require ${JSON.stringify(script)}`;
     const { NODE_OPTIONS: userOptions = '', PATH: userPath } = { ...process.env, ...env };
-    const searchPath = listSearchPath(userPath);
+    const searchPath = buildSearchPath(userPath);
     const wrapperDirectory = join(this.#directory, 'bin');
     writeWrappers(wrapperDirectory, searchPath, requireOption, routes, env);
     return {

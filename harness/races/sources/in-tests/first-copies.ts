@@ -8,7 +8,7 @@
  * The writer is paired with itself, and with *neighbours*, which are related requests of the same test.
  */
 import { ALONE } from '../../observation/observation.ts';
-import { type InTable, hasTable } from '../../observation/state.ts';
+import { type TableRef, hasTable } from '../../observation/state.ts';
 import type { Pair } from '../../planning/starting-state.ts';
 import type { StateTask } from '../../search/state-search.ts';
 import type { Tally } from '../../search/tally.ts';
@@ -31,7 +31,7 @@ export async function sendFirstCopies(
 
   /** Returns whether the neighbour can be raced with the writer. */
   async function tryNeighbour(neighbour: string, pair: Pair): Promise<boolean> {
-    const { other: original } = findOccurrence(selection.state, pair);
+    const { partner: original } = findOccurrence(selection.state, pair);
     const trial = await session.run([neighbour], ALONE);
     neighbourTrials.push(trial);
     const notRaced = `${neighbour} was not raced with ${writer.name}`;
@@ -43,7 +43,7 @@ export async function sendFirstCopies(
     const hasWrittenInTest = original.tables.length > 0;
     if (hasWrittenInTest || session.profile.noise.hasEffect(trial)) return true;
     // The neighbour writes neither in the test nor here, perhaps because its input is invalid. It cannot race.
-    tally.drop(pair);
+    tally.dropPair(pair);
     if (trial.outcomes[0].type === 'failed') tally.note(`${notRaced}, because it fails if it comes first.`);
     return false;
   }
@@ -71,7 +71,7 @@ export async function sendFirstCopies(
  */
 function describeDifference(
   { outcomes, changes }: Trial,
-  originalTables: readonly InTable[],
+  originalTables: readonly TableRef[],
   session: AppSession,
 ): string | undefined {
   const [{ type, message }] = outcomes;

@@ -61,7 +61,7 @@ function explainFailedCommand(result: RunResult, { migrate }: RaceSettings, outp
   const { exit, outputFile, recorder, hasRaced, missingTable } = result;
   const when = hasRaced ? 'in every run' : 'with no copy sent';
   const remedy = migrate === undefined ? "; create the tables with --migrate '<command>'" : '';
-  const lacksTables = missingTable !== undefined && recorder.writes === 0;
+  const lacksTables = missingTable !== undefined && recorder.writeCount === 0;
   const hint = lacksTables ? `The database said: ${missingTable}${remedy}. ` : '';
   return (
     `The tests' command ${describeExit(exit)} ${when}, so requests may be missing. ` +
@@ -81,7 +81,7 @@ export function quoteOutput(output: string): string {
 }
 
 export function listRunNotes({ exit, recorder, hasEndedTest, failedTests }: RunResult): string[] {
-  if (recorder.writes > 0 && !hasEndedTest) return [NO_KNOWN_RUNNER];
+  if (recorder.writeCount > 0 && !hasEndedTest) return [NO_KNOWN_RUNNER];
   // A failed command gets an unknown reason instead of a note.
   if (exit !== 0 || failedTests.length === 0) return [];
   return [

@@ -15,7 +15,7 @@ import { ProcessTracer } from '../../../external/origins/tracer.ts';
 import type { Foreign } from '../../../project/foreign.ts';
 import type { TestName } from '../../../history/external/races.ts';
 import type { SearchContext } from '../../search/context.ts';
-import { type Coverage, withRedo } from '../record/coverage.ts';
+import { type PairCoverage, withRedo } from '../record/coverage.ts';
 import { BODY_MIB_MAX, type Exchange } from '../record/exchange.ts';
 import { Recorder, type Segment } from '../record/recorder.ts';
 import { isUnfinishedWrite } from '../record/requests.ts';
@@ -53,7 +53,7 @@ const formatRequestLine = ({ method, path }: RequestLine): string => `${method} 
 interface RunOptions extends RunPlan {
   readonly search: SearchContext;
   /** Is told which requests could not be raced, and why. Undefined if the search does not want that from this run. */
-  readonly coverage: Coverage | undefined;
+  readonly coverage: PairCoverage | undefined;
   readonly command: string;
   readonly outputFile: string;
   /**
@@ -146,7 +146,7 @@ export class TestRun {
       onLost: (segment, reason) => {
         this.#samples.length = 0;
         this.#segmentEnds.push(segment.end);
-        coverage?.noteLost(segment, reason);
+        coverage?.noteLostSegment(segment, reason);
       },
       onUnraced: (name, reason) => coverage?.noteUnraced(name, reason),
     });
@@ -159,7 +159,7 @@ export class TestRun {
     const instance = system.describeInstance?.();
     assert(instance !== undefined, 'the cluster describes the instance that the tests replace');
     assert(system.tracer instanceof ProcessTracer, 'the tests run as processes');
-    const timeLimit = search.limitTime();
+    const timeLimit = search.createTimeLimit();
     const polling = this.#pollStatements();
     try {
       const exit = await this.#command.run({
@@ -176,7 +176,7 @@ export class TestRun {
       await this.#enqueue(() => this.#noteDirectCalls());
       if (this.#error !== undefined) throw this.#error;
       timeLimit.throwIfAborted();
-      this.#recorder.lose(UNRACED_REASONS.outsideTest);
+      this.#recorder.discardSegment(UNRACED_REASONS.outsideTest);
       return {
         exit,
         outputFile,
@@ -184,7 +184,7 @@ export class TestRun {
         variables: Object.keys(instance.env),
         foreign: await this.#command.findForeignConnection(),
         wasLoaded: this.#command.wasLoaded,
-        hasLeaked: this.#session.isSpoilt,
+        hasLeaked: this.#session.hasLeakedInTests,
         loadedTasks: this.#command.loadedTasks,
         ...this.#progress,
         missingTable: this.#statements.missingTable,
@@ -299,7 +299,7 @@ export class TestRun {
     if (file === recorder.file) return;
     // Requests before the first file come from a global hook. They are kept, and raced with the first test.
     const isFirstFile = recorder.file === '';
-    if (!isFirstFile) recorder.lose(UNRACED_REASONS.outsideTest);
+    if (!isFirstFile) recorder.discardSegment(UNRACED_REASONS.outsideTest);
     this.#segmentEnds.length = 0;
     recorder.enterFile(file);
   }
@@ -308,7 +308,7 @@ export class TestRun {
     if (hasFailed) this.#progress.failedTests.push(title);
     this.#progress.hasEndedTest = true;
     await this.#noteDirectCalls();
-    if (this.#recorder.requests > this.#requestsAtLastRace) await this.#raceSegment(title);
+    if (this.#recorder.requestCount > this.#requestsAtLastRace) await this.#raceSegment(title);
     for (const end of this.#segmentEnds.splice(0)) this.#options.titlesBySegmentEnd.set(end, title);
   }
 
@@ -344,20 +344,20 @@ export class TestRun {
       }
     });
     await this.#command.broadcast('endSegment');
-    if (this.#session.isSpoilt || isDone?.() === true) this.#stop.abort();
+    if (this.#session.hasLeakedInTests || isDone?.() === true) this.#stop.abort();
   }
 
   async #cutSegment(): Promise<Segment> {
     const recorder = this.#recorder;
-    this.#requestsAtLastRace = recorder.requests;
+    this.#requestsAtLastRace = recorder.requestCount;
     const isCommitted = await this.#statements.waitForCommits();
-    if (!isCommitted) recorder.lose(UNRACED_REASONS.transaction);
+    if (!isCommitted) recorder.discardSegment(UNRACED_REASONS.transaction);
     else if (this.#samples.some(({ hasUnendedBegin }) => hasUnendedBegin)) {
       // unended-transactions.ts asks the log whether the schema has changed since such a request. The log finds that
       // out at a mark, and the recorder makes no mark for a segment whose requests only read.
       await this.#session.log.mark();
     }
-    const segment = await recorder.cut();
+    const segment = await recorder.finishSegment();
     this.#segmentEnds.push(segment.end);
     return segment;
   }

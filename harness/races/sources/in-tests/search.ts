@@ -19,12 +19,12 @@ import { join, resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
 import { fromHere } from '../../../base/shell.ts';
 import { formatList, listFew } from '../../../base/words.ts';
-import { wakesSoon } from '../../execution/idle-watch.ts';
-import { PATIENT_MS } from '../../profile/profile.ts';
+import { isShortBlockingCommand } from '../../execution/idle-watch.ts';
+import { LATE_WORK_WAIT_MS } from '../../profile/profile.ts';
 import { noteLimits } from '../../search/limits.ts';
 import type { SearchContext } from '../../search/context.ts';
 import type { Tally } from '../../search/tally.ts';
-import { Coverage, type RecordedSelection } from '../record/coverage.ts';
+import { PairCoverage, type RecordedSelection } from '../record/coverage.ts';
 import { couldNotRun } from '../record/senders.ts';
 import { type RecordedState, nameAnother } from '../record/states.ts';
 import type { AppSession } from '../../execution/app-session.ts';
@@ -54,7 +54,7 @@ class TestsSearch {
   readonly #search: SearchContext;
   readonly #command: string;
   /** Knows which of the pairs that the tests send have been raced, across all runs. */
-  readonly #coverage: Coverage;
+  readonly #coverage: PairCoverage;
   readonly #derivedSearch: DerivedSearch;
   readonly #unendedSearch: UnendedTransactionSearch;
   readonly #titlesBySegmentEnd = new Map<string, string>();
@@ -72,9 +72,9 @@ class TestsSearch {
   constructor(search: SearchContext, command: string) {
     this.#search = search;
     this.#command = command;
-    this.#coverage = new Coverage(search);
+    this.#coverage = new PairCoverage(search);
     this.#unendedSearch = new UnendedTransactionSearch(search);
-    this.#derivedSearch = new DerivedSearch(search, this.#coverage.noteKnown);
+    this.#derivedSearch = new DerivedSearch(search, this.#coverage.noteKnownNames);
     this.#serverNotes = search.options.cluster.notes ?? [];
   }
 
@@ -82,14 +82,14 @@ class TestsSearch {
     const search = this.#search;
     const { tally } = search;
     for (const note of this.#serverNotes) search.options.say(note);
-    const racing = this.#raceTests(session).finally(() => this.#coverage.report());
+    const racing = this.#raceTests(session).finally(() => this.#coverage.reportOpenPairs());
     try {
       await search.confirmAfter(racing, () => this.#confirmFindings());
     } finally {
       for (const note of this.#writtenFiles.listNotes()) tally.note(note);
     }
     // If nothing could be raced, the reason for that is all that the user needs.
-    if (tally.isEmpty && tally.isUnknown) return;
+    if (tally.isEmpty && tally.hasUnknownReasons) return;
     this.#derivedSearch.reportUntriedPairs();
     noteCopiesQueuedOnLocks(tally);
     await noteLimits(search, session);
@@ -100,7 +100,7 @@ class TestsSearch {
     const { tally, options } = this.#search;
     const firstPlan: RunPlan = { planRounds: (ended, runSession) => this.#planAllRounds(ended, runSession) };
     let result = await this.#runTests('running the tests', firstPlan, session);
-    if (couldNotRun(result.exit, result.recorder.requests)) {
+    if (couldNotRun(result.exit, result.recorder.requestCount)) {
       // If the missing program is Docker, this throws a more helpful error.
       explainServerFailure(result, options.settings, this.#serverNotes);
       throw new UsageError(
@@ -162,7 +162,7 @@ class TestsSearch {
       if (remaining.pairs.length > 0) await this.#racePairs(session, remaining);
     };
     return this.#coverage
-      .plan(segment)
+      .planSegment(segment)
       .map((selection) => ({ state: selection.state, run: () => race(selection) }));
   }
 
@@ -170,14 +170,14 @@ class TestsSearch {
   async #racePairs(session: AppSession, selection: RecordedSelection): Promise<void> {
     const search = this.#search;
     // `lags` has an entry for each request that is known to go on working after its response.
-    const { lags } = search.profile.data;
+    const { lagsMs } = search.profile.data;
     await this.#checkForWorkers(session, FIRST_IDLE_WATCH_MS);
-    const lagCountBefore = lags.size;
+    const lagCountBefore = lagsMs.size;
     await this.#coverage.race(session, selection, (tally, pairs) => sendFirstCopies(pairs, session, tally));
     // Statements that have looked like the late work of a request may really come from a worker that polls.
-    if (lags.size > lagCountBefore) await this.#checkForWorkers(session, PATIENT_MS);
-    search.findings.postpone();
-    search.announce();
+    if (lagsMs.size > lagCountBefore) await this.#checkForWorkers(session, LATE_WORK_WAIT_MS);
+    search.findings.freezePending();
+    search.announceFirstFailure();
   }
 
   /** Watches the idle application briefly. Only if it shows signs of a worker does the slow study of polls follow. */
@@ -186,7 +186,7 @@ class TestsSearch {
     this.#longestIdleWatchMs = watchMs;
     const isSilent = await session.background.staysSilent(watchMs);
     const hasUnwatchedWorker =
-      !session.profile.data.hasBackground && session.traffic.withIdle.some(wakesSoon);
+      !session.profile.data.hasBackground && session.traffic.allStatements.some(isShortBlockingCommand);
     if (!isSilent || hasUnwatchedWorker) await session.background.watchIdle();
   }
 
@@ -197,8 +197,8 @@ class TestsSearch {
   async #confirmFindings(): Promise<void> {
     const { findings } = this.#search;
     const isDone = (): boolean => findings.listUnconfirmed().length === 0;
-    findings.postpone();
-    const suspectFiles = pickFiles(findings.listSources().map(([firstSource]) => firstSource.test));
+    findings.freezePending();
+    const suspectFiles = pickFiles(findings.listPendingSources().map(([firstSource]) => firstSource.test));
     const fileLists = suspectFiles === undefined ? [undefined] : [suspectFiles, undefined];
     for (const files of fileLists) {
       if (isDone()) return;
@@ -213,16 +213,16 @@ class TestsSearch {
         isDone,
       });
     }
-    findings.giveUp();
+    findings.giveUpPending();
   }
 
   /** Plans the rounds that return to the test's starting states in which an unconfirmed wrong result has occurred. */
   *#planConfirmation(ended: EndedTest, session: AppSession): Generator<Race[]> {
     const { findings, profile } = this.#search;
     const isPending = (sourceId: string | undefined): boolean =>
-      findings.listSources().some((sources) => sources.some(({ id }) => id === sourceId));
+      findings.listPendingSources().some((sources) => sources.some(({ id }) => id === sourceId));
     const confirm = async (state: RecordedState): Promise<void> => {
-      profile.noise.forgetWords();
+      profile.noise.forgetConstantWords();
       await session.enter(state);
       await findings.confirm(session, state);
     };
@@ -255,7 +255,7 @@ class TestsSearch {
     this.#runCount++;
     const logName = this.#runCount === 1 ? 'tests.log' : `tests-${this.#runCount}.log`;
     const outputFile = fromHere(join(directory, logName));
-    search.tests ??= { requests: 0, outputFile };
+    search.firstTestRun ??= { requests: 0, outputFile };
     say(session === undefined ? announcement : `${announcement}; their output goes to ${outputFile}`);
     const options = {
       ...plan,
@@ -277,19 +277,19 @@ class TestsSearch {
   #learnFromRequest(sample: Sample): void {
     const { name, lateMs = 0, mayWrite, hasWritten } = sample.recorded;
     this.#derivedSearch.memory.add(sample);
-    if (this.#runCount === 1 && this.#search.tests) this.#search.tests.requests++;
+    if (this.#runCount === 1 && this.#search.firstTestRun) this.#search.firstTestRun.requests++;
     // The request's timers tell how long it works after its response, so no race has to wait and see.
     if (lateMs > 0) {
-      const { lags } = this.#search.profile.data;
+      const { lagsMs } = this.#search.profile.data;
       for (const request of [name, nameAnother(name)])
-        lags.set(request, Math.max(lateMs + TIMER_MARGIN_MS, lags.get(request) ?? 0));
+        lagsMs.set(request, Math.max(lateMs + TIMER_MARGIN_MS, lagsMs.get(request) ?? 0));
     }
     if (mayWrite && this.#hasRouteWritten.get(name) !== true) this.#hasRouteWritten.set(name, hasWritten);
   }
 
   #noteRoutesWithoutWrites(): void {
     const { tally } = this.#search;
-    const racedRoutes = new Set(tally.planned.flat());
+    const racedRoutes = new Set(tally.plannedRequests.flat());
     const routes = [...this.#hasRouteWritten]
       .filter(([name, hasWritten]) => !hasWritten && !racedRoutes.has(name))
       .map(([name]) => name);

@@ -38,7 +38,7 @@ export class TestStatements {
   /** Looks at the statements that have come so far, and discards them, so that the next request begins with none. */
   async drain(): Promise<void> {
     const { traffic, log } = this.#session;
-    await traffic.poll();
+    await traffic.refresh();
     for (const statement of traffic.statements) {
       const { service, atMs, traits, text, isOpen, reply } = statement;
       // A statement such as DROP DATABASE waits until the harness's own connections have left that database.
@@ -78,7 +78,7 @@ export class TestStatements {
     const { traffic } = this.#session;
     const timerKey = `${method} ${toRoute(path)} ${delayMs}`;
     if (delayMs === 0 || this.#silentTimers.has(timerKey)) return 0;
-    await traffic.poll();
+    await traffic.refresh();
     const countBefore = traffic.statements.length;
     await sleep(delayMs);
     await traffic.settle(QUIET_AFTER_TIMER_MS, WAIT_MS_MAX);

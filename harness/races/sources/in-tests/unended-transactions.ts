@@ -49,7 +49,7 @@ export class UnendedTransactionSearch {
       const run = async (): Promise<void> => {
         await session.enter(state);
         await catchLeak(session.run([name], ALONE), context);
-        this.#search.announce();
+        this.#search.announceFirstFailure();
       };
       yield [{ state, run }];
     }

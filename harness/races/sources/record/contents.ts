@@ -39,7 +39,7 @@ export function listResponseFields({ headers, text }: HttpResponse): Field[] {
 }
 
 /** Returns undefined unless the request is GraphQL. An anonymous operation is named after its first field. */
-export function findOperation({
+export function findGraphqlOperation({
   path,
   body,
 }: SentRequest): { name: string; isMutation: boolean } | undefined {

@@ -12,9 +12,9 @@ import { getOrInsert } from '../../../base/collections.ts';
 import { formatCount } from '../../../base/words.ts';
 import type { UnknownReason } from '../../../history/external/races.ts';
 import type { AppSession } from '../../execution/app-session.ts';
-import { nameRoute } from '../../observation/observation.ts';
-import { type Selection, assertKnown, selectTrials } from '../../planning/selection.ts';
-import { type Pair, type StartingState, namePair } from '../../planning/starting-state.ts';
+import { toRouteName } from '../../observation/observation.ts';
+import { type Selection, assertKnownRequests, selectTrials } from '../../planning/selection.ts';
+import { type Pair, type StartingState, toRequestsKey } from '../../planning/starting-state.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { catchLeak, dropLeaking } from '../../search/leaks.ts';
 import { type StateTask, searchState } from '../../search/state-search.ts';
@@ -50,7 +50,7 @@ interface PairProgress {
   open?: { readonly unknownReasons: readonly UnknownReason[]; readonly segment: SegmentId } | undefined;
 }
 
-export class Coverage {
+export class PairCoverage {
   readonly #search: SearchContext;
   /** `#findProgress` builds the keys. */
   readonly #progressByKey = new Map<string, PairProgress>();
@@ -60,7 +60,7 @@ export class Coverage {
   readonly #plannedSingles = new Set<string>();
   /** The names of the requests from whose starting states some pair has been raced. */
   readonly #racedWriters = new Set<string>();
-  /** The pairs, by `namePair`, that have been raced from any state, if only with their likeliest interleavings. */
+  /** The pairs, by `toRequestsKey`, that have been raced from any state, if only with their likeliest interleavings. */
   readonly #racedPairs = new Set<string>();
   /** Maps the name of a request that has yielded no starting state to the reason for that. */
   readonly #unracedReasons = new Map<string, string>();
@@ -72,7 +72,7 @@ export class Coverage {
   }
 
   /** Returns what is left to try in the segment, and plans it in the search's tally. Pass each selection to `race`. */
-  plan(segment: Segment): RecordedSelection[] {
+  planSegment(segment: Segment): RecordedSelection[] {
     const selections = this.#select(segment, this.#plannedSingles);
     for (const { pairs, singles } of selections) {
       this.#search.tally.plan(pairs, singles);
@@ -88,9 +88,9 @@ export class Coverage {
    */
   postpone(selection: RecordedSelection, keepsNewPairs: boolean): RecordedSelection {
     const { state, pairs, segment } = selection;
-    const kept = keepsNewPairs ? pairs.filter((pair) => !this.#racedPairs.has(namePair(pair))) : [];
+    const kept = keepsNewPairs ? pairs.filter((pair) => !this.#racedPairs.has(toRequestsKey(pair))) : [];
     for (const pair of pairs.filter((planned) => !kept.includes(planned))) {
-      this.#search.tally.drop(pair);
+      this.#search.tally.dropPair(pair);
       this.#findProgress(state, pair, segment).open ??= { unknownReasons: POSTPONED, segment };
     }
     return { ...selection, pairs: kept, isQuick: true };
@@ -136,7 +136,7 @@ export class Coverage {
     const segments: SegmentId[] = [];
     for (const progress of this.#progressByKey.values()) {
       const { pair, open } = progress;
-      if (open === undefined || pair.some((name) => leakingRoutes.has(nameRoute(name)))) continue;
+      if (open === undefined || pair.some((name) => leakingRoutes.has(toRouteName(name)))) continue;
       progress.failedAttempts = FAILED_ATTEMPTS_MAX - 1;
       if (withPostponed || open.unknownReasons !== POSTPONED) segments.push(open.segment);
     }
@@ -146,7 +146,7 @@ export class Coverage {
   /**
    * Records a *lost* segment, whose data cannot be restored, as after a change of the schema. Its pairs become open.
    */
-  readonly noteLost = (lostSegment: Segment, reason: string): void => {
+  readonly noteLostSegment = (lostSegment: Segment, reason: string): void => {
     // The copy keeps these singles available for a later segment.
     const selections = this.#select(lostSegment, new Set(this.#plannedSingles));
     for (const { state, pairs, singles, segment } of selections) {
@@ -158,7 +158,7 @@ export class Coverage {
   };
 
   /** Lets `--only` use these names, although they belong to no recorded starting state. */
-  readonly noteKnown = (names: readonly string[]): void => {
+  readonly noteKnownNames = (names: readonly string[]): void => {
     for (const name of names) this.#knownNames.add(name);
   };
 
@@ -169,7 +169,7 @@ export class Coverage {
   };
 
   /** Marks everything that is still open as unknown in the search's tally. Call this once, at the end. */
-  report(): void {
+  reportOpenPairs(): void {
     const { tally, options } = this.#search;
     for (const { pair, open } of this.#progressByKey.values()) {
       if (open === undefined) continue;
@@ -186,7 +186,7 @@ export class Coverage {
 
   /** Throws a UsageError if `--only` names a request that was never seen. */
   assertOnlyIsKnown(): void {
-    assertKnown([...this.#knownNames], this.#search.options.settings);
+    assertKnownRequests([...this.#knownNames], this.#search.options.settings);
   }
 
   /** @param plannedSingles the singles to leave out. The selected singles are added to this set. */
@@ -199,7 +199,7 @@ export class Coverage {
       );
     const segment = { file, end };
     return states.flatMap((state) => {
-      this.noteKnown(Object.keys(state.requests));
+      this.noteKnownNames(Object.keys(state.requests));
       const selection = selectTrials(state, options.settings);
       const pairs = selection.pairs.filter((pair) => this.#isWorthRacing(state, pair, segment));
       const singles = selection.singles.filter((name) => !plannedSingles.has(identifySingle(name, state)));
@@ -230,11 +230,11 @@ export class Coverage {
       if (result === undefined) {
         // The partner does not work from this state, so there was nothing to race. If it was refused in the recording
         // too, the progress belongs to this segment alone, and another attempt would end alike.
-        tally.drop(pair);
-        progress.failedAttempts += occurrence.other.outcome === 'refused' ? FAILED_ATTEMPTS_MAX : 1;
+        tally.dropPair(pair);
+        progress.failedAttempts += occurrence.partner.outcome === 'refused' ? FAILED_ATTEMPTS_MAX : 1;
         if (progress.open?.segment.end === segment.end) progress.open = undefined;
       } else if (result.state === 'unknown') {
-        tally.drop(pair);
+        tally.dropPair(pair);
         progress.failedAttempts++;
         progress.open = {
           unknownReasons: unknownReasons.filter((reason) => concernsPair(reason, pair)),
@@ -243,8 +243,8 @@ export class Coverage {
       } else {
         tally.finishPair(pair, result.schedules, result.isQueued);
         this.#racedWriters.add(state.writer.name);
-        this.#racedPairs.add(namePair(pair));
-        const isComplete = !stateTally.shortenedPairs.has(namePair(pair));
+        this.#racedPairs.add(toRequestsKey(pair));
+        const isComplete = !stateTally.shortenedPairs.has(toRequestsKey(pair));
         if (isComplete) progress.racedScore = occurrence.score;
         progress.open = isComplete ? undefined : { unknownReasons: POSTPONED, segment };
       }
@@ -268,7 +268,7 @@ export class Coverage {
     const { writer } = occurrence;
     // Each test of a refusal may exercise another check, such as a unique address or a unique phone number. So a pair
     // with a refused request is raced in every segment.
-    const refusalSegment = occurrence.other.outcome === 'refused' ? segment.end : null;
+    const refusalSegment = occurrence.partner.outcome === 'refused' ? segment.end : null;
     const key = JSON.stringify([pair, nameVariants(occurrence), writer.name, writer.effect, refusalSegment]);
     const create = (): PairProgress => ({ pair, racedScore: -Infinity, failedAttempts: 0 });
     return getOrInsert(this.#progressByKey, key, create);

@@ -33,7 +33,7 @@ export interface Exchange {
 }
 
 /** Collects the chunks of a request's or a response's body, and stops keeping them at `BODY_BYTES_MAX`. */
-export class Body {
+export class BodyCollector {
   readonly #chunks: Buffer[] = [];
   #byteCount = 0;
 

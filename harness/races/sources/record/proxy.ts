@@ -16,7 +16,7 @@ import { oneAtATime } from '../../../base/settle.ts';
 import { startTimer } from '../../../base/time.ts';
 import { type HttpResponse, hostAndPort } from '../../../cluster/access.ts';
 import { LOOPBACK, listenOnLoopback } from '../../../cluster/ports.ts';
-import { BODY_BYTES_MAX, Body, type Exchange, type SentRequest, isEventStream } from './exchange.ts';
+import { BODY_BYTES_MAX, BodyCollector, type Exchange, type SentRequest, isEventStream } from './exchange.ts';
 
 // An `import` of node:http would also load Node's implementation of `fetch`, which is not needed here.
 const http = process.getBuiltinModule('node:http');
@@ -197,8 +197,8 @@ export class RecordingProxy {
 }
 
 /** Returns a body that fills as the stream's data arrives. */
-function collectBody(stream: Readable, onTooLarge: () => void): Body {
-  const body = new Body();
+function collectBody(stream: Readable, onTooLarge: () => void): BodyCollector {
+  const body = new BodyCollector();
   stream.on('data', (chunk) => {
     body.add(chunk);
     if (body.isTooLarge) onTooLarge();
@@ -207,7 +207,10 @@ function collectBody(stream: Readable, onTooLarge: () => void): Body {
 }
 
 /** A response that was cut off counts as a failure, whatever its status was. */
-function toHttpResponse({ complete, statusCode = 0, headers }: IncomingMessage, body: Body): HttpResponse {
+function toHttpResponse(
+  { complete, statusCode = 0, headers }: IncomingMessage,
+  body: BodyCollector,
+): HttpResponse {
   return { status: complete ? statusCode : BAD_GATEWAY, headers, text: body.bytes.toString() };
 }
 

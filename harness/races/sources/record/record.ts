@@ -110,7 +110,7 @@ async function awaitSender(
   );
   if (refusedConnection !== undefined) return [explainRefusedConnection(refusedConnection, system)];
   if (isStopped()) return [STOPPED_EARLY_MESSAGE];
-  if (couldNotRun(exit, recorder.requests))
+  if (couldNotRun(exit, recorder.requestCount))
     throw new UsageError(`--record: the shell cannot find or run the command; its message is in ${file}`);
   if (exit === 0) return [];
   return [

@@ -8,7 +8,7 @@
  * log can move. A segment that is not raced before the next change of the schema is *lost*.
  */
 import { formatCount, plural } from '../../../base/words.ts';
-import type { ChangeLog, Position } from '../../../databases/change-log.ts';
+import type { ChangeLog, Position } from '../../../external/change-log.ts';
 import type { Change } from '../../../databases/change.ts';
 import type { Reading } from '../../../history/external/statement.ts';
 import type { Exchange } from './exchange.ts';
@@ -42,9 +42,9 @@ interface RecorderOptions extends ReaderOptions {
 
 export class Recorder {
   /** The number of requests in all segments. */
-  requests = 0;
+  requestCount = 0;
   /** The number of those requests that have succeeded and changed data. */
-  writes = 0;
+  writeCount = 0;
   /** The `SegmentId.file` of the current segment. */
   file = '';
   /** The `SegmentId.end` of the current segment so far. Empty while that segment has no request. */
@@ -68,7 +68,7 @@ export class Recorder {
   }
 
   get progress(): string {
-    return `${plural(this.requests, 'request')}, of which ${formatCount(this.writes)} wrote`;
+    return `${plural(this.requestCount, 'request')}, of which ${formatCount(this.writeCount)} wrote`;
   }
 
   /** Forgets the ids from other test files, so that the requests get the same names when this file runs alone. */
@@ -92,7 +92,7 @@ export class Recorder {
     const readings = await settle();
     const { changes = [], irreversibleAction } = canUseLog ? await this.#readLog(start) : {};
     const recorded = this.#reader.read(exchange, start, changes, begunMs, readings);
-    this.requests++;
+    this.requestCount++;
     if (recorded.outcome === 'refused' || recorded.outcome === 'failed') this.#unsuccessfulCount++;
     if (irreversibleAction !== undefined)
       onUnraced(recorded.name, `it ${irreversibleAction}, which cannot be undone`);
@@ -102,23 +102,23 @@ export class Recorder {
 
   /** Returns a sentence that says why there is nothing to race, or no sentence if some request has written. */
   explainEmpty(noRequestMessage: string): string[] {
-    if (this.requests === 0) return [noRequestMessage];
-    if (this.writes > 0) return [];
+    if (this.requestCount === 0) return [noRequestMessage];
+    if (this.writeCount > 0) return [];
     return [
-      `No recorded request succeeded and changed data (${plural(this.requests, 'request')}, ` +
+      `No recorded request succeeded and changed data (${plural(this.requestCount, 'request')}, ` +
         `${formatCount(this.#unsuccessfulCount)} refused or failed), so there is nothing to race. ` +
         'Record requests that write.',
     ];
   }
 
   /** Ends the current segment, and returns it for racing. If it turns out to be lost, the result has no states. */
-  async cut(): Promise<Segment> {
+  async finishSegment(): Promise<Segment> {
     if (this.#segmentStart !== undefined) await this.#markLog();
     return this.#takeSegment();
   }
 
   /** Ends the current segment, and reports it as lost. */
-  lose(reason: string): void {
+  discardSegment(reason: string): void {
     this.#options.onLost(this.#takeSegment(), reason);
   }
 
@@ -128,7 +128,7 @@ export class Recorder {
     this.end = JSON.stringify([this.file, request.name, count]);
     this.#segmentStart ??= request.start;
     this.#picker.add(request);
-    if (request.hasWritten) this.writes++;
+    if (request.hasWritten) this.writeCount++;
   }
 
   /** Returns the log's present position. If the schema has changed since the segment began, the segment is lost. */
@@ -138,7 +138,7 @@ export class Recorder {
     if (this.#segmentStart === undefined) return position;
     const irreversibleAction = log.findBarrier(this.#segmentStart);
     if (irreversibleAction !== undefined)
-      this.lose(`the tests then ${irreversibleAction}, which cannot be undone`);
+      this.discardSegment(`the tests then ${irreversibleAction}, which cannot be undone`);
     return position;
   }
 

@@ -11,15 +11,15 @@ import { attempt } from '../../../base/attempt.ts';
 import { listScalars } from '../../../base/json.ts';
 import { isSecret, listCredentials } from '../../../base/passwords.ts';
 import type { HttpResponse } from '../../../cluster/access.ts';
-import type { Position } from '../../../databases/change-log.ts';
+import type { Position } from '../../../external/change-log.ts';
 import type { Change } from '../../../databases/change.ts';
 import type { Reading, TableUse } from '../../../history/external/statement.ts';
-import { type InTable, isInserted, listTables } from '../../observation/state.ts';
+import { type TableRef, isInserted, listTables } from '../../observation/state.ts';
 import type { Noise } from '../../profile/noise.ts';
 import {
   type Field,
   findGraphqlError,
-  findOperation,
+  findGraphqlOperation,
   listRequestFields,
   listResponseFields,
 } from './contents.ts';
@@ -58,7 +58,7 @@ export interface RecordedRequest extends Omit<Exchange, 'response'> {
   /** Whether the request has succeeded and has changed data. */
   readonly hasWritten: boolean;
   /** The tables that the request has changed. */
-  readonly tables: readonly InTable[];
+  readonly tables: readonly TableRef[];
   /** Summarises the changes without their values, such as `insert payment,update orders status`. */
   readonly effect: string;
   /** The tables that the request's statements name. Unlike `tables`, this also tells about a refused request. */
@@ -135,9 +135,9 @@ export class RequestReader {
     this.#learnFromLookups(readings, pathParts);
     const sentIds = values.filter((value) => this.#creatorsById.has(value));
 
-    const operation = findOperation(request);
+    const operation = findGraphqlOperation(request);
     const isReadingRequest = operation ? !operation.isMutation : READING_METHODS.includes(request.method);
-    const outcome = classify(response, operation !== undefined);
+    const outcome = classifyResponse(response, operation !== undefined);
     const { name, variant } = this.#namer.name({
       method: request.method,
       operation: operation?.name,
@@ -261,7 +261,10 @@ export class RequestReader {
 }
 
 /** A 4xx status or an error of GraphQL is a refusal, and a 5xx status is a failure. */
-export function classify(response: HttpResponse | undefined, isGraphql: boolean): RecordedRequest['outcome'] {
+export function classifyResponse(
+  response: HttpResponse | undefined,
+  isGraphql: boolean,
+): RecordedRequest['outcome'] {
   if (response === undefined) return 'unfinished';
   if (isGraphql && findGraphqlError(response) !== undefined) return 'refused';
   if (response.status < 400) return 'ok';

@@ -9,10 +9,10 @@
 import { join } from 'node:path';
 import { fromHere } from '../../../base/shell.ts';
 import type { AppSession } from '../../execution/app-session.ts';
-import { GAP_MS } from '../../execution/background.ts';
+import { TIMESTAMP_GAP_MS } from '../../execution/background.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { noteLimits } from '../../search/limits.ts';
-import { Coverage, type RecordedSelection, withRedo } from './coverage.ts';
+import { PairCoverage, type RecordedSelection, withRedo } from './coverage.ts';
 import { recordRequests } from './record.ts';
 import { Recorder } from './recorder.ts';
 import { whilePaused } from './senders.ts';
@@ -27,14 +27,14 @@ const QUIET_MS = { withoutBackground: 5, withBackground: 250 };
 interface RecordingRun {
   readonly search: SearchContext;
   /** Knows which pairs have been raced. Both runs of the command share it. */
-  readonly coverage: Coverage;
+  readonly coverage: PairCoverage;
   readonly session: AppSession;
 }
 
 /** @param command a shell command, or `true` if a person sends the requests */
 export async function searchRecorded(search: SearchContext, command: string | true): Promise<void> {
   const { cluster, withFreshCluster } = search.options;
-  const coverage = new Coverage(search);
+  const coverage = new PairCoverage(search);
   await search.withSession(cluster, async (session) => {
     try {
       const lostEnds = await recordAndRace({ search, coverage, session }, command);
@@ -47,7 +47,7 @@ export async function searchRecorded(search: SearchContext, command: string | tr
         await withFreshCluster((freshCluster) => search.withSession(freshCluster, rerun));
       }
     } finally {
-      coverage.report();
+      coverage.reportOpenPairs();
     }
     await noteLimits(search, session);
   });
@@ -68,15 +68,15 @@ async function recordAndRace(run: RecordingRun, command: string | true): Promise
     system: session.system,
     recorder,
     say,
-    signal: isManual ? signal : search.limitTime(),
+    signal: isManual ? signal : search.createTimeLimit(),
   });
   onCredentials([...recorder.secrets]);
   // The time that a person takes does not count against the budget.
   if (isManual) search.deadlineMs += performance.now() - begunMs;
   for (const reason of unknownReasons) search.tally.markUnknown([], reason);
   for (const note of notes) search.tally.note(note);
-  await session.background.settle(GAP_MS);
-  const selections = coverage.plan(await recorder.cut());
+  await session.background.settle(TIMESTAMP_GAP_MS);
+  const selections = coverage.planSegment(await recorder.finishSegment());
   coverage.assertOnlyIsKnown();
   search.showProgress('running each request alone');
   for (const selection of selections) await raceAndConfirm(run, selection);
@@ -96,7 +96,7 @@ async function rerunWithPauses(
   const { search, coverage, session } = run;
   const { directory, say, onCredentials } = search.options;
   say('running the tests again, to race their requests before they change the schema');
-  await session.background.awaitCalm();
+  await session.background.awaitStartupWork();
   const recorder = createRecorder(run, { isRerun: true });
   const allRaced = new AbortController();
   await recordRequests({
@@ -105,14 +105,14 @@ async function rerunWithPauses(
     system: session.system,
     recorder,
     say: search.showProgress,
-    signal: AbortSignal.any([search.limitTime(), allRaced.signal]),
+    signal: AbortSignal.any([search.createTimeLimit(), allRaced.signal]),
     async afterRequest(processes) {
       const endsWantedSegment = remainingEnds.delete(recorder.end);
       if (!endsWantedSegment) return;
       onCredentials([...recorder.secrets]);
       await whilePaused(processes, async () => {
-        await session.background.settle(GAP_MS);
-        const selections = coverage.plan(await recorder.cut());
+        await session.background.settle(TIMESTAMP_GAP_MS);
+        const selections = coverage.planSegment(await recorder.finishSegment());
         await withRedo(session, selections, (selection) => raceAndConfirm(run, selection));
       });
       if (remainingEnds.size === 0) allRaced.abort();
@@ -135,7 +135,7 @@ function createRecorder(
     settle: () => session.background.settle(quietMs),
     onLost(segment, reason) {
       onLostEnd?.(segment.end);
-      coverage.noteLost(segment, reason);
+      coverage.noteLostSegment(segment, reason);
     },
     onUnraced: coverage.noteUnraced,
   });

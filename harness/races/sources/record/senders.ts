@@ -44,7 +44,7 @@ export function describeExit(exit: Exit): string {
  * Returns a value for PATH in which a command finds the project's tools, as an npm script does. The `node_modules/.bin`
  * of each parent directory comes last, because a monorepo may install the tools of its packages at its root.
  */
-export function listSearchPath(basePath = process.env['PATH']): string {
+export function buildSearchPath(basePath = process.env['PATH']): string {
   const depth = process.cwd().split(sep).length;
   const [projectBin, ...parentBins] = Array.from({ length: depth }, (_, levelsUp) =>
     resolve('../'.repeat(levelsUp), 'node_modules/.bin'),
@@ -87,7 +87,7 @@ export async function runSender(
   // All descendants inherit the tag, as a variable and as a file descriptor. That finds even the processes that leave
   // the process group, as Playwright's browser does.
   const { tag, descriptor: tagDescriptor } = newTag();
-  const env = { ...process.env, PATH: listSearchPath(), ...variables, [TAG_VARIABLE]: tag };
+  const env = { ...process.env, PATH: buildSearchPath(), ...variables, [TAG_VARIABLE]: tag };
   const shell = { command: '/bin/sh', args: ['-c', command], env };
   const start = enclose?.(shell) ?? shell;
   const child = spawn(start.command, start.args, {

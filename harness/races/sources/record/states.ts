@@ -11,11 +11,11 @@
  */
 import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
 import type { RaceRequest } from '../../../external/app/requests.ts';
-import { findIdempotencyKey } from '../../../databases/http/log.ts';
+import { findIdempotencyKey } from '../../../external/mocks/log.ts';
 import { Refusal } from '../../../node/program.ts';
-import { type InTable, hasTable } from '../../observation/state.ts';
-import { type Pair, type StartingState, namePair } from '../../planning/starting-state.ts';
-import { findGraphqlError, findOperation } from './contents.ts';
+import { type TableRef, hasTable } from '../../observation/state.ts';
+import { type Pair, type StartingState, toRequestsKey } from '../../planning/starting-state.ts';
+import { findGraphqlError, findGraphqlOperation } from './contents.ts';
 import type { RecordedRequest } from './requests.ts';
 
 /** The number of neighbours on each side. It is generous, because the requests of parallel tests are mixed. */
@@ -49,7 +49,7 @@ interface Occurrence {
   /** The race begins from the data just before this request. */
   readonly writer: RecordedRequest;
   /** The neighbour, or the writer again if it is raced with itself. */
-  readonly other: RecordedRequest;
+  readonly partner: RecordedRequest;
   readonly score: number;
 }
 
@@ -66,7 +66,7 @@ export function findOccurrence({ pairs, occurrences }: RecordedState, pair: Pair
 
 /** Returns a key that separates pairs whose requests have the same names, but may be different routes (namer.ts). */
 export function nameVariants(occurrence: Occurrence): string {
-  return namePair([occurrence.writer.variant, occurrence.other.variant]);
+  return toRequestsKey([occurrence.writer.variant, occurrence.partner.variant]);
 }
 
 /** Returns the name for a neighbour that has the same name as the writer, such as `another POST /bookings`. */
@@ -80,7 +80,7 @@ export class StatePicker {
   /** The best occurrences of each pair, with the highest score first. `identifyPair` builds the keys. */
   readonly #occurrencesByPair = new Map<string, Occurrence[]>();
   /** The tables that the latest write of each request name has changed. A refused request shows no tables itself. */
-  readonly #tablesByName = new Map<string, readonly InTable[]>();
+  readonly #tablesByName = new Map<string, readonly TableRef[]>();
   /** Whether all requests come from one test. Any table that their statements share then relates them. */
   readonly #isSingleTest: boolean;
 
@@ -113,20 +113,20 @@ export class StatePicker {
     if (!writer.hasWritten) return;
     this.#keep({
       writer,
-      other: writer,
+      partner: writer,
       score: scoreWithItself(writer, this.#window.slice(windowIndex + 1)),
     });
 
     const candidates = this.#window
       .map((neighbour, index): Occurrence & { distance: number } => ({
         writer,
-        other: neighbour,
+        partner: neighbour,
         score: this.#scoreNeighbour(writer, neighbour),
         distance: Math.abs(index - windowIndex),
       }))
       .filter(({ score, distance }) => score > 0 && distance <= NEIGHBOUR_DISTANCE_MAX)
       .sort((a, b) => b.score - a.score || a.distance - b.distance);
-    const bestOfEachName = keepFirstOfEachKey(candidates, (candidate) => candidate.other.name);
+    const bestOfEachName = keepFirstOfEachKey(candidates, (candidate) => candidate.partner.name);
     const strong = bestOfEachName
       .filter(({ score }) => score > WEAK_SCORE_MAX)
       .slice(0, STRONG_NEIGHBOURS_MAX);
@@ -212,17 +212,17 @@ function nameInState(writer: RecordedRequest, request: RecordedRequest): string 
 }
 
 /** The names are sorted, so the pair is the same whichever of its requests is the writer. */
-function toPair({ writer, other: neighbour }: Occurrence): Pair {
+function toPair({ writer, partner: neighbour }: Occurrence): Pair {
   return [writer.name, nameInState(writer, neighbour)].sort() as [string, string];
 }
 
 function identifyPair(occurrence: Occurrence): string {
-  return namePair(toPair(occurrence)) + nameVariants(occurrence);
+  return toRequestsKey(toPair(occurrence)) + nameVariants(occurrence);
 }
 
 function toState(writer: RecordedRequest, occurrences: readonly Occurrence[]): RecordedState {
   const requests: Record<string, RaceRequest> = {};
-  for (const request of [writer, ...occurrences.map((occurrence) => occurrence.other)])
+  for (const request of [writer, ...occurrences.map((occurrence) => occurrence.partner)])
     requests[nameInState(writer, request)] = toRaceRequest(request);
   const pairs = occurrences.map(toPair);
   return { start: writer.start, recorded: writer.name, requests, pairs, writer, occurrences };
@@ -230,7 +230,7 @@ function toState(writer: RecordedRequest, occurrences: readonly Occurrence[]): R
 
 /** Returns a function that sends a copy of the recorded request, like one of a target's own `requests`. */
 export function toRaceRequest({ request, resend }: Pick<RecordedRequest, 'request' | 'resend'>): RaceRequest {
-  const isGraphql = findOperation(request) !== undefined;
+  const isGraphql = findGraphqlOperation(request) !== undefined;
   return async (instance) => {
     const response = await (resend?.() ?? instance.request(INSTANCE_PORT, request.path, request));
     const error = isGraphql ? findGraphqlError(response) : undefined;

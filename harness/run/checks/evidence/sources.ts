@@ -17,7 +17,7 @@ interface Sources {
 }
 
 /** @param accesses all accesses of the run, in the order of their commits */
-export function findSources(accesses: readonly Access[], requests: readonly number[]): Sources {
+export function findSourceRequests(accesses: readonly Access[], requests: readonly number[]): Sources {
   const writes = accesses.filter(isWrite);
 
   /** Returns one list for each access of the request that found rows: the writes that may have made those rows. */

@@ -23,7 +23,7 @@ import { StepFaults } from './faults.ts';
 import type { Load, ServiceWait } from './load.ts';
 import { SteadyLoad } from './steady-load.ts';
 import { drawTiming } from './timing.ts';
-import { DEFAULT_WAIT_MS, FailoverStats } from './tempo.ts';
+import { DEFAULT_WAIT_MS, FailoverStats } from './failover-stats.ts';
 
 /**
  * The system has stalled if no node has served in `steps` steps in a row, or for `failovers` times the usual time of a

@@ -1,7 +1,7 @@
 /** The tries of shrinking on an application: when it is undone, and when it is started again. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { Tries } from '../../../../harness/explore/shrink/tries.ts';
+import { ClusterTrier } from '../../../../harness/explore/shrink/tries.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';
@@ -17,7 +17,7 @@ async function attempt(param, wanted) {
   const { rate: _rate, ...planned } = planTest(subject, options).createScenario('1');
   let starts = 0;
   const create = (plan) => (starts++, runtime.create(plan));
-  const tries = new Tries(testbed, { ...runtime, create }, new AbortController().signal);
+  const tries = new ClusterTrier(testbed, { ...runtime, create }, new AbortController().signal);
   const seen = [];
   try {
     for (const { visits, needsFresh = false } of wanted) {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { httpMock } from '../../../../harness/external/app/http-mock.ts';
-import { openMockLog } from '../../../../harness/databases/http/log.ts';
+import { openMockLog } from '../../../../harness/external/mocks/log.ts';
 import { RECEIVED_PATH } from '../../../../harness/databases/http/received.ts';
 
 describe('the log of changes of a mock', () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { findEarliestCut } from '../../../../harness/explore/evaluate/earliest-cut.ts';
-import { evaluatorHere, outcomeOf } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator, toOutcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { judge, simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
 import { requirePrograms } from '../../../support/programs.ts';
@@ -26,7 +26,7 @@ async function run({ scenario, testbed }, cutMs = Infinity) {
   const journal = { event: ({ time }) => time >= cutMs * 1e6 && timeUp.abort() };
   const simulated = await simulate(scenario, testbed, { journal, timeUp: timeUp.signal });
   const judgement = await judge(simulated, testbed, DEADLINE_MS);
-  const outcome = outcomeOf(simulated, judgement, {});
+  const outcome = toOutcome(simulated, judgement, {});
   return { simulated, judgement, outcome, names: outcome.symptoms?.names };
 }
 
@@ -77,7 +77,7 @@ describe('the bounds of a simulated application', () => {
 
   it('should not change a run that stays within its real time', async () => {
     const { scenario, testbed } = await plan('has=nothing');
-    const evaluator = evaluatorHere(testbed);
+    const evaluator = createLocalEvaluator(testbed);
     const outcome = await evaluator.evaluate(scenario, { realLimitMs: DEADLINE_MS });
     assert.equal(outcome.valid, true);
     assert.deepEqual(outcome, await evaluator.evaluate(scenario));
@@ -102,7 +102,7 @@ describe('the bounds of a simulated application', () => {
 
   it('should cut a start that never ends', async () => {
     const { scenario, testbed } = await plan('has=slow-start');
-    const { valid, unknown } = await evaluatorHere(testbed).evaluate(scenario, { realLimitMs: 300 });
+    const { valid, unknown } = await createLocalEvaluator(testbed).evaluate(scenario, { realLimitMs: 300 });
     assert.equal(valid, 'unknown');
     assert.match(unknown, /while the cluster was starting/);
   });

@@ -1,7 +1,7 @@
 /** What observers are told of a simulated application. */
 import assert from 'node:assert/strict';
 import { withParam } from '../../../../harness/base/loading/parameters.ts';
-import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { Journal } from '../../../../harness/explore/evaluate/journal.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { Dialogue } from '../../../../harness/external/simulated/narration/words.ts';
@@ -55,7 +55,7 @@ describe('the narration of a simulated application', () => {
   });
 
   it('should count another behaviour for a lost reply, but not for another seed or key', async () => {
-    const evaluator = evaluatorHere(await load('server'));
+    const evaluator = createLocalEvaluator(await load('server'));
     const list = async (scenario) =>
       new Set((await evaluator.evaluate(scenario, { features: true })).features);
     const plain = await list(counting());
@@ -86,7 +86,7 @@ describe('the narration of a simulated application', () => {
   });
 
   it('should tell the true time of a kill at a step, and let other futures spare the step', async () => {
-    const evaluator = evaluatorHere(await load('jobs', 'bug=pops'));
+    const evaluator = createLocalEvaluator(await load('jobs', 'bug=pops'));
     const parameters = { aim: 'all', nodes: ['app-1'] };
     const kill = { id: 0, start: 50, end: 50, plan: { family: 'steps', kind: 'kill', parameters } };
     const jobs = [0, 20, 100, 120, 140].map((at, value) => ({ at, thread: 1, f: 'enqueue', value }));
@@ -105,7 +105,7 @@ describe('the narration of a simulated application', () => {
   });
 
   it('should list simultaneous statements in the order in which they ran', async () => {
-    const evaluator = evaluatorHere(await load('server', 'command=HINCRBY'));
+    const evaluator = createLocalEvaluator(await load('server', 'command=HINCRBY'));
     const twice = {
       ...listedScenario('server', [COUNT, { ...COUNT, thread: 1 }]),
       settings: { latencyMs: { constant: 1 } },

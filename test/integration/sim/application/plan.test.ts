@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
-import { slowDown } from '../../../../harness/explore/slow-down.ts';
+import { slowDownForRealNodes } from '../../../../harness/explore/slow-down.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
@@ -26,7 +26,7 @@ describe('the plan of a simulated application', () => {
   let real;
   function drawRound(options) {
     const { strategy, createScenario } = planSearch(simulated, options);
-    return Array.from({ length: strategy.turns }, (_, at) => createScenario(String(at + 1)));
+    return Array.from({ length: strategy.cycleLength }, (_, at) => createScenario(String(at + 1)));
   }
   before(async function () {
     requirePrograms(this, 'redis-server', 'cc');
@@ -77,7 +77,7 @@ describe('the plan of a simulated application', () => {
   it('should give a simulated repro slack on processes, and leave a real one as it is', () => {
     const operations = [{ at: 0, thread: 0, f: 'enqueue', value: 1 }];
     const adapt = (runtime, ...faults) =>
-      slowDown(
+      slowDownForRealNodes(
         { runtime, scenario: { ...drawRound({})[0], timeLimitMs: 4, operations, faults } },
 
         real.runtime,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';
@@ -26,7 +26,7 @@ describe('an application with sessions and state', () => {
     before(async () => {
       // With one client, the order of the operations does not depend on the speed of real processes.
       const { createScenario, testbed } = await planShortTest(TARGET, { ...CALM, concurrency: '1' });
-      const evaluator = evaluatorHere(testbed);
+      const evaluator = createLocalEvaluator(testbed);
       const { failure } = await evaluator.evaluate(createScenario('1'));
       const enough = new AbortController();
       shrunk = await shrink(createScenario('1'), failure, evaluator, {

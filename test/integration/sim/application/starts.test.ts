@@ -1,7 +1,7 @@
 /** Instances that race as they start: from the finding to its regression. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { regressionRequirements } from '../../../../harness/explore/regression/regression.ts';
+import { listRegressionRequirements } from '../../../../harness/explore/regression/regression.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { runApp } from '../../../fixtures/external/app/run.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
@@ -32,7 +32,7 @@ describe('a simulated start that fails', () => {
 
     const { scenario, ...repro } = readRepro(join(store.path, 'latest/repro.json'));
     assert.deepEqual([scenario.faults, scenario.operations], [[], []]);
-    assert.deepEqual(regressionRequirements({ ...repro, scenario }), []);
+    assert.deepEqual(listRegressionRequirements({ ...repro, scenario }), []);
   });
 
   it('should be a finding if the instance hangs, with the statement that it waits for', async () => {

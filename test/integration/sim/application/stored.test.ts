@@ -6,11 +6,11 @@
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { makeNeighbour } from '../../../../harness/explore/regression/neighbours.ts';
 import {
-  regressionPreconditions,
-  regressionRequirements,
+  listRegressionPreconditions,
+  listRegressionRequirements,
 } from '../../../../harness/explore/regression/regression.ts';
 import { readStoredRun } from '../../../../harness/explore/replay.ts';
 import { Checklist } from '../../../../harness/run/checks/requirements.ts';
@@ -116,10 +116,10 @@ describe('the stored files of an application', () => {
     // A suite runs 24 neighbours, which take half a minute. The first two meet all that it requires.
     it('should pass the regression once the shop is fixed', async () => {
       const stored = await readStoredRun(join(fixed.path, REGRESSION));
-      const evaluator = evaluatorHere(await loadStoredTestbed(stored));
-      const required = regressionRequirements(stored.repro);
+      const evaluator = createLocalEvaluator(await loadStoredTestbed(stored));
+      const required = listRegressionRequirements(stored.repro);
       assert.deepEqual(required, ['invariant charged once', 'fault statements:commit@all', 'operation buy']);
-      const checklist = new Checklist(required, regressionPreconditions(required));
+      const checklist = new Checklist(required, listRegressionPreconditions(required));
       const neighbours = [1, 2].map((number) => makeNeighbour(stored.scenario, number));
       for (const scenario of [stored.scenario, ...neighbours]) {
         const { failure, harnessFailed = false, shown } = await evaluator.evaluate(scenario);

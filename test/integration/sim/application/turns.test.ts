@@ -1,7 +1,7 @@
 /** The turns of a search that are there for one kind of bug. Each finds such a bug, and passes its fix. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { outcomeOf } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { toOutcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { judge, simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
@@ -33,7 +33,7 @@ async function run(name, seed, options, change = {}) {
     symptoms,
     shown,
     notes = [],
-  } = outcomeOf(simulated, await judge(simulated, testbed, CHECK_MS), {});
+  } = toOutcome(simulated, await judge(simulated, testbed, CHECK_MS), {});
   return {
     verdict: valid === false ? symptoms.names.join() : valid,
     met: shown?.met,

@@ -1,7 +1,7 @@
 /** What an application must show for a pass, and what must not alarm its owner. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { outcomeOf } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { toOutcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { judge, simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { Checklist } from '../../../../harness/run/checks/requirements.ts';
 import { requirePrograms } from '../../../support/programs.ts';
@@ -15,7 +15,7 @@ async function run(param, options = {}, name = 'tickets') {
   const all = { nemesis: 'none', timeLimit: '2s', rate: '50', param, ...options };
   const { createScenario, testbed, requirements } = await planShortTest(join(FIXTURES, `${name}.ts`), all);
   const simulated = await simulate(createScenario('1'), testbed);
-  const outcome = outcomeOf(simulated, await judge(simulated, testbed, CHECK_MS), {});
+  const outcome = toOutcome(simulated, await judge(simulated, testbed, CHECK_MS), {});
   const { missing } = new Checklist(requirements).add(outcome.shown);
   return {
     ...outcome,

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readStoredRun } from '../../../../harness/explore/replay.ts';
 import { toScenario } from '../../../../harness/run/repro/scenario.ts';
@@ -24,7 +24,7 @@ const listTimes = (history) => history.map(({ time, type, f }) => `${time} ${typ
 describe('the stored files of a simulated server', () => {
   it('should fail as before, and not without the fault', async () => {
     const stored = await readStoredRun(join(RUN, 'repro.json'));
-    const evaluator = evaluatorHere(await loadStoredTestbed(stored));
+    const evaluator = createLocalEvaluator(await loadStoredTestbed(stored));
     assert.equal((await evaluator.evaluate(stored.scenario)).failure?.kind, 'linearizable');
     assert.equal((await evaluator.evaluate({ ...stored.scenario, faults: [] })).failure, undefined);
   });

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { diagnose } from '../../../../harness/explore/diagnose/diagnose.ts';
-import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
-import { recordedOf } from '../../../../harness/explore/evaluate/recorded.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { withListedOperations } from '../../../../harness/explore/evaluate/recorded.ts';
 import { runRegression } from '../../../../harness/explore/regression/regression.ts';
-import { reproOf } from '../../../../harness/explore/shrink/shrink.ts';
+import { buildShrunkRepro } from '../../../../harness/explore/shrink/shrink.ts';
 import { parseScenario } from '../../../../harness/run/repro/scenario.ts';
 import { SimNetwork } from '../../../../harness/simulator/network.ts';
 import { findDecidingCheck } from '../../../../harness/store/results.ts';
@@ -54,7 +54,7 @@ describe('a run in steps', () => {
       history.filter(({ time, f }) => time < (endMs - 1) * 1e6 && f !== 'recovery');
     for (const scenario of scenarios.slice(0, 4)) {
       const first = await run(scenario);
-      const listed = parseScenario(JSON.parse(JSON.stringify(recordedOf(first))), 'repro.json');
+      const listed = parseScenario(JSON.parse(JSON.stringify(withListedOperations(first))), 'repro.json');
       assert.ok(listed.steps === undefined && listed.operations.length > 50 && listed.faults.length >= 10);
       assert.deepEqual(listWork(await run(listed), listed.timeLimitMs), listWork(first, listed.timeLimitMs));
       assert.throws(() => parseScenario({ ...listed, rules: 99 }, 'repro.json'), /rules: a newer version/);
@@ -66,9 +66,9 @@ describe('a run in steps', () => {
     assertPassed(await run(scenarios[0]));
     const cut = Reflect.get(SimNetwork.prototype, 'cut');
     SimNetwork.prototype.cut = () => undefined;
-    const { valid, doubts } = await run(scenarios[0]).finally(() => (SimNetwork.prototype.cut = cut));
+    const { valid, unknownReasons } = await run(scenarios[0]).finally(() => (SimNetwork.prototype.cut = cut));
     assert.equal(valid, 'unknown');
-    assert.match(doubts[0], /the simulator has 0 of 4 links cut/);
+    assert.match(unknownReasons[0], /the simulator has 0 of 4 links cut/);
   });
 
   it('should fail a system that never serves again', async () => {
@@ -112,7 +112,7 @@ describe('a run in steps', () => {
     const isKept = ({ plan }) => plan.family === 'pause' || plan.kind === 'before-sync';
     const failed = await findFailure((scenario) => ({ ...scenario, faults: scenario.faults.filter(isKept) }));
     const failure = findDecidingCheck(failed, false);
-    const evaluator = evaluatorHere(testbed);
+    const evaluator = createLocalEvaluator(testbed);
     const shrunk = await diagnose(failed.scenario, failure, evaluator, { testbed, budgetMs: 600_000 });
     assert.ok(shrunk.outcome.operations <= 12, `${shrunk.outcome.operations} operations`);
     assert.deepEqual(
@@ -123,7 +123,7 @@ describe('a run in steps', () => {
       describeNeeds(shrunk.diagnosis)[0],
       /n1 died just after it .* It undid a write to journal at server\.ts:37\./,
     );
-    const repro = reproOf(shrunk, failure);
+    const repro = buildShrunkRepro(shrunk, failure);
     const { variant: _broken, ...fixed } = shrunk.scenario;
     assert.match((await runRegression(repro, evaluator)).why, /^linearizable/);
     assert.equal(await runRegression({ ...repro, scenario: fixed }, evaluator), undefined);

@@ -28,7 +28,7 @@ export async function planSteps(target, flags = {}) {
   return { testbed, scenarios, run, findFailure };
 }
 
-export function assertPassed({ valid, checks, doubts, problems }) {
+export function assertPassed({ valid, checks, unknownReasons, problems }) {
   const open = checks.filter((check) => check.valid !== true).map(({ summary }) => summary);
-  assert.equal(valid, true, [...open, ...doubts, ...problems].join('\n'));
+  assert.equal(valid, true, [...open, ...unknownReasons, ...problems].join('\n'));
 }

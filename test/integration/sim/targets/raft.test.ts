@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { verify } from '../../../../harness/api/mocha.ts';
-import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
-import { ableFamilies } from '../../../../harness/run/faults/nemesis-spec.ts';
+import { listUsableFamilies } from '../../../../harness/run/faults/nemesis-spec.ts';
 import { simRuntime } from '../../../../harness/simulator/runtime.ts';
 import { EPOCH_MS } from '../../../../harness/simulator/world.ts';
 import { countOutcomes, isClient } from '../../../../harness/history/operation.ts';
@@ -17,7 +17,7 @@ const SEEDS = Array.from({ length: 8 }, (_, index) => index + 1);
 const RATE = 100;
 
 /** Faults under which Raft makes promises. It makes none to nodes with an old disk. */
-const promised = ableFamilies(faults, simRuntime).filter(
+const promised = listUsableFamilies(faults, simRuntime).filter(
   ({ name, asks }) => name !== 'files' && asks === undefined,
 );
 
@@ -117,7 +117,7 @@ describe('Raft in the simulator', function () {
     const { scenario } = readRepro(
       join(import.meta.dirname, '../../../fixtures/stored/raft-unknown-leader.json'),
     );
-    const { valid, failure } = await evaluatorHere(await testbedOf('raft')).evaluate(scenario);
+    const { valid, failure } = await createLocalEvaluator(await testbedOf('raft')).evaluate(scenario);
     assert.notEqual(valid, false, failure?.summary);
   });
 

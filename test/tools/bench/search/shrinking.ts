@@ -11,7 +11,7 @@ import { sum } from '../../../../harness/base/collections.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { runRegression } from '../../../../harness/explore/regression/regression.ts';
 import { readStoredRun } from '../../../../harness/explore/replay.ts';
-import { type Shrunk, reproOf, shrink } from '../../../../harness/explore/shrink/shrink.ts';
+import { type Shrunk, buildShrunkRepro, shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { listProcesses, processorMsOf } from '../../../../harness/platform/process-table.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
 import { loadRun } from '../../../../harness/store/load.ts';
@@ -90,7 +90,10 @@ export async function measureShrinking(path: string, goal = GOAL): Promise<Measu
     const now = startCpuClock();
     const stop = new AbortController();
     const count = (state: Pick<Shrunk, 'scenario' | 'outcome'>): { operations: number; faults: number } => {
-      const { operations, faults } = reproOf({ ...state, isProved: false } as Shrunk, failure).shrunk;
+      const { operations, faults } = buildShrunkRepro(
+        { ...state, isProved: false } as Shrunk,
+        failure,
+      ).shrunk;
       return { operations, faults: faults.length };
     };
     const isMet = ({ operations, faults }): boolean => operations <= goal.operations && faults <= goal.faults;
@@ -111,9 +114,10 @@ export async function measureShrinking(path: string, goal = GOAL): Promise<Measu
     const size = count(shrunk);
     const { variant, ...correct } = shrunk.scenario;
     const notFixed =
-      variant && (await runRegression({ ...reproOf(shrunk, failure), scenario: correct }, evaluator));
+      variant &&
+      (await runRegression({ ...buildShrunkRepro(shrunk, failure), scenario: correct }, evaluator));
     const met = isMet(size) && metMs !== undefined && metMs <= goal.cpuMs;
-    const { operations, faults } = prepared.leads?.performed ?? {};
+    const { operations, faults } = prepared.guesses?.performed ?? {};
     return {
       name: `${testbed.target.name} ${variant}, seed ${scenario.seed}`,
       operations: shrunk.tried,

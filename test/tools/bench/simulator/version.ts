@@ -10,7 +10,7 @@ import { pathToFileURL } from 'node:url';
 import type { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { prepareExploration } from '../../../../harness/tasks/search/plan.ts';
 import { processorMsOf } from '../../../../harness/platform/process-table.ts';
-import type { Evaluator, Extras, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
+import type { Evaluator, EvaluateOptions, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { poolEvaluator, WorkerRequest } from '../../../../harness/explore/evaluate/pool.ts';
 import type { drawScenario } from '../../../../harness/explore/strategies/swarm.ts';
 import type { TestbedModules } from '../../../../harness/run/testbed.ts';
@@ -94,7 +94,7 @@ export class Contender {
     this.#child.send({ kind: 'load', modules: this.#modules } satisfies WorkerRequest);
   }
 
-  evaluate(scenario: Scenario, extras: Extras): Promise<Outcome> {
+  evaluate(scenario: Scenario, extras: EvaluateOptions): Promise<Outcome> {
     return this.#pool.evaluate(scenario, { ...extras, modules: this.#modules });
   }
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { assertMended } from '../../../../harness/api/mended.ts';
-import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { testbedOf, scenarioOf } from '../../../support/simulate.ts';
@@ -40,7 +40,7 @@ describe('assertMended', () => {
       operations: [],
     };
     const broken = { variant: 'thundering-herd' };
-    const { unrolled = assert.fail() } = await evaluatorHere(testbed).evaluate(
+    const { unrolled = assert.fail() } = await createLocalEvaluator(testbed).evaluate(
       { ...scenario, ...broken },
       { unrolled: true },
     );

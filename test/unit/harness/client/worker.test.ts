@@ -112,7 +112,7 @@ describe('client worker', () => {
     [true, ['n3', 'n2', 'n2', 'n2', 'n3']],
     [false, ['n3', 'n3', 'n1', 'n2', 'n3']],
   ] as const)
-    it(`should ${visitsHome ? '' : 'not '}visit its own node during a long fault, for three unknown outcomes`, async () => {
+    it(`should ${visitsHome ? '' : 'not '}visit its own node in a long fault, for three timeouts`, async () => {
       let nowMs = 0;
       const cluster = new FakeCluster(NODES);
       Object.assign(cluster, { time: { now: () => nowMs * NANOS_PER_MS, sleep: cluster.time.sleep } });

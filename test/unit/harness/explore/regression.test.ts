@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import {
-  regressionPreconditions,
-  regressionRequirements,
+  listRegressionPreconditions,
+  listRegressionRequirements,
 } from '../../../../harness/explore/regression/regression.ts';
 import { Checklist } from '../../../../harness/run/checks/requirements.ts';
 
 function listMissing(failure, met) {
-  const required = regressionRequirements({ scenario: { faults: [] }, failure });
-  const { missing } = new Checklist(required, regressionPreconditions(required)).add({ met });
+  const required = listRegressionRequirements({ scenario: { faults: [] }, failure });
+  const { missing } = new Checklist(required, listRegressionPreconditions(required)).add({ met });
   return missing.map(({ requirement }) => requirement);
 }
 

@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assertions } from '../../../../checkers/standard/assertions.ts';
 import { logPatterns } from '../../../../checkers/standard/log-patterns.ts';
-import { Tally, assertedIn } from '../../../../harness/explore/coverage/tally.ts';
+import { CoverageTally, findReachedAssertions } from '../../../../harness/explore/coverage/tally.ts';
 import { AssertionFile } from '../../../../harness/external/assertions/file.ts';
 import { OutputLog } from '../../../../harness/external/output-log.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
@@ -19,10 +19,11 @@ const check = (checker, ...lines) => checker.check([], { logs: { n1: logLines(..
 const listUnreached = (...runs: string[][]) =>
   runs
     .reduce(
-      (tally, lines) => tally.see({ valid: true, asserted: assertedIn({ n1: logLines(...lines) }) }),
-      new Tally(),
+      (tally, lines) =>
+        tally.add({ valid: true, asserted: findReachedAssertions({ n1: logLines(...lines) }) }),
+      new CoverageTally(),
     )
-    .assertions([])
+    .countAssertions([])
     .filter(({ runs: count }) => count === 0)
     .map(({ kind, name, at }) => `${kind} ${name} ${at}`);
 

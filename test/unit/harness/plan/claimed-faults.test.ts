@@ -3,7 +3,7 @@ import type { RunOptions } from '../../../../harness/plan/options.ts';
 import { type Subject, loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
-import { describeLeftOut, isClaimed } from '../../../../harness/run/checks/claims.ts';
+import { describeLeftOutFaults, isClaimed } from '../../../../harness/run/checks/claims.ts';
 import type { Claim } from '../../../../harness/run/target/claim.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import type { Target } from '../../../../harness/run/target/target.ts';
@@ -87,7 +87,7 @@ describe('the default faults of a test', () => {
 
   it('should be explained by the claims that rule out the others', async () => {
     const { target } = (await withClaims(PROGRAM, ['any', ['kill']])).testbed;
-    const explain = (leftOut?: string[]) => describeLeftOut({ plan: { leftOut }, target, checks: [] });
+    const explain = (leftOut?: string[]) => describeLeftOutFaults({ plan: { leftOut }, target, checks: [] });
     assert.deepEqual(explain(['partition', 'pause']), [
       'The default faults leave out partition and pause, which the claim "p1" does not cover.',
     ]);

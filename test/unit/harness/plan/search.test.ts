@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { WEIGHTS, familyWeights } from '../../../../harness/explore/strategies/weights.ts';
+import { WEIGHTS, getFamilyWeights } from '../../../../harness/explore/strategies/weights.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { explainLeftOut, planSearch } from '../../../../harness/plan/search.ts';
 import { faults, kill } from '../../../../nemesis/index.ts';
@@ -26,7 +26,7 @@ describe('the plan of a search', () => {
       nemesis: 'kill,pause,partition,packets',
     });
     for (const first of [0, 1, 987_654_321]) {
-      const pairs = listPairs(seeds(first, strategy.turns).map(createScenario));
+      const pairs = listPairs(seeds(first, strategy.cycleLength).map(createScenario));
       assert.equal(new Set(pairs).size, 4 * space.workloads.length);
     }
   });
@@ -76,7 +76,7 @@ describe('the plan of a search', () => {
         faults.some((family) => family.name === name),
         name,
       );
-    assert.equal(familyWeights(kill).searchShare, WEIGHTS.families.kill.searchShare);
-    assert.equal(familyWeights({ ...kill, searchShare: 0.9 }).searchShare, 0.9);
+    assert.equal(getFamilyWeights(kill).searchShare, WEIGHTS.families.kill.searchShare);
+    assert.equal(getFamilyWeights({ ...kill, searchShare: 0.9 }).searchShare, 0.9);
   });
 });

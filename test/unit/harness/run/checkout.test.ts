@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { locateTarget, readOrigin, targetFrom } from '../../../../harness/run/checkout.ts';
+import { locateTarget, readOrigin, relativeTargetPath } from '../../../../harness/run/checkout.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 
 describe('the origin of a run', () => {
@@ -32,7 +32,7 @@ describe('the origin of a run', () => {
       locateTarget({ target: '/ci/targets/raft/target.ts', cwd: '/ci' }, cwd),
       './targets/raft/target.ts',
     );
-    assert.equal(targetFrom('/ci', 'raft'), 'raft');
+    assert.equal(relativeTargetPath('/ci', 'raft'), 'raft');
   });
 
   it('should find a target that has moved with its store, and name one that is gone', () => {

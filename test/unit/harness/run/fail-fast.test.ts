@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Runtime } from '../../../../harness/cluster/cluster.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
-import { scheduleFor } from '../../../../harness/run/faults/schedule.ts';
+import { createTestSchedule } from '../../../../harness/run/faults/schedule.ts';
 import { findWorkload } from '../../../../harness/run/target/load-target.ts';
 import { parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
 import type { RunRecord } from '../../../../harness/store/reporter.ts';
@@ -72,7 +72,7 @@ describe('a run with --fail-fast', () => {
       },
       runtime,
       nemesis: parts,
-      schedule: scheduleFor({ plan, nemesis: parts }),
+      schedule: createTestSchedule({ plan, nemesis: parts }),
       final: true,
       standardModule: MODULE,
       reporters: [],

@@ -5,7 +5,7 @@ import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
 import { assertFlagApplies, findKind } from '../../../../harness/run/kind.ts';
-import { requireTarget } from '../../../../harness/run/target/load-target.ts';
+import { assertTarget } from '../../../../harness/run/target/load-target.ts';
 import { findProgram } from '../../../../harness/run/target/target.ts';
 import { resolveRuntime } from '../../../../harness/stock/registry.ts';
 import { register } from '../../../../targets/workloads/index.ts';
@@ -59,11 +59,11 @@ describe('the kind of a system', () => {
 describe('the target of an external system', () => {
   it('should have no node module, but may spell out the empty one of earlier releases', () => {
     assert.equal('nodeModule' in SERVER, false);
-    requireTarget(SERVER, import.meta.url);
-    requireTarget({ ...SERVER, nodeModule: '' }, import.meta.url);
+    assertTarget(SERVER, import.meta.url);
+    assertTarget({ ...SERVER, nodeModule: '' }, import.meta.url);
     assert.equal(findProgram({ ...SERVER, nodeModule: '' }), undefined);
     assert.throws(
-      () => requireTarget({ ...SERVER, nodeModule: import.meta.url }, import.meta.url),
+      () => assertTarget({ ...SERVER, nodeModule: import.meta.url }, import.meta.url),
       /either a nodeModule or a system/,
     );
   });

@@ -7,7 +7,7 @@ import type { Runtime } from '../../../../harness/cluster/cluster.ts';
 import { HarnessError, UsageError } from '../../../../harness/base/errors.ts';
 import type { Generator } from '../../../../harness/generator/generator.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
-import { scheduleFor } from '../../../../harness/run/faults/schedule.ts';
+import { createTestSchedule } from '../../../../harness/run/faults/schedule.ts';
 import { readSchedule } from '../../../../harness/run/faults/schedule-file.ts';
 import { parseNemesis } from '../../../../harness/run/faults/nemesis-spec.ts';
 import type { RunObserver } from '../../../../harness/run/drive/request.ts';
@@ -69,7 +69,7 @@ describe('runTest', () => {
       workload,
       runtime,
       nemesis: parts,
-      schedule: scheduleFor({ plan, nemesis: changes.nemesis ?? parts, faults: given }),
+      schedule: createTestSchedule({ plan, nemesis: changes.nemesis ?? parts, faults: given }),
       final: true,
       standardModule: MODULE,
       reporters: [],

@@ -14,7 +14,7 @@ const UP = undefined;
 function scripted(script, { simulates = false } = {}) {
   const events = [];
   let count = 0;
-  const create = ({ trial: attempt }: ClusterPlan) => {
+  const create = ({ startAttempt: attempt }: ClusterPlan) => {
     const step = script[Math.min(count++, script.length - 1)];
     const name = attempt === undefined ? 'run' : (attempt.alone ?? 'all');
     return {

@@ -1,6 +1,6 @@
 /** How assertions and coverage add up in a suite. */
 import assert from 'node:assert/strict';
-import { packed } from '../../../../harness/explore/coverage/tally.ts';
+import { packFlags } from '../../../../harness/explore/coverage/tally.ts';
 import { entriesOf } from '../../../../harness/suite/entries.ts';
 import { assertionsOf, coverageOf } from '../../../../harness/suite/reach.ts';
 import { lcovText } from '../../../../reports/coverage.ts';
@@ -40,7 +40,7 @@ describe('the coverage of a suite', () => {
     const runs = [
       [true, true],
       [true, false, false],
-    ].map((flags, entry) => ({ entry, valid: true, covered: packed(flags) }));
+    ].map((flags, entry) => ({ entry, valid: true, covered: packFlags(flags) }));
     assert.equal(
       lcovText(coverageOf({ entries }, runs)).replaceAll('\n', ' '),
       'TN: SF:a.ts FN:1,f@1:1 FN:1,f@1:9 FNDA:1,f@1:1 FNDA:0,f@1:9 FNF:2 FNH:1 ' +

@@ -4,7 +4,7 @@ import type { Fault, FaultLedger } from '../../../../harness/cluster/fault.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import type { Membership } from '../../../../harness/cluster/membership.ts';
 import { SimCluster } from '../../../../harness/simulator/cluster.ts';
-import { evaluatorHere, type Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator, type Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
 import { createRandom } from '../../../../harness/base/random.ts';
@@ -139,7 +139,11 @@ describe('rival changes', () => {
         ...times,
         ...variant,
       });
-      return evaluatorHere(testbed).evaluate({ ...scenario, nodes: nodeNames(3), spares: nodeNames(1, 3) });
+      return createLocalEvaluator(testbed).evaluate({
+        ...scenario,
+        nodes: nodeNames(3),
+        spares: nodeNames(1, 3),
+      });
     };
     assert.equal((await run({ variant: 'early-change' })).valid, false);
     const { valid, unknown } = await run({});

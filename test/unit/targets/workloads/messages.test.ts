@@ -16,7 +16,7 @@ import {
   validate,
 } from '../../../../harness/generator/index.ts';
 import { pairCalls } from '../../../../harness/history/operation.ts';
-import { operationsOf, scriptGenerator } from '../../../../harness/run/operations.ts';
+import { listRecordedOperations, createScriptedGenerator } from '../../../../harness/run/operations.ts';
 import {
   idempotent,
   queue,
@@ -69,11 +69,11 @@ const outcome = (workload, system, unknownShare?) => judged(workload, run(worklo
 
 /** Shrinking repeats a random part of a run's operations. A correct system must not fail them. */
 function assertSurvivesShrinking(workload, newSystem) {
-  const all = operationsOf(run(workload, newSystem(), 0.05), CLIENTS, WORK_MS * NANOS_PER_MS);
+  const all = listRecordedOperations(run(workload, newSystem(), 0.05), CLIENTS, WORK_MS * NANOS_PER_MS);
   for (const seed of ['1', '2', '3']) {
     const random = createRandom(seed);
     const share = random.next() ** 2;
-    const script = scriptGenerator(all.filter(() => random.chance(share)));
+    const script = createScriptedGenerator(all.filter(() => random.chance(share)));
     const valid = judged(workload, run(workload, newSystem(), 0.05, { seed, script }));
     assert.ok(valid === true || valid === 'unknown', `seed ${seed}: ${valid}`);
   }

@@ -9,10 +9,10 @@
  */
 import assert from 'node:assert/strict';
 import type { RaceRequest } from '../../../../external/app/requests.ts';
-import type { Position } from '../../../../databases/change-log.ts';
+import type { Position } from '../../../../external/change-log.ts';
 import type { AppSession, Trial } from '../../../execution/app-session.ts';
 import { ALONE, hasSucceeded, listStatements } from '../../../observation/observation.ts';
-import { type InTable, hasTable, isSameState } from '../../../observation/state.ts';
+import { type TableRef, hasTable, isSameState } from '../../../observation/state.ts';
 import {
   type SentStatement,
   hasSameReply,
@@ -23,9 +23,9 @@ import {
 } from '../../../observation/statement.ts';
 import type { StartingState } from '../../../planning/starting-state.ts';
 import type { StateTask } from '../../../search/state-search.ts';
-import { findOperation } from '../../record/contents.ts';
+import { findGraphqlOperation } from '../../record/contents.ts';
 import type { SentRequest } from '../../record/exchange.ts';
-import { type RecordedRequest, classify } from '../../record/requests.ts';
+import { type RecordedRequest, classifyResponse } from '../../record/requests.ts';
 import { toRaceRequest } from '../../record/states.ts';
 import { type RequestMemory, takeDistinct, toRequestKey } from './memory.ts';
 import { CANDIDATES_MAX, type DerivedPair, type WayToLimit, toRequestNames } from './pairs.ts';
@@ -228,8 +228,8 @@ export class PairAttempt {
   async #sendWithoutUndo(request: SentRequest): Promise<RecordedRequest['outcome']> {
     const response = await this.#pair.writer.recorded.resend?.(request).catch(() => undefined);
     await this.#session.traffic.settle(SETTLE.quietMs, SETTLE.limitMs);
-    const isGraphql = findOperation(request) !== undefined;
-    return classify(response, isGraphql);
+    const isGraphql = findGraphqlOperation(request) !== undefined;
+    return classifyResponse(response, isGraphql);
   }
 
   /** @param setup what was done to the test's data. A finding shows it after the test's title. */
@@ -247,7 +247,7 @@ export class PairAttempt {
 function haveDifferentReplies(
   statementsAlone: readonly SentStatement[],
   statementsAfter: readonly SentStatement[],
-  changedTables: readonly InTable[],
+  changedTables: readonly TableRef[],
 ): boolean {
   const counterparts = matchStatements(statementsAlone, statementsAfter);
   return statementsAlone.some((statement, index) => {

@@ -4,7 +4,7 @@
  * The requests are kept as samples (sample.ts). They contain credentials, so they are never written to disk.
  */
 import { namesSecretHeader } from '../../../../base/passwords.ts';
-import { findIdempotencyKey } from '../../../../databases/http/log.ts';
+import { findIdempotencyKey } from '../../../../external/mocks/log.ts';
 import type { Field } from '../../record/contents.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import type { Sample } from './sample.ts';

@@ -9,8 +9,8 @@
  * A race needs a request that bases a decision on data which the other request changes. The more of that the recorded
  * statements show, the higher is the pair's priority.
  */
-import type { ChangeLog } from '../../../../databases/change-log.ts';
-import { nameTable } from '../../../observation/state.ts';
+import type { ChangeLog } from '../../../../external/change-log.ts';
+import { toTableKey } from '../../../observation/state.ts';
 import type { Pair } from '../../../planning/starting-state.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import { ID_FIELD } from '../../record/requests.ts';
@@ -136,7 +136,7 @@ function pairAtLimit(writer: Sample, memory: RequestMemory, wayToLimit: WayToLim
   const inserters = wayToLimit === 'repeat' ? [writer] : siblings;
   const mayInsertInto = (table: string): boolean =>
     inserters.length === 0 || inserters.some(({ insertTables }) => insertTables.has(table));
-  const countingAccesses = writer.countingAccesses.filter((access) => mayInsertInto(nameTable(access)));
+  const countingAccesses = writer.countingAccesses.filter((access) => mayInsertInto(toTableKey(access)));
   if (countingAccesses.length === 0) return [];
   const listCandidates = async (variants: Variants): Promise<SentRequest[]> => {
     const varied = [

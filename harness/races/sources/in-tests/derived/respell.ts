@@ -5,7 +5,7 @@
  * A value is *respelled*: its letters and digits are shifted, while its length and the kind of each character stay the
  * same. So an email address or a UUID remains valid. Different shifts give different values, unless the value is short.
  */
-import { findIdempotencyKey } from '../../../../databases/http/log.ts';
+import { findIdempotencyKey } from '../../../../external/mocks/log.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import { ID_FIELD } from '../../record/requests.ts';
 import type { Sample } from './sample.ts';

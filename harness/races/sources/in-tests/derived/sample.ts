@@ -6,10 +6,10 @@
  * For example, `DELETE /teams/2/members/22` runs `DELETE FROM member WHERE team_id = 2 AND user_id = 22`. That shows
  * that the `22` in the path is a value of `member.user_id`, so another value of that column can take its place.
  */
-import type { ChangeLog } from '../../../../databases/change-log.ts';
+import type { ChangeLog } from '../../../../external/change-log.ts';
 import type { Columns } from '../../../../history/external/statement.ts';
 import { hasUnendedBegin } from '../../../execution/leak-watch.ts';
-import { type InTable, hasTable, nameTable } from '../../../observation/state.ts';
+import { type TableRef, hasTable, toTableKey } from '../../../observation/state.ts';
 import {
   type SentStatement,
   hasWritten,
@@ -24,7 +24,7 @@ import { type Slot, listSlots } from './slots.ts';
 const REFERENCE_COLUMN = /.id$/;
 
 /** One statement's use of one table. */
-export interface TableAccess extends InTable {
+export interface TableAccess extends TableRef {
   /** For each column, the values that the statement's conditions require, or that it inserts. */
   readonly picks: Columns;
 }
@@ -37,7 +37,7 @@ export interface Lookup extends TableAccess {
   readonly isInRequest: boolean;
 }
 
-/** Each set of tables holds the results of `nameTable`. */
+/** Each set of tables holds the results of `toTableKey`. */
 export interface Sample {
   readonly recorded: RecordedRequest;
   /** The test file that has sent the request. */
@@ -100,17 +100,17 @@ export function takeSample(
 }
 
 const isInsert = ({ traits }: SentStatement): boolean => traits.verb === 'insert';
-const toTableNames = (tables: readonly InTable[]): Set<string> => new Set(tables.map(nameTable));
+const toTableNames = (tables: readonly TableRef[]): Set<string> => new Set(tables.map(toTableKey));
 
 /** Leaves out the writes that the recording does not count as the request's effect, such as the touch of a session. */
-function listOutputTables({ service, footprint }: SentStatement, recorded: RecordedRequest): InTable[] {
+function listOutputTables({ service, footprint }: SentStatement, recorded: RecordedRequest): TableRef[] {
   return footprint.writes
     .map((table) => ({ service, table }))
     .filter((table) => hasTable(recorded.tables, table));
 }
 
 /** An insert does not depend on the rows of its own table, unless it also reads that table. */
-function listInputTables(statement: SentStatement): InTable[] {
+function listInputTables(statement: SentStatement): TableRef[] {
   if (!isInsert(statement)) return listUsedTables(statement);
   const { service, footprint } = statement;
   return footprint.reads.map((table) => ({ service, table }));
@@ -173,7 +173,7 @@ function listStatementLookups(statement: SentStatement, requestValues: ReadonlyS
 }
 
 /** Returns a key that is equal for lookups in the same column of the same table. */
-export const toColumnKey = (lookup: Lookup): string => `${nameTable(lookup)}\n${lookup.column}`;
+export const toColumnKey = (lookup: Lookup): string => `${toTableKey(lookup)}\n${lookup.column}`;
 
 /** Returns the lookups of the slot's value, which tell the columns that the slot refers to. */
 export function findLookups({ lookups }: Sample, slot: Slot): Lookup[] {
@@ -196,7 +196,7 @@ export const dependsOn = (reader: Sample, writer: Sample): boolean =>
 /** Whether the later request has looked up a row by which the earlier request has made a change. */
 export function sharesRow(later: Sample, earlier: Sample): boolean {
   const toRowKey = (lookup: Lookup): string => `${toColumnKey(lookup)}\n${lookup.value}`;
-  const changedLookups = earlier.lookups.filter((lookup) => earlier.outputTables.has(nameTable(lookup)));
+  const changedLookups = earlier.lookups.filter((lookup) => earlier.outputTables.has(toTableKey(lookup)));
   const changedRows = new Set(changedLookups.map(toRowKey));
   return later.lookups.some((lookup) => changedRows.has(toRowKey(lookup)));
 }

@@ -10,7 +10,7 @@
 import { plural } from '../../../../base/words.ts';
 import type { AppSession } from '../../../execution/app-session.ts';
 import { isSelected } from '../../../planning/selection.ts';
-import { namePair } from '../../../planning/starting-state.ts';
+import { toRequestsKey } from '../../../planning/starting-state.ts';
 import type { SearchContext } from '../../../search/context.ts';
 import { catchLeak, mayTry } from '../../../search/leaks.ts';
 import { type StateTask, searchState } from '../../../search/state-search.ts';
@@ -63,13 +63,13 @@ export class DerivedSearch {
 
   /** Yields one round for each pair. Run each round before taking the next, because the time it takes counts. */
   *planRounds(ended: EndedTest, session: AppSession): Generator<Race[]> {
-    const plannedPairs = new Set(this.#search.tally.planned.map(namePair));
+    const plannedPairs = new Set(this.#search.tally.plannedRequests.map(toRequestsKey));
     for (const pair of this.#listPairs(ended, session)) {
       const key = toPairKey(pair);
       // An earlier race of the same two routes covers this pair. A race with "another POST /x" does not, because the
       // test's two requests to that route may have differed in nothing that matters.
       const isPlainRoute = pair.secondName === pair.secondRoute;
-      const isCovered = isPlainRoute && plannedPairs.has(namePair(toRequestNames(pair)));
+      const isCovered = isPlainRoute && plannedPairs.has(toRequestsKey(toRequestNames(pair)));
       const isOpen = !isCovered && (this.#attemptCounts.get(key) ?? 0) < ATTEMPTS_MAX;
       // A replay does not know in which test its pair has failed, so it tries the pair in every test.
       const shouldTry = this.#hasSelectedPairs || (isOpen && this.#hasTimeFor(pair, ended));
@@ -90,9 +90,9 @@ export class DerivedSearch {
   ): Generator<Race[]> {
     const confirm = async (pair: DerivedPair): Promise<void> => {
       // After a leaked transaction, this run of the tests can send no more requests.
-      if (session.isSpoilt) return;
+      if (session.hasLeakedInTests) return;
       const { findings } = this.#search;
-      const result = await findings.confirmDuring(session, () => this.#attempt(pair, ended, session));
+      const result = await findings.confirmLeakDuring(session, () => this.#attempt(pair, ended, session));
       if (result?.task !== undefined) await findings.confirm(session, result.task.state);
     };
     for (const pair of this.#listPairs(ended, session))
@@ -143,7 +143,7 @@ export class DerivedSearch {
   /** Estimates how long the slower request of the pair takes, including any work after its response. */
   #estimateRequestMs({ writer, secondRoute }: DerivedPair): number {
     const second = this.memory.writersByRoute.get(secondRoute)?.at(0) ?? writer;
-    const lagMs = this.#search.profile.findLag([writer.recorded.name, secondRoute]);
+    const lagMs = this.#search.profile.findLagMs([writer.recorded.name, secondRoute]);
     return Math.max(writer.durationMs, second.durationMs) + lagMs;
   }
 
@@ -164,11 +164,11 @@ export class DerivedSearch {
   async #attempt(pair: DerivedPair, ended: EndedTest, session: AppSession): Promise<AttemptResult> {
     const { profile } = this.#search;
     // The second request works as long after its response as the route from which it is made.
-    const { lags } = profile.data;
-    const lagMs = lags.get(pair.secondRoute);
-    if (lagMs !== undefined) lags.set(pair.secondName, lagMs);
+    const { lagsMs } = profile.data;
+    const lagMs = lagsMs.get(pair.secondRoute);
+    if (lagMs !== undefined) lagsMs.set(pair.secondName, lagMs);
     // The attempt has a new starting state, so what was learned about the previous state's ids does not apply.
-    profile.noise.forgetWords();
+    profile.noise.forgetConstantWords();
     const source = { id: toSourceId(pair, ended), test: ended.test };
     const attempt = new PairAttempt(pair, source, session, this.memory);
     const task = await attempt.run({ acceptsIndependent: this.#hasSelectedPairs });
@@ -190,10 +190,10 @@ export class DerivedSearch {
     const tally = new Tally();
     tally.plan(task.pairs, []);
     await searchState(search, session, { ...task, tally, isQuick: !this.#hasSelectedPairs });
-    const hasVerdict = search.tally.addFinished(tally);
+    const hasVerdict = search.tally.mergeFinishedPairs(tally);
     if (hasVerdict) this.#attemptCounts.set(toPairKey(pair), Infinity);
-    search.findings.postpone();
-    search.announce();
+    search.findings.freezePending();
+    search.announceFirstFailure();
   }
 }
 

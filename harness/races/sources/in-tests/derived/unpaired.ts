@@ -4,9 +4,9 @@
  * search.ts calls this at the end, with the requests that memory.ts has kept of each route.
  */
 import { plural } from '../../../../base/words.ts';
-import { type InTable, hasTable } from '../../../observation/state.ts';
+import { type TableRef, hasTable } from '../../../observation/state.ts';
 import { isSelected } from '../../../planning/selection.ts';
-import { namePair } from '../../../planning/starting-state.ts';
+import { toRequestsKey } from '../../../planning/starting-state.ts';
 import type { SearchContext } from '../../../search/context.ts';
 import type { RequestMemory } from './memory.ts';
 import { ratePair } from './pairs.ts';
@@ -19,7 +19,7 @@ interface Route {
   /** Such as `POST /orders`. */
   readonly name: string;
   readonly latestRequest: Sample;
-  readonly writtenTables: readonly InTable[];
+  readonly writtenTables: readonly TableRef[];
 }
 
 interface RoutePair {
@@ -44,9 +44,11 @@ export function reportUnpairedRoutes(
       latestRequest: samples[0],
       writtenTables: samples.flatMap(({ recorded }) => recorded.tables),
     }));
-  const racedPairs = new Set(tally.planned.map(namePair));
+  const racedPairs = new Set(tally.plannedRequests.map(toRequestsKey));
   const unpaired = listPairsWithSharedTable(routes)
-    .filter(({ requests }) => !racedPairs.has(namePair(requests)) && isSelected(requests, options.settings))
+    .filter(
+      ({ requests }) => !racedPairs.has(toRequestsKey(requests)) && isSelected(requests, options.settings),
+    )
     .sort((a, b) => b.priority - a.priority);
   tally.unpaired = unpaired.map(({ requests, table }) => ({ requests, table }));
   if (unpaired.length > 0)

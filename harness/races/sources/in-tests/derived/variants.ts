@@ -12,7 +12,7 @@
 import { getOrInsert } from '../../../../base/collections.ts';
 import type { SqlLog, StoredRow } from '../../../../databases/change.ts';
 import { listCredentials } from '../../../../base/passwords.ts';
-import { type InTable, nameTable } from '../../../observation/state.ts';
+import { type TableRef, toTableKey } from '../../../observation/state.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import {
   type RequestMemory,
@@ -36,7 +36,7 @@ export class Variants {
   readonly #memory: RequestMemory;
   /** Gives access to the rows of each SQL service. */
   readonly #logsByService: ReadonlyMap<string, SqlLog>;
-  /** By `nameTable`: the table's most recently written rows, the latest first. */
+  /** By `toTableKey`: the table's most recently written rows, the latest first. */
   readonly #rowsByTable = new Map<string, Promise<StoredRow[]>>();
 
   constructor(writer: Sample, memory: RequestMemory, logsByService: ReadonlyMap<string, SqlLog>) {
@@ -199,7 +199,7 @@ export class Variants {
   async #listTokenGroups(): Promise<string[][]> {
     const fieldsByName = Map.groupBy(this.#memory.issuedTokens, ([name]) => name);
     const groups = [...fieldsByName.values()].map((fields) => fields.map(([, value]) => value));
-    for (const table of takeDistinct(this.#writer.lookups, Infinity, nameTable)) {
+    for (const table of takeDistinct(this.#writer.lookups, Infinity, toTableKey)) {
       const rows = await this.#listRows(table);
       for (const column of Object.keys(rows.at(0)?.values ?? {}))
         groups.push(rows.flatMap((row) => readCell(row, column.toLowerCase())));
@@ -207,12 +207,12 @@ export class Variants {
     return groups;
   }
 
-  #listRows(place: InTable): Promise<StoredRow[]> {
+  #listRows(place: TableRef): Promise<StoredRow[]> {
     const { service, table } = place;
     const database = this.#writer.databasesByService.get(service);
     const read = async (): Promise<StoredRow[]> =>
       (await this.#logsByService.get(service)?.listRows(table, database)) ?? [];
-    return getOrInsert(this.#rowsByTable, nameTable(place), read);
+    return getOrInsert(this.#rowsByTable, toTableKey(place), read);
   }
 }
 

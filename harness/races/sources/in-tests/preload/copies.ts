@@ -12,7 +12,7 @@ import type { Socket } from 'node:net';
 import type { HttpResponse } from '../../../../cluster/access.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import type { CopyResult, RequestHead } from '../protocol.ts';
-import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../base/wrap-method.ts';
 import { type Copy, type MockedCall, findCopy, runInContext } from './context.ts';
 import type { FileWrites } from './file-writes.ts';
 import { MockedCalls } from './mocked-calls.ts';

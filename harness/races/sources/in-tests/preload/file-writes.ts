@@ -15,7 +15,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { attempt } from '../../../../base/attempt.ts';
 import { getOrInsert } from '../../../../base/collections.ts';
-import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../base/wrap-method.ts';
 import { type Copy, findCopy } from './context.ts';
 
 // Saved at load time, because the tests may mock `fs` and the clock later.

@@ -20,7 +20,7 @@ import { attempt } from '../../../../base/attempt.ts';
 import { quoted } from '../../../../base/shell.ts';
 import { isAllowed, suggestAllowed } from '../allow.ts';
 import { type PreloadSettings, addEvent, isRacing, listEvents } from '../protocol.ts';
-import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../base/wrap-method.ts';
 import {
   type Destination,
   formatDestination,

@@ -13,8 +13,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { buffer } from 'node:stream/consumers';
 import { types } from 'node:util';
 import vm from 'node:vm';
-import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
-import { Body, isEventStream } from '../../record/exchange.ts';
+import { wrapMethod } from '../../../../base/wrap-method.ts';
+import { BodyCollector, isEventStream } from '../../record/exchange.ts';
 import type { PreloadSettings } from '../protocol.ts';
 import { requestContexts } from './context.ts';
 import type { Servers } from './servers.ts';
@@ -132,8 +132,8 @@ async function readExchange(
 }
 
 /** Returns undefined if the stream fails or does not end in time. It may be waiting for the test, which waits too. */
-async function readBody({ body }: Request | Response, timeoutMs: number): Promise<Body | undefined> {
-  const chunks = new Body();
+async function readBody({ body }: Request | Response, timeoutMs: number): Promise<BodyCollector | undefined> {
+  const chunks = new BodyCollector();
   if (body === null) return chunks;
   const stop = new AbortController();
   const timer = setTimeout(() => stop.abort(), timeoutMs);

@@ -13,7 +13,7 @@ import https from 'node:https';
 import { urlToHttpOptions } from 'node:url';
 import { attempt } from '../../../../base/attempt.ts';
 import { toRoute } from '../../../../databases/route.ts';
-import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../base/wrap-method.ts';
 import { tests } from '../../../../project/foreign.ts';
 import { type MockedCall, findOriginal, requestContexts } from './context.ts';
 import { connectToPrivateServer, startPrivateServer, unpatchedRequest } from './private-network.ts';

@@ -5,7 +5,7 @@
  */
 import Module from 'node:module';
 import { addTo } from '../../../../base/collections.ts';
-import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../base/wrap-method.ts';
 
 type Patch = (exports: object) => void;
 

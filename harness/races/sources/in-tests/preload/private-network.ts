@@ -8,7 +8,7 @@
  */
 import http, { type RequestListener, Server } from 'node:http';
 import { type AddressInfo, Socket, type TcpSocketConnectOpts } from 'node:net';
-import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../base/wrap-method.ts';
 
 export const unpatchedRequest = http.request;
 const unpatchedConnect = Reflect.get(Socket.prototype, 'connect') as (

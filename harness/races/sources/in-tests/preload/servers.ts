@@ -17,7 +17,7 @@ import { channel } from 'node:diagnostics_channel';
 import http, { type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import https from 'node:https';
 import { type PreloadSettings, type RequestHead, type ServedRequest, isRacing } from '../protocol.ts';
-import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../base/wrap-method.ts';
 import {
   type MockedCall,
   type RequestContext,

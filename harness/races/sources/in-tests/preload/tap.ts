@@ -11,8 +11,8 @@ import { Socket } from 'node:net';
 import { brotliDecompressSync, unzipSync } from 'node:zlib';
 import { attempt } from '../../../../base/attempt.ts';
 import type { HttpResponse } from '../../../../cluster/access.ts';
-import { wrapMethod } from '../../../../external/origins/wrap-method.ts';
-import { Body, isEventStream } from '../../record/exchange.ts';
+import { wrapMethod } from '../../../../base/wrap-method.ts';
+import { BodyCollector, isEventStream } from '../../record/exchange.ts';
 
 // Saved at load time, because the tests may fake their timers.
 const { setImmediate } = globalThis;
@@ -29,8 +29,8 @@ export class Tap {
   readonly exchange: Promise<TappedExchange>;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
-  readonly #requestBody = new Body();
-  readonly #responseBody = new Body();
+  readonly #requestBody = new BodyCollector();
+  readonly #responseBody = new BodyCollector();
   /** What `release` calls, in order: first the functions that remove the patches, and then the withheld calls. */
   readonly #onRelease: (() => unknown)[] = [];
   #hasRequestEnded = false;

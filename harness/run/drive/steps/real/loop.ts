@@ -25,7 +25,7 @@ import { sendClientsTo } from '../../sides.ts';
 import { Dispatcher } from '../dispatcher.ts';
 import { StepFaults } from '../faults.ts';
 import { BurstLoad, CLIENTS_PER_NODE_MIN } from './bursts.ts';
-import { AttackPlanner } from './rotation.ts';
+import { AttackPlanner } from './attack-planner.ts';
 
 /** The time before the first step in which the clients write some data, and show whether the system has a leader. */
 const WARM_UP_MS = 200;

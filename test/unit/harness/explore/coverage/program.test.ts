@@ -1,6 +1,6 @@
 /** What a node program has, found without running it. */
 import assert from 'node:assert/strict';
-import { requiredOf, scanProgram } from '../../../../../harness/explore/coverage/program.ts';
+import { listRequiredAssertions, scanProgram } from '../../../../../harness/explore/coverage/program.ts';
 
 const scan = (path, withPoints?) =>
   scanProgram(new URL(`../../../../${path}`, import.meta.url).href, withPoints);
@@ -50,7 +50,8 @@ describe('the required sometimes', () => {
     { kind: 'sometimes', name: 'a reset' },
     { kind: 'always', name: 'sorted' },
   ];
-  const required = (asked, program = {}) => requiredOf({ assertions, unnamed: [], ...program }, asked);
+  const required = (asked, program = {}) =>
+    listRequiredAssertions({ assertions, unnamed: [], ...program }, asked);
 
   it('should be all, or the named ones', () => {
     assert.deepEqual(

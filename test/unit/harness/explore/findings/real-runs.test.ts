@@ -1,6 +1,6 @@
 /** Findings on real clusters, which get no reruns. */
 import assert from 'node:assert/strict';
-import { outcomeOfRun } from '../../../../../harness/explore/evaluate/real-evaluator.ts';
+import { summarizeRecord } from '../../../../../harness/explore/evaluate/real-evaluator.ts';
 import { Triage } from '../../../../../harness/explore/findings/triage.ts';
 import { formatName } from '../../../../../harness/history/findings/key.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
@@ -26,7 +26,7 @@ function listFindings(runs, { problems = [LOST], checker = 'log' } = {}) {
     const results = { valid: false, checks, faults, claims: [], harnessProblems: [], durationNs: 40 };
     const planned = faults.map((plan) => ({ start: plan.start, end: 40, plan }));
     const scenario = { seed: String(seed), settings: parseSettings({}), faults: planned };
-    triage.add(scenario, outcomeOfRun({ results, history, logs: new Map() }));
+    triage.add(scenario, summarizeRecord({ results, history, logs: new Map() }));
   }
   return triage.findings.map(({ key, witness }) => `${formatName(key)}, seed ${witness.seed}`).sort();
 }

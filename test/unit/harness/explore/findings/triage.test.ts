@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { fnv1a } from '../../../../../harness/base/fnv.ts';
 import { Explorer } from '../../../../../harness/explore/explore.ts';
-import { listPlannedKinds, withKnown } from '../../../../../harness/explore/findings/scenarios.ts';
+import { listPlannedKinds, withKnownFailures } from '../../../../../harness/explore/findings/scenarios.ts';
 import { Triage } from '../../../../../harness/explore/findings/triage.ts';
 import { formatFailure, formatName, parseName } from '../../../../../harness/history/findings/key.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
@@ -40,7 +40,7 @@ async function search(fail, { draw = createScenario, budgetMs = undefined, ...re
     return { valid: !failed, faultKinds, shown: { met: [] }, ...counts, ...failed };
   }
   const { runs } = await new Explorer({
-    draw: (seed) => triage.steer(draw(seed)),
+    draw: (seed) => triage.avoidKnownTriggers(draw(seed)),
     evaluator: { width: 1, evaluate },
     triage,
     firstSeed: 1,
@@ -146,7 +146,7 @@ describe('sorting failures into findings', () => {
   });
 
   it('should list a known failure only for runs that lack its faults', async () => {
-    const draw = (seed) => withKnown(createScenario(seed), [`${STALE} under ${REPLY}`]);
+    const draw = (seed) => withKnownFailures(createScenario(seed), [`${STALE} under ${REPLY}`]);
     assert.deepEqual((await search((has) => [has(REPLY) && STALE], { draw })).names, []);
     const { names } = await search((has) => [(has(REPLY) || has(IDLE)) && STALE], { draw });
     assert.deepEqual(names, [`${STALE} under ${IDLE}`]);

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { abortOnClock, createPatientClock } from '../../../../../harness/explore/shrink/clock.ts';
+import { abortOnClock, createLoadAdjustedClock } from '../../../../../harness/explore/shrink/clock.ts';
 
 describe('the clock of a default budget', () => {
   /** Each reading is the real time and the waiting time since the start. */
   function read(...readings): number[] {
     let [realMs, waitedMs] = [0, 0];
-    const now = createPatientClock({ waitedMs: () => 70 + waitedMs }, () => 500 + realMs);
+    const now = createLoadAdjustedClock({ waitedMs: () => 70 + waitedMs }, () => 500 + realMs);
     return readings.map((reading) => {
       [realMs, waitedMs] = reading;
       return now();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { shrinkReal, countTriesNeeded } from '../../../../../harness/explore/shrink/real.ts';
-import { lengthOf } from '../../../../../harness/explore/shrink/simplify/times.ts';
+import { measureLengthMs } from '../../../../../harness/explore/shrink/simplify/times.ts';
 import { madeUp, outcomeOf } from '../scenarios.ts';
 
 const FIRST = { ...madeUp('1'), progressLimitMs: 0 };
@@ -33,7 +33,7 @@ async function shrunkBy(
   const trier = {
     attempt(scenario, needsFresh) {
       const isFresh = needsFresh || !keeps;
-      now += START_MS + lengthOf(scenario);
+      now += START_MS + measureLengthMs(scenario);
       tried.push(scenario);
       const outcome = outcomeFor(scenario, isFresh, random);
       return Promise.resolve({ outcome, guesses: [], isFresh, hasJudged: judges?.(scenario) });
@@ -54,7 +54,7 @@ describe('shrinking on real clusters', () => {
     const { scenario, fails, finished, needsEachFault } = await shrunkBy(failing(hasBug));
     assert.deepEqual([sizeOf(scenario), fails], [[1, 1], { times: 5, of: 5 }]);
     assert.ok(finished && needsEachFault && hasBug(scenario));
-    assert.ok(lengthOf(scenario) < 1500, `${lengthOf(scenario)} ms`);
+    assert.ok(measureLengthMs(scenario) < 1500, `${measureLengthMs(scenario)} ms`);
   });
 
   it('should shrink a failure that shows in half of the runs, and say how often it did', async () => {
@@ -166,7 +166,7 @@ describe('shrinking on real clusters', () => {
     };
     const shrunk = await shrunkBy(failing((one) => (hasSecond(one) ? hasBug(one) : refuse())));
     assert.deepEqual([valuesOf(shrunk), shrunk.finished], [[110, 120], true]);
-    assert.equal((await shrunkBy(refuse)).trouble, 'read returned nothing');
+    assert.equal((await shrunkBy(refuse)).harnessFailure, 'read returned nothing');
   });
 
   it('should step back from a result that failed only once', async () => {
@@ -222,9 +222,9 @@ describe('shrinking on real clusters', () => {
       harnessFailed: true,
       unknown: 'no engine',
     };
-    const { scenario, trouble, fails, finished, tried } = await shrunkBy(() => broken);
+    const { scenario, harnessFailure, fails, finished, tried } = await shrunkBy(() => broken);
     assert.deepEqual(
-      [scenario, trouble, fails, finished, tried.length],
+      [scenario, harnessFailure, fails, finished, tried.length],
       [FIRST, 'no engine', undefined, false, 3],
     );
   });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { listLeads } from '../../../../../harness/explore/shrink/leads.ts';
+import { listGuesses } from '../../../../../harness/explore/shrink/guesses.ts';
 import { attributeStatements } from '../../../../../harness/run/checks/evidence/attribute.ts';
 import { listAccesses } from '../../../../../harness/run/checks/evidence/writes.ts';
 import { madeUp } from '../scenarios.ts';
@@ -39,7 +39,7 @@ function findGuesses(requests, problem, { faults = [], log = {}, simulates = tru
     accesses,
     problem: { ...problem, operations: problem.at?.map(indexAt) },
   };
-  return listLeads(run, 'application', { simulates }).filter(({ operations }) => operations);
+  return listGuesses(run, 'application', { simulates }).filter(({ operations }) => operations);
 }
 
 function format({ operations, faults }) {

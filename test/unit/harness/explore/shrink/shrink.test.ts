@@ -6,8 +6,8 @@ import {
   failsAlike,
   type ShrinkOptions,
   type ShrinkProgress,
-} from '../../../../../harness/explore/shrink/search.ts';
-import { reproOf, shrink } from '../../../../../harness/explore/shrink/shrink.ts';
+} from '../../../../../harness/explore/shrink/session.ts';
+import { buildShrunkRepro, shrink } from '../../../../../harness/explore/shrink/shrink.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import raft from '../../../../../targets/raft/target.ts';
 import { judgedBy, madeUp, outcomeOf } from '../scenarios.ts';
@@ -97,7 +97,10 @@ describe('shrink', () => {
             : { ...outcomeOf(scenario, undefined), ...changes },
         );
       const shrunk = await shrink(madeUp('1'), FAILURE, { ...judgedBy(needed), evaluate }, OPTIONS);
-      assert.deepEqual([shrunk.finished, reproOf(shrunk, FAILURE).shrunk.finished], [true, expected]);
+      assert.deepEqual(
+        [shrunk.finished, buildShrunkRepro(shrunk, FAILURE).shrunk.finished],
+        [true, expected],
+      );
     });
   }
 
@@ -213,7 +216,7 @@ describe('shrink', () => {
       messageTypes: ['ack', 'vote'],
     });
     const shrunk = await shrink(first, FAILURE, { ...judge, evaluate }, OPTIONS);
-    assert.deepEqual(reproOf(shrunk, FAILURE).shrunk?.faults, ['late messages: vote']);
+    assert.deepEqual(buildShrunkRepro(shrunk, FAILURE).shrunk?.faults, ['late messages: vote']);
   });
 
   it('should skip candidates that cannot be run, but refuse a first scenario that cannot', async () => {
@@ -280,7 +283,7 @@ describe('shrink', () => {
       const evaluator = new Counting(1);
       const options = { ...OPTIONS, budgetMs: runs, now: () => evaluator.texts.length };
       const shrunk = await shrink(madeUp('1'), FAILURE, evaluator, options);
-      return [shrunk.tried <= runs, reproOf(shrunk, FAILURE).shrunk.stoppedEarly];
+      return [shrunk.tried <= runs, buildShrunkRepro(shrunk, FAILURE).shrunk.stoppedEarly];
     };
     assert.deepEqual(await shrinkFor(5), [true, true]);
     assert.deepEqual(await shrinkFor(1e9), [true, undefined]);

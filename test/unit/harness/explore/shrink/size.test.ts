@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { shrinkReal } from '../../../../../harness/explore/shrink/real.ts';
-import { digestOf } from '../../../../../harness/explore/shrink/search.ts';
+import { hashScenario } from '../../../../../harness/explore/shrink/session.ts';
 import { shrink } from '../../../../../harness/explore/shrink/shrink.ts';
 import { endedAt } from '../../../../../harness/explore/shrink/simplify/times.ts';
 import { shrunkJson } from '../../../../../harness/tasks/failure/messages.ts';
@@ -19,7 +19,7 @@ const WHOLE = { ...madeUp('1'), progressLimitMs: 0 };
 describe('the size of a shrunk run', () => {
   /** A run stops at its failure, which comes at another time in each scenario. */
   function run(scenario, given) {
-    const random = createRandom(digestOf(scenario));
+    const random = createRandom(hashScenario(scenario));
     const stopMs = random.between(3000, 20_000);
     const operations = scenario.operations.filter(({ at }) => at < stopMs);
     const faults = scenario.faults.filter(({ start }) => start < stopMs);
@@ -32,8 +32,8 @@ describe('the size of a shrunk run', () => {
       shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal }),
     'from a guess': ({ given, first, evaluate, signal }) => {
       const performed = { operations: first.operations, faults: first.faults.length };
-      const leads = { scenarios: [{ ...given, seed: 'guess' }], performed };
-      return shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal, leads });
+      const guesses = { scenarios: [{ ...given, seed: 'guess' }], performed };
+      return shrink(given, FAILURE, { width: 1, evaluate }, { ...OPTIONS, signal, guesses });
     },
     'on real clusters': ({ given, first, evaluate, signal }) => {
       const attempt = async (scenario) => ({ outcome: await evaluate(scenario), guesses: [], isFresh: true });
@@ -75,13 +75,13 @@ describe('the size of a shrunk run', () => {
     const { operations, faults } = outcomeOf(prefix);
     assert.ok(faults.length < WHOLE.faults.length);
     const isUnchanged = async (more) => {
-      const leads = {
+      const guesses = {
         scenarios: [prefix],
         performed: { operations: operations + more, faults: faults.length },
       };
       const evaluator = judgedBy((one) => one === prefix);
       const stop = new AbortController();
-      const options = { ...OPTIONS, leads, signal: stop.signal, progress: () => stop.abort() };
+      const options = { ...OPTIONS, guesses, signal: stop.signal, progress: () => stop.abort() };
       return (await shrink(WHOLE, FAILURE, evaluator, options)).unchanged;
     };
     assert.deepEqual([await isUnchanged(0), await isUnchanged(1)], [true, undefined]);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { tryOf } from '../../../../../harness/explore/shrink/tries.ts';
+import { readTry } from '../../../../../harness/explore/shrink/tries.ts';
 import { madeUp } from '../scenarios.ts';
 
 describe('the guesses of a real run that never recovered', () => {
@@ -18,7 +18,7 @@ describe('the guesses of a real run that never recovered', () => {
     const checks = [{ checker, valid: false, summary: 'Wrong.', problems }];
     const results = { valid: false, checks, claims: [], faults: [], harnessProblems: [], durationNs: 9e9 };
     const run = { directory: import.meta.dirname, record: { results, history, logs: {} } };
-    return (await tryOf(planned, run, kind, runtime)).guesses;
+    return (await readTry(planned, run, kind, runtime)).guesses;
   }
 
   it('should list the requests that broke an invariant', async () => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { pickTimedProblem, readClues } from '../../../../../harness/explore/shrink/excerpt.ts';
+import { pickTimedProblem, readClues } from '../../../../../harness/explore/shrink/clues.ts';
 import { estimateCost } from '../../../../../harness/explore/shrink/size.ts';
 import { scheduleTries, zoomIn } from '../../../../../harness/explore/shrink/zoom.ts';
 import { madeUp } from '../scenarios.ts';

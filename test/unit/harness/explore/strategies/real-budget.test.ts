@@ -28,7 +28,7 @@ describe('the budget of a search on real clusters', () => {
 
   it("should end the last run's work as early as the slowest end of a run requires", () => {
     const budget = spend(140_000);
-    for (const ms of [12_000, 5000]) budget.noteClosing(ms);
+    for (const ms of [12_000, 5000]) budget.recordClosingTime(ms);
     assert.deepEqual(budget.limitRun(SCHEDULED), { workMs: 28_000, allMs: 55_000 });
     assert.deepEqual(budget.limitRun(IN_STEPS), { workMs: 28_000, allMs: 148_000 });
   });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { splitKind } from '../../../../../harness/cluster/fault.ts';
 import { drawRealSteps } from '../../../../../harness/explore/strategies/draw-real-steps.ts';
-import { Pairs } from '../../../../../harness/explore/pairs.ts';
+import { PairTally } from '../../../../../harness/explore/pairs.ts';
 import { planRound } from '../../../../../harness/explore/strategies/plan-round.ts';
 import { scheduleStretches } from '../../../../../harness/explore/strategies/schedule-stretches.ts';
 import { WEIGHTS } from '../../../../../harness/explore/strategies/weights.ts';
@@ -142,7 +142,7 @@ describe('the round of a cluster whose leader can be attacked', () => {
 
 describe('the pairs of a search', () => {
   it('should count only confirmed faults of runs that were checked completely', () => {
-    const pairs = new Pairs({ workloads: ['a', 'b'], parts: named('kill', 'pause') }, {});
+    const pairs = new PairTally({ workloads: ['a', 'b'], parts: named('kill', 'pause') }, {});
     pairs.add('a', { valid: true, families: ['kill', 'pause'], confirmed: ['kill'] });
     pairs.add('a', { valid: 'unknown', confirmed: ['pause'] });
     pairs.add('a', { valid: false, isKnown: true, shown: { met: [] }, confirmed: ['pause'] });

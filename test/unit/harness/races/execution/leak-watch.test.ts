@@ -26,7 +26,7 @@ async function watch(sent, { isInTests = true, respondedMs = [LONG_AGO_MS], agai
   let latest = sent.at(-1);
   let repetitions = 0;
   const traffic: Partial<Traffic> = {
-    withIdle: sent,
+    allStatements: sent,
     isLatestOfOpenTransaction: (statement) => statement === latest,
     isLatestOfUncommitted: () => sent.some(({ text }) => text === WRITE),
     until: (condition) => Promise.resolve(condition()),

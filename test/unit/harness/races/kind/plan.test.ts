@@ -12,7 +12,7 @@ import {
 import { planRaces } from '../../../../../harness/races/kind/plan.ts';
 import { assertCanRace } from '../../../../../harness/races/kind/preconditions.ts';
 import { planTest } from '../../../../../harness/plan/test.ts';
-import { requireTarget } from '../../../../../harness/run/target/load-target.ts';
+import { assertTarget } from '../../../../../harness/run/target/load-target.ts';
 import { parseScenario } from '../../../../../harness/run/repro/scenario.ts';
 import { stockTestbed } from '../../../../../harness/stock/testbed.ts';
 import { register } from '../../../../../targets/workloads/index.ts';
@@ -30,12 +30,12 @@ const subject = (target) => ({
 
 describe('the plan of a search for races', () => {
   it('should load a target with only a name and a system, and refuse requests that are no function', () => {
-    requireTarget(defineTarget({ name: 'shop', system: using({ db: postgres() }) }), import.meta.url);
-    assert.throws(() => requireTarget(shop({ requests: { pay() {} } }), import.meta.url), /: requests: /);
+    assertTarget(defineTarget({ name: 'shop', system: using({ db: postgres() }) }), import.meta.url);
+    assert.throws(() => assertTarget(shop({ requests: { pay() {} } }), import.meta.url), /: requests: /);
   });
 
   it('should load a list of names to ignore, and refuse anything else', () => {
-    const load = (ignore) => () => requireTarget(shop({ ignore }), import.meta.url);
+    const load = (ignore) => () => assertTarget(shop({ ignore }), import.meta.url);
     load(['access_log', '*.last_seen', 'rate:*', 'POST /tax/quote'])();
     assert.throws(load('access_log'), /: ignore: expected a list of tables, .* such as \['access_log'/);
     assert.throws(load(['access_log', /^rate/]), /: ignore\.1: expected a list of tables/);

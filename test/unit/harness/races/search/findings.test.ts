@@ -22,7 +22,7 @@ describe('a failure that was seen and not confirmed', () => {
       tally.plan([[request, request]], []);
       tally.finishPair([request, request], 1);
     }
-    findings.giveUp();
+    findings.giveUpPending();
     return tally.toReport([], findings.unknownReasons);
   }
 

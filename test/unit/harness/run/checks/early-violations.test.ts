@@ -6,7 +6,7 @@ import type { Operation } from '../../../../../harness/history/operation.ts';
 import { checkRun } from '../../../../../harness/run/checks/check-run.ts';
 import { judgeRun } from '../../../../../harness/run/checks/verdicts.ts';
 import type { Claim } from '../../../../../harness/run/target/claim.ts';
-import { checkHere } from '../../../../../harness/run/testbed.ts';
+import { checkInThisThread } from '../../../../../harness/run/testbed.ts';
 import { findTestbed } from '../../../../../harness/stock/testbed.ts';
 import { type FaultRecord, type TestPlan, decides } from '../../../../../harness/store/results.ts';
 
@@ -57,7 +57,7 @@ interface Case {
 async function judge({ checkers = [REGISTER], claims = [createClaim(checkers[0].name)], ...more }: Case) {
   const target = { name: 'sample', claims, workloads: [] };
   const run = { history: STALE, logs: {}, startedMs: 0, ...more, plan: { ...PLAN, ...more.plan } };
-  const checks = await checkHere(run, target, checkers, 10_000);
+  const checks = await checkInThisThread(run, target, checkers, 10_000);
   return judgeRun({ ...run, target, checks, problems: [] });
 }
 

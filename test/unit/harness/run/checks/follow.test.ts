@@ -6,7 +6,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { memoryRecorder, type Recorder } from '../../../../../harness/history/recorder.ts';
 import { moduleBeside } from '../../../../../harness/base/module-url.ts';
-import { followInOtherProcess, type Follower, followHere } from '../../../../../harness/run/checks/follow.ts';
+import {
+  followInOtherProcess,
+  type Follower,
+  followInThisThread,
+} from '../../../../../harness/run/checks/follow.ts';
 import { following, WRONG_FROM } from '../../../../fixtures/targets/followed-target.ts';
 
 const MODULE = moduleBeside(import.meta.url, '../../../../fixtures/targets/followed-target');
@@ -101,7 +105,7 @@ describe('online checks in a thread', () => {
 
 describe('online checks in the same thread', () => {
   it('should report a violation with the entry that makes it certain, and stop there', async () => {
-    const follower = await followHere([following('strict')]);
+    const follower = await followInThisThread([following('strict')]);
     const recorder = memoryRecorder();
     record(follower, recorder, WRONG_FROM / 2);
     assert.equal(follower.signal.aborted, false);
@@ -113,7 +117,7 @@ describe('online checks in the same thread', () => {
   });
 
   it('should continue without a check that throws, with a note', async () => {
-    const follower = await followHere([following('throwing')]);
+    const follower = await followInThisThread([following('throwing')]);
     record(follower, memoryRecorder(), WRONG_FROM);
     assert.equal(follower.signal.aborted, false);
     assert.equal(follower.notes.length, 1);

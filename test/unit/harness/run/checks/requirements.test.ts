@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { Checklist, metByPlan, requiredFaults } from '../../../../../harness/run/checks/requirements.ts';
+import {
+  Checklist,
+  listRequirementsMetByPlan,
+  listRequiredFaults,
+} from '../../../../../harness/run/checks/requirements.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { AIMS } from '../../../../../nemesis/common/aim.ts';
 
@@ -11,22 +15,24 @@ const missing = (requirements, ...runs) =>
 
 describe('requirements', () => {
   it('should follow from the faults that are named', () => {
-    assert.deepEqual(requiredFaults('kill,packets:loss@leader+corrupt'), [
+    assert.deepEqual(listRequiredFaults('kill,packets:loss@leader+corrupt'), [
       'fault kill',
       'fault packets:loss@leader',
       'fault packets:corrupt',
     ]);
-    assert.deepEqual([requiredFaults('none'), requiredFaults(undefined)], [[], ['fault']]);
+    assert.deepEqual([listRequiredFaults('none'), listRequiredFaults(undefined)], [[], ['fault']]);
   });
 
   it('should be met by every kind of every family, and only with the aim that is named', () => {
     for (const family of faults)
       for (const kind of Object.keys(family.kinds)) {
         const aim = family.aimed && !(kind in AIMS) ? 'leader' : undefined;
-        const met = metByPlan(family.plan(kind, ['n1', 'n2', 'n3', 'n4', 'n5'], createRandom('1'), aim));
+        const met = listRequirementsMetByPlan(
+          family.plan(kind, ['n1', 'n2', 'n3', 'n4', 'n5'], createRandom('1'), aim),
+        );
         const name = `${family.name}:${kind}`;
-        assert.ok(met.includes(requiredFaults(aim ? `${name}@${aim}` : name)[0]), name);
-        assert.ok(!met.includes(requiredFaults(`${name}@n2`)[0]), name);
+        assert.ok(met.includes(listRequiredFaults(aim ? `${name}@${aim}` : name)[0]), name);
+        assert.ok(!met.includes(listRequiredFaults(`${name}@n2`)[0]), name);
       }
   });
 

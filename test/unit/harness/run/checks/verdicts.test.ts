@@ -90,8 +90,8 @@ describe('verdicts', () => {
     const struck = (...faults: readonly FaultRecord[]) => judged({ plan: KILLS, faults });
     assert.equal(struck(fault(true)).valid, true);
     assert.equal(struck().valid, 'unknown');
-    assert.match(struck().doubts.join(), /^no fault was injected\. Raise --time-limit/);
-    assert.match(struck({ ...fault(false), masked: true }).doubts.join(), /^no fault was confirmed/);
+    assert.match(struck().unknownReasons.join(), /^no fault was injected\. Raise --time-limit/);
+    assert.match(struck({ ...fault(false), masked: true }).unknownReasons.join(), /^no fault was confirmed/);
     assert.equal(struck({ ...fault(false), masked: true }, fault(true, 'progress')).valid, 'unknown');
     assert.equal(judged().valid, true, 'none was asked for');
   });
@@ -107,7 +107,7 @@ describe('verdicts', () => {
     assert.equal(judged({ checks: [check('a', false)], faults: [fault(false)] }).valid, false);
     const unseen = { ...fault(false), evidence: '0 of 1 nodes down' };
     assert.deepEqual(
-      judged({ faults: [fault(true), unseen, { ...endUnseen, healEvidence: 'mute' }] }).doubts,
+      judged({ faults: [fault(true), unseen, { ...endUnseen, healEvidence: 'mute' }] }).unknownReasons,
       [
         'the fault kill:one at 0 ms was injected, but no probe confirmed that it took effect: 0 of 1 nodes down',
         'the fault kill:one at 0 ms was healed, but no probe confirmed that its effect ended: mute',
@@ -161,11 +161,14 @@ describe('verdicts', () => {
 
     it('should be unknown, with a reason, if the target makes claims and none was tested', () => {
       const claims = [claim('a', ['kill']), claim('b', ['kill'])];
-      const { valid, doubts } = on(claims, 'partition');
+      const { valid, unknownReasons } = on(claims, 'partition');
       assert.equal(valid, 'unknown');
-      assert.match(doubts.join(), /^no claim was tested, .* under the faults partition \(--claims all /);
       assert.match(
-        on([claim('c', 'any')], 'kill').doubts.join(),
+        unknownReasons.join(),
+        /^no claim was tested, .* under the faults partition \(--claims all /,
+      );
+      assert.match(
+        on([claim('c', 'any')], 'kill').unknownReasons.join(),
         /no claim was tested; "a promise": the check "c"/,
       );
       assert.equal(on([], 'kill').valid, false, 'a target without claims is judged by its checks');
@@ -208,13 +211,16 @@ describe('verdicts', () => {
           checks: [check(ran, true)],
         });
       for (const claimed of ['invariants', 'assertions']) {
-        const { valid, doubts } = run(claimed, ['invariants'], 'assertions');
+        const { valid, unknownReasons } = run(claimed, ['invariants'], 'assertions');
         assert.equal(valid, 'unknown');
-        assert.match(doubts[0], /reads only databases.*"assertions".*checkers: \[\]/);
+        assert.match(unknownReasons[0], /reads only databases.*"assertions".*checkers: \[\]/);
       }
       assert.equal(run('assertions', [], 'assertions').valid, true);
       assert.equal(run('assertions', [], 'stats').valid, 'unknown');
-      assert.match(run('assertions', ['invariants'], 'invariants', {}).doubts[0], /name "invariants"/);
+      assert.match(
+        run('assertions', ['invariants'], 'invariants', {}).unknownReasons[0],
+        /name "invariants"/,
+      );
       assert.equal(run('invariants', ['invariants'], 'invariants', {}).valid, true);
     });
 
@@ -257,10 +263,10 @@ describe('verdicts', () => {
       const target = { claims, checkers: [{ name: 'a' }] };
       const checks = [check('a', true), check('log-patterns', true)];
       assert.equal(on([], 'kill', { target, checks }).valid, true);
-      const { valid, doubts } = on([], 'partition', { target, checks });
+      const { valid, unknownReasons } = on([], 'partition', { target, checks });
       assert.equal(valid, 'unknown');
       assert.match(
-        doubts.join(),
+        unknownReasons.join(),
         /^no check of the system's responses counts for the verdict, .* under the faults partition/,
       );
     });
@@ -273,7 +279,7 @@ describe('verdicts', () => {
 
     it('should not count a claim as tested if no client operation succeeded', () => {
       const history = [entry('invoke'), entry('fail'), entry('ok', 'nemesis')];
-      const { valid, claims, doubts } = on([claim('b', 'any')], 'kill', {
+      const { valid, claims, unknownReasons } = on([claim('b', 'any')], 'kill', {
         history,
         checks: [check('b', true)],
       });
@@ -288,7 +294,7 @@ describe('verdicts', () => {
           why: 'no client operation succeeded',
         },
       ]);
-      assert.deepEqual(doubts, ['no client operation succeeded, so no claim was tested']);
+      assert.deepEqual(unknownReasons, ['no client operation succeeded, so no claim was tested']);
       assert.equal(
         on([claim('a', 'any')], 'kill', { history }).valid,
         false,
@@ -300,7 +306,7 @@ describe('verdicts', () => {
   it('should be unknown if no operation succeeded after the first fault began', () => {
     const from = (start: number) => judged({ plan: KILLS, faults: [{ ...fault(true), start }] });
     assert.equal(from(0).valid, true);
-    assert.match(from(1).doubts.join(), /^no operation succeeded after the first fault began/);
+    assert.match(from(1).unknownReasons.join(), /^no operation succeeded after the first fault began/);
   });
 
   it('should add up the stalls of a run, and judge a run of an older version by its longest outage', () => {

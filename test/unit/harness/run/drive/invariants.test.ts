@@ -16,9 +16,9 @@ async function watch(statusOf, invariants = ONE_LEADER, failures = {}) {
   const { finish: lookLast } = watchInvariants({
     cluster: { nodes: ['n1'], spares: ['n2'], call, time: { sleep: () => new Promise(() => fallAsleep()) } },
     target: { name: 'sample', invariants },
-    watched: (names) => told.watched.push(...names),
-    broken: (value) => told.broken.push(value),
-    mistake: ({ message }) => told.mistakes.push(message),
+    onFirstCheck: (names) => told.watched.push(...names),
+    onBroken: (value) => told.broken.push(value),
+    onTargetBug: ({ message }) => told.mistakes.push(message),
     signal: new AbortController().signal,
   });
   await asleep;

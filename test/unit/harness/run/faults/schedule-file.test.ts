@@ -6,7 +6,11 @@ import { UsageError } from '../../../../../harness/base/errors.ts';
 import type { Json } from '../../../../../harness/base/json.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { buildSchedule } from '../../../../../harness/run/faults/schedule.ts';
-import { partsOf, readSchedule, formatSchedule } from '../../../../../harness/run/faults/schedule-file.ts';
+import {
+  groupByFamily,
+  readSchedule,
+  formatSchedule,
+} from '../../../../../harness/run/faults/schedule-file.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { abilitiesNamed } from '../../../../support/fake-cluster.ts';
@@ -58,7 +62,7 @@ describe('faults from a file', () => {
     assert.deepEqual([clock?.trigger, clock?.start, clock?.end], [{ operations: 5 }, 0, 70]);
     assert.deepEqual((clock.plan.parameters as { nodes: string[] }).nodes, ['n2']);
     assert.deepEqual(
-      partsOf(given, faults).map(({ family, kinds }) => `${family.name}:${kinds.join('+')}`),
+      groupByFamily(given, faults).map(({ family, kinds }) => `${family.name}:${kinds.join('+')}`),
       ['kill:one', 'slow-link:one', 'clock:jump@n2'],
     );
   });

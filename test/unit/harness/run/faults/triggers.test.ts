@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Reply } from '../../../../../harness/cluster/cluster.ts';
 import { parseSettings } from '../../../../../harness/simulator/options.ts';
 import { judge, simulate, type SimulatedRun } from '../../../../../harness/explore/evaluate/simulate.ts';
-import { timedOf } from '../../../../../harness/explore/evaluate/recorded.ts';
+import { withActualFaultTimes } from '../../../../../harness/explore/evaluate/recorded.ts';
 import { formatLine } from '../../../../../harness/history/formats/jsonl.ts';
 import type { JsonObject } from '../../../../../harness/base/json.ts';
 import { scheduleGenerator } from '../../../../../harness/run/faults/schedule-generator.ts';
@@ -193,7 +193,7 @@ describe('faults with triggers in the simulator', () => {
     );
     const { valid } = await judge(first, await testbedOf('raft'), 5000);
     assert.equal(valid, true);
-    const timed = timedOf(first)?.faults ?? [];
+    const timed = withActualFaultTimes(first)?.faults ?? [];
     assert.deepEqual(
       timed.map(({ id, trigger }) => [id, trigger]),
       [0, 1, 2].map((id) => [id, undefined]),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { asRecorded } from '../../../../../harness/run/repro/scenario.ts';
+import { withRecordedOperations } from '../../../../../harness/run/repro/scenario.ts';
 import { madeUp } from '../../explore/scenarios.ts';
 
 const plan = { family: 'kill', kind: 'one', parameters: [] };
@@ -13,7 +13,7 @@ function record(lateMs: number) {
   ].map(({ ms, ...entry }, index) => ({ ...entry, index, time: (ms + lateMs) * 1e6 }));
   const faults = [{ id: 0, start: 1000, end: 1500, plan }];
   const planned = { ...madeUp('1'), operations: undefined, timeLimitMs: 4000, stallMs: 5000, faults };
-  const recorded = asRecorded(planned, history);
+  const recorded = withRecordedOperations(planned, history);
   const [{ start, end }] = recorded.faults;
   return [start, end, ...recorded.operations.map(({ at }) => at), recorded.timeLimitMs];
 }

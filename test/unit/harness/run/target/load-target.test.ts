@@ -9,10 +9,10 @@ import { locateTarget } from '../../../../../harness/run/checkout.ts';
 import {
   findWorkload,
   loadTarget,
-  loadTargetNow,
-  requireClaims,
-  requireFamilies,
-  targetModuleOf,
+  loadTargetSync,
+  assertCheckersExist,
+  assertClaimedFaultsExist,
+  resolveTargetModule,
 } from '../../../../../harness/run/target/load-target.ts';
 
 const REGISTERED = { raft: 'file:///registered.ts' };
@@ -70,7 +70,7 @@ describe('loadTarget', () => {
     writeFileSync(join(project, 'package.json'), '{ "type": "commonjs" }');
     writeFileSync(join(project, 'count.ts'), 'const count: number = 3;\nmodule.exports = { count };\n');
     const text = readFileSync(new URL(targetOf({ nodes: 'own.count' })), 'utf8');
-    for (const [name, load] of Object.entries({ loadTarget, loadTargetNow })) {
+    for (const [name, load] of Object.entries({ loadTarget, loadTargetSync })) {
       const path = join(project, `${name}.ts`);
       writeFileSync(path, `import own from './count.ts';\n${text}`);
       assert.equal((await load(pathToFileURL(path).href)).nodes, 3, name);
@@ -135,13 +135,13 @@ describe('loadTarget', () => {
         claims: `[{ property: 'p', checker: 'fencin', under: 'any' }]`,
       }),
     );
-    assert.throws(() => requireClaims(misspelt, []), {
+    assert.throws(() => assertCheckersExist(misspelt, []), {
       name: 'UsageError',
       message: /claims "p" by the checker "fencin", .*\(did you mean fencing\?\); there are fencing/,
     });
     const named = { check: () => assert.fail('nothing is checked'), name: 'fencin' };
-    requireClaims(misspelt, [named]);
-    requireClaims(await loadTarget(targetOf()), []);
+    assertCheckersExist(misspelt, [named]);
+    assertCheckersExist(await loadTarget(targetOf()), []);
   });
 
   it('should refuse a claim under unknown faults, and suggest those that were meant', async () => {
@@ -156,10 +156,10 @@ describe('loadTarget', () => {
       const message = new RegExp(
         `claims\\.0\\.${path}: .* "partitions", .*did you mean partition\\?\\); there are`,
       );
-      assert.throws(() => requireFamilies(target, known), { name: 'UsageError', message });
-      requireFamilies(target, [...known, { name: 'partitions' }]);
+      assert.throws(() => assertClaimedFaultsExist(target, known), { name: 'UsageError', message });
+      assertClaimedFaultsExist(target, [...known, { name: 'partitions' }]);
     }
-    requireFamilies(await claiming("'any'"), []);
+    assertClaimedFaultsExist(await claiming("'any'"), []);
   });
 
   it('should find a workload by name, take the first by default, and list them for an unknown name', async () => {
@@ -175,9 +175,9 @@ describe('loadTarget', () => {
 
 describe('resolveTargetModule', () => {
   it('should accept a registered name, or the path of a module', () => {
-    assert.equal(targetModuleOf('raft', REGISTERED), 'file:///registered.ts');
+    assert.equal(resolveTargetModule('raft', REGISTERED), 'file:///registered.ts');
     const path = import.meta.filename;
-    assert.equal(targetModuleOf(path, REGISTERED), pathToFileURL(path).href);
+    assert.equal(resolveTargetModule(path, REGISTERED), pathToFileURL(path).href);
   });
 
   for (const [reference, message] of [
@@ -187,7 +187,7 @@ describe('resolveTargetModule', () => {
     ['./zab.ts', /there is no file .*zab\.ts/],
   ] as const) {
     it(`should refuse the target ${reference}`, () => {
-      assert.throws(() => targetModuleOf(reference, REGISTERED), { name: 'UsageError', message });
+      assert.throws(() => resolveTargetModule(reference, REGISTERED), { name: 'UsageError', message });
     });
   }
 });
@@ -197,11 +197,11 @@ describe('the old path of an example', () => {
 
   it('should lead to the example, in a command and in a stored run', () => {
     const read = (path) => readFileSync(path, 'utf8');
-    assert.equal(read(new URL(targetModuleOf('./targets/outside/etcd.ts', {}))), read(MOVED));
+    assert.equal(read(new URL(resolveTargetModule('./targets/outside/etcd.ts', {}))), read(MOVED));
     assert.equal(read(locateTarget({ target: 'targets/outside/etcd.ts' }, '.')), read(MOVED));
   });
 
   it('should be named as the user gave it if there is no such example', () => {
-    assert.throws(() => targetModuleOf('./targets/outside/none.ts', {}), /no file .*outside.none\.ts/);
+    assert.throws(() => resolveTargetModule('./targets/outside/none.ts', {}), /no file .*outside.none\.ts/);
   });
 });

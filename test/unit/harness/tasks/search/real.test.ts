@@ -104,7 +104,7 @@ describe('a search on real clusters', () => {
 
   it('should begin at the start of a round, whatever the seed', async () => {
     const { firstSeed, strategy } = await prepare(TALLY, { nodes: '3' });
-    assert.equal(firstSeed % strategy.turns, 1);
+    assert.equal(firstSeed % strategy.cycleLength, 1);
   });
 
   it('should pass known failures on to its runs and its repeat command', async () => {

@@ -7,7 +7,7 @@
 import { createRequire } from 'node:module';
 import { relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../../base/wrap-method.ts';
 import { patchOnRequire } from '../packages.ts';
 import { replaceOptions } from './options.ts';
 import type { Harness } from './runner.ts';

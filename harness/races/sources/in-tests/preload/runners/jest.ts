@@ -11,7 +11,7 @@
 import { renameSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../../base/wrap-method.ts';
 import { tests } from '../../../../../project/foreign.ts';
 import { patchJestRequire, patchOnRequire } from '../packages.ts';
 import {

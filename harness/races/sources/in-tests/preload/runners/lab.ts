@@ -5,7 +5,7 @@
  * lab has no hook at that point. So this file patches `execute` in lab's internal module lib/runner.js, which gets the
  * loaded test files, and wraps the function of each test before any test runs.
  */
-import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../../base/wrap-method.ts';
 import { patchOnRequire } from '../packages.ts';
 import type { Harness } from './runner.ts';
 

@@ -5,7 +5,7 @@
  * line to add them to, and a root's `afterEach` runs after the user's own cleanup. So this file patches `run` of
  * Mocha's class `Runner` (lib/runner.js), and gives each suite an `afterEach` that runs before the user's hooks.
  */
-import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../../base/wrap-method.ts';
 import { patchOnRequire } from '../packages.ts';
 import { replaceOptions } from './options.ts';
 import { type Harness, raiseTimeout, shouldRunFile } from './runner.ts';

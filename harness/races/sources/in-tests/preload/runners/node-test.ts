@@ -8,7 +8,7 @@
  * - `createHook` adds a hook to a test.
  */
 import { createHook } from 'node:async_hooks';
-import { wrapMethod } from '../../../../../external/origins/wrap-method.ts';
+import { wrapMethod } from '../../../../../base/wrap-method.ts';
 import { type Harness, type TestNode, formatTitle } from './runner.ts';
 
 interface NodeTest extends TestNode {

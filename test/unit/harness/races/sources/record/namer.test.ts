@@ -93,9 +93,9 @@ describe('the name of a row in a path', () => {
   it('should stay among the names for known failures', () => {
     const routes = createRoutes();
     read([book('oak'), ['/rooms', []]], { routes });
-    assert.deepEqual(routes.listFormer(BOOK), ['POST /rooms/oak/bookings']);
-    assert.deepEqual(routes.listFormer(`another ${BOOK}`), ['another POST /rooms/oak/bookings']);
-    assert.deepEqual(routes.listFormer('POST /rooms'), []);
+    assert.deepEqual(routes.listFormerNames(BOOK), ['POST /rooms/oak/bookings']);
+    assert.deepEqual(routes.listFormerNames(`another ${BOOK}`), ['another POST /rooms/oak/bookings']);
+    assert.deepEqual(routes.listFormerNames('POST /rooms'), []);
   });
 });
 

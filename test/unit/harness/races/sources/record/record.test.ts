@@ -76,7 +76,7 @@ describe('recordRequests', () => {
       signal: new AbortController().signal,
       ...options,
     });
-    return { ...recording, ...(await recorder.cut()), secrets: [...recorder.secrets] };
+    return { ...recording, ...(await recorder.finishSegment()), secrets: [...recorder.secrets] };
   }
 
   /** The test sends the requests itself, while the command waits. */

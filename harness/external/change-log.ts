@@ -1,7 +1,7 @@
 /** The log of changes of a whole application: one log for each of its services (change.ts), moved together. */
 import type { DatabaseAddress } from '../cluster/application.ts';
-import type { Change, IdRange, LogOptions, ServiceLog, SqlLog } from './change.ts';
-import { findKind } from './kinds.ts';
+import type { Change, IdRange, LogOptions, ServiceLog, SqlLog } from '../databases/change.ts';
+import { findKind } from './service-kinds.ts';
 
 /** A moment, as a position in the log of each service. */
 export type Position = readonly number[];

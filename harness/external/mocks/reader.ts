@@ -1,8 +1,8 @@
 /** How an invariant reads what an `httpMock` has received. The list only grows, so a look fetches only its new end. */
 import { messageOf } from '../../base/errors.ts';
-import { HttpClient, NODE_HTTP } from '../../external/http/client.ts';
-import { type Reader, type ReaderOptions, type Readers, Unreachable } from '../reader.ts';
-import { RECEIVED_PATH, type ReceivedRequest } from './received.ts';
+import { HttpClient, NODE_HTTP } from '../http/client.ts';
+import { type Reader, type ReaderOptions, type Readers, Unreachable } from '../../databases/reader.ts';
+import { RECEIVED_PATH, type ReceivedRequest } from '../../databases/http/received.ts';
 
 interface Lessons {
   /** The requests that have been fetched. */

@@ -30,7 +30,7 @@ export interface UntestedPart {
 }
 
 /** A summary of the unknown runs. */
-export interface Unjudged {
+export interface UnknownRunSummary {
   /** The number of unknown runs. */
   readonly runs: number;
   /** The number of runs that are unknown only because too little happened, or because no probe confirmed a fault. */
@@ -70,7 +70,7 @@ const NUMBER_OR_DURATION = /\d[\d.]*( (ms|s|m|h)\b)?/g;
 const REPEATED_WORD = /(\S+)(, \1)+/g;
 
 /** Whether a search with this number of runs may pass although some of them are unknown. */
-export function areEnoughJudged(runs: number, summary: Unjudged): boolean {
+export function hasEnoughVerdicts(runs: number, summary: UnknownRunSummary): boolean {
   // The history that exhausts a checker's memory is often the history with the violation.
   if (summary.reasons.some(({ reason }) => tellsOfNoMemory(reason))) return false;
   if (summary.clientBug !== undefined || summary.untested.length > 0) return false;
@@ -78,7 +78,7 @@ export function areEnoughJudged(runs: number, summary: Unjudged): boolean {
 }
 
 /** Must be given every run of a search, including the runs that have a verdict. */
-export class UnjudgedRuns {
+export class UnknownRunTally {
   /** The key is the result of `generalizeReason`. */
   readonly #reasons = new Map<string, UnknownReason>();
   /** The key is the workload or fault type in words, as in `UntestedPart.part`. */
@@ -88,7 +88,7 @@ export class UnjudgedRuns {
   #harnessFailures = 0;
   #clientBug: UnknownReason | undefined;
 
-  get state(): Unjudged {
+  get state(): UnknownRunSummary {
     const untested = [...this.#parts]
       .filter(([, { runs, hasVerdict }]) => runs >= UNTESTED_RUNS_MIN && !hasVerdict)
       .map(([part, { runs, lowestUnknownSeeds }]) => ({ part, runs, seeds: lowestUnknownSeeds }));
@@ -102,7 +102,7 @@ export class UnjudgedRuns {
     };
   }
 
-  see(scenario: RunPlan, outcome: RunVerdict): void {
+  add(scenario: RunPlan, outcome: RunVerdict): void {
     const isUnknown = outcome.valid === 'unknown';
     for (const part of describeParts(scenario)) {
       const tally = getOrInsert(this.#parts, part, (): PartTally => ({

@@ -17,7 +17,7 @@ import type { Access } from '../../run/checks/evidence/writes.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Kind } from '../../run/kind.ts';
 import type { ScheduledOperation } from '../../run/operations.ts';
-import { type Scenario, asRecorded } from '../../run/repro/scenario.ts';
+import { type Scenario, withRecordedOperations } from '../../run/repro/scenario.ts';
 import { listSetupOperations } from './simplify/operations.ts';
 
 /** The cause of a violation is looked for this far beyond its evidence. A wider margin makes larger guesses. */
@@ -115,7 +115,7 @@ export function pickTimedProblem(problems: readonly Problem[], startedMs: number
 
 export function readClues(run: FailedRun, kind: Kind['name']): Clues {
   const { scenario, history, problem } = run;
-  const recorded = asRecorded(scenario, history);
+  const recorded = withRecordedOperations(scenario, history);
   const culprits = callsAt(problem.culprit === undefined ? [] : [problem.culprit], history);
   const evidence = [...callsAt(problem.operations ?? [], history), ...culprits];
   const evidenceTimesMs = [

@@ -10,10 +10,10 @@ import type { Runtime } from '../../cluster/cluster.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import { wasBroken } from '../../history/external/statement.ts';
 import { RECOVERY } from '../../history/recovery.ts';
-import { findSources } from '../../run/checks/evidence/sources.ts';
+import { findSourceRequests } from '../../run/checks/evidence/sources.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Kind } from '../../run/kind.ts';
-import { isShortList } from '../../run/repro/recipe.ts';
+import { hasShortOperationList } from '../../run/repro/recipe.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type ExcerptPlan, SHORT_GAP_MS, cutExcerpt, findFaultsAround } from './cut-excerpt.ts';
 import {
@@ -25,7 +25,7 @@ import {
   listRecentCalls,
   readClues,
   toMsSinceStart,
-} from './excerpt.ts';
+} from './clues.ts';
 import { withFaults } from './simplify/faults.ts';
 import { sliceRecipe } from './simplify/load.ts';
 import { MARGIN_MS, endedAt } from './simplify/times.ts';
@@ -49,7 +49,7 @@ const ZOOM_REPETITIONS = 4;
 const OTHER_SEEDS = ['1', '2', '3'];
 
 /** The guesses for a failed run on this runtime, each once, in the order in which to try them. */
-export function listLeads(run: FailedRun, kind: Kind['name'], runtime: Runtime): Scenario[] {
+export function listGuesses(run: FailedRun, kind: Kind['name'], runtime: Runtime): Scenario[] {
   const clues = readClues(run, kind);
   if (run.scenario.steps !== undefined && !runtime.simulates) return listRealStepTries(clues);
   // Only continued load shows that a system does not recover, so a few listed calls cannot repeat that failure.
@@ -92,7 +92,7 @@ function findCulprits({ calls, citedCalls, problem, fromMs }: Clues): RecordedCa
 /** The culprits with different sets of earlier requests. The first set has the requests that they certainly need. */
 function listRequestSets({ calls, accesses }: Clues, culprits: readonly RecordedCall[]): RecordedCall[][] {
   const culpritIndexes = culprits.map(({ invoke }) => invoke.index);
-  const sources = findSources(accesses, culpritIndexes);
+  const sources = findSourceRequests(accesses, culpritIndexes);
   // No statement shows what instances keep in memory. The last request of each function may have put it there.
   const earlierSuccesses = calls.filter(
     (call) => call.completion?.type === 'ok' && getEndMs(call) <= culprits[0].at,
@@ -183,7 +183,7 @@ function aimAtBrokenStatement(
 function guessForRealCluster(clues: Clues, runtime: Runtime): Scenario[] {
   const { scenario, recorded, toMs, calls, citedCalls, sameKeyCalls, faults } = clues;
   const isRecipe = scenario.operations === undefined;
-  if (calls.length === 0) return isRecipe && isShortList(recorded) ? [recorded] : [];
+  if (calls.length === 0) return isRecipe && hasShortOperationList(recorded) ? [recorded] : [];
   const plans: ExcerptPlan[] = [
     { calls: citedCalls, gapMaxMs: SHORT_GAP_MS },
     ...planLaggingReplica(clues, runtime),
@@ -201,7 +201,7 @@ function guessForRealCluster(clues: Clues, runtime: Runtime): Scenario[] {
     Math.min(recorded.timeLimitMs, Math.ceil(toMs + EVIDENCE_MARGIN_MS)),
   );
   const lists = [...plans.flatMap((plan) => cutExcerpt(clues, plan)), untilViolation];
-  return isRecipe ? [...lists.filter(isShortList), ...guessShorterRecipes(clues)] : lists;
+  return isRecipe ? [...lists.filter(hasShortOperationList), ...guessShorterRecipes(clues)] : lists;
 }
 
 /** The recipe around the cited calls and their faults, and the recipe from its start until the violation. */

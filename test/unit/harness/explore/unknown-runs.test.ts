@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { OUT_OF_MEMORY } from '../../../../harness/base/threads/memory.ts';
 import type { Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
-import { type Unjudged, UnjudgedRuns, areEnoughJudged } from '../../../../harness/explore/unjudged.ts';
+import {
+  type UnknownRunSummary,
+  UnknownRunTally,
+  hasEnoughVerdicts,
+} from '../../../../harness/explore/unknown-runs.ts';
 import { madeUp, outcomeOf } from './scenarios.ts';
 
 const SCENARIO = madeUp('1');
@@ -15,9 +19,9 @@ const unknown = (reason: string): Outcome => ({ ...RIGHT, valid: 'unknown', unkn
 function after(
   runs: readonly (readonly [seed: number, outcome: Outcome])[],
   more: Partial<Scenario> = {},
-): Unjudged {
-  const unjudged = new UnjudgedRuns();
-  for (const [seed, outcome] of runs) unjudged.see({ ...SCENARIO, ...more, seed: `${seed}` }, outcome);
+): UnknownRunSummary {
+  const unjudged = new UnknownRunTally();
+  for (const [seed, outcome] of runs) unjudged.add({ ...SCENARIO, ...more, seed: `${seed}` }, outcome);
   return unjudged.state;
 }
 
@@ -32,8 +36,8 @@ describe('runs without a verdict', () => {
   });
 
   it('should leave a search without a pass if a single check ran out of memory', () => {
-    assert.equal(areEnoughJudged(100, after([[1, unknown('nothing succeeded')]])), true);
-    assert.equal(areEnoughJudged(100, after([[1, unknown(OUT_OF_MEMORY)]])), false);
+    assert.equal(hasEnoughVerdicts(100, after([[1, unknown('nothing succeeded')]])), true);
+    assert.equal(hasEnoughVerdicts(100, after([[1, unknown(OUT_OF_MEMORY)]])), false);
   });
 
   it('should be counted by reason', () => {

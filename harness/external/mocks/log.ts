@@ -6,10 +6,10 @@ import { HarnessError, messageOf } from '../../base/errors.ts';
 import { type JsonObject, canonical, defined } from '../../base/json.ts';
 import { asPromise, oneAtATime } from '../../base/settle.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import { HttpClient, NODE_HTTP } from '../../external/http/client.ts';
-import type { Change, ServiceLog } from '../change.ts';
-import { toRoute } from '../route.ts';
-import { RECEIVED_PATH, type ReceivedRequest } from './received.ts';
+import { HttpClient, NODE_HTTP } from '../http/client.ts';
+import type { Change, ServiceLog } from '../../databases/change.ts';
+import { toRoute } from '../../databases/route.ts';
+import { RECEIVED_PATH, type ReceivedRequest } from '../../databases/http/received.ts';
 
 const TIMEOUT_MS = 60_000;
 const READING_METHODS = ['GET', 'HEAD', 'OPTIONS'];

@@ -22,10 +22,10 @@ import type { Scenario } from '../run/repro/scenario.ts';
  * The durations of the phases, in order: the start, which leaves time for the first election and is not measured; the
  * baseline without a fault; the fault; and the recovery after it.
  */
-export const PHASES = { startMs: 500, quietMs: 4500, faultMs: 5000, afterMs: 5000 } as const;
-const INJECT_AT_MS = PHASES.startMs + PHASES.quietMs;
-const HEAL_AT_MS = INJECT_AT_MS + PHASES.faultMs;
-const END_AT_MS = HEAL_AT_MS + PHASES.afterMs;
+export const MEASUREMENT_PHASES = { startMs: 500, quietMs: 4500, faultMs: 5000, afterMs: 5000 } as const;
+const INJECT_AT_MS = MEASUREMENT_PHASES.startMs + MEASUREMENT_PHASES.quietMs;
+const HEAL_AT_MS = INJECT_AT_MS + MEASUREMENT_PHASES.faultMs;
+const END_AT_MS = HEAL_AT_MS + MEASUREMENT_PHASES.afterMs;
 
 /** The load is light, because the point is whether requests are served, and not how many the system can take. */
 const CLIENTS_PER_NODE = 2;
@@ -39,7 +39,7 @@ export interface MeasurementOptions extends Pick<
   readonly fault?: FaultPlan;
 }
 
-export function createTrial({ fault, ...options }: MeasurementOptions): Scenario {
+export function createMeasurementScenario({ fault, ...options }: MeasurementOptions): Scenario {
   const concurrency = CLIENTS_PER_NODE * options.nodes.length;
   return {
     ...options,
@@ -56,7 +56,7 @@ export function createTrial({ fault, ...options }: MeasurementOptions): Scenario
 /** The side of a partition on which a client is. A side with at most half of the nodes is a minority. */
 export type Side = 'majority' | 'minority';
 
-export interface TrialResult {
+export interface MeasurementResult {
   /** The verdicts of the claims that apply to the run's workload and fault. */
   readonly claims: readonly ClaimResult[];
   /** The number of client operations that succeeded. */
@@ -78,7 +78,7 @@ export interface FinishedRun {
   readonly claims: readonly ClaimResult[];
 }
 
-export function measure({ scenario, history, faults, claims }: FinishedRun): TrialResult {
+export function measure({ scenario, history, faults, claims }: FinishedRun): MeasurementResult {
   const { nodes, concurrency } = scenario;
   // A control run has no fault, and so neither a family nor a record.
   const family = scenario.faults.at(0)?.plan.family;
@@ -111,7 +111,7 @@ function findActualPhases(history: History, family: string | undefined): Phases 
   const injectedNs = findTimeNs('start', INJECT_AT_MS);
   const healedNs = findTimeNs('stop', HEAL_AT_MS);
   return {
-    quiet: [PHASES.startMs * NANOS_PER_MS, injectedNs],
+    quiet: [MEASUREMENT_PHASES.startMs * NANOS_PER_MS, injectedNs],
     fault: [injectedNs, healedNs],
     end: END_AT_MS * NANOS_PER_MS,
   };

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
-import { evaluatorHere } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { Testbed } from '../../../../harness/run/testbed.ts';
-import { createTrial, type MeasurementOptions, type TrialResult } from '../../../../harness/explore/trial.ts';
+import {
+  createMeasurementScenario,
+  type MeasurementOptions,
+  type MeasurementResult,
+} from '../../../../harness/explore/measurement.ts';
 import { servedShare } from '../../../../harness/history/availability.ts';
 import { nodeNames } from '../../../../harness/run/cluster-nodes.ts';
 import { bitFlip, clients, kill, partition } from '../../../../nemesis/index.ts';
@@ -20,9 +24,12 @@ describe('a measurement', () => {
     gossip = await findTestbed(GOSSIP);
   });
 
-  const measured = async (testbed: Testbed, fault?: MeasurementOptions['fault']): Promise<TrialResult> => {
+  const measured = async (
+    testbed: Testbed,
+    fault?: MeasurementOptions['fault'],
+  ): Promise<MeasurementResult> => {
     const { name, workloads } = testbed.target;
-    const scenario = createTrial({
+    const scenario = createMeasurementScenario({
       target: name,
       workload: workloads[0].name,
       seed: '1',
@@ -31,10 +38,10 @@ describe('a measurement', () => {
       progressLimitMs: 0,
       ...(fault === undefined ? {} : { fault }),
     });
-    const { trial } = await evaluatorHere(testbed).evaluate(scenario, { trial: true });
-    return trial ?? assert.fail('nothing was measured');
+    const { availability } = await createLocalEvaluator(testbed).evaluate(scenario, { availability: true });
+    return availability ?? assert.fail('nothing was measured');
   };
-  const shares = ({ clients: all }: TrialResult): (number | undefined)[] =>
+  const shares = ({ clients: all }: MeasurementResult): (number | undefined)[] =>
     (['minority', 'majority'] as const).map((side) =>
       servedShare(all.filter((client) => client.side === side)),
     );

@@ -9,15 +9,15 @@
 import { createHash } from 'node:crypto';
 import { getOrInsert } from '../../base/collections.ts';
 import { plansRemoval } from '../../run/phases/audit/plan.ts';
-import { type Scenario, namesNodes } from '../../run/repro/scenario.ts';
+import { type Scenario, hasOperationsWithNodes } from '../../run/repro/scenario.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { byName } from '../../simulator/late.ts';
 import type { Symptoms } from '../../store/results.ts';
-import type { Evaluator, Extras, Failure, Outcome } from '../evaluate/evaluate.ts';
+import type { Evaluator, EvaluateOptions, Failure, Outcome } from '../evaluate/evaluate.ts';
 import { type Clock, readRealTime } from './clock.ts';
-import { withLate } from './simplify/cluster.ts';
+import { withLateRules } from './simplify/cluster.ts';
 import { countPortabilityGain } from './simplify/faults.ts';
-import type { Processes } from './simplify/pass.ts';
+import type { ProcessSupport } from './simplify/pass.ts';
 import { type Performed, countListed, countPerformed, exceedsLimit } from './size.ts';
 import { listStepTries } from './steps.ts';
 import { listWithoutEachTrouble } from './troubles.ts';
@@ -69,27 +69,30 @@ export interface ShrinkOptions {
   readonly enoughMs?: number;
   /** If the budget runs out: the extra time for trying the result without each of its faults. Default: none. */
   readonly proofMs?: number;
-  readonly leads?: InitialGuesses | undefined;
+  readonly guesses?: InitialGuesses | undefined;
   /** The faults that real processes support. Shrinking prefers them, so that the repro can be replayed there too. */
-  readonly processes?: Processes | undefined;
+  readonly processes?: ProcessSupport | undefined;
   readonly signal?: AbortSignal;
   /** Is called after each evaluation. */
   readonly progress?: (state: ShrinkProgress) => void;
 }
 
 /** A short key for a scenario. The full texts of long scenarios would fill the memory. */
-export function digestOf(scenario: Scenario): string {
+export function hashScenario(scenario: Scenario): string {
   return createHash('sha1').update(JSON.stringify(scenario)).digest('base64');
 }
 
 /** How a scenario failed before it was shrunk. A run that killed its process has no symptoms. */
-export type FirstFailure = Pick<Outcome, 'symptoms'> & { readonly failure: Failure };
+export type OriginalFailure = Pick<Outcome, 'symptoms'> & { readonly failure: Failure };
 
 const LINEARIZABLE = 'linearizable';
 const DIVERGING_READ = 'stream-order: diverging read';
 
 /** Whether a run has the original failure. That takes the same checker, and normally the same name of problem. */
-export function failsAlike({ valid, failure, symptoms, isKnown }: Outcome, original: FirstFailure): boolean {
+export function failsAlike(
+  { valid, failure, symptoms, isKnown }: Outcome,
+  original: OriginalFailure,
+): boolean {
   if (valid !== false || failure?.kind !== original.failure.kind) return false;
   if (original.symptoms === undefined || symptoms === undefined) return true;
   const [originalName] = original.symptoms.names;
@@ -111,7 +114,7 @@ export class ShrinkSession {
   readonly #options: ShrinkOptions;
   readonly #startMs: number;
   readonly #whenAborted: Promise<undefined>;
-  #originalFailure: FirstFailure;
+  #originalFailure: OriginalFailure;
 
   /** By the hash of the scenario. An outcome is undefined if the scenario could not be run. */
   readonly #outcomes = new Map<string, Promise<Outcome | undefined>>();
@@ -179,7 +182,7 @@ export class ShrinkSession {
 
   /** Starts from the first of the caller's guesses that fails in the same way. Returns false if none does. */
   async startFromGuess(deadlineMs: number): Promise<boolean> {
-    const guesses = this.#options.leads;
+    const guesses = this.#options.guesses;
     if (guesses === undefined) return false;
     this.#originalFailure = { ...this.#originalFailure, symptoms: guesses.symptoms };
     this.limit = guesses.performed;
@@ -196,7 +199,7 @@ export class ShrinkSession {
         `cannot shrink: repeating the run did not reproduce its failure: ${failure.kind}: ${failure.summary}`,
       );
     this.#originalFailure = { ...outcome, failure };
-    this.#outcomes.set(digestOf(scenario), Promise.resolve(outcome));
+    this.#outcomes.set(hashScenario(scenario), Promise.resolve(outcome));
     this.limit = countPerformed({ scenario, outcome });
     this.accept({ scenario, outcome });
   }
@@ -257,7 +260,7 @@ export class ShrinkSession {
     const { messageTypes } = outcome;
     if (messageTypes === undefined) return;
     const rulesWithNames = (scenario.settings.late ?? []).map((rule) => byName(rule, messageTypes));
-    await this.tryCandidate(withLate(this.state.scenario, rulesWithNames));
+    await this.tryCandidate(withLateRules(this.state.scenario, rulesWithNames));
   }
 
   /**
@@ -334,7 +337,7 @@ export class ShrinkSession {
     if (countPortabilityGain(scenario, best.scenario, this.#options.processes) > 0) return false;
     // If operations name their nodes, removing an operation is no gain here: a single read at the right node must not
     // give way to many final reads that search for that node.
-    if (namesNodes(best.scenario)) return scenario.faults.length >= best.scenario.faults.length;
+    if (hasOperationsWithNodes(best.scenario)) return scenario.faults.length >= best.scenario.faults.length;
     return countListed(scenario) >= countListed(best.scenario);
   }
 
@@ -349,7 +352,7 @@ export class ShrinkSession {
     if (checker.needsNoFinal === true) return true;
     // A listed read helps only if it names its node. Otherwise it searches for the leader, as final reads do.
     const isPrefixClosed = checker.prefixClosed ?? checker.online !== undefined;
-    return isPrefixClosed && namesNodes(scenario);
+    return isPrefixClosed && hasOperationsWithNodes(scenario);
   }
 
   /** Whether the run was made as planned, and the check that failed in the original run has passed. */
@@ -361,7 +364,7 @@ export class ShrinkSession {
   }
 
   /** The results besides the verdict that later stages need if this scenario is accepted. */
-  #chooseResults(scenario: Scenario): Extras {
+  #chooseResults(scenario: Scenario): EvaluateOptions {
     const isGenerated = scenario.operations === undefined;
     const needsGuesses = isGenerated || countListed(scenario) > LISTED_WITHOUT_GUESSES_MAX;
     return {
@@ -372,13 +375,13 @@ export class ShrinkSession {
   }
 
   #evaluateOnce(scenario: Scenario): Promise<Outcome | undefined> {
-    return getOrInsert(this.#outcomes, digestOf(scenario), () =>
+    return getOrInsert(this.#outcomes, hashScenario(scenario), () =>
       this.#evaluate(scenario, this.#chooseResults(scenario)),
     );
   }
 
   /** Resolves with undefined if the scenario cannot be run. Such a candidate counts as not failing. */
-  #evaluate(scenario: Scenario, options: Extras): Promise<Outcome | undefined> {
+  #evaluate(scenario: Scenario, options: EvaluateOptions): Promise<Outcome | undefined> {
     const outcome = this.#evaluator.evaluate(scenario, options).then(
       (result) => this.#consumeEvidence(scenario, result),
       () => undefined,

@@ -16,7 +16,7 @@ import { problemKind } from '../../history/problem-kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Certain } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
-import { FUTURES, WORST, type FuturePlan } from '../evaluate/future.ts';
+import { FUTURE_COUNT, WORST_FUTURE, type FuturePlan } from '../evaluate/future.ts';
 import type { Witnessed } from '../evaluate/witness.ts';
 
 /** The failure counts as certain after an event if no more than this many futures escape it. */
@@ -33,7 +33,7 @@ const ADDED_FAILURES_MIN = 2;
  *
  * @param failingRun the description of the scenario's run, with its problem and its turns
  */
-export async function findCertain(
+export async function findDecidingEvent(
   scenario: Scenario,
   failingRun: Witnessed,
   evaluator: Evaluator,
@@ -49,7 +49,7 @@ export async function findCertain(
     );
   const futures = createFutures({ isSlow: false });
   const isCertainAfter = (keptEvents: number): Promise<boolean> =>
-    isEndless ? futures.fails(keptEvents, WORST) : futures.isCertainAfter(keptEvents);
+    isEndless ? futures.fails(keptEvents, WORST_FUTURE) : futures.isCertainAfter(keptEvents);
 
   let lastUncertainIndex = -1;
   let firstCertainIndex = turns.length;
@@ -69,14 +69,17 @@ export async function findCertain(
     futures.countFailures(eventNumber - 1),
     futures.countFailures(eventNumber),
   ]);
-  if (FUTURES - failuresAfter > ESCAPES_MAX) return undefined;
+  if (FUTURE_COUNT - failuresAfter > ESCAPES_MAX) return undefined;
   if (hasOnlyStalls) {
     if (failuresAfter - failuresBefore < ADDED_FAILURES_MIN) return undefined;
     // From some unrelated event on, the remaining stalls are too short to outlast a fault. Longer stalls still escape.
     if (!(await createFutures({ isSlow: true }).isCertainAfter(eventNumber))) return undefined;
   }
   return (
-    sighting && { ...sighting, futures: { drawn: FUTURES, before: failuresBefore, after: failuresAfter } }
+    sighting && {
+      ...sighting,
+      futures: { drawn: FUTURE_COUNT, before: failuresBefore, after: failuresAfter },
+    }
   );
 }
 
@@ -111,7 +114,7 @@ class Futures {
   /** The results of `#runFuture`, by its two arguments. */
   readonly #results = new Map<string, Promise<boolean>>();
   /** The numbers of the futures. A future that has escaped comes first, because it is likely to escape again. */
-  #order = [...Array(FUTURES).keys()];
+  #order = [...Array(FUTURE_COUNT).keys()];
 
   constructor(concurrency: number, runFuture: RunFuture) {
     this.#concurrency = concurrency;

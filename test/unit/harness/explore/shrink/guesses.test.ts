@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { pickProblem } from '../../../../../harness/explore/shrink/excerpt.ts';
-import { listLeads } from '../../../../../harness/explore/shrink/leads.ts';
-import { asRecorded } from '../../../../../harness/run/repro/scenario.ts';
+import { pickProblem } from '../../../../../harness/explore/shrink/clues.ts';
+import { listGuesses } from '../../../../../harness/explore/shrink/guesses.ts';
+import { withRecordedOperations } from '../../../../../harness/run/repro/scenario.ts';
 import { madeUp } from '../scenarios.ts';
 
-const listReal = (run, ...abilities) => listLeads(run, 'server', { abilities: new Set(abilities) });
+const listReal = (run, ...abilities) => listGuesses(run, 'server', { abilities: new Set(abilities) });
 const kill = (kind) => ({ family: 'kill', kind, parameters: [] });
 const call = (ms, process, f, key, node) => [
   { ms, process, type: 'invoke', f, key, value: null },
@@ -42,7 +42,7 @@ function failedRun(firstNode = 'n1') {
   };
   const problem = { title: 'Lost', explanation: '', operations: [6], culprit: 10 };
   return {
-    scenario: asRecorded(planned, history),
+    scenario: withRecordedOperations(planned, history),
     history,
     problem,
     injectedPlans: ['n1', 'n2', 'n3'].map(kill),
@@ -77,7 +77,7 @@ describe('the guesses of a failed run', () => {
     const { scenario, history } = failedRun();
     const listed = scenario.operations.slice(0, 4);
     assert.equal(scenario.operations.length, 5);
-    assert.deepEqual(asRecorded({ ...scenario, operations: listed }, history).operations, listed);
+    assert.deepEqual(withRecordedOperations({ ...scenario, operations: listed }, history).operations, listed);
   });
 
   it('should follow a later problem only if it is alike, and its evidence is much closer', () => {
