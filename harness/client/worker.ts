@@ -95,8 +95,10 @@ export class ClientWorker {
   /** The value of `#closedCount` when the thread was last at its own node. */
   #closedCountAtHome = 0;
   #reopenedNs = 0;
-  /** The unknown outcomes that do not yet end the present visit to its own node. */
-  #visitTimeoutsLeft = 0;
+  /** Present during a visit to its own node (`VISIT`), with the unknown outcomes that do not yet end the visit. */
+  #visit: { readonly timeoutsLeft: number } | undefined;
+  /** Whether the open client has another node than it would have had, because the thread avoided that node. */
+  #wasDiverted = false;
   #key: Invocation['key'];
   #opened: OpenClient | undefined;
   #pinned: NodeId | undefined;
@@ -176,9 +178,11 @@ export class ClientWorker {
   /** Continues as another process after an `info` ended the current one. */
   become(process: number): void {
     this.#process = process;
-    const timeoutsLeft = this.#visitTimeoutsLeft;
+    const timeoutsLeft = this.#visit?.timeoutsLeft ?? 0;
     this.#reopen();
-    if (timeoutsLeft > 0) this.#goHome(timeoutsLeft - 1);
+    if (timeoutsLeft === 0) return;
+    this.#closedCountAtHome = this.#closedCount;
+    this.#visit = { timeoutsLeft: timeoutsLeft - 1 };
   }
 
   /** From now on, this thread's clients talk only to this node. */
@@ -188,19 +192,23 @@ export class ClientWorker {
   }
 
   /**
-   * Keeps this thread away from these nodes, until the next call. It leaves such a node by giving up an operation. The
-   * history then shows that its process has ended, and with it any lock that lasts as long as its connection.
+   * Keeps this thread away from these nodes, until the next call, except for visits. It leaves such a node by giving up
+   * an operation. The history then shows that its process has ended, and with it any lock that lasts as long as its
+   * connection.
    */
   avoid(nodes: readonly NodeId[]): void {
     const { system, nodes: all } = this.#options.cluster;
     this.#avoided = (system?.entries ?? all).every((node) => nodes.includes(node)) ? [] : nodes;
+    this.#visit = undefined;
     if (this.#mustLeave) this.#giveUp?.();
   }
 
+  #avoids(node: NodeId): boolean {
+    return this.#visit === undefined && this.#avoided.includes(node);
+  }
+
   get #mustLeave(): boolean {
-    return (
-      this.#chosen === undefined && this.#opened !== undefined && this.#avoided.includes(this.#opened.node)
-    );
+    return this.#chosen === undefined && this.#opened !== undefined && this.#avoids(this.#opened.node);
   }
 
   /** Lets the client release its connections. */
@@ -226,7 +234,7 @@ export class ClientWorker {
     this.#refusals?.moved();
     this.#opened = undefined;
     this.#closedCount++;
-    this.#visitTimeoutsLeft = 0;
+    this.#visit = undefined;
     this.#reopenedNs = this.#options.cluster.time.now();
   }
 
@@ -236,20 +244,15 @@ export class ClientWorker {
     if (mayReturn === undefined) return;
     const lastKey = this.#key;
     this.#key = key;
-    const isAway = this.#closedCount > this.#closedCountAtHome;
+    const isAway = this.#closedCount > this.#closedCountAtHome || (visitsHome && this.#wasDiverted);
     if (!isAway) return;
     const awayNs = cluster.time.now() - this.#reopenedNs;
     if (awayNs < AWAY_MS_MIN * NANOS_PER_MS || isDeepStrictEqual(key, lastKey)) return;
     const isVisit = !mayReturn();
     if (isVisit && !(visitsHome && awayNs >= VISIT.awayMs * NANOS_PER_MS)) return;
     this.#reopen();
-    this.#goHome(isVisit ? VISIT.timeouts : 0);
-  }
-
-  /** Lets the next client prefer the thread's own node. */
-  #goHome(visitTimeouts: number): void {
     this.#closedCountAtHome = this.#closedCount;
-    this.#visitTimeoutsLeft = visitTimeouts;
+    if (isVisit) this.#visit = { timeoutsLeft: VISIT.timeouts };
   }
 
   #open(): OpenClient {
@@ -262,12 +265,13 @@ export class ClientWorker {
     // A thread stays beside the same node for the whole run, whichever nodes join or leave.
     const beside = reaches === undefined ? undefined : cluster.nodes[this.#thread % cluster.nodes.length];
     const isNear = (node: NodeId): boolean =>
-      !this.#avoided.includes(node) && (beside === undefined || reaches?.(beside, node) !== false);
+      !this.#avoids(node) && (beside === undefined || reaches?.(beside, node) !== false);
     const near = (): readonly NodeId[] => {
       const reachable = members().filter(isNear);
       return reachable.length === 0 ? members() : reachable;
     };
     const preferred = this.#pickNode(members(), near());
+    this.#wasDiverted = this.#avoids(this.#pickNode(members(), members()));
     const session = `${this.#process}.${this.#closedCount}`;
     const seen: Omit<OpenClient, 'client'> = { node: preferred, nodeGone: false, mistake: undefined };
     const client = factory({

@@ -109,8 +109,8 @@ describe('client worker', () => {
   });
 
   for (const [visitsHome, expected] of [
-    [true, ['n3', 'n2', 'n2', 'n2', 'n3']],
-    [false, ['n3', 'n3', 'n1', 'n2', 'n3']],
+    [true, ['n3', 'n2', 'n2', 'n2', 'n1']],
+    [false, ['n3', 'n3', 'n1', 'n3', 'n1']],
   ] as const)
     it(`should ${visitsHome ? '' : 'not '}visit its own node in a long fault, for three timeouts`, async () => {
       let nowMs = 0;
@@ -126,9 +126,9 @@ describe('client worker', () => {
       });
       const nodes = [];
       const perform = async () => nodes.push((await worker.perform({ ...READ, key: nodes.length })).value);
-      worker.become(4);
+      worker.avoid(['n2']);
       for (nowMs of [4999, 5000]) await perform();
-      for (const process of [7, 10, 13]) {
+      for (const process of [4, 7, 10]) {
         worker.become(process);
         await perform();
       }
