@@ -21,7 +21,7 @@ for (const path in index) console.log(path, Object.keys(await import('${DIST}/' 
 const BY_PATH = `
 import assert from 'node:assert';
 import { defineTarget, postgres } from 'splitbrain';
-import * as direct from '${DIST}/harness/run/define-target.js';
+import * as direct from '${DIST}/harness/run/target/define-target.js';
 export { default } from '${DIST}/targets/raft/target.js';
 assert.equal(direct.defineTarget, defineTarget);
 try { postgres({ locale: 1 }); }
