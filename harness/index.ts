@@ -87,7 +87,7 @@ export type { Database } from './external/invariants/reads.ts';
 export type { RaceRequest, Requests, RequestsContext } from './external/app/requests.ts';
 export type { Random } from './base/random.ts';
 export type { Claim, Happenings, Need } from './run/target/claim.ts';
-export type { OutsideTarget } from './run/target/define-target.ts';
+export type { OutsideTarget } from './run/target/external-target.ts';
 export type { Invariant, DefinedTarget as Target, Variant } from './run/target/target.ts';
 export type { Background, Workload, WorkloadOptions } from './run/target/workload.ts';
 export type { Shape } from './client/signature.ts';

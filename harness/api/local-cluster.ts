@@ -12,7 +12,8 @@ import { startNode, type EmbeddedNode } from '../node/embedded.ts';
 import type { NodeId, NodeProgram } from '../node/program.ts';
 import { programIn } from '../node/start.ts';
 import { nodeNames } from '../run/cluster-nodes.ts';
-import { loadTarget, assertNodeProgram, resolveTargetModule } from '../run/target/load-target.ts';
+import { loadTarget, assertNodeProgram } from '../run/target/load-target.ts';
+import { resolveTargetModule } from '../run/target/reference.ts';
 
 const NODES = 3;
 

@@ -23,7 +23,7 @@ const THREADS = ['harness/tasks/check/worker', 'checkers/linearizable/worker'].m
 const OUTSIDE = [
   'harness/tasks/common/recheck',
   'harness/run/target/load-target',
-  'harness/run/checks/check-run',
+  'harness/run/checks/run-checker',
   'reports/html/history-page',
   'harness/base/loading/loader',
   'harness/base/errors',

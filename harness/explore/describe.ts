@@ -14,7 +14,7 @@ import { varietyOf } from '../history/variety.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { ScheduledOperation } from '../run/operations.ts';
 import { describeTrigger } from '../run/faults/triggers.ts';
-import { isPath } from '../run/target/load-target.ts';
+import { isPath } from '../run/target/reference.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import { narrowToHeld } from '../store/fault-record.ts';
 import type { FaultRecord } from '../store/results.ts';

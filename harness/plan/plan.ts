@@ -14,13 +14,9 @@ import type { Requirement } from '../run/checks/requirements.ts';
 import { listNodesOnRuntime } from '../run/cluster-nodes.ts';
 import { DEVICE_ROUND_MS } from '../run/faults/stretches.ts';
 import { type Kind, findKind } from '../run/kind.ts';
-import {
-  findWorkload,
-  isPath,
-  assertClaimedFaultsExist,
-  assertClientHasOperations,
-  assertHasWorkloads,
-} from '../run/target/load-target.ts';
+import { findWorkload, assertHasWorkloads } from '../run/target/load-target.ts';
+import { isPath } from '../run/target/reference.ts';
+import { assertClaimedFaultsExist, assertClientHasOperations } from '../run/target/assert-names.ts';
 import { canProveProgress } from '../run/phases/progress.ts';
 import { planAudit } from '../run/phases/audit/plan.ts';
 import { defaultRecoveryMs } from '../run/phases/recovery.ts';

@@ -24,7 +24,7 @@ import { type GivenFault, assertFaultCountWithinLimit, createTestSchedule } from
 import { findLongestFaultMs, generateDeviceStretches } from '../run/faults/stretches.ts';
 import { hasLeadsFunction } from '../run/kind.ts';
 import type { RequestedFaults, Scenario } from '../run/repro/scenario.ts';
-import type { Driver } from '../run/run.ts';
+import type { Driver } from '../run/test-request.ts';
 import { parseSettings } from '../simulator/options.ts';
 import { chooseTestFaults, noteLeftOut } from './claimed-faults.ts';
 import { type RunOptions, formatCommand } from './options.ts';

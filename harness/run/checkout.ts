@@ -9,7 +9,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { UsageError } from '../base/errors.ts';
 import { git } from '../base/files/git.ts';
-import { followRenamedFolder, isPath } from './target/load-target.ts';
+import { followRenamedFolder, isPath } from './target/reference.ts';
 import type { TestPlan } from '../store/results.ts';
 
 /** The commit is only a label in reports, so a slow repository may not delay a run for longer than this. */

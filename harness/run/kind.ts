@@ -7,7 +7,11 @@
  *
  * Servers and applications are *external systems*. Other files call `findKind`, and read the trait that they need, such
  * as `hasReplicas`, instead of testing for a kind. So a change to one kind is a change to this file. Where a whole
- * algorithm differs, as between searches, the caller picks it from a table that is keyed by `Kind.name`.
+ * algorithm differs, the caller picks it from a table that is keyed by `Kind.name`. The functions at the end answer
+ * questions that need more than a trait, such as whether the leader can be found.
+ *
+ * A *search* (`splitbrain explore`) makes many runs with random faults. The *final reads* end a run: they read the data
+ * back after all faults are healed.
  */
 import { UsageError } from '../base/errors.ts';
 import type { JsonObject } from '../base/json.ts';
@@ -22,23 +26,26 @@ import type { Target } from './target/target.ts';
 interface TargetTraits {
   /** Whether searches and replays use the simulator unless the user names a runtime, even to repeat a real run. */
   readonly prefersSimulator?: boolean;
-  /** Whether even a tiny simulated run starts whole programs, and so can take far more real time than virtual time. */
+  /**
+   * Whether a simulated run starts whole programs, such as a database, and so can take far more real time than virtual
+   * time. Shrinking then has other budgets, and a run that is out of real time freezes its nodes instead of finishing.
+   */
   readonly isCostly?: boolean;
   /** Whether any node can stand for any other, so that shrinking may remove nodes and aim faults elsewhere. */
   readonly hasInterchangeableNodes?: boolean;
   /** Whether the nodes report in their status who is the leader, so that the target needs no `leads` function. */
   readonly reportsRoles?: boolean;
-  /** Whether a search may damage disks and cut the power although no claim asks for that. */
+  /** Whether a search damages disks and cuts the power even if the target has not claimed to survive that. */
   readonly mayLoseData?: boolean;
-  /** Whether the workload varies its data within one run, because a search has time for only a few runs. */
+  /** The value of `WorkloadOptions.varies`. A search has time for few runs, so each run must try varied data. */
   readonly variesData?: boolean;
   /** Whether a real run writes the history entries of many clients at once, to keep up with a fast system. */
   readonly batchesHistory?: boolean;
-  /** Whether the runtime's progress lines stay on screen, because they hold warnings and say why a node is unready. */
+  /** Whether the progress lines of the cluster's start show without `--verbose`. They say why a node is not ready. */
   readonly warnsAtStart?: boolean;
-  /** The minimum default timeout of an operation after the faults, which may have to read all data of the test. */
+  /** Without `--final-timeout`, a final read gets the operation timeout, but at least this long. */
   readonly finalTimeoutMs?: number | undefined;
-  /** A warning for suites that repeat a failure on the base commit: why that run may have used other code. */
+  /** A warning to print when a suite repeats a failure on the base commit, to see whether the failure is new. */
   readonly baseCommitCaveat?: string;
   /** The command-line flags that do not apply to this kind, each with the reason to show to the user. */
   readonly refusedFlags: Readonly<Record<string, string>>;
@@ -48,13 +55,16 @@ interface TargetTraits {
 interface SearchTraits {
   /** Whether each run is as long as a test's, because it needs time for several periods with and without faults. */
   readonly hasLongRuns?: boolean;
-  /** Whether the search keeps to a test's default faults. Most other faults would test the database instead. */
+  /**
+   * Whether the search injects only the faults that `splitbrain test` injects by default, and not every fault that the
+   * runtime supports. Most other faults would test an application's database instead of the application.
+   */
   readonly hasDefaultFaults?: boolean;
-  /** Whether some clients may wait longer than the operation timeout. */
+  /** Whether some runs give clients a longer timeout than the usual operation timeout. */
   readonly allowsPatience?: boolean;
   /** Whether the search's summary says why it injected no power loss or no disk damage. */
   readonly explainsDataLoss?: boolean;
-  /** Whether a run can go on after a crash or a violation, in a search that does not stop at its first failure. */
+  /** Whether a run restarts a crashed instance and goes on after a violation, so that it can find further failures. */
   readonly keepsGoing?: boolean;
 }
 
@@ -66,7 +76,10 @@ interface SimulatorTraits {
   readonly settings: JsonObject;
   /** The default of `--rate`, in operations per second. */
   readonly rate: number;
-  /** Whether a fail-fast run ends when a node exits. The rest of the run would cost more than all before the exit. */
+  /**
+   * Whether a `--fail-fast` run ends as soon as a node exits without a fault. The exit is the run's failure, so
+   * simulating the remaining nodes until the time limit would only cost CPU time.
+   */
   readonly stopsAtExit?: boolean;
 }
 
@@ -75,11 +88,11 @@ export interface Kind extends TargetTraits {
   readonly name: 'program' | 'server' | 'application';
   /** How a client picks the node for its next operation. */
   readonly routing: Routing;
-  /** Whether new runs track the leader, and keep clients on both sides of a fault (`TestPlan.followsLeader`). */
+  /** The `TestPlan.followsLeader` of a new run: it tracks the leader, and keeps clients on both sides of a fault. */
   readonly followsLeader?: boolean;
   /** Whether each node holds a copy of the data, so that the final reads are repeated at every node. */
   readonly hasReplicas?: boolean;
-  /** Whether each client function sends one request, so that the recorded traffic can reveal a bug in the client. */
+  /** Whether a violation gets a hint if the recorded requests point to a bug in the client (client-hints.ts). */
   readonly hasClientHints?: boolean;
   /** Whether a pass requires that each operation of the workload has succeeded. */
   readonly needsEachOperation?: boolean;
@@ -100,13 +113,19 @@ const PROGRAM: Kind = {
   routing: {},
 };
 
+/**
+ * A final read may have to fetch all that the run has written, from a system that has just recovered. So it needs more
+ * time than an ordinary operation. A higher value would make a run wait longer for a node that never responds.
+ */
+const EXTERNAL_FINAL_READ_TIMEOUT_MS_MIN = 10_000;
+
 /** The traits that servers and applications share. */
 const EXTERNAL: TargetTraits = {
   isCostly: true,
   variesData: true,
   batchesHistory: true,
   warnsAtStart: true,
-  finalTimeoutMs: 10_000,
+  finalTimeoutMs: EXTERNAL_FINAL_READ_TIMEOUT_MS_MIN,
   baseCommitCaveat:
     'the external system may have run the current build on the base commit too; set baseSetup to rebuild it',
   refusedFlags: {
@@ -119,7 +138,7 @@ const EXTERNAL_IN_SIMULATOR: SimulatorTraits = {
     names: ['latencyMs', 'bootMs', 'syncMs', 'loss', 'duplicates', 'splits', 'joins'],
     hint: 'only latency, boot, sync, loss, duplicates, splits and joins apply to an external system',
   },
-  // Files and sockets are as strict as on Linux. Older stored runs replay under more lenient rules.
+  // Simulated files and sockets behave as strictly as on Linux. The default is lenient, for runs of older releases.
   settings: { rules: 'linux' },
   // Requests take almost no virtual time, so clients at full speed would cost minutes of CPU time.
   rate: 100,
@@ -161,7 +180,7 @@ const APPLICATION: Kind = {
   needsEachOperation: true,
   generateFaults: generateStretches,
   search: { hasLongRuns: true, hasDefaultFaults: true, keepsGoing: true },
-  // TCP hides duplicates, so no report may count them among the faults of a run.
+  // An application uses TCP, which drops duplicate packets. A report would list them as faults that had no effect.
   simulator: { ...EXTERNAL_IN_SIMULATOR, settings: { ...EXTERNAL_IN_SIMULATOR.settings, duplicates: 0 } },
 };
 

@@ -123,7 +123,8 @@ export function listRecordedOperations(
     .filter((entry) => entry.type === 'invoke' && isClient(entry) && entry.time < endNs)
     .map(({ time, process, f, value, key, node }) => ({
       at: time / NANOS_PER_MS,
-      // A crashed process is replaced on the same thread by one whose number is `concurrency` higher.
+      // A client's process is a number. After a call with an unknown outcome, its thread goes on under a number that
+      // is `concurrency` higher.
       thread: (process as number) % concurrency,
       f,
       value,
@@ -151,6 +152,7 @@ export function createScriptedGenerator(operations: readonly ScheduledOperation[
         const isEarlier = earliest === undefined || next.at < earliest.at;
         if (isEarlier && freeThreads.includes(thread)) earliest = next;
       }
+      // `pending` tells the run to ask again when a thread is free, and undefined ends the generator.
       if (earliest === undefined) return hasOperationsLeft ? 'pending' : undefined;
       const { at, thread, ...operation } = earliest;
       const takenAfterStep = new Map(takenByThread).set(thread, (takenByThread.get(thread) ?? 0) + 1);

@@ -1,5 +1,5 @@
 /**
- * The harness's log of one run. run.ts passes it around as the run's observer, and it does three things on the way:
+ * The harness's log of one run. It is passed around as the run's observer, and does three things on the way:
  *
  * - it writes each progress line to `harness.log`, and passes the line on to the observer that shows it to the user;
  * - it saves the facts that a report needs if the run is killed, such as the faults so far, in `running.jsonl`;
@@ -17,7 +17,7 @@ import type { FaultRecord } from '../store/results.ts';
 import { hidePasswords } from '../base/passwords.ts';
 
 /** What is known of a run so far. The fields mean the same as in `RunResults`. */
-interface NotedFacts {
+interface KnownFacts {
   startedMs?: number;
   watched?: readonly string[];
   readonly faults: FaultRecord[];
@@ -26,11 +26,12 @@ interface NotedFacts {
 export class RunLog implements RunObserver {
   /** The failures of the harness that `attempt` has caught. */
   readonly problems: Problem[] = [];
-  /** Set by run.ts if the nodes' logs could not be collected. */
+  /** Set by record-run.ts if the nodes' logs could not be collected. */
   hasLostLogs = false;
+  /** Tells the observer that clients are at work, and how to read their counts. */
   readonly live: RunObserver['live'];
-  /** A copy in memory of the facts given to `note`, because a full disk loses the lines of `running.jsonl`. */
-  readonly noted: NotedFacts = { faults: [] };
+  /** A copy in memory of the facts given to `saveFacts`, because a full disk loses the lines of `running.jsonl`. */
+  readonly knownFacts: KnownFacts = { faults: [] };
   readonly #directory: string;
   readonly #observer: RunObserver;
   #firstUsageError: UsageError | undefined;
@@ -61,10 +62,10 @@ export class RunLog implements RunObserver {
 
   /** Saves facts about the run as soon as they are known. */
   note(facts: RunFacts): void {
-    if (facts.startedMs !== undefined) this.noted.startedMs = facts.startedMs;
-    if (facts.watched !== undefined) this.noted.watched = facts.watched;
+    if (facts.startedMs !== undefined) this.knownFacts.startedMs = facts.startedMs;
+    if (facts.watched !== undefined) this.knownFacts.watched = facts.watched;
     // `facts.faults` has only the faults that have changed, keyed by their index in the list.
-    Object.assign(this.noted.faults, facts.faults);
+    Object.assign(this.knownFacts.faults, facts.faults);
     noteFacts(this.#directory, facts);
   }
 

@@ -11,6 +11,9 @@
  * One failure cannot tell these apart, so this file makes further *start attempts* on fresh clusters. The failed
  * cluster stays up meanwhile if it can: a node that was only slow then gets ready, and a port that two instances both
  * want is still taken.
+ *
+ * A *real* start is one on processes or containers, as opposed to one in the simulator. Only a real start can fail
+ * because of the machine's load.
  */
 import { HarnessError, UsageError, messageOf } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
@@ -27,7 +30,7 @@ const ATTEMPTS_MAX = { simulated: 8, real: 3, realAfterTimeout: 1 };
 /** Errors of the operating system in a program's output. They blame the machine, whatever the start attempts show. */
 const MACHINE_ERROR =
   /EADDRINUSE|address already in use|ENOSPC|no space left|E[MN]FILE|too many open files|ENOMEM/i;
-/** Reasons for an exit that a busy machine can cause. Such an exit counts as a bug only if a second start fails too. */
+/** Reasons for an exit that a busy machine can cause. Exit code 137 is how a container reports SIGKILL. */
 const OVERLOAD_EXIT = /time[d ]*out|deadline|SIGKILL|exit code 137|out of memory/i;
 
 export interface StartRequest {
@@ -69,38 +72,54 @@ export async function startCluster(
 /** Returns the failure if it is a bug in the system. Throws if the target, the machine or the simulator is to blame. */
 async function confirmStartBug(error: NotStarted, request: StartRequest): Promise<StartFailure> {
   const { runtime, plan, takeDown } = request;
-  const { failure, isLate: hasTimedOut, awaitLonger, isExclusive } = error.trouble;
+  const { failure, isLate: hasTimedOut, isExclusive: blocksOtherClusters } = error.trouble;
   const isReal = runtime.simulates !== true;
-  if (isExclusive) await takeDown();
+  if (blocksOtherClusters) await takeDown();
 
+  // First question: can the system start at all? If it cannot, the target or the simulator is to blame.
   const attemptsBeganMs = performance.now();
   const hasStartedBefore = startedNodeSets.get(runtime)?.has(nodeSetKey(plan)) === true;
-  // After a real timeout, only a start under the machine's present load shows that the node has had enough time.
+  // A real timeout always needs a new attempt, which `isRealHang` compares with the failed start.
   const needsAttempts = !hasStartedBefore || (isReal && hasTimedOut);
   const hasStartedNow = needsAttempts && (await canStartAgain(error, request));
   if (!hasStartedBefore && !hasStartedNow) throw await explainNeverStarting(error, request);
 
+  // Second question: is the machine to blame for this one failure?
   const blameMachine = (advice: string): HarnessError =>
     new HarnessError(`${error.message}\n  ${advice}`, { cause: error });
   // Without `failure`, what has failed is a database or the target's `setup`, and not the system under test.
   if (failure === undefined || (isReal && MACHINE_ERROR.test(error.message)))
     throw blameMachine('It starts in other runs, so the machine may be the cause; run again.');
   if (!isReal) return failure;
+  const isBug = hasTimedOut
+    ? await isRealHang(error, { hasStartedNow, tookMs: performance.now() - attemptsBeganMs })
+    : await isRealCrash(failure, request);
+  if (isBug) return failure;
+  throw blameMachine(
+    "It starts in other runs, so the machine may be busy; run again, or raise the start's timeouts.",
+  );
+}
 
-  let mayBeOverload: boolean;
-  if (hasTimedOut) {
-    // A node hangs, and is not just slow, if it stays unready although another cluster has started beside it.
-    const canCompare = hasStartedNow && !isExclusive;
-    mayBeOverload = !canCompare || (await awaitLonger(performance.now() - attemptsBeganMs));
-  } else {
-    const { ending = '', message = '' } = failure.exit ?? {};
-    mayBeOverload = OVERLOAD_EXIT.test(`${ending} ${message}`) && (await attemptStart(request)) === undefined;
-  }
-  if (mayBeOverload)
-    throw blameMachine(
-      "It starts in other runs, so the machine may be busy; run again, or raise the start's timeouts.",
-    );
-  return failure;
+/**
+ * Whether a real node that was not ready in time hangs, and is not just slow on a busy machine. It hangs if a second
+ * cluster has started beside it, and the node is still not ready after waiting once more for as long as that took.
+ */
+async function isRealHang(
+  { trouble }: NotStarted,
+  attempts: { readonly hasStartedNow: boolean; readonly tookMs: number },
+): Promise<boolean> {
+  // An exclusive cluster was stopped before the attempts, so its node has had no chance to get ready.
+  if (!attempts.hasStartedNow || trouble.isExclusive) return false;
+  const hasGotReady = await trouble.awaitLonger(attempts.tookMs);
+  return !hasGotReady;
+}
+
+/** Whether a real node's exit is a bug. An exit that a busy machine can cause must happen in a second start too. */
+async function isRealCrash({ exit }: StartFailure, request: StartRequest): Promise<boolean> {
+  const { ending = '', message = '' } = exit ?? {};
+  if (!OVERLOAD_EXIT.test(`${ending} ${message}`)) return true;
+  const secondError = await attemptStart(request);
+  return secondError !== undefined;
 }
 
 /**
@@ -151,6 +170,7 @@ async function canStartAgain({ trouble }: NotStarted, request: StartRequest): Pr
     const isOdd = attemptNumber % 2 === 1;
     const error = await attemptStart(request, attemptNumber, isOdd ? { alone } : {});
     if (error === undefined) return true;
+    // Each further attempt that times out would cost another minute.
     if (isReal && error.trouble.isLate) break;
   }
   return false;
@@ -167,7 +187,8 @@ async function attemptStart(
   attemptNumber = 0,
   options: { readonly alone?: NodeId | undefined } = {},
 ): Promise<NotStarted | undefined> {
-  // The attempt injects no faults: if the system starts only without them, the system has a bug, and not the target.
+  // `startTrouble` has the faults that the run injects into the start. The attempt leaves them out, because it asks
+  // whether the system can start at all.
   const { startTrouble: _startTrouble, ...plan } = request.plan;
   // The suffix is part of the seed, so another spelling would change how stored runs replay.
   const suffix = `-trial${attemptNumber}`;
@@ -176,6 +197,7 @@ async function attemptStart(
     startAttempt: options,
     runId: plan.runId + suffix,
     seed: plan.seed + suffix,
+    // An attempt stores no files.
     directory: '',
     progress: () => undefined,
   });

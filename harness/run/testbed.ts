@@ -14,15 +14,11 @@ import { simRuntime } from '../simulator/runtime.ts';
 import type { FaultFamily } from '../cluster/fault.ts';
 import type { Checker } from '../history/checker.ts';
 import { type Kind, findKind } from './kind.ts';
-import { loadTarget, assertCheckersExist } from './target/load-target.ts';
-import { collectCheckers, pickTargetContext } from './checks/checkers.ts';
+import { loadTarget } from './target/load-target.ts';
+import { assertCheckersExist } from './target/assert-names.ts';
+import { collectCheckers } from './checks/checkers.ts';
 import { type Target, findSystem } from './target/target.ts';
 import type { Workload } from './target/workload.ts';
-import type { RunRecord } from '../store/reporter.ts';
-import type { CheckResult } from '../store/results.ts';
-import { type CheckRequest, filterApplicable, runChecker } from './checks/check-run.ts';
-import { type RunPart, checkUnderClaims } from './checks/early-violations.ts';
-import { checkBeyondKnownFailures } from './checks/known-failures.ts';
 
 /** URLs of the modules that make up a testbed. */
 export interface TestbedModules {
@@ -80,36 +76,4 @@ export async function pickForSimulation<Entry>(
 /** Returns the workload's checkers, the target's checkers and the standard checkers. Each name occurs once. */
 export function listCheckers(testbed: Testbed, workload: Workload): readonly Checker[] {
   return collectCheckers(testbed.target, workload, testbed.standardCheckers);
-}
-
-type RunToCheck = Pick<RunRecord, 'plan' | 'history' | 'logs'> &
-  Pick<CheckRequest, 'faults' | 'startedMs' | 'watched' | 'misreports'>;
-
-/**
- * Runs the checkers one after another in the calling thread. This is cheaper than `checkRun` (checks/check-run.ts), but
- * nothing can stop a checker that hangs.
- *
- * @param run its logs must have passed through `downgradeExpectedErrors`
- * @param timeoutMs the time that each checker is asked to keep to
- */
-export async function checkInThisThread(
-  run: RunToCheck,
-  target: Target,
-  checkers: readonly Checker[],
-  timeoutMs: number,
-): Promise<CheckResult[]> {
-  const { plan, history, logs, faults, startedMs, watched, misreports } = run;
-  const context = { startedMs, watched, misreports, timeoutMs, ...pickTargetContext(target, plan.variant) };
-  const checks: CheckResult[] = [];
-  for (const checker of filterApplicable(checkers, history, logs, watched)) {
-    const checkPart = (part: RunPart): Promise<CheckResult> =>
-      checkBeyondKnownFailures(
-        checker,
-        { history: part.history, faults, known: plan.known },
-        timeoutMs,
-        (entries) => runChecker(checker, entries, { ...context, logs: part.logs }),
-      );
-    checks.push(await checkUnderClaims(checker, target.claims, run, checkPart));
-  }
-  return checks;
 }

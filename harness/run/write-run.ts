@@ -17,7 +17,9 @@ import { findWorkload } from './target/load-target.ts';
 import { listUsableFamilies, listFamilyNames } from './faults/nemesis-spec.ts';
 import type { Reporter, RunRecord } from '../store/reporter.ts';
 import type { TestPlan } from '../store/results.ts';
-import { createRun, runTest, type NewRun, type Driver } from './run.ts';
+import { createRun, type NewRun } from './new-run.ts';
+import { runTest } from './run.ts';
+import type { Driver } from './test-request.ts';
 import { listScheduledFamilies } from './faults/schedule.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { RUN_FILES } from '../store/directory.ts';
@@ -48,7 +50,7 @@ export interface WriteRunOptions {
   readonly requested?: RequestedFaults | undefined;
   /** The time limit for all checkers together. Default: `CHECK_LIMIT_MS`. */
   readonly checkLimitMs?: number | undefined;
-  /** True if the same run has been checked before. No checker hangs on it then, so checkers can run in this thread. */
+  /** True if the same run has been checked before. That shows that no checker hangs, so none needs a process. */
   readonly wasChecked?: boolean;
   /** What to do with the started cluster. Default: clients send operations while faults are injected. */
   readonly driver?: Driver | undefined;
@@ -89,7 +91,8 @@ export async function writeRun(
     targetModule: testbed.modules.targetModule,
     workload,
     runtime: trace === undefined ? runtime : withTracing(runtime, trace),
-    // Includes requested families that have no fault in the schedule, because they decide which claims are made.
+    // A requested fault family is listed even if the schedule has no fault of it, because the target makes a claim
+    // only if that claim covers all requested families.
     nemesis: listScheduledFamilies(schedule, testbed.families, listFamilyNames(plan.nemesis)),
     families: listUsableFamilies(testbed.families, runtime, testbed.target),
     schedule,

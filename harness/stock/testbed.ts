@@ -7,7 +7,9 @@ import { withParam } from '../base/loading/parameters.ts';
 import { moduleBeside } from '../base/module-url.ts';
 import { type StoredRun, assertTargetMatches } from '../explore/replay.ts';
 import type { Testbed } from '../run/testbed.ts';
-import { loadTarget, assertCheckersExist, resolveTargetModule } from '../run/target/load-target.ts';
+import { loadTarget } from '../run/target/load-target.ts';
+import { assertCheckersExist } from '../run/target/assert-names.ts';
+import { resolveTargetModule } from '../run/target/reference.ts';
 import type { Target } from '../run/target/target.ts';
 
 /** Other threads and processes load the stock parts again from these URLs. */

@@ -13,8 +13,10 @@ import type { EntryVerdict } from './gate.ts';
 import type { Header, JournalEntry, RunLine } from './journal.ts';
 import { listUntestedClaims, namedWords } from './reach.ts';
 import { REGRESSION_REMEDY, listRegressionPreconditions } from '../explore/regression/regression.ts';
-import { NoteTally } from '../run/checks/notes.ts';
-import { ANY_FAULT, COMPLETE_RUN, Checklist, describeMissing } from '../run/checks/requirements.ts';
+import { NoteTally } from '../run/checks/note-tally.ts';
+import { ANY_FAULT, COMPLETE_RUN } from '../run/checks/requirements.ts';
+import { Checklist } from '../run/checks/checklist.ts';
+import { describeMissing } from '../run/checks/missing-requirements.ts';
 import type { Shown } from '../store/results.ts';
 
 export interface EntryEvidence {

@@ -14,7 +14,7 @@ import type { Scenario } from '../run/repro/scenario.ts';
 import type { Testbed } from '../run/testbed.ts';
 import { relativeTargetPath } from '../run/checkout.ts';
 import { findKind } from '../run/kind.ts';
-import { isPath } from '../run/target/load-target.ts';
+import { isPath } from '../run/target/reference.ts';
 import {
   ANY_FAULT,
   FAILOVER,

@@ -1,7 +1,7 @@
 /** Judges a simulated run with the checkers of its workload and of its target. */
 import { worst, type Validity } from '../../harness/history/checker.ts';
 import { findWorkload, loadTarget } from '../../harness/run/target/load-target.ts';
-import { filterApplicable, runChecker } from '../../harness/run/checks/check-run.ts';
+import { filterApplicable, runChecker } from '../../harness/run/checks/run-checker.ts';
 import { targets } from '../../targets/index.ts';
 import type { Simulation } from './simulate.ts';
 

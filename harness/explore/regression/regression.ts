@@ -14,12 +14,12 @@ import { RECOVERY } from '../../history/recovery.ts';
 import { STARTUP } from '../../history/external/startup.ts';
 import {
   ANY_FAULT,
-  Checklist,
   type Requirement,
-  describeMissing,
   isFaultRequirement,
   listRequirementsMetByPlan,
 } from '../../run/checks/requirements.ts';
+import { Checklist } from '../../run/checks/checklist.ts';
+import { describeMissing } from '../../run/checks/missing-requirements.ts';
 import type { Repro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Evaluator, Outcome } from '../evaluate/evaluate.ts';

@@ -13,7 +13,7 @@ import { faultSpans } from '../../history/faults.ts';
 import { momentsIn } from '../../history/figure.ts';
 import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
 import { problemKind } from '../../history/problem-kind.ts';
-import type { Access } from '../../run/checks/evidence/writes.ts';
+import type { Access } from '../../run/checks/evidence/accesses.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Kind } from '../../run/kind.ts';
 import type { ScheduledOperation } from '../../run/operations.ts';

@@ -30,7 +30,7 @@ import {
 } from '../../history/external/races.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import { createEmptyOutcome, type DriveOutcome } from '../../run/drive/request.ts';
-import type { Driver, StartedRun } from '../../run/run.ts';
+import type { Driver, StartedRun } from '../../run/test-request.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
 import type { RaceSearchOptions } from '../search/context.ts';

@@ -17,7 +17,7 @@ import { runtimeOfSystem } from '../../external/runtimes.ts';
 import { RACES, type RaceSettings, hasCommand, readRaceSettings } from '../../history/external/races.ts';
 import type { RunKindSettings } from '../../history/external/run-traits.ts';
 import { formatTargetForCommand } from '../../run/checkout.ts';
-import { assertClientHasOperations } from '../../run/target/load-target.ts';
+import { assertClientHasOperations } from '../../run/target/assert-names.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { findSystem } from '../../run/target/target.ts';
 import type { Testbed } from '../../run/testbed.ts';

@@ -33,7 +33,7 @@ import { waitsIn } from '../../history/recovery.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop, TestPlan } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
-import { stopsAtFailure } from '../checks/online-checks.ts';
+import { stopsAtFailure } from '../checks/stop-rules.ts';
 import { type Target, listDataInvariants } from '../target/target.ts';
 import type { Background, Workload } from '../target/workload.ts';
 import { InvariantWatch } from './invariants.ts';

@@ -60,7 +60,10 @@ const HEAP_MIB = 4096;
 const YOUNG_GENERATION_MIB = 24;
 /** No spare is kept with less free memory than this, because the next run or its report may need the memory. */
 const FREE_BYTES_MIN = 1024 * MIB;
-/** A history beyond this size gets a new process, since only a new one learns how much memory the harness has taken. */
+/**
+ * A history beyond this size never goes to the spare. Its check may need much memory, and a process learns only at its
+ * start how much memory the harness has left.
+ */
 const LONG_HISTORY_BYTES = MIB;
 
 /** The idle process that waits for the next run, if any. */
@@ -86,7 +89,7 @@ class CheckProcess {
   }
 }
 
-/** A spare may replace a new process only if it has the same target, and the directory and variables as they are. */
+/** A spare is used only if a new process would have the same target, working directory and environment variables. */
 function currentReuseKey(targetModule: string): string {
   return JSON.stringify([targetModule, process.cwd(), process.env]);
 }

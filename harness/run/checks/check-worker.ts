@@ -42,7 +42,7 @@ process.on('uncaughtException', (error) => {
 });
 // This hook speeds up the loading of splitbrain's modules. Static imports would be resolved before it is installed.
 shortenOwnImports();
-const { toStorableResult, filterApplicable, runChecker } = await import('./check-run.ts');
+const { toStorableResult, filterApplicable, runChecker } = await import('./run-checker.ts');
 const { collectCheckers, pickTargetContext } = await import('./checkers.ts');
 const { findWorkload, loadTarget } = await import('../target/load-target.ts');
 const { checkBeyondKnownFailures } = await import('./known-failures.ts');
@@ -51,11 +51,12 @@ const { isPrefixClosed } = await import('./online-checks.ts');
 const { unpack } = await import('../../history/formats/packed.ts');
 const { canReloadUserModules, forgetUserModules } = await import('../../base/loading/loader.ts');
 
-// The start of this thread counts towards the time limit of the first run.
+// The start of this thread counts towards the time limit of the first run. The thread's clock began at 0 then.
 let startupMs = performance.now();
 for (;;) {
   const work = await receive();
   await runAllCheckers({ ...work, timeoutMs: work.timeoutMs - startupMs });
+  // The next run loads the user's files again, so that their variables do not carry over.
   forgetUserModules();
   startupMs = 0;
 }
@@ -82,18 +83,20 @@ async function runAllCheckers({
   const run = { ...request, history, target, workload, deadlineMs };
   for (const checker of checkers.slice(firstCheckerIndex)) {
     post({ kind: 'begun', checker: checker.name });
-    const applies = filterApplicable([checker], history, request.logs, request.watched).length > 0;
-    let result: CheckResult | undefined;
-    if (applies) {
-      const checkPart = (part: RunPart): Promise<CheckResult> =>
-        checkAllowingForGaps(checker, { ...run, ...part });
-      result = toStorableResult(await checkUnderClaims(checker, target.claims, run, checkPart));
-    }
+    const result = await checkIfApplicable(checker, run);
     await flushOutput();
     const isLast = checker === checkers.at(-1);
     post({ kind: 'result', checker: checker.name, result, isReusable: isLast && canCheckAnotherRun() });
   }
   process.off('beforeExit', reportUnsettledPromise);
+}
+
+/** Returns undefined if the checker has nothing to check in this run. */
+async function checkIfApplicable(checker: Checker, run: LoadedRun): Promise<CheckResult | undefined> {
+  if (filterApplicable([checker], run.history, run.logs, run.watched).length === 0) return undefined;
+  const checkPart = (part: RunPart): Promise<CheckResult> =>
+    checkAllowingForGaps(checker, { ...run, ...part });
+  return toStorableResult(await checkUnderClaims(checker, run.target.claims, run, checkPart));
 }
 
 function canCheckAnotherRun(): boolean {
@@ -121,18 +124,15 @@ async function flushOutput(): Promise<void> {
     if (stream.writableLength > 0) await new Promise((resolve) => stream.write('', resolve));
 }
 
-/** Returns the checker's result, or `unknown` if incomplete logs or an incomplete history may have caused it. */
+/**
+ * Returns the checker's result, or `unknown` if a *gap* may have caused it. A gap is a part of the run's record that is
+ * incomplete: the logs if they could not be collected, or the history if the run was interrupted.
+ */
 async function checkAllowingForGaps(checker: Checker, run: LoadedRun): Promise<CheckResult> {
   const { target, workload, deadlineMs, startedMs, watched, misreports, gaps = [] } = run;
   // Incomplete logs matter only to a checker that reads them, which a proxy finds out.
-  const nodesWithReadLogs = new Set<string>();
-  const trackedLogs = new Proxy(run.logs, {
-    get(logs, node: string) {
-      nodesWithReadLogs.add(node);
-      return logs[node];
-    },
-  });
-  const logs = gaps.includes('logs') ? trackedLogs : run.logs;
+  const nodesWithIncompleteLogsRead = new Set<string>();
+  const logs = gaps.includes('logs') ? watchReads(run.logs, nodesWithIncompleteLogsRead) : run.logs;
   const timeoutMs = Math.max(1, deadlineMs - performance.now());
   const result = await checkBeyondKnownFailures(checker, run, timeoutMs, (entries) =>
     runChecker(checker, entries, {
@@ -146,13 +146,23 @@ async function checkAllowingForGaps(checker: Checker, run: LoadedRun): Promise<C
   );
   if (result.valid === 'unknown') return result;
   const hasFailed = !result.valid;
-  // Nothing that is missing from the record could undo a violation that a prefix-closed checker has found.
+  // A prefix-closed checker reports only violations that no missing entry could undo.
   if (hasFailed && isPrefixClosed(checker)) return result;
-  if (nodesWithReadLogs.size > 0) return markUnknown(result, "the nodes' logs are incomplete");
+  if (nodesWithIncompleteLogsRead.size > 0) return markUnknown(result, "the nodes' logs are incomplete");
   const lacksFinalOperations = gaps.includes('history') && workload.finalGenerator !== undefined;
   if (hasFailed && lacksFinalOperations)
     return markUnknown(result, "the workload's final operations are missing");
   return result;
+}
+
+/** Returns a view of the logs that adds a node to `readNodes` when its log is read. */
+function watchReads(logs: LoadedRun['logs'], readNodes: Set<string>): LoadedRun['logs'] {
+  return new Proxy(logs, {
+    get(_logs, node: string) {
+      readNodes.add(node);
+      return logs[node];
+    },
+  });
 }
 
 function markUnknown(result: CheckResult, why: string): CheckResult {

@@ -24,11 +24,13 @@ export function collectCheckers(
 ): Checker[] {
   const userCheckers = [...workload.checkers, ...(target.checkers ?? [])];
   const byName = new Map(userCheckers.map((checker) => [checker.name, checker]));
+  // The standard checkers are given only for a finished run, and only a finished run has a recovery audit.
   const isForFinishedRun = standardCheckers.length > 0;
   if (isForFinishedRun) for (const [name, checker] of byName) byName.set(name, hideAuditFrom(checker));
   for (const standard of standardCheckers) {
-    const namesake = byName.get(standard.name) ?? standard;
-    byName.set(standard.name, namesake === standard ? standard : combineCheckers(namesake, standard));
+    const namesake = byName.get(standard.name);
+    const hasOtherNamesake = namesake !== undefined && namesake !== standard;
+    byName.set(standard.name, hasOtherNamesake ? combineCheckers(namesake, standard) : standard);
   }
   return [...byName.values()];
 }
@@ -64,9 +66,11 @@ function hideAuditFrom(checker: Checker): Checker {
     check(history, context) {
       const auditEntry = findAudit(history);
       if (auditEntry === undefined) return checker.check(history, context);
+      const { startedMs } = context;
+      const { repeatedNs: firstRepeatNs } = auditEntry.value;
       // If the audit has repeated nothing, or the start of the test is unknown, the logs stay complete.
-      const { repeatedNs: firstRepeatNs = Infinity } = auditEntry.value;
-      const firstRepeatMs = (context.startedMs ?? Infinity) + firstRepeatNs / NANOS_PER_MS;
+      const canCutLogs = startedMs !== undefined && firstRepeatNs !== undefined;
+      const firstRepeatMs = canCutLogs ? startedMs + firstRepeatNs / NANOS_PER_MS : Infinity;
       const historyBeforeAudit = history.slice(0, history.lastIndexOf(auditEntry));
       return checker.check(historyBeforeAudit, {
         ...context,
@@ -109,7 +113,8 @@ function combineCheckers(first: Checker, second: Checker): Checker {
       return {
         ...worst,
         ...(notes.length > 0 && { notes }),
-        // `judged` is mandatory. The default is 1, because 0 would turn a pass into `unknown`.
+        // `examined` must count the `judged` items. If the worst verdict has no count, 1 stands in, because a pass that
+        // has judged nothing would become `unknown`.
         ...(invariants && { examined: { judged: 1, ...worst.examined, invariants } }),
       };
     },

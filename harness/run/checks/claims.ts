@@ -61,27 +61,28 @@ export function judgeClaims(run: ClaimsRequest): ClaimResult[] {
   const { target, checks, history } = run;
   const hasAnySuccess = history.some((entry) => entry.type === 'ok' && isClient(entry));
   const unmetNeeds = new Map(target.claims.map((claim) => [claim, describeUnmetNeed(claim, run)]));
-  // A violation is blamed on the claims whose needs the run has met. If there is no such claim, the violation must not
-  // get lost, so it is blamed on all claims that it could violate.
   const violatesClaimWithMetNeeds = (check: CheckResult): boolean =>
     target.claims.some(
       (claim) => claim.checker === check.checker && isViolated(claim, check) && !unmetNeeds.get(claim),
     );
+
+  /** Returns undefined if the check has tested the claim, so that the check's verdict is the claim's. */
+  const explainUntested = (claim: Claim, check: CheckResult): string | undefined => {
+    if (check.valid !== false) return hasAnySuccess ? unmetNeeds.get(claim) : NONE_SUCCEEDED;
+    // A checker may stop at its first violation, so its silence about this claim proves nothing.
+    if (!isViolated(claim, check)) return describeOtherFailure(claim.checker);
+    // A violation is blamed on the claims whose needs the run has met. If there is no such claim, the violation must
+    // not get lost, so it is blamed on this claim even if a need is unmet.
+    return violatesClaimWithMetNeeds(check) ? unmetNeeds.get(claim) : undefined;
+  };
 
   return target.claims.map((claim) => {
     const coverage = judgeCoverage(claim, run);
     const untested = (why: string): ClaimResult => ({ ...coverage, valid: 'unknown', untested: true, why });
     const check = checks.find(({ checker }) => checker === claim.checker);
     if (check === undefined) return untested(explainMissingCheck(claim.checker, run));
-    const hasFailed = check.valid === false;
-    if (!hasFailed && !hasAnySuccess) return untested(NONE_SUCCEEDED);
-    // A checker may stop at its first violation, so its silence about this claim proves nothing.
-    if (hasFailed && !isViolated(claim, check)) return untested(describeOtherFailure(claim.checker));
-    const unmetNeed = unmetNeeds.get(claim);
-    const isBlamedAnyway = hasFailed && !violatesClaimWithMetNeeds(check);
-    return unmetNeed === undefined || isBlamedAnyway
-      ? { ...coverage, valid: check.valid }
-      : untested(unmetNeed);
+    const whyUntested = explainUntested(claim, check);
+    return whyUntested === undefined ? { ...coverage, valid: check.valid } : untested(whyUntested);
   });
 }
 
@@ -112,6 +113,7 @@ function judgeCoverage(
  */
 export function describeLeftOutFaults({ plan, target, checks }: ClaimsRequest): string[] {
   const wasChecked = (claim: Claim): boolean => checks.some(({ checker }) => checker === claim.checker);
+  // The note names one claim for each fault type, and prefers a claim that this run has checked.
   const checkedClaimsFirst = [...target.claims.filter(wasChecked), ...target.claims];
   const familiesByClaim = Map.groupBy(plan.leftOut ?? [], (family) =>
     checkedClaimsFirst.find((claim) => !isClaimed(claim, [family])),

@@ -36,6 +36,13 @@ interface RecordedRun extends RunPart {
 /** A fault's family, and its start in nanoseconds since the start of the test. */
 type FaultStart = Pick<FaultRecord, 'family' | 'start'>;
 
+/** A claim that does not cover all fault types of the run's plan. */
+interface LimitedClaim {
+  readonly claim: Claim;
+  /** The first fault that the claim does not cover. It excuses later violations. Undefined if no such fault began. */
+  readonly excuse: FaultStart | undefined;
+}
+
 /** The start of a fault that is active before the test begins, so that no part of the run precedes it. */
 const BEFORE_THE_TEST = -Infinity;
 /** How far a log's times may lag behind the history's: the simulator only rounds, but a container has its own clock. */
@@ -62,30 +69,21 @@ export async function checkUnderClaims(
   if (excusableClaims.length === 0) return check(run);
 
   const faultStarts = listFaultStarts(plan, run);
-  const findFirstUncoveredFault = (claim: Claim): FaultStart | undefined =>
-    faultStarts.find(({ family }) => !isClaimed(claim, [family]));
-  /** Returns the names of the claims that a check of the run until `endNs` has broken, and that no fault excuses. */
-  const listBrokenClaims = (result: CheckResult, endNs: number): string[] => {
-    if (result.valid !== false) return [];
-    const isExcused = (claim: Claim): boolean => (findFirstUncoveredFault(claim)?.start ?? Infinity) < endNs;
-    // Some standard checkers borrow the claims of other checkers (`listClaimsOn`). Any failure breaks such a claim.
-    const isBroken = (claim: Claim): boolean => claim.checker !== checker.name || isViolated(claim, result);
-    return excusableClaims
-      .filter((claim) => !isExcused(claim) && isBroken(claim))
-      .map(({ property }) => property);
-  };
-  const excusingFaults = faultStarts.filter(
-    (fault) =>
-      fault.start > BEFORE_THE_TEST &&
-      excusableClaims.some((claim) => findFirstUncoveredFault(claim) === fault),
+  const limitedClaims = excusableClaims.map((claim) => ({
+    claim,
+    excuse: faultStarts.find(({ family }) => !isClaimed(claim, [family])),
+  }));
+  // No part of the run precedes a fault that was active from the start.
+  const excuses = faultStarts.filter(
+    (fault) => fault.start > BEFORE_THE_TEST && limitedClaims.some(({ excuse }) => excuse === fault),
   );
 
   // The parts are checked first, because a check of the whole run may use up the time.
-  for (const fault of isPrefixClosed(checker) ? excusingFaults : []) {
+  for (const fault of isPrefixClosed(checker) ? excuses : []) {
     const part = cutRunBefore(fault.start, run, plan);
     if (checker.applies?.(part.history, part.logs, run.watched) === false) continue;
     const partResult = await check(part);
-    const brokenEarly = listBrokenClaims(partResult, fault.start);
+    const brokenEarly = listBrokenClaims(checker, limitedClaims, partResult, fault.start);
     if (brokenEarly.length === 0) continue;
     // Later violations count too if another claim of this checker covers all faults of the run.
     const hasCoveringClaim = excusableClaims.length < relevantClaims.length;
@@ -95,10 +93,27 @@ export async function checkUnderClaims(
     return { ...result, brokenEarly, notes };
   }
 
-  // An uncovered fault that was planned but never began excuses nothing.
+  // The whole run can still break a claim whose uncovered faults were planned, but never began.
   const fullResult = await check(run);
-  const brokenEarly = listBrokenClaims(fullResult, Infinity);
+  const brokenEarly = listBrokenClaims(checker, limitedClaims, fullResult, Infinity);
   return brokenEarly.length === 0 ? fullResult : { ...fullResult, brokenEarly };
+}
+
+/** Returns the names of the claims that a check of the run until `endNs` has broken, and that no fault excuses. */
+function listBrokenClaims(
+  checker: Checker,
+  limitedClaims: readonly LimitedClaim[],
+  result: CheckResult,
+  endNs: number,
+): string[] {
+  if (result.valid !== false) return [];
+  return limitedClaims.flatMap(({ claim, excuse }) => {
+    if (excuse !== undefined && excuse.start < endNs) return [];
+    // A standard checker that no claim names, such as `assertions`, counts under the claims of other checkers
+    // (`listClaimsOn`). Such a claim's `violatedBy` is about the other checker, so any failure breaks the claim.
+    const isClaimOfOtherChecker = claim.checker !== checker.name;
+    return isClaimOfOtherChecker || isViolated(claim, result) ? claim.property : [];
+  });
 }
 
 /**
@@ -124,7 +139,7 @@ function listFaultStarts(plan: ClaimedPlan, { history, faults = [] }: RecordedRu
 function cutRunBefore(endNs: number, { history, logs, startedMs }: RecordedRun, plan: ClaimedPlan): RunPart {
   const lagMs = plan.runtime === 'sim' ? LOG_LAG_MS.simulated : LOG_LAG_MS.real;
   // Without `startedMs`, the logs cannot be aligned with the history, and no entry is certain to be earlier.
-  const endMs = (startedMs ?? -Infinity) + endNs / NANOS_PER_MS - lagMs;
+  const endMs = startedMs === undefined ? -Infinity : startedMs + endNs / NANOS_PER_MS - lagMs;
   // An entry's `time` is by the node's clock, which clock faults change. A failed assertion also has a `trueTime`.
   const areClocksRight = !listFamilyNames(plan.nemesis).includes('clock');
   const isEarlier = ({ time, trueTime }: LogEntry): boolean =>

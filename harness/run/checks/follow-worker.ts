@@ -1,6 +1,6 @@
 /**
  * The entry point of the thread that checks a real run's history while it grows, so that `--fail-fast` can stop the run
- * at the first violation. follow.ts starts the thread, and defines its messages.
+ * at the first violation. follow-in-process.ts starts the thread, and defines its messages.
  *
  * The thread loads the checkers that its task names, and says `ready`. It then receives the history in batches, and
  * responds to each batch with `ready` or with the violation that it has `found`. A checker is fed in one of two ways:
@@ -10,7 +10,7 @@ import type { Operation } from '../../history/operation.ts';
 import type { Block } from '../../history/formats/packed.ts';
 import { insideThread } from '../../base/threads/thread.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
-import type { FollowMessage, FollowTask } from './follow.ts';
+import type { FollowMessage, FollowTask } from './follow-in-process.ts';
 
 const { data: task, post, listen } = insideThread<FollowTask, readonly Block[], FollowMessage>();
 // This hook speeds up the loading of splitbrain's modules. Static imports would be resolved before it is installed.

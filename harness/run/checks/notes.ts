@@ -3,7 +3,7 @@
  * what it has excused. An example is "No failover happened: …".
  *
  * `listNotes` derives them from the record of one run, for verdicts.ts. It reads no files, so a simulation in memory
- * has the same notes. `NoteTally` sums up the notes of the many runs of a search or a suite.
+ * has the same notes. note-tally.ts sums up the notes of many runs. Each `describe…` function returns one note or none.
  */
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import { formatCount, plural } from '../../base/words.ts';
@@ -22,9 +22,6 @@ import type { TestPlan } from '../../store/results.ts';
 import type { Happenings } from '../target/claim.ts';
 import type { Target } from '../target/target.ts';
 
-// These two limits keep the summary of many runs short.
-const TALLIED_NOTES_MAX = 20;
-const TALLIED_NOTE_LENGTH_MAX = 400;
 /** Fewer timeouts of one operation may come from a system that is still warming up. */
 const TIMEOUTS_MIN = 3;
 
@@ -51,8 +48,9 @@ export function listNotes(run: NotedRun, valid: Validity): string[] {
   ];
 }
 
-/** Qualifies the pass of a simulated application, which cannot have had races inside a single database statement. */
+/** Warns that a pass in the simulator has not tested races inside a single database statement. */
 function describeSimulatedDatabase({ plan, target: { system } }: NotedRun, valid: Validity): string[] {
+  // Only the role of a database has `findServer`.
   const lacksDatabase =
     system?.kind === 'roles' && !Object.values(system.roles).some((role) => role.findServer);
   if (plan.runtime !== 'sim' || lacksDatabase) return [];
@@ -68,21 +66,33 @@ function describeUnusedServices(serviceUse: ServiceUse): string[] {
 }
 
 /**
- * Returns one note for all operations that are too slow for their timeout. It counts only the calls before the first
- * fault, because a system that hangs after a fault has a bug. Mere delays begin at once, and do not count as a fault.
+ * Returns the completions of the calls that no fault can have slowed down. Those are the calls that ended before the
+ * first fault. If an operation has never succeeded in the whole run, it is enough that its call began before the fault,
+ * because the fault may come sooner than that operation's first timeout.
  */
-function describeTimeouts({ plan, history, faults }: NotedRun): string[] {
-  if (!history.some(isTimeout)) return [];
+function listCompletionsBeforeFaults(
+  { history, faults }: NotedRun,
+  namesWithSuccess: ReadonlySet<string>,
+): Operation[] {
+  // Mild faults only slow an instance down. They begin at once, and would leave no calls to look at.
   const firstFault = faults.find(({ family, kind }) => !MILD_FAULTS.includes(`${family}:${kind}`));
   const firstFaultNs = firstFault?.start ?? Infinity;
-  const namesWithSuccess = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
-  const completionsBeforeFault = pairCalls(history).flatMap(({ invoke, completion }) => {
+  return pairCalls(history).flatMap(({ invoke, completion }) => {
     if (completion === undefined) return [];
-    // The first fault may come sooner than the first timeout. The fault is not to blame for an operation that has never
-    // succeeded, so for such an operation it is enough that the call began before the fault.
     const timeNs = namesWithSuccess.has(invoke.f) ? completion.time : invoke.time;
     return timeNs < firstFaultNs ? completion : [];
   });
+}
+
+/**
+ * Advises a longer timeout if most calls of some operations have timed out before the first fault. Later timeouts do
+ * not count, because a system that hangs after a fault has a bug, which a longer timeout would not fix.
+ */
+function describeTimeouts(run: NotedRun): string[] {
+  const { plan, history } = run;
+  if (!history.some(isTimeout)) return [];
+  const namesWithSuccess = new Set(history.filter(({ type }) => type === 'ok').map(({ f }) => f));
+  const completionsBeforeFault = listCompletionsBeforeFaults(run, namesWithSuccess);
   const mostlyTimesOut = (completions: readonly Operation[]): boolean => {
     const timeouts = completions.filter(isTimeout).length;
     const hasEnoughEvidence = timeouts >= TIMEOUTS_MIN || namesWithSuccess.size === 0;
@@ -105,19 +115,22 @@ function describeTimeouts({ plan, history, faults }: NotedRun): string[] {
  * note if the run's first fault has waited in vain.
  */
 function describeMissedFailover({ faults }: NotedRun): string[] {
-  const { hold, start: startNs = 0 } = faults.at(0) ?? {};
-  if (hold?.leader === undefined || hold.isReached) return [];
-  const { leader, successor, waitedMs } = hold;
+  const firstFault = faults.at(0);
+  if (firstFault?.hold?.leader === undefined || firstFault.hold.isReached) return [];
+  const { leader, successor, waitedMs } = firstFault.hold;
   // A second fault during the wait may have taken the quorum away, so that no failover was possible.
   const secondFaultNs = faults.at(1)?.start ?? Infinity;
-  if (secondFaultNs < startNs + waitedMs * NANOS_PER_MS) return [];
+  if (secondFaultNs < firstFault.start + waitedMs * NANOS_PER_MS) return [];
   const outcome = successor === undefined ? 'no other node led' : `its successor ${successor} did not serve`;
   return [
     `No failover happened: ${formatDuration(waitedMs)} after a fault of the leader ${leader}, ${outcome}.`,
   ];
 }
 
-/** Returns a note if faults on real nodes have waited for a failover, but none has hit a known leader or seen one. */
+/**
+ * If the leader of real nodes is unknown, faults hit single nodes in turn, and wait for other nodes to take over their
+ * keys. Returns a note if none of those faults has seen that happen.
+ */
 function describeUnobservedFailover({ faults }: NotedRun): string[] {
   const holds = faults.flatMap(({ hold }) => hold ?? []);
   const sawNothing = holds.every(({ leader, isObserved }) => leader === undefined && isObserved === false);
@@ -139,52 +152,4 @@ function describeRestarts(logs: CheckContext['logs']): string[] {
   const restartsByNode = Map.groupBy(restarts, ({ node }) => node);
   const counts = [...restartsByNode].map(([node, { length }]) => `${node} ${plural(length, 'time')}`);
   return [`The supervisor restarted ${counts.join(', ')}. The first crash: ${restarts[0].message}`];
-}
-
-/** Sums up the notes of many runs. Notes with the same template count as one, and the first run's text is shown. */
-export class NoteTally {
-  readonly #notesByTemplate = new Map<string, { readonly text: string; runCount: number }>();
-  #runCount = 0;
-
-  /** Adds the notes of one run. Call it also for a run without notes, which counts towards the total. */
-  add(notes: readonly string[] = []): this {
-    this.#runCount++;
-    // The Map counts each template only once per run.
-    for (const [template, text] of new Map(notes.map((note) => [toTemplate(note), note]))) {
-      const tallied = this.#notesByTemplate.get(template);
-      if (tallied !== undefined) tallied.runCount++;
-      else if (this.#notesByTemplate.size < TALLIED_NOTES_MAX)
-        this.#notesByTemplate.set(template, { text: text.slice(0, TALLIED_NOTE_LENGTH_MAX), runCount: 1 });
-    }
-    return this;
-  }
-
-  /** One sentence for each template, such as "In 3 of 10 runs: …". */
-  get notes(): string[] {
-    return [...this.#notesByTemplate.values()].map(({ text, runCount }) => {
-      // `NO_INNER_RACES` is about the simulator, and not about particular runs.
-      const needsCount = this.#runCount > 1 && text !== NO_INNER_RACES;
-      return needsCount ? `In ${runCount} of ${plural(this.#runCount, 'run')}: ${text}` : text;
-    });
-  }
-}
-
-/** A name in quotes, such as `"add2"`. It is matched only so that the digits in it are not taken for a number. */
-const QUOTED_NAME = /"[^"]*"/;
-/** A list such as `n1 2 times, n3 1 time`. */
-const COUNTS_PER_NODE = /(?:\S+ \d+ times?(?:, )?)+/;
-/** A number such as `1,200` or `0.5`, with the noun in `1 check` and `3 checks`. */
-const NUMBER = /\d[\d,.]*(?: checks?)?/;
-const TEMPLATE_PART = new RegExp(
-  [QUOTED_NAME, COUNTS_PER_NODE, NUMBER].map(({ source }) => source).join('|'),
-  'g',
-);
-
-/**
- * Returns what a note has in common with the same note of other runs: its text before the first colon, with `#` for
- * each count. For example, "The supervisor restarted #. The first crash".
- */
-function toTemplate(note: string): string {
-  const [beforeColon] = note.split(': ', 1);
-  return beforeColon.replaceAll(TEMPLATE_PART, (part) => (part.startsWith('"') ? part : '#'));
 }

@@ -1,25 +1,15 @@
 /**
- * Stopping a run at its first violation (`--fail-fast`). The functions here decide which violations may stop a run, and
- * `OnlineChecks` feeds the growing history to the checkers that have an `online` check: an incremental form of the
- * checker that takes one entry at a time. follow.ts connects both to the run.
+ * Feeds a run's growing history to the checkers that have an *online check*: an incremental form of the checker that
+ * takes one entry at a time. follow.ts uses this to stop a run at its first violation (`--fail-fast`).
  *
  * Online checks only save time, since the whole history is checked afterwards in any case. So a user's check that
  * throws, never starts or returns something invalid is dropped with a note, and the run goes on.
  */
 import { messageOf } from '../../base/errors.ts';
 import { timerMs } from '../../base/time.ts';
-import { ASSERTIONS } from '../../history/assertions.ts';
 import type { Checker, OnlineCheck, Violation } from '../../history/checker.ts';
-import { EXITED, UNCAUGHT } from '../../history/external/background.ts';
-import { findCrashChecker } from '../../history/external/crashes.ts';
 import type { History, Operation } from '../../history/operation.ts';
 import { isJsonObject } from '../../base/json.ts';
-import { collectCheckers } from './checkers.ts';
-import { isClaimed } from './claims.ts';
-import { listFamilyNames } from '../faults/nemesis-spec.ts';
-import { decides, type TestPlan } from '../../store/results.ts';
-import type { Target } from '../target/target.ts';
-import type { Workload } from '../target/workload.ts';
 import { keyText } from '../../history/words.ts';
 
 /** A violation, with the name of the checker that has found it. */
@@ -29,63 +19,6 @@ export interface FoundViolation extends Violation {
 
 /** The time that a check gets to start, for example to load its model. */
 const START_LIMIT_MS = 10_000;
-/**
- * The checkers that may stop a run even if no claim names them. A program's assertions are part of all its claims.
- * After a crash, a node is missing from the rest of the run, which then tests little.
- */
-const URGENT_CHECKERS = [ASSERTIONS, findCrashChecker(UNCAUGHT), findCrashChecker(EXITED)];
-
-type ClaimsPlan = Pick<TestPlan, 'nemesis' | 'claims'>;
-
-/** Returns the checkers of the workload and the target whose first violation should end this run. */
-export function selectStoppingCheckers(
-  target: Pick<Target, 'checkers' | 'claims'>,
-  workload: Pick<Workload, 'checkers'>,
-  plan: ClaimsPlan,
-): Checker[] {
-  return collectCheckers(target, workload).filter(({ name }) => mayStopRun(name, target.claims, plan));
-}
-
-/**
- * Whether a violation that this checker finds may end the run. The checker must count for the run's verdict. A checker
- * that no claim names does count, but may not stop a run in which the target makes other claims. Those claims matter
- * more, and need the rest of the run, such as its final reads.
- */
-function mayStopRun(checker: string, claims: Target['claims'], plan: ClaimsPlan): boolean {
-  const families = listFamilyNames(plan.nemesis);
-  const claimResults = claims.map((claim) => ({
-    checker: claim.checker,
-    claimed: isClaimed(claim, families, plan.claims) ? ('yes' as const) : ('no' as const),
-  }));
-  if (!decides(checker, claimResults)) return false;
-  if (URGENT_CHECKERS.includes(checker)) return true;
-  const activeClaims = claimResults.filter(({ claimed }) => claimed === 'yes');
-  return activeClaims.length === 0 || activeClaims.some((claim) => claim.checker === checker);
-}
-
-/**
- * Whether a failure that the harness itself notices during the run, such as a broken invariant, ends the run.
- *
- * @param checker the checker that will report the failure
- * @param failureName the failure's name, if it is certain already. A fail-fast run stops at a failure of this name,
- *   even if other failures are known.
- */
-export function stopsAtFailure(
-  checker: string,
-  { claims, variants }: Pick<Target, 'claims' | 'variants'>,
-  plan: Pick<TestPlan, 'nemesis' | 'claims' | 'variant' | 'known' | 'keepsGoing' | 'failFast'>,
-  failureName?: string,
-): boolean {
-  const { known, keepsGoing, failFast } = plan;
-  // A run with known failures goes on, because this failure may be one of them, and a new failure may follow.
-  const goesPastFailures = known !== undefined || keepsGoing === true;
-  const isCertainlyNew = failureName !== undefined && !known?.some((name) => name.startsWith(failureName));
-  const overridesGoingOn = failFast === true && isCertainlyNew;
-  if (goesPastFailures && !overridesGoingOn) return false;
-  // A broken variant exists to show that its `caughtBy` checker finds the bug, so no other checker may end its run.
-  const intendedChecker = variants?.[plan.variant ?? '']?.caughtBy ?? checker;
-  return intendedChecker === checker && mayStopRun(checker, claims, plan);
-}
 
 /** Whether a violation in a prefix of a history stays a violation, whatever follows. True of all online checks. */
 export function isPrefixClosed(checker: Checker): boolean {

@@ -53,10 +53,14 @@ export async function addCodeLocations(
   );
 }
 
-/** A `place` that the problem has already is kept. */
+/**
+ * A problem gets its place in one of three ways: the crash of an external system from its stack trace, a node program's
+ * failure from its stack trace, and a node program's broken invariant from the invariant's definition. A `place` that
+ * the problem has already is kept.
+ */
 async function addPlace({ stack, ...problem }: Problem, checker: string, run: RunWithCode): Promise<Problem> {
   const isCrash = problem.kind === UNCAUGHT_KIND || checker === STARTUP;
-  // The frames of libraries are part of such a finding, so they stay in the explanation.
+  // A crash may be inside a library, so its explanation keeps all frames.
   if (stack !== undefined && isCrash) return { ...(await findPlaceOfCrash(stack, run)), ...problem };
   const frames =
     stack === undefined ? findInvariantDefinition(problem, run) : await findTargetFrames(stack, run);

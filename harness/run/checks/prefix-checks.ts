@@ -37,10 +37,12 @@ export class PrefixChecks {
     const unableToFollow: Checker[] = [];
     for (const checker of checkers) {
       if (checker.online !== undefined) continue;
-      const isPrefixClosed = checker.prefixClosed === true;
-      // A dry run on an empty history shows whether the checker reads logs.
-      if (isPrefixClosed) await checks.#runChecker(checker, []).catch(() => undefined);
-      if (isPrefixClosed && !checks.#checkersThatReadLogs.has(checker)) checks.#activeCheckers.add(checker);
+      const canJudgePrefix = checker.prefixClosed === true;
+      // A dry run on an empty history makes `#runChecker` find out whether the checker reads logs. Its outcome is of no
+      // interest.
+      if (canJudgePrefix) await checks.#runChecker(checker, []).catch(() => undefined);
+      const canFollow = canJudgePrefix && !checks.#checkersThatReadLogs.has(checker);
+      if (canFollow) checks.#activeCheckers.add(checker);
       else unableToFollow.push(checker);
     }
     if (unableToFollow.length > 0) checks.notes.push(describeUnableToFollow(unableToFollow, checkers.length));
@@ -67,6 +69,7 @@ export class PrefixChecks {
       try {
         if (checker.applies?.(prefix) === false) continue;
         const { valid, problems } = await this.#runChecker(checker, prefix);
+        // The dry run misses a checker that reads logs only for some histories. The `catch` below drops it.
         if (this.#checkersThatReadLogs.has(checker)) throw new Error("it reads the nodes' logs");
         if (valid !== false) continue;
         const key = problems.at(0)?.key;

@@ -5,32 +5,24 @@
  *
  * - Some operation was *stalled* (clients tried it, and it never succeeded) for most of the run. This rule counts time
  *   and not operations: a slow machine serves fewer operations, but it serves them all the time.
- * - Some operation was nearly always refused, for example by a rate limit. A refusal because of the data is different:
- *   when a shop is sold out or a lock is held, the refusal is itself a test of that data.
+ * - Some operation was nearly always refused, for example by a rate limit (refusals.ts).
  * - Nothing succeeded after the first fault began.
+ *
+ * Most runs have a planned length, which is prolonged if the system needs time to recover. A *run in steps*
+ * (`plan.steps`) has none: it injects a fault, waits until the system serves again, sends a few operations, and
+ * repeats.
  */
-import { formatCount } from '../../base/words.ts';
-import { isRefusal } from '../../history/errors.ts';
-import { type History, type Operation, isClient } from '../../history/operation.ts';
+import { type History, isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';
 import { waitsIn } from '../../history/recovery.ts';
-import { MAY_FAIL, Stalls, type Streak, stallThresholdMs } from '../../history/stalls.ts';
+import { Stalls, type Streak, stallThresholdMs } from '../../history/stalls.ts';
 import { NANOS_PER_MS, formatDuration } from '../../base/time.ts';
 import type { FaultRecord, Service, TestPlan } from '../../store/results.ts';
+import { describeExcessiveRefusals } from './refusals.ts';
 
 /** Each operation (`read`, `write`, …) must have been free of stalls for this share of the time limit. */
 const SERVED_SHARE_MIN = 1 / 3;
-/** An operation may be refused this many times for each success. Refusals because of the data do not count. */
-const REFUSALS_PER_SUCCESS_MAX = 10;
-/** An operation with this many successes was tested, however often it was refused. */
-const SUCCESSES_ENOUGH = 100;
-/** With fewer successes of all operations together, the data has hardly changed, and so explains few refusals. */
-const SUCCESSES_TO_CHANGE_DATA = 10;
-/** An error by which a missing login (401, 407) or a rate limit (429) stops a request before it reaches the data. */
-const NOT_ADMITTED = /^status (?:40[17]|429)\b|rate.?limit|too many requests|throttl/i;
-/** An error by which the data refuses a request: Conflict (409), Precondition Failed (412) or Locked (423). */
-const REFUSED_BY_DATA = /^status 4(?:09|12|23)\b/;
-/** The key under which `Stalls` tracks the periods in which no operation of any name succeeded. */
+/** `Stalls` (history/stalls.ts) has this in place of an operation's name for periods in which nothing succeeded. */
 const ALL_OPERATIONS = undefined;
 
 export interface ServiceRequest {
@@ -63,7 +55,7 @@ export function judgeService(run: ServiceRequest): ServiceJudgement {
   const plannedEndNs = plan.timeLimitMs * NANOS_PER_MS;
   // A run is prolonged while it waits for the system to recover, and each wait records the new limit.
   const endNs = waitsIn(history).at(-1)?.value.limit ?? plannedEndNs;
-  // The progress check also takes nodes away, but only after the workload.
+  // The progress check injects a fault of its own, which does not count, because it comes after the workload.
   const confirmedFaults = run.faults.filter(({ family, confirmed }) => confirmed && family !== PROGRESS);
   const hadFaults = confirmedFaults.length > 0;
   const stalls = new Stalls(plan.stallMs ?? stallThresholdMs(plan), run.mayFail);
@@ -77,7 +69,7 @@ export function judgeService(run: ServiceRequest): ServiceJudgement {
 
   const stall = findExcessiveStall(stalls, plan, endNs);
   if (stall !== undefined) return { service, unknownReason: describeStall(stall, { endNs, hadFaults }) };
-  const refusals = describeExcessiveRefusals(run);
+  const refusals = describeExcessiveRefusals(history, run.mayFail);
   if (refusals !== undefined) return { service, unknownReason: refusals };
   if (!hadFaults || successes.during + successes.between + successes.after > 0) return { service };
   const unknownReason = 'no operation succeeded after the first fault began; let the clients run for longer';
@@ -85,52 +77,16 @@ export function judgeService(run: ServiceRequest): ServiceJudgement {
 }
 
 function describeStall(
-  { operation = 'operation', stalledNs }: Stall,
+  { operation, stalledNs }: Stall,
   { endNs, hadFaults }: { readonly endNs: number; readonly hadFaults: boolean },
 ): string {
+  const what = operation === ALL_OPERATIONS ? 'operation' : operation;
   const stalledTime = formatDuration(stalledNs / NANOS_PER_MS);
   const totalTime = formatDuration(endNs / NANOS_PER_MS);
   const remedy = hadFaults
     ? 'give the system fewer faults, or more time between them'
     : 'see the errors of those operations';
-  return `the run tested too little: no ${operation} succeeded for ${stalledTime} of ${totalTime}; ${remedy}`;
-}
-
-const isSuccess = ({ type }: Operation): boolean => type === 'ok';
-
-/** Describes the first operation that was nearly always refused, and not because of the data. Undefined if none was. */
-function describeExcessiveRefusals({ history, mayFail = [] }: ServiceRequest): string | undefined {
-  const allCompletions = history.filter((entry) => isClient(entry) && entry.type !== 'invoke');
-  const hasDataChanged = allCompletions.filter(isSuccess).length >= SUCCESSES_TO_CHANGE_DATA;
-  for (const [name, completions] of Map.groupBy(allCompletions, ({ f }) => f)) {
-    const successCount = completions.filter(isSuccess).length;
-    if (successCount >= SUCCESSES_ENOUGH || [...MAY_FAIL, ...mayFail].includes(name)) continue;
-    const errors = listUnexplainedRefusals(completions, { hasDataChanged });
-    if (errors.length <= REFUSALS_PER_SUCCESS_MAX * Math.max(1, successCount)) continue;
-    return (
-      `the run tested too little: ${successCount} of ${formatCount(completions.length)} operations "${name}" ` +
-      `succeeded, and most were refused, as with "${errors[0]}"; lift the limit for tests, or send requests that the ` +
-      `system accepts. If these refusals are what you test, list "${name}" in the workload's mayFail`
-    );
-  }
-  return undefined;
-}
-
-/** Returns the error of each refusal of one operation that the state of the data cannot explain. */
-function listUnexplainedRefusals(
-  completions: readonly Operation[],
-  { hasDataChanged }: { readonly hasDataChanged: boolean },
-): string[] {
-  const lastSuccessIndex = completions.findLastIndex(isSuccess);
-  return completions.flatMap((entry, index) => {
-    const error = isRefusal(entry) && typeof entry.error === 'string' ? entry.error : '';
-    if (error === '') return [];
-    if (NOT_ADMITTED.test(error)) return error;
-    // After the last success, the data may have run out, as in a shop that is sold out.
-    const mayHaveRunOut = index > lastSuccessIndex;
-    const mayBeDueToData = hasDataChanged || mayHaveRunOut || REFUSED_BY_DATA.test(error);
-    return mayBeDueToData ? [] : error;
-  });
+  return `the run tested too little: no ${what} succeeded for ${stalledTime} of ${totalTime}; ${remedy}`;
 }
 
 /**
@@ -160,14 +116,14 @@ function sumStalledTimes(
   const thresholdNs = (plan.stallMs ?? stallThresholdMs(plan)) * NANOS_PER_MS;
   // A streak is a series of failures without a success.
   const measureNs = ({ since, until }: Streak): number => Math.max(0, Math.min(until, endNs) - since);
-  // A run in steps consists of failovers, and goes on only when the system serves again. So its past stalls are normal.
+  // A run in steps waits out the stall after each of its faults, so a stall that has ended is normal there.
   const pastStalls =
     plan.steps === undefined ? stalls.ended.filter((streak) => measureNs(streak) >= thresholdNs) : [];
   // Failures that last to the end of the run always count, even if they are too short to be a stall.
   const streaks = [...pastStalls, ...stalls.open];
 
-  // A run without a recovery limit, such as one of an older release, is not prolonged for stalls. So only its longest
-  // complete outage counts.
+  // A run without a recovery limit, such as one of an older release, gets no extra time to make up for its stalls. So
+  // the rule is milder: only the longest period counts in which no operation at all succeeded.
   if (plan.recoveryLimitMs === undefined) {
     const outagesNs = streaks.filter(({ f }) => f === ALL_OPERATIONS).map(measureNs);
     return new Map([[ALL_OPERATIONS, Math.max(0, ...outagesNs)]]);
@@ -187,7 +143,7 @@ function countSuccessesByPhase(history: History, faults: readonly FaultRecord[])
   let begunFaultCount = 0;
   let allHealedNs = 0;
   for (const entry of history) {
-    if (!isSuccess(entry) || !isClient(entry)) continue;
+    if (entry.type !== 'ok' || !isClient(entry)) continue;
     while (begunFaultCount < faults.length && faults[begunFaultCount].start <= entry.time) {
       // A fault without an end was never healed.
       allHealedNs = Math.max(allHealedNs, faults[begunFaultCount].end ?? Infinity);

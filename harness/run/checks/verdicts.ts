@@ -6,52 +6,44 @@
  * has failed is still `unknown` if:
  *
  * - a checker examined nothing, or left out too much (history/examined.ts has made its verdict `unknown` already);
- * - no claim was tested (claims.ts), or no check of the workload decides;
+ * - no claim was tested (claims.ts), or no check of the workload decides (unknown-reasons.ts);
+ * - acknowledged writes were not read back by the final reads, so they may be lost;
  * - the system hardly served its clients (service.ts), or did not recover;
  * - a fault was injected or healed, and no probe confirmed that;
  * - the run has not shown what its plan requires (requirements.ts);
  * - the run was cut short (drive/cut.ts), or the harness had a problem.
  */
-import { defined } from '../../base/json.ts';
 import { ASSERTIONS } from '../../history/assertions.ts';
 import { type CheckContext, type Problem, type Validity, worst } from '../../history/checker.ts';
 import { findClientBug } from '../../history/external/misreports.ts';
-import { countOutcomes, type History } from '../../history/operation.ts';
-import { PROGRESS } from '../../history/progress.ts';
+import type { History } from '../../history/operation.ts';
 import { RECOVERY } from '../../history/recovery.ts';
-import { INVARIANTS } from '../../history/external/background.ts';
 import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
 import { findCut } from '../../history/time-up.ts';
 import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
 import { rankCheck } from '../../store/headline.ts';
-import { collectCheckers } from './checkers.ts';
-import {
-  type ClaimsRequest,
-  NO_DATABASE,
-  NONE_SUCCEEDED,
-  describeLeftOutFaults,
-  judgeClaims,
-  lacksSuccess,
-} from './claims.ts';
+import { type ClaimsRequest, describeLeftOutFaults, judgeClaims } from './claims.ts';
 import { hasOnlyKnownFailures } from './known-failures.ts';
 import { listNotes } from './notes.ts';
-import { Checklist, describeMissing, listRunRequirements } from './requirements.ts';
 import { addCompleteness, collectRunEvidence } from './run-evidence.ts';
 import {
   type CheckResult,
   type ClaimResult,
   type EarlyStop,
   type FaultRecord,
-  type RunResults,
   type Service,
   type Shown,
   type TestPlan,
   decides,
 } from '../../store/results.ts';
 import { type ServiceJudgement, type ServiceRequest, judgeService } from './service.ts';
-import { summarize } from './summary.ts';
-import { findKind } from '../kind.ts';
 import type { Target } from '../target/target.ts';
+import {
+  describeUnmetRequirements,
+  explainNothingTested,
+  explainNoRecovery,
+  describeUnconfirmedFaults,
+} from './unknown-reasons.ts';
 
 /** Everything that counts for the verdict. The run may have just ended, or may have been read from its directory. */
 export interface Evidence {
@@ -98,38 +90,32 @@ const SERVICE_WITHOUT_CLIENTS: ServiceJudgement = {
 
 /** Judges a run whose checkers have finished. It only reads `evidence`, so a stored run can be judged again. */
 export function judgeRun(evidence: Evidence): Judgement {
-  const { plan, target, history, faults, stopped } = evidence;
+  const { plan, history, faults, stopped } = evidence;
   const cut = findCut(history);
   const ranToItsEnd = stopped === undefined && cut === undefined;
   const hadFinalReads = ranToItsEnd && plan.final !== false;
   const checks = hadFinalReads ? evidence.checks.map(requireReadBack) : evidence.checks;
-  const workload = target.workloads.find(({ name }) => name === plan.workload);
-  // A search for races has no clients, and so neither claims nor service to judge.
-  const { hasClients } = findRunTraits(plan);
-  const confirmedFaults = faults.filter(({ confirmed }) => confirmed);
-  const claims = hasClients ? judgeClaims({ ...evidence, checks, faults: confirmedFaults }) : [];
-  const { service, unknownReason: poorServiceReason } = hasClients
-    ? judgeService({ plan, history, faults, mayFail: workload?.mayFail })
-    : SERVICE_WITHOUT_CLIENTS;
+  const { claims, service, unknownReason: poorServiceReason } = judgeClaimsAndService(evidence, checks);
   const problems = listHarnessProblems(evidence, checks);
   const runEvidence = collectRunEvidence({ plan, history, faults, checks, claims });
 
-  const targetCheckerNames = collectCheckers(target, workload ?? { checkers: [] }).map(({ name }) => name);
   const unknownReasons = [
     cut?.why,
     ...describeUnconfirmedFaults(faults),
     describeUnmetRequirements(plan, runEvidence),
-    explainNothingTested(evidence, claims, targetCheckerNames),
+    explainNothingTested(evidence, claims),
     poorServiceReason,
     explainNoRecovery(checks, claims),
   ].filter((reason) => reason !== undefined);
   const decidingChecks = checks.filter((check) => decides(check.checker, claims));
   const unknownCheck = decidingChecks.find(({ valid }) => valid === 'unknown');
   const whyNoPass = problems.at(0)?.title ?? unknownCheck?.summary ?? unknownReasons.at(0);
-  const bestPossible = whyNoPass === undefined ? true : 'unknown';
-  const valid = worst([...decidingChecks.map((check) => check.valid), bestPossible]);
+  // A failed check outranks all reasons for `unknown`.
+  const verdictUnlessFailed = whyNoPass === undefined ? true : 'unknown';
+  const valid = worst([...decidingChecks.map((check) => check.valid), verdictUnlessFailed]);
 
-  // Writes that were not read back count against a whole search, but only if this run had the chance to read them.
+  // Writes that were not read back keep a whole search from passing. So they are reported only if this run could have
+  // read them: it made its final reads, on a system that had recovered, with a harness that worked.
   const couldReadBack = hadFinalReads && hasRecovered(checks) && problems.length === 0;
   const shown = addCompleteness(runEvidence, {
     whyIncomplete: stopped?.why ?? whyNoPass,
@@ -152,42 +138,19 @@ export function judgeRun(evidence: Evidence): Judgement {
   };
 }
 
-/** The facts about a run that its results only pass on. */
-type RunDetails = Pick<
-  RunResults,
-  'startedMs' | 'watched' | 'misreports' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'
->;
-
-/** Judges the run, and returns the content of its `results.json`. */
-export function buildResults(
-  evidence: Evidence & { readonly plan: TestPlan },
-  details: RunDetails,
-): RunResults {
+/** A search for races has no clients, and so neither claims nor service to judge. */
+function judgeClaimsAndService(
+  evidence: Evidence,
+  checks: readonly CheckResult[],
+): ServiceJudgement & Pick<Judgement, 'claims'> {
   const { plan, target, history, faults } = evidence;
-  const judgement = judgeRun(evidence);
-  const { valid, checks, claims, service, shown } = judgement;
-  const { startedMs, watched, misreports, leaders, stopped, gaps = [], keyPrefix = '' } = details;
-  const notes = [...new Set([...(details.notes ?? []), ...judgement.notes])];
-  const hasFailedOnRealNodes = valid === false && plan.runtime !== 'sim';
-  const canSimulate = hasFailedOnRealNodes && findKind(target).prefersSimulator === true;
-  const results = {
-    valid,
-    claims,
-    checks,
-    faults,
-    counts: countOutcomes(history),
-    service,
-    shown,
-    ...defined({ startedMs, watched, misreports, leaders }),
-    durationNs: history.at(-1)?.time ?? 0,
-    ...defined({ stopped }),
-    ...(notes.length > 0 && { notes }),
-    ...(gaps.length > 0 && { gaps }),
-    ...(keyPrefix !== '' && { keyPrefix }),
-    ...(canSimulate && { canSimulate }),
-    harnessProblems: judgement.problems,
+  if (!findRunTraits(plan).hasClients) return { claims: [], ...SERVICE_WITHOUT_CLIENTS };
+  const confirmedFaults = faults.filter(({ confirmed }) => confirmed);
+  const workload = target.workloads.find(({ name }) => name === plan.workload);
+  return {
+    claims: judgeClaims({ ...evidence, checks, faults: confirmedFaults }),
+    ...judgeService({ plan, history, faults, mayFail: workload?.mayFail }),
   };
-  return { ...results, summary: summarize(plan, results, judgement.unknownReasons) };
 }
 
 /** Turns a pass into `unknown` if acknowledged writes were not read back, because those writes may be lost. */
@@ -221,90 +184,12 @@ function sortForHeadline(checks: readonly CheckResult[], { plan, faults, stopped
   const findGroup = (check: CheckResult): number => {
     if (hasOnlyKnownFailures(check, plan.known, faults)) return HEADLINE_GROUP.knownFailure;
     if (check.checker !== ASSERTIONS) return HEADLINE_GROUP.ordinary;
-    // A run with known failures does not stop at a broken invariant, so there the check's verdict tells.
+    // Only the assertion at which the run was stopped comes first. A run with known failures never stops at one, so
+    // there any failed assertion does.
     const isBroken = plan.known === undefined ? stopped?.checker === ASSERTIONS : check.valid === false;
     return isBroken ? HEADLINE_GROUP.brokenAssertion : HEADLINE_GROUP.ordinary;
   };
   return checks.toSorted((a, b) => findGroup(a) - findGroup(b) || rankCheck(a) - rankCheck(b));
-}
-
-/** Says what the plan requires and the run has not shown, with the remedy. Undefined if nothing is missing. */
-function describeUnmetRequirements(plan: Evidence['plan'], runEvidence: Shown): string | undefined {
-  // The checklist has no preconditions, because whether the run is complete is still being decided.
-  const { missing } = new Checklist(listRunRequirements(plan), []).add(runEvidence);
-  if (missing.length === 0) return undefined;
-  const remedy =
-    plan.scheduleFile === undefined
-      ? 'raise --time-limit, or name other faults in --nemesis'
-      : `change the faults in ${plan.scheduleFile}`;
-  return describeMissing(missing, remedy);
-}
-
-/**
- * Says why the run tested nothing, or returns undefined if it tested something. A pass needs a tested claim that the
- * target makes under the run's faults. It also needs a deciding check of the target or its workload, because the
- * standard checks only show that the nodes were alive. A target without claims, or without checkers, is exempt from the
- * respective rule.
- *
- * @param targetCheckerNames the checkers of the target and its workload, without the standard checkers
- */
-function explainNothingTested(
-  { plan, checks, target }: Evidence,
-  claims: readonly ClaimResult[],
-  targetCheckerNames: readonly string[],
-): string | undefined {
-  const { search } = findRunTraits(plan);
-  if (search !== undefined) return checks.length > 0 ? undefined : search.words.noReport;
-  const testedClaims = claims.filter(({ untested }) => !untested);
-  const meetsClaimRule = claims.length === 0 || testedClaims.some(({ claimed }) => claimed === 'yes');
-  const targetChecks = checks.filter(({ checker }) => targetCheckerNames.includes(checker));
-  const meetsCheckRule =
-    targetCheckerNames.length === 0 || targetChecks.some(({ checker }) => decides(checker, claims));
-  if (meetsClaimRule && meetsCheckRule) return undefined;
-
-  // The rest looks for the most helpful reason.
-  if (claims.some(lacksSuccess)) return `${NONE_SUCCEEDED}, so no claim was tested`;
-  const lack = meetsClaimRule
-    ? "no check of the system's responses counts for the verdict"
-    : 'no claim was tested';
-  if (testedClaims.some(({ claimed }) => claimed === 'no')) {
-    const reason = `the target makes ${meetsClaimRule ? 'no such claim' : 'none'} under the faults ${plan.nemesis}`;
-    return `${lack}, because ${reason} (--claims all checks them anyway)`;
-  }
-  const checksDatabaseOfProgram = target.system === undefined && targetCheckerNames.includes(INVARIANTS);
-  if (checksDatabaseOfProgram && targetChecks.length === 0) return `${lack}: ${NO_DATABASE}`;
-  const untestedClaim = claims.find(({ why }) => why !== undefined);
-  if (untestedClaim === undefined) return `${lack}, because none of them applies to this history`;
-  return `${lack}; "${untestedClaim.property}": ${untestedClaim.why}`;
-}
-
-/** A target that does not claim to recover violates no claim by staying down, but it does not pass either. */
-function explainNoRecovery(
-  checks: readonly CheckResult[],
-  claims: readonly ClaimResult[],
-): string | undefined {
-  if (decides(RECOVERY, claims)) return undefined;
-  const hasFailed = checks.some(({ checker, valid }) => checker === RECOVERY && valid === false);
-  return hasFailed
-    ? 'the system did not recover, which it does not claim to do under these faults'
-    : undefined;
-}
-
-/**
- * Returns one clause for each fault whose effect no probe has confirmed, since it may have done nothing, and for each
- * fault whose healing no probe has confirmed, since it may have gone on.
- */
-function describeUnconfirmedFaults(faults: readonly FaultRecord[]): string[] {
-  return faults.flatMap(({ family, kind, start, end, confirmed, masked, evidence, healed, healEvidence }) => {
-    const fault = `the fault ${family}:${kind} at ${formatDuration(start / NANOS_PER_MS)}`;
-    // Other faults have hidden a masked fault from every probe. The progress checker judges its own fault.
-    const needsConfirmation = masked !== true && family !== PROGRESS;
-    if (needsConfirmation && !confirmed)
-      return [`${fault} was injected, but no probe confirmed that it took effect: ${evidence}`];
-    if (end !== undefined && !healed)
-      return [`${fault} was healed, but no probe confirmed that its effect ended: ${healEvidence}`];
-    return [];
-  });
 }
 
 /** Returns the failures of the harness, including a stop at a violation that the final check has not confirmed. */

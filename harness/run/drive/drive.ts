@@ -25,7 +25,7 @@ import { runAudit } from './audit/audit.ts';
 import { describeViolation } from '../checks/online-checks.ts';
 import { assertFaultsCanTakeEffect } from '../checks/requirements.ts';
 import { CutWatch } from './cut.ts';
-import { watchRuntime } from '../cluster-health.ts';
+import { watchRuntime } from '../cluster-watchers.ts';
 import { type DriveOutcome, type DriveRequest, moveToHost } from './request.ts';
 import { type Watcher, watchInvariants } from './invariants.ts';
 import { LiveRun } from './live-run.ts';

@@ -11,7 +11,7 @@ import { findCrashChecker, isCrash } from '../../history/external/crashes.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop } from '../../store/results.ts';
-import { stopsAtFailure } from '../checks/online-checks.ts';
+import { stopsAtFailure } from '../checks/stop-rules.ts';
 import type { DriveRequest } from './request.ts';
 
 /**

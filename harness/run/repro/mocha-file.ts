@@ -10,7 +10,7 @@ import { writeRunFile } from '../../base/files/run-file.ts';
 import { printable } from '../../base/words.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import type { Failure } from '../../store/results.ts';
-import { isPath } from '../target/load-target.ts';
+import { isPath } from '../target/reference.ts';
 import type { Scenario } from './scenario.ts';
 
 /** The test's timeout in milliseconds, as source code. An external system's runs cost far more than a program's. */

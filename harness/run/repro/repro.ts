@@ -12,7 +12,7 @@ import { defined } from '../../base/json.ts';
 import { version } from '../../base/version.ts';
 import { decodeFinding, encodeRelated, type KeptFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';
-import { isPath } from '../target/load-target.ts';
+import { isPath } from '../target/reference.ts';
 import { locateReproTarget, relativeTargetPath } from '../checkout.ts';
 import { findKind } from '../kind.ts';
 import type { Target } from '../target/target.ts';

@@ -5,16 +5,17 @@
  * `read: { returns: is.number }`, a client whose `read` returns a boolean does not compile.
  *
  * These types reject only what cannot be right. A result that may fit, such as `unknown` or `Json`, passes here, and is
- * checked at run time (client/results.ts).
+ * checked at run time (client/results.ts). may-match.ts compares a single function with its signature.
  *
  * Throughout the file, `Declared` is the result of `DeclaredSignatures`, `F` is the name of an operation, and `Client`
  * is the type of the client as the user has written it. A rule that is met evaluates to `unknown`, which adds nothing
  * to an intersection. A rule that is broken evaluates to the expected type, so that the compiler's error shows it.
  */
-import type { Json, JsonObject } from '../../base/json.ts';
+import type { Json } from '../../base/json.ts';
 import type { TypeOf } from '../../client/signature.ts';
 import type { TagsOf } from '../../history/tag.ts';
 import type { Perform } from '../../external/clients/client.ts';
+import type { ReplaceNumbers, MatchesSignature } from './may-match.ts';
 
 /**
  * A union with one member per workload: an object of its signatures by operation name, or `undefined` if it declares
@@ -56,18 +57,13 @@ type DeclaredValue<Declared, F> = F extends (undefined extends Declared ? never 
   ? SignatureField<Declared, F, 'value', null>
   : UndeclaredValue<F>;
 
+/** Without a signature, any JSON value may come. Only `cas` (compare and set) is known to take a pair. */
 type UndeclaredValue<F> = F extends 'cas' ? readonly [expected: Json, next: Json] : Json;
 
-/** `Value` with `Replacement` in place of each number, also inside arrays and tuples. */
-type ReplaceNumbers<Value, Replacement> = Value extends number
-  ? Replacement
-  : Value extends unknown[]
-    ? { [Index in keyof Value]: ReplaceNumbers<Value[Index], Replacement> }
-    : Value;
-
 /**
- * A number that users may cast with `value as string`, as they can the `Json` values of untyped workloads. No value has
- * the union's second type, which only permits that cast. `NoInfer` keeps the compiler from simplifying it away.
+ * A `number` for which `value as string` compiles. Clients write that cast for the `Json` values of workloads without
+ * signatures, and must still compile if the workload has signatures. The compiler allows a cast only between types that
+ * overlap, so the union has a second member, which no value has. `NoInfer` keeps the compiler from dropping it.
  */
 type CastableNumber = number | (number & NoInfer<string & { readonly 'is text': never }>);
 
@@ -75,9 +71,13 @@ type CastableNumber = number | (number & NoInfer<string & { readonly 'is text': 
  * Gives the parameter of each client function its type, so that users need no annotations. A function that annotates
  * its parameter passes here as a `CallableFunction`, and `RequireMatchingTypes` checks it.
  *
- * The compiler resolves a conditional type before it has inferred `Connection` from the target's `connect`, so the
- * functions stand outside of any conditional type. The last part of the intersection only keeps `OtherFunctions` from
- * giving types to the declared names too.
+ * The intersection has three parts:
+ *
+ * 1. The declared operations and `cas`, each with its type of value. This part is outside any conditional type,
+ *    because the compiler would resolve that before it infers `Connection` from the target's `connect`.
+ * 2. All other names, which receive any JSON value.
+ * 3. The names of part 1 again, as `unknown`. Its condition is always true. This part only keeps the index signature of
+ *    part 2 from also giving its parameter type to the functions of part 1.
  */
 export type TypedFunctions<Declared, Connection, Port extends string> = {
   readonly [F in string & (OperationNames<Declared> | 'cas')]?:
@@ -143,88 +143,14 @@ type MismatchedNames<Declared, Client> = undefined extends Declared
         }[keyof Client & OperationNames<Declared>]
     : never;
 
-/** A union that includes `false` if the function cannot receive `Value`, or cannot return `Expected`. */
-type MatchesSignature<Func, Value, Expected> = Func extends (call: infer Call) => infer Result
-  ? MayReceive<Call, Value> | MayReturn<Awaited<Result>, AcceptedResult<Expected>>
-  : true;
-
-/** A function may annotate a number as a string, because database drivers convert between the two. */
-type MayReceive<Call, Value> = Call extends { value: infer Annotated }
-  ? MayBe<Annotated, Value | ReplaceNumbers<Value, number | string>>
-  : true;
-
-/**
- * An operation that need not return anything reports a failure by throwing, for example a `Refusal`. So nearly any
- * result means success, such as the response object of a driver.
- */
-type AcceptedResult<Expected> = undefined extends Expected ? Expected | number | string | object : Expected;
-
-/**
- * Whether a function with the result type `Actual` may return an `Expected`. A function that only throws (`never`)
- * passes. A function that returns nothing (`void`) passes only if no result is required.
- */
-type MayReturn<Actual, Expected> = unknown extends Actual
-  ? true
-  : [Actual] extends [never]
-    ? true
-    : [Actual] extends [Void]
-      ? undefined extends Expected
-        ? true
-        : false
-      : MayBe<Actual, Expected>;
-
-/** The type `void`, which the linter allows only as a return type. */
-type Void = ReturnType<() => void>;
-
-/**
- * Whether some value of the type `Actual` can be an `Expected`. Null and undefined are ignored: most results may be
- * null, so `boolean | null` would otherwise pass for `number | null`.
- */
-type MayBe<Actual, Expected, NonNull = Exclude<Actual, null | Void>> = unknown extends Actual
-  ? true
-  : [NonNull] extends [never]
-    ? true
-    : true extends Overlaps<NonNull, Expected>
-      ? true
-      : false;
-
-/**
- * Includes `true` if a member of the union `Actual` has a value in common with `Expected`. `JsonObject` always passes,
- * because the HTTP helpers return that type by default, whatever the response is. An object with `toJSON`, such as a
- * Date, counts as what the history stores for it.
- */
-type Overlaps<Actual, Expected> = Actual extends Expected
-  ? true
-  : Expected extends Actual
-    ? true
-    : JsonObject extends Actual
-      ? true
-      : Actual extends { toJSON(): infer Stored }
-        ? MayBe<Stored, Expected>
-        : ContentsOverlap<Actual, Expected>;
-
-/** Compares two arrays by their items, and two objects by their fields. */
-type ContentsOverlap<Actual, Expected> = Expected extends readonly (infer ExpectedItem)[]
-  ? Actual extends readonly (infer ActualItem)[]
-    ? MayBe<ActualItem, ExpectedItem>
-    : false
-  : [Actual, Expected] extends [object, object]
-    ? FieldsOverlap<Actual, Expected>
-    : false;
-
-/** `Actual` must have every field that `Expected` names. An array, a Map or a Set is not an object with fields. */
-type FieldsOverlap<Actual, Expected> =
-  Actual extends Iterable<unknown>
-    ? false
-    : (string extends keyof Expected ? never : keyof Expected) extends keyof Actual
-      ? MayBe<Actual[keyof Actual & keyof Expected], Expected[keyof Expected]>
-      : false;
-
 /** The rule that the target's client has a function for each declared operation. */
 export type RequireAllFunctions<Declared, Client> =
   MayHaveAnyFunction<Client> extends true ? unknown : Readonly<Record<OperationNames<Declared>, unknown>>;
 
-/** The rule that each function of a variant's client is a declared operation, or replaces a function of `Client`. */
+/**
+ * The rule that each function of a variant's client is a declared operation, or replaces a function of `Client`. Any
+ * other function must have an impossible type, whose text then appears in the compiler's error.
+ */
 export type RejectUnknownFunctions<Declared, Client, VariantClient> = true extends
   | MayHaveAnyFunction<Client>
   | MayHaveAnyFunction<VariantClient>

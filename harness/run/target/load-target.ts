@@ -2,70 +2,29 @@
  * Loads a target (target.ts) from the module that exports it, and validates it. Users write targets, and their files
  * run without a type check. So every check here throws a UsageError that names the wrong field and the remedy.
  *
- * `loadTarget` checks the target's structure (target-fields.ts, target-schema.ts). The `assert…` functions check what
- * depends on the command, such as whether the client supports the chosen workload. Planning calls them.
+ * `loadTarget` checks the target's structure (target-fields.ts, target-schema.ts). The functions at the end check that
+ * a valid target has what a command needs, such as a node program or the chosen workload.
  *
  * A target is always loaded by URL, because checkers and searches work in other processes, which must load the target
  * again. A URL can be sent to another process, and a function cannot.
  */
-import { existsSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { basename, dirname } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { importUserModule, requireUserModule, whyNotLoaded } from '../../base/loading/loader.ts';
 import { isSplitbrainFile } from '../../base/loading/entry-points.ts';
 import { loadWithParameters, readParam, realPath, withParam } from '../../base/loading/parameters.ts';
 import { UsageError, didYouMean, ParamError } from '../../base/errors.ts';
 import { asPromise } from '../../base/settle.ts';
 import { isOfPackage, pathOf } from '../../base/stack.ts';
-import type { Checker } from '../../history/checker.ts';
-import { findFunctions } from '../../external/clients/client.ts';
 import { placeRoles } from '../../external/roles.ts';
 import type { System } from '../../external/system.ts';
-import { SEARCH_NAMES, isSearchName } from '../../history/external/run-traits.ts';
+import { isSearchName } from '../../history/external/run-traits.ts';
 import { checkTargetFields } from './target-fields.ts';
 import { externalFieldsShape, programTargetShape } from './target-schema.ts';
-import { completeExternal } from './define-target.ts';
+import { completeExternal } from './external-target.ts';
 import type { DefinedTarget, ProgramTarget, Target, Variant } from './target.ts';
 import type { Workload } from './workload.ts';
-
-/** A path has a slash, or ends like a script (`shop.ts`), or is `package.json`. */
-const PATH_PATTERN = /[/\\]|\.[cm]?[jt]s$|^package\.json$/;
-
-/** Whether a reference to a target or model is the path of a module, and not a registered name such as `raft`. */
-export function isPath(reference: string): boolean {
-  return PATH_PATTERN.test(reference);
-}
-
-/**
- * Commands and stored runs of earlier releases name the example targets in `targets/external` by the folder
- * `targets/outside`. Returns the present path of such a target, and any other path unchanged.
- */
-export function followRenamedFolder(path: string): string {
-  const renamed = path.replace(/\btargets([/\\])outside(?=[/\\])/, 'targets$1external');
-  return existsSync(path) || !existsSync(renamed) ? path : renamed;
-}
-
-/**
- * Returns the URL of the target's module. Throws a UsageError if there is no such target.
- *
- * @param reference a registered name or a path
- * @param registered the URLs of the built-in targets, by name
- */
-export function resolveTargetModule(reference: string, registered: Readonly<Record<string, string>>): string {
-  const registeredUrl = Object.hasOwn(registered, reference) ? registered[reference] : undefined;
-  if (registeredUrl !== undefined) return registeredUrl;
-  if (!isPath(reference)) {
-    const names = Object.keys(registered);
-    throw new UsageError(
-      `there is no target "${reference}"${didYouMean(reference, names)}; there are ${names.join(', ')}, ` +
-        'or give the path of your own target, such as ./my-target.ts',
-    );
-  }
-  const path = followRenamedFolder(resolve(reference));
-  if (!existsSync(path))
-    throw new UsageError(`there is no file ${path}; a target is a registered name or the path of a module`);
-  return pathToFileURL(path).href;
-}
+import { assertAllowedErrorsNameOperations } from './assert-names.ts';
 
 /**
  * Returns the target that the module exports as its default. The URL's query may hold values for the target's
@@ -75,6 +34,7 @@ export async function loadTarget(url: string): Promise<Target> {
   // A project's package.json stands for a target with the databases that the project's files name.
   if (basename(pathOf(url)) === 'package.json') {
     const { describeProject } = await import('../../project/project.ts');
+    // Such a target has no workloads, so only `splitbrain races` can test it.
     return loadWithParameters(url, () =>
       asPromise(() => completeExternal({ ...describeProject(dirname(pathOf(url))), workloads: [] })),
     );
@@ -98,6 +58,7 @@ function passParamToPrograms(target: Target, url: string): Target {
   const addParam = <Owner extends Pick<Variant, 'nodeModule'>>(owner: Owner): Owner => {
     if (URL.parse(owner.nodeModule)?.protocol !== 'file:') return owner;
     const file = realPath(owner.nodeModule);
+    // The target's own file needs the values even if it is part of splitbrain or of a package.
     const isLibrary = file !== realPath(url) && (isSplitbrainFile(file) || isOfPackage({ file }));
     return isLibrary ? owner : { ...owner, nodeModule: withParam(owner.nodeModule, param) };
   };
@@ -131,26 +92,6 @@ function readDefaultExport(module: Readonly<Record<string, unknown>>, url: strin
   assertTarget(target, url);
   assertAllowedErrorsNameOperations(target, url);
   return target;
-}
-
-function listOperationNames(workloads: readonly Workload[]): string[] {
-  return workloads.flatMap(({ operations }) => Object.keys({ ...operations }));
-}
-
-/** Returns the end of a message about an unknown name: the most similar known name, if any, and all known names. */
-function suggestNames(unknownName: string, knownNames: readonly string[]): string {
-  return `${didYouMean(unknownName, knownNames)}; there are ${[...new Set(knownNames)].join(', ')}`;
-}
-
-function assertAllowedErrorsNameOperations({ allowedErrors, workloads }: Target, url: string): void {
-  if (typeof allowedErrors !== 'object') return;
-  const operationNames = listOperationNames(workloads);
-  const unknownName = Object.keys(allowedErrors).find((name) => !operationNames.includes(name));
-  if (unknownName === undefined) return;
-  throw new UsageError(
-    `${fileURLToPath(url)}: allowedErrors: there is no operation "${unknownName}"` +
-      suggestNames(unknownName, operationNames),
-  );
 }
 
 /** Whether the system has a database whose protocol splitbrain understands, such as `postgres()`. */
@@ -200,85 +141,6 @@ export function assertNodeProgram(
     `${feature} needs a program that is written for splitbrain (\`nodeModule\`), and ${name} is an external system, ` +
       `which cannot be simulated that way; use ${remedy}`,
   );
-}
-
-/**
- * Throws a UsageError if an external system's client has no function for an operation of the workload, or if the
- * variant's client has a function that would never be called. A client that is not made of named functions passes.
- */
-export function assertClientHasOperations(
-  target: Target,
-  workload: Pick<Workload, 'name' | 'operations'>,
-  variant = '',
-): void {
-  const functions = findFunctions(target.variants?.[variant]?.client ?? target.client);
-  if (functions === undefined) return;
-  const functionNames = Object.keys(functions);
-  const validNames = [
-    ...Object.keys(findFunctions(target.client) ?? {}),
-    ...listOperationNames(target.workloads),
-  ];
-  const unknownName = functionNames.find((name) => !validNames.includes(name));
-  if (unknownName !== undefined)
-    throw new UsageError(
-      `${target.name}: variants.${variant}.client: there is no operation "${unknownName}"` +
-        suggestNames(unknownName, validNames),
-    );
-  for (const [operation, description] of Object.entries({ ...workload.operations })) {
-    if (functionNames.includes(operation)) continue;
-    throw new UsageError(
-      `${target.name}: client: the workload ${workload.name} needs a function "${operation}" (${description}); ` +
-        `there are ${functionNames.join(', ') || 'none'}`,
-    );
-  }
-}
-
-/**
- * Throws a UsageError if the target names a checker that never runs. A claim with such a checker would never be tested,
- * and the bug of an external system's variant with such a `caughtBy` would never be caught.
- */
-export function assertCheckersExist(target: Target, standardCheckers: readonly Checker[]): void {
-  const { workloads, checkers = [], claims } = target;
-  const allCheckers = [
-    ...workloads.flatMap((workload) => workload.checkers),
-    ...checkers,
-    ...standardCheckers,
-  ];
-  const checkerNames = [...new Set([...allCheckers.map(({ name }) => name), ...SEARCH_NAMES])];
-  const externalVariants = target.system === undefined ? {} : (target.variants ?? {});
-  for (const [variant, { caughtBy }] of Object.entries(externalVariants)) {
-    if (caughtBy === undefined || checkerNames.includes(caughtBy)) continue;
-    throw new UsageError(
-      `${target.name}: variants.${variant}.caughtBy: none of its workloads has the checker "${caughtBy}"` +
-        suggestNames(caughtBy, checkerNames),
-    );
-  }
-  for (const { property, checker } of claims) {
-    if (checkerNames.includes(checker)) continue;
-    throw new UsageError(
-      `${target.name} claims "${property}" by the checker "${checker}", which none of its workloads has` +
-        suggestNames(checker, checkerNames),
-    );
-  }
-}
-
-/** Throws a UsageError if a claim names a fault type that is not among `families`, and so could never be tested. */
-export function assertClaimedFaultsExist(
-  { name, claims }: Target,
-  families: readonly { readonly name: string }[],
-): void {
-  const familyNames = families.map((family) => family.name);
-  for (const [index, { property, under }] of claims.entries()) {
-    if (under === 'any') continue;
-    const field = 'except' in under ? 'under.except' : 'under';
-    const listedNames = 'except' in under ? under.except : under;
-    const unknownName = listedNames.find((family) => !familyNames.includes(family));
-    if (unknownName === undefined) continue;
-    throw new UsageError(
-      `${name}: claims.${index}.${field}: the claim "${property}" names the faults "${unknownName}", ` +
-        `which do not exist${didYouMean(unknownName, familyNames)}; there are ${familyNames.join(', ')}`,
-    );
-  }
 }
 
 /** Throws a UsageError if the target has no workloads. Only `splitbrain races` can test such a target. */

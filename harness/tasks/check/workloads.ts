@@ -55,7 +55,7 @@ export const ownProperty: Property = {
   accepts: [],
   async check(source, { checker: given = '', timeoutMs }, listener) {
     const checker = await loadChecker(given);
-    const { runChecker, unfinishedResult } = await import('../../run/checks/check-run.ts');
+    const { runChecker, unfinishedResult } = await import('../../run/checks/run-checker.ts');
     const check = async (history: History): Promise<Verdict> =>
       checker.applies?.(history, {}) === false
         ? unfinishedResult(checker.name, `The checker ${checker.name} does not apply to this history.`, 0)

@@ -5,24 +5,22 @@
 import { fatalStack } from '../../history/failure-name.ts';
 import { UsageError } from '../../base/errors.ts';
 import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
-import { checkInThisThread } from '../../run/testbed.ts';
+import { checkInThisThread } from '../../run/checks/check-in-thread.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { leadLines } from '../../history/checker.ts';
-import {
-  ALL_CHECKERS,
-  CHECK_LIMIT_MS,
-  checkRun,
-  downgradeExpectedErrors,
-} from '../../run/checks/check-run.ts';
+import { ALL_CHECKERS, CHECK_LIMIT_MS, checkRun } from '../../run/checks/check-run.ts';
+import { downgradeExpectedErrors } from '../../run/checks/expected-errors.ts';
 import { addCodeLocations } from '../../run/checks/places.ts';
 import { addStatements } from '../../run/checks/evidence/statements.ts';
 import { addTimeoutAdvice } from '../../history/time-up.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { withParam } from '../../base/loading/parameters.ts';
 import { locateTarget } from '../../run/checkout.ts';
-import { findWorkload, loadTarget, resolveTargetModule } from '../../run/target/load-target.ts';
+import { findWorkload, loadTarget } from '../../run/target/load-target.ts';
+import { resolveTargetModule } from '../../run/target/reference.ts';
 import { type CheckResult, decides, formatProblem } from '../../store/results.ts';
-import { type Evidence, type Judgement, judgeRun, buildResults } from '../../run/checks/verdicts.ts';
+import { type Evidence, type Judgement, judgeRun } from '../../run/checks/verdicts.ts';
+import { buildResults } from '../../run/checks/build-results.ts';
 import { isRunning, loadRun, type LoadedRun } from '../../store/load.ts';
 import { areLogsComplete } from '../../store/node-logs.ts';
 import { releaseDiskSpace } from '../../store/running.ts';

@@ -18,7 +18,7 @@ import { assertKeepable, narrowToFindings, requireChanges, suggestEntry } from '
 import { limitTime, narrowForBase, mustRunOneAtATime, readFailure } from '../../races/kind/suite.ts';
 import type { ReproDraft, Repro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { CLIENTS_AND_NEMESIS, type Driver } from '../../run/run.ts';
+import { CLIENTS_AND_NEMESIS, type Driver } from '../../run/test-request.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { type RuntimeChoice, resolveRuntime } from '../../stock/registry.ts';
 import type { SuiteTest } from '../../suite/config.ts';

@@ -4,7 +4,7 @@ import { requireDeterminism } from '../../explore/evaluate/determinism.ts';
 import { type WriteRunOptions, type WrittenRun, writeRun } from '../../run/write-run.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { createRun } from '../../run/run.ts';
+import { createRun } from '../../run/new-run.ts';
 import { reporters } from '../../stock/reports.ts';
 import type { Watch } from './cluster-steps.ts';
 import { reportRunAways } from './run-away-report.ts';

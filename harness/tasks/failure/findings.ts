@@ -16,7 +16,7 @@ import { isNamed } from '../../history/findings/finding.ts';
 import { formatFailure, formatName, hasFaults } from '../../history/findings/key.ts';
 import { runtimeFieldForSimulation } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { createRun } from '../../run/run.ts';
+import { createRun } from '../../run/new-run.ts';
 import { loadRun } from '../../store/load.ts';
 import { findDecidingCheck, namedFailures, symptomsOf } from '../../store/results.ts';
 import { followUp } from './follow-up.ts';

@@ -3,7 +3,8 @@ import type { Runtime } from '../../cluster/cluster.ts';
 import type { FaultFamily } from '../../cluster/fault.ts';
 import { UsageError } from '../../base/errors.ts';
 import { withParam } from '../../base/loading/parameters.ts';
-import { loadTarget, resolveTargetModule } from '../../run/target/load-target.ts';
+import { loadTarget } from '../../run/target/load-target.ts';
+import { resolveTargetModule } from '../../run/target/reference.ts';
 import { listUsableFamilies } from '../../run/faults/nemesis-spec.ts';
 import * as registry from '../../stock/registry.ts';
 

@@ -18,7 +18,7 @@ import { findRunTraits } from '../../history/external/run-traits.ts';
 import { readRepro, prepareRepro, formatRepro } from '../../run/repro/repro.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { isPath } from '../../run/target/load-target.ts';
+import { isPath } from '../../run/target/reference.ts';
 import { type RunResults, confirmedKinds, symptomsOf } from '../../store/results.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type FailedRuns, groupFailures, isKept } from '../../suite/findings.ts';

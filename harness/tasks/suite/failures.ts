@@ -7,7 +7,7 @@ import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
 import type { FailureGroup } from '../../explore/explore.ts';
 import type { Triage } from '../../explore/findings/triage.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import type { NewRun } from '../../run/run.ts';
+import type { NewRun } from '../../run/new-run.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import { commandFor } from '../../suite/findings.ts';
 import type { GateFinding } from '../../suite/gate.ts';

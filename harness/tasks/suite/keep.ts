@@ -31,7 +31,7 @@ import { loadRepeatedRun, shrinkFailure } from '../failure/shrink.ts';
 import { SHRINK_BUDGET } from '../failure/shrink-stored.ts';
 import { digest, regressionsDirectory } from './plan.ts';
 import { loadSource } from './suite.ts';
-import { isPath } from '../../run/target/load-target.ts';
+import { isPath } from '../../run/target/reference.ts';
 import { listRegressionRequirements } from '../../explore/regression/regression.ts';
 import { type Shown, type Symptoms, symptomsOf } from '../../store/results.ts';
 

@@ -6,7 +6,7 @@ import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import { listTestedClaims } from '../../run/checks/claims.ts';
-import { keepRelevantEvidence } from '../../run/checks/requirements.ts';
+import { keepRelevantEvidence } from '../../run/checks/checklist.ts';
 import { withMoreTime } from '../../history/time-up.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import {

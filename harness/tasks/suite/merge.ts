@@ -8,7 +8,7 @@ import { UsageError } from '../../base/errors.ts';
 import { formatRepro } from '../../run/repro/repro.ts';
 import { readStoredRepro } from '../../run/repro/run-repro.ts';
 import { relativeTargetPath } from '../../run/checkout.ts';
-import { isPath } from '../../run/target/load-target.ts';
+import { isPath } from '../../run/target/reference.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';
 import { RUN_FILES } from '../../store/directory.ts';
 import { type Expected, joinAttempts } from '../../suite/attempts.ts';

@@ -8,7 +8,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { UsageError, didYouMean } from '../../base/errors.ts';
 import { LIMITS } from '../../base/limits.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';
-import { isPath } from '../../run/target/load-target.ts';
+import { isPath } from '../../run/target/reference.ts';
 import { fromHere } from '../../base/shell.ts';
 import { entriesOf as filesIn } from '../../store/list.ts';
 import { DEFAULT_PROFILE, type Place, requireProfile } from '../../suite/config-shape.ts';

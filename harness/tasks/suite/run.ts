@@ -13,7 +13,7 @@ import { type Rerun, Triage } from '../../explore/findings/triage.ts';
 import type { TestbedModules } from '../../run/testbed.ts';
 import { plural, printable } from '../../base/words.ts';
 import { runtimeFieldForSimulation } from '../../run/repro/repro.ts';
-import { createRun } from '../../run/run.ts';
+import { createRun } from '../../run/new-run.ts';
 import { leadOf } from '../../suite/findings.ts';
 import { type Journal, JournalWriter, type RunLine } from '../../suite/journal.ts';
 import { RunQueue, type QueuedRun } from '../../suite/queue.ts';

@@ -6,7 +6,8 @@ import { parseOptions } from '../../plan/options.ts';
 import { planNodes, requireVariant } from '../../plan/plan.ts';
 import { parseNodeOptions } from './node-options.ts';
 import { assertFlagApplies } from '../../run/kind.ts';
-import { loadTarget, resolveTargetModule } from '../../run/target/load-target.ts';
+import { loadTarget } from '../../run/target/load-target.ts';
+import { resolveTargetModule } from '../../run/target/reference.ts';
 import { parseHost, type OwnCluster } from '../common/own-cluster.ts';
 import { resolveRuntime, targets } from '../../stock/registry.ts';
 

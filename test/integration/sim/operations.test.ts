@@ -8,7 +8,7 @@ import { isJsonObject, type Json } from '../../../harness/base/json.ts';
 import { simulate, type SimulatedRun } from '../../../harness/explore/evaluate/simulate.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
 import { isClient, type Operation } from '../../../harness/history/operation.ts';
-import { filterApplicable, runChecker } from '../../../harness/run/checks/check-run.ts';
+import { filterApplicable, runChecker } from '../../../harness/run/checks/run-checker.ts';
 import { planClusterNodes, nodeNames } from '../../../harness/run/cluster-nodes.ts';
 import type { Target } from '../../../harness/run/target/target.ts';
 import type { Workload } from '../../../harness/run/target/workload.ts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { runChecker } from '../../../harness/run/checks/check-run.ts';
+import { runChecker } from '../../../harness/run/checks/run-checker.ts';
 import { reporters, terminalSummary } from '../../../reports/index.ts';
 import { sampleRecord } from '../../support/run-record.ts';
 

@@ -9,11 +9,11 @@
  * `buy 17` and `buy 42` are both open, `UPDATE stock … WHERE id = 42` goes to `buy 42`. Such an assignment is marked as
  * a guess, unless nothing else was going on in the instance.
  */
-import { listScalars } from '../../../base/json.ts';
 import { NANOS_PER_MS } from '../../../base/time.ts';
 import type { SavedStatement } from '../../../history/external/statement.ts';
 import { type Call, type History, pairCalls } from '../../../history/operation.ts';
-import { keyText, nodeOf } from '../../../history/words.ts';
+import { nodeOf } from '../../../history/words.ts';
+import { listCallInputs, measureMentions } from './mentions.ts';
 
 /** The tolerance in comparing a statement's time with the history's. The two clocks agree to about a millisecond. */
 export const CLOCK_SLACK_NS = 2 * NANOS_PER_MS;
@@ -37,7 +37,7 @@ export interface AttributedStatement extends Omit<SavedStatement, 'operation'> {
 
 type MutableStatement = { -readonly [Field in keyof AttributedStatement]: AttributedStatement[Field] };
 
-/** A call (an operation's invocation and completion) that an instance is working on. */
+/** A call (an operation's invocation and completion) that an instance is working on, and that may get statements. */
 interface Candidate {
   readonly call: Call;
   /** The call's key and arguments, as text. */
@@ -60,7 +60,8 @@ export function attributeStatements(
   const statements = Array.from(saved, (statement): MutableStatement => ({
     ...statement,
     time: Math.round((statement.atMs - startedMs) * NANOS_PER_MS),
-    // A saved `operation` is null for traced background work, and absent if the statement was not traced.
+    // A saved `operation` is null for traced background work, and absent if the statement was not traced. So at first,
+    // `isGuess` is true for exactly the untraced statements.
     operation: statement.operation ?? undefined,
     isGuess: statement.operation === undefined,
   })).sort((a, b) => a.time - b.time);
@@ -73,38 +74,67 @@ export function attributeStatements(
 
 /** Sets `operation` on the untraced statements of one instance. Both lists must be in order of time. */
 function guessOperations(statements: readonly MutableStatement[], calls: readonly Call[]): void {
+  const openCalls = new OpenCalls(calls);
   const withSingleCandidate: MutableStatement[] = [];
-  let openCalls: Candidate[] = [];
-  let begunCallCount = 0;
   let hasBackgroundWork = false;
   for (const transaction of groupTransactions(statements)) {
-    const startNs = transaction[0].time;
-    const endNs = transaction[transaction.length - 1].time;
-    while (begunCallCount < calls.length && calls[begunCallCount].invoke.time - CLOCK_SLACK_NS <= startNs) {
-      const call = calls[begunCallCount++];
-      openCalls.push({ call, values: listCallInputs(call), transactionTexts: new Set(), busyUntilNs: 0 });
-    }
-    openCalls = openCalls.filter(({ call }) => isAtWork(call, startNs));
-    const candidates = openCalls.filter(({ call }) => isAtWork(call, endNs));
-
-    // A transaction belongs to one request, so one traced statement decides for the whole transaction.
+    const candidates = openCalls.listCandidates(
+      transaction[0].time,
+      transaction[transaction.length - 1].time,
+    );
     const traced = transaction.find(({ isGuess }) => !isGuess);
-    const operation = traced === undefined ? assignToCandidate(transaction, candidates) : traced.operation;
-    const belongsToNoCall = traced === undefined ? candidates.length === 0 : operation === undefined;
-    // Statements before the first call belong to the instance's start, and are not a sign of background work.
-    if (belongsToNoCall && begunCallCount > 0) hasBackgroundWork = true;
-    for (const statement of transaction.filter(({ isGuess }) => isGuess)) {
-      statement.operation = operation;
-      if (traced === undefined && candidates.length === 1) withSingleCandidate.push(statement);
+    let isBackgroundWork: boolean;
+    if (traced === undefined) {
+      const operation = assignToCandidate(transaction, candidates);
+      for (const statement of transaction) statement.operation = operation;
+      if (candidates.length === 1) for (const statement of transaction) withSingleCandidate.push(statement);
+      isBackgroundWork = candidates.length === 0;
+    } else {
+      // A transaction belongs to one request, so one traced statement decides for the whole transaction.
+      for (const statement of transaction) if (statement.isGuess) statement.operation = traced.operation;
+      isBackgroundWork = traced.operation === undefined;
     }
+    // Statements before the first call belong to the instance's start, and are not a sign of background work.
+    if (isBackgroundWork && openCalls.hasAnyBegun) hasBackgroundWork = true;
   }
 
-  // A single candidate is certain if the instance does no background work. Such work shows only while no call is open,
-  // so its absence means something only in a lightly loaded instance, where most statements had a single candidate.
+  // If only one call was open, the statement is certain to be that call's, unless the instance also does background
+  // work. But background work shows only in a statement that comes while no call is open. A busy instance has no such
+  // moments, so the conclusion is drawn only if most statements came while a single call was open.
   const statementsDuringTest = statements.filter(({ time }) => time >= 0).length;
   const wasLightlyLoaded = withSingleCandidate.length > statementsDuringTest / 2;
   if (!hasBackgroundWork && wasLightlyLoaded)
     for (const statement of withSingleCandidate) statement.isGuess = false;
+}
+
+/** Walks through the calls of one instance in order of time, and keeps those that the instance is working on. */
+class OpenCalls {
+  readonly #calls: readonly Call[];
+  #begunCount = 0;
+  #open: Candidate[] = [];
+
+  constructor(calls: readonly Call[]) {
+    this.#calls = calls;
+  }
+
+  get hasAnyBegun(): boolean {
+    return this.#begunCount > 0;
+  }
+
+  /** Returns the calls that are open during this whole period. `startNs` must not decrease from one use to the next. */
+  listCandidates(startNs: number, endNs: number): Candidate[] {
+    for (; this.#begunCount < this.#calls.length; this.#begunCount++) {
+      const call = this.#calls[this.#begunCount];
+      if (!hasBegun(call, startNs)) break;
+      this.#open.push({ call, values: listCallInputs(call), transactionTexts: new Set(), busyUntilNs: 0 });
+    }
+    this.#open = this.#open.filter(({ call }) => isAtWork(call, startNs));
+    return this.#open.filter(({ call }) => isAtWork(call, endNs));
+  }
+}
+
+function hasBegun({ invoke }: Call, timeNs: number): boolean {
+  return invoke.time - CLOCK_SLACK_NS <= timeNs;
 }
 
 /**
@@ -165,33 +195,4 @@ export function groupTransactions<Statement extends Pick<SavedStatement, 'to' | 
     } else continued.push(statement);
   }
   return transactions;
-}
-
-/** Returns the call's key, and each string, number and boolean in its argument, as text. */
-export function listCallInputs({ invoke: { key, value } }: Call): string[] {
-  return [...(key === undefined ? [] : [keyText(key)]), ...listScalars(value).map(([, text]) => text)];
-}
-
-/** Returns each string, number and boolean in the call's result, as text. Empty if the call never completed. */
-export function listCallResults({ completion }: Call): string[] {
-  return listScalars(completion?.value ?? null).map(([, text]) => text);
-}
-
-/**
- * Returns the total length of the values that the text mentions as whole words, so that a long id outweighs a small
- * number. 0 means that the text mentions none of the values.
- */
-export function measureMentions(values: readonly string[], text: string): number {
-  const mentioned = values.filter((value) => value !== '' && hasWord(text, value));
-  return mentioned.reduce((sum, { length }) => sum + length, 0);
-}
-
-/** A word does not count after a dollar sign, so that the placeholder `$1` is no mention of the value 1. */
-function hasWord(text: string, word: string): boolean {
-  for (let index = text.indexOf(word); index >= 0; index = text.indexOf(word, index + 1)) {
-    const before = text.charAt(index - 1);
-    const after = text.charAt(index + word.length);
-    if (!/[\w$]/.test(before) && !/\w/.test(after)) return true;
-  }
-  return false;
 }

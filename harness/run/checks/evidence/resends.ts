@@ -11,7 +11,8 @@ import type { Problem } from '../../../history/checker.ts';
 import { wasBroken } from '../../../history/external/statement.ts';
 import { type History, callsAt } from '../../../history/operation.ts';
 import { keyText } from '../../../history/words.ts';
-import { type AttributedStatement, measureMentions } from './attribute.ts';
+import type { AttributedStatement } from './attribute.ts';
+import { measureMentions } from './mentions.ts';
 import { shortenStatement } from './table.ts';
 
 /** A statement is quoted inside a sentence, so it is cut to about one line. */
@@ -48,13 +49,18 @@ function isStandaloneWrite(statement: AttributedStatement): boolean {
   return !statement.continues && findReading(statement).kind === 'write';
 }
 
-/** Given two equal writes, returns who has sent the first one again. Undefined if the second write is not a resend. */
+/**
+ * Given two equal writes, returns who has sent the first one again. Undefined if the second write is not a resend.
+ *
+ * In a traced instance, a statement has `copyOf` if the driver has sent it before for the same call of the application.
+ * The value is the connection of that earlier copy.
+ */
 function findResender(first: AttributedStatement, second: AttributedStatement): Resend['sender'] | undefined {
   // A resend follows a reconnection.
   if (first.connection === second.connection) return undefined;
-  const isReplyLost = wasBroken(first) || findReply(first).status === 'missing';
-  // The trace sets `copyOf` to the connection on which the driver had already sent the statement for the same call.
   if (second.copyOf === first.connection) return 'driver';
+  // Without that proof, equal writes count as a resend only if the sender had a reason to repeat the first.
+  const isReplyLost = wasBroken(first) || findReply(first).status === 'missing';
   if (!isReplyLost) return undefined;
   if (second.copyOf !== undefined) return 'driver';
   // Equal writes in background work may belong to different jobs.
@@ -77,6 +83,7 @@ export function describeResends(
   const problemKeys = [key, ...calls.map(({ invoke }) => invoke.key)]
     .filter((problemKey) => problemKey !== undefined)
     .map((problemKey) => keyText(problemKey));
+  // A resend can only have caused the problem if it came before the problem's window and all of its calls had ended.
   const [, windowEndNs = 0] = window ?? [];
   const endNs = Math.max(windowEndNs, ...calls.map(({ completion }) => completion?.time ?? Infinity));
 

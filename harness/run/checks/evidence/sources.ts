@@ -2,11 +2,11 @@
  * Finds the *sources* of an application's requests: the earlier requests that wrote the rows which they read. Shrinking
  * uses this to guess a small failing run. For example, if "pay order 7" is a culprit, the run also needs the "create
  * order" that inserted row 7. The history cannot show that link, because ids travel through a client's `state`, cookies
- * and the database. The database statements (writes.ts) do show it.
+ * and the database. The database statements (accesses.ts) do show it.
  *
  * A request is identified by the history index of its invocation.
  */
-import { type Access, countColumns, isWrite, listColumnValues, mayOverlap } from './writes.ts';
+import { type Access, countColumns, isWrite, listColumnValues, mayOverlap } from './accesses.ts';
 
 /** Both sets include the requests that were asked about. */
 interface Sources {

@@ -211,7 +211,7 @@ export async function requireModel(text: string): Promise<void> {
 async function parseModelOption(text: string): Promise<ModelSource> {
   if (Object.hasOwn(models, text)) return text;
   // This loads zod and much of the harness, which a built-in model does not need.
-  const { isPath } = await import('../../../run/target/load-target.ts');
+  const { isPath } = await import('../../../run/target/reference.ts');
   const [path, name] = text.split('#') as [string, string?];
   if (!isPath(path)) return text;
   if (!existsSync(path))

@@ -13,7 +13,7 @@ import {
   listRegressionRequirements,
 } from '../../../../harness/explore/regression/regression.ts';
 import { readStoredRun } from '../../../../harness/explore/replay.ts';
-import { Checklist } from '../../../../harness/run/checks/requirements.ts';
+import { Checklist } from '../../../../harness/run/checks/checklist.ts';
 import { readRepro } from '../../../../harness/run/repro/repro.ts';
 import { withRepro } from '../../../../harness/run/repro/run-repro.ts';
 import { reporters } from '../../../../harness/stock/reports.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { toOutcome } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { judge, simulate } from '../../../../harness/explore/evaluate/simulate.ts';
-import { Checklist } from '../../../../harness/run/checks/requirements.ts';
+import { Checklist } from '../../../../harness/run/checks/checklist.ts';
 import { requirePrograms } from '../../../support/programs.ts';
 import { planShortTest } from '../../../tools/determinism/transcript.ts';
 

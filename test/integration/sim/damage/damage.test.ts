@@ -17,7 +17,7 @@ import { listCheckers, type Testbed } from '../../../../harness/run/testbed.ts';
 import { nothing, type Generator } from '../../../../harness/generator/index.ts';
 import { worst, type Checker, type Validity } from '../../../../harness/history/checker.ts';
 import { moduleBeside } from '../../../../harness/base/module-url.ts';
-import { filterApplicable, runChecker } from '../../../../harness/run/checks/check-run.ts';
+import { filterApplicable, runChecker } from '../../../../harness/run/checks/run-checker.ts';
 import type { CheckResult } from '../../../../harness/store/results.ts';
 import type { Workload } from '../../../../harness/run/target/workload.ts';
 import { NANOS_PER_MS } from '../../../../harness/base/time.ts';

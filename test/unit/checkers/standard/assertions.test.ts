@@ -1,7 +1,7 @@
 /** The checker of `always` and of the invariants over all nodes. */
 import assert from 'node:assert/strict';
 import { assertions } from '../../../../checkers/standard/assertions.ts';
-import { downgradeExpectedErrors } from '../../../../harness/run/checks/check-run.ts';
+import { downgradeExpectedErrors } from '../../../../harness/run/checks/expected-errors.ts';
 import { history } from '../histories.ts';
 
 const logged = (name, held, more = {}) => ({

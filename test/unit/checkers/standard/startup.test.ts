@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { standardCheckers } from '../../../../checkers/standard/index.ts';
 import { startup } from '../../../../checkers/standard/startup.ts';
 import { failureName } from '../../../../harness/history/failure-name.ts';
-import { filterApplicable } from '../../../../harness/run/checks/check-run.ts';
+import { filterApplicable } from '../../../../harness/run/checks/run-checker.ts';
 import { history } from '../histories.ts';
 
 const failed = (node, exit) => history(['nemesis', 'info', 'startup', { node, message: 'its output', exit }]);

@@ -3,7 +3,7 @@ import {
   listRegressionPreconditions,
   listRegressionRequirements,
 } from '../../../../harness/explore/regression/regression.ts';
-import { Checklist } from '../../../../harness/run/checks/requirements.ts';
+import { Checklist } from '../../../../harness/run/checks/checklist.ts';
 
 function listMissing(failure, met) {
   const required = listRegressionRequirements({ scenario: { faults: [] }, failure });

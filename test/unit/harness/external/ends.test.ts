@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { OutputLog } from '../../../../harness/external/output-log.ts';
 import { Outages } from '../../../../harness/external/pods/outages.ts';
-import { downgradeExpectedErrors } from '../../../../harness/run/checks/check-run.ts';
+import { downgradeExpectedErrors } from '../../../../harness/run/checks/expected-errors.ts';
 import { readNodeLogs } from '../../../../harness/store/node-logs.ts';
 import { temporaryDirectory } from '../../../support/e2e/cli.ts';
 

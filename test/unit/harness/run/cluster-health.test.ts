@@ -6,8 +6,8 @@ import {
   findHealthProblem,
   findProblemAfterHealing,
   assertHealthy,
-  watchNodes,
 } from '../../../../harness/run/cluster-health.ts';
+import { watchNodes } from '../../../../harness/run/cluster-watchers.ts';
 import { Bell } from '../../../../harness/base/time.ts';
 import { createLedger } from '../../../../harness/cluster/ledger.ts';
 import { stopSimulations } from '../../../support/hooks.ts';

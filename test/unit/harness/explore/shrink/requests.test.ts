@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { listGuesses } from '../../../../../harness/explore/shrink/guesses.ts';
 import { attributeStatements } from '../../../../../harness/run/checks/evidence/attribute.ts';
-import { listAccesses } from '../../../../../harness/run/checks/evidence/writes.ts';
+import { listAccesses } from '../../../../../harness/run/checks/evidence/accesses.ts';
 import { madeUp } from '../scenarios.ts';
 
 const BREAK = { family: 'statements', kind: 'reply', parameters: null };

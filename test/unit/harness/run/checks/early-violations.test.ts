@@ -6,7 +6,7 @@ import type { Operation } from '../../../../../harness/history/operation.ts';
 import { checkRun } from '../../../../../harness/run/checks/check-run.ts';
 import { judgeRun } from '../../../../../harness/run/checks/verdicts.ts';
 import type { Claim } from '../../../../../harness/run/target/claim.ts';
-import { checkInThisThread } from '../../../../../harness/run/testbed.ts';
+import { checkInThisThread } from '../../../../../harness/run/checks/check-in-thread.ts';
 import { findTestbed } from '../../../../../harness/stock/testbed.ts';
 import { type FaultRecord, type TestPlan, decides } from '../../../../../harness/store/results.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { logPatterns } from '../../../../../checkers/standard/log-patterns.ts';
-import { downgradeExpectedErrors } from '../../../../../harness/run/checks/check-run.ts';
+import { downgradeExpectedErrors } from '../../../../../harness/run/checks/expected-errors.ts';
 
 describe('a failed assertion in the output of a server', () => {
   it('should fail the run, unless a fault on that node explains any error', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { LogEntry } from '../../../../../harness/history/checker.ts';
-import { downgradeExpectedErrors } from '../../../../../harness/run/checks/check-run.ts';
+import { downgradeExpectedErrors } from '../../../../../harness/run/checks/expected-errors.ts';
 
 const entry = (level: LogEntry['level'], message: string): LogEntry => ({
   time: 0,

@@ -6,11 +6,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { memoryRecorder, type Recorder } from '../../../../../harness/history/recorder.ts';
 import { moduleBeside } from '../../../../../harness/base/module-url.ts';
-import {
-  followInOtherProcess,
-  type Follower,
-  followInThisThread,
-} from '../../../../../harness/run/checks/follow.ts';
+import { followInOtherProcess } from '../../../../../harness/run/checks/follow-in-process.ts';
+import { type Follower, followInThisThread } from '../../../../../harness/run/checks/follow.ts';
 import { following, WRONG_FROM } from '../../../../fixtures/targets/followed-target.ts';
 
 const MODULE = moduleBeside(import.meta.url, '../../../../fixtures/targets/followed-target');

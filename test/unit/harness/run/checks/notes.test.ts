@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { NoteTally, listNotes } from '../../../../../harness/run/checks/notes.ts';
+import { NoteTally } from '../../../../../harness/run/checks/note-tally.ts';
+import { listNotes } from '../../../../../harness/run/checks/notes.ts';
 import { TICK, history } from '../../../checkers/histories.ts';
 
 const application = (services) => history(['nemesis', 'info', 'services', services]);

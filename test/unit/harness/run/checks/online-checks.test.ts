@@ -1,12 +1,11 @@
 /** Several online checks together. The first violation is reported, and a check that fails does not stop the others. */
 import assert from 'node:assert/strict';
 import type { Operation } from '../../../../../harness/history/operation.ts';
+import { selectStoppingCheckers, stopsAtFailure } from '../../../../../harness/run/checks/stop-rules.ts';
 import {
-  selectStoppingCheckers,
   type FoundViolation,
   describeViolation,
   OnlineChecks,
-  stopsAtFailure,
 } from '../../../../../harness/run/checks/online-checks.ts';
 import target, { following, WRONG_FROM } from '../../../../fixtures/targets/followed-target.ts';
 

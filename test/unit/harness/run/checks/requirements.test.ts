@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
+import { Checklist } from '../../../../../harness/run/checks/checklist.ts';
 import {
-  Checklist,
   listRequirementsMetByPlan,
   listRequiredFaults,
 } from '../../../../../harness/run/checks/requirements.ts';

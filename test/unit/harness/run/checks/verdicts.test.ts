@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { Checker, Validity } from '../../../../../harness/history/checker.ts';
 import { worst } from '../../../../../harness/history/checker.ts';
 import { type Operation, countOutcomes } from '../../../../../harness/history/operation.ts';
-import { filterApplicable, runChecker } from '../../../../../harness/run/checks/check-run.ts';
+import { filterApplicable, runChecker } from '../../../../../harness/run/checks/run-checker.ts';
 import type { CheckResult, FaultRecord } from '../../../../../harness/store/results.ts';
 import type { Claim } from '../../../../../harness/run/target/claim.ts';
 import { asksForFaults } from '../../../../../harness/run/checks/requirements.ts';

@@ -6,14 +6,12 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import { locateTarget } from '../../../../../harness/run/checkout.ts';
+import { findWorkload, loadTarget, loadTargetSync } from '../../../../../harness/run/target/load-target.ts';
 import {
-  findWorkload,
-  loadTarget,
-  loadTargetSync,
   assertCheckersExist,
   assertClaimedFaultsExist,
-  resolveTargetModule,
-} from '../../../../../harness/run/target/load-target.ts';
+} from '../../../../../harness/run/target/assert-names.ts';
+import { resolveTargetModule } from '../../../../../harness/run/target/reference.ts';
 
 const REGISTERED = { raft: 'file:///registered.ts' };
 

@@ -6,7 +6,7 @@ import { prepareExploration } from '../../../../../harness/tasks/search/plan.ts'
 import { requiredAbilities } from '../../../../../harness/cluster/fault.ts';
 import { listRequirements } from '../../../../../harness/explore/strategies/strategy.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
-import { Checklist } from '../../../../../harness/run/checks/requirements.ts';
+import { Checklist } from '../../../../../harness/run/checks/checklist.ts';
 import { listMissing } from '../../../../../harness/tasks/search/real.ts';
 
 const TALLY = join(ROOT, 'test/fixtures/external/tally/target.ts');

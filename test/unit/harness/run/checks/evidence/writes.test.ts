@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import type { Columns } from '../../../../../../harness/history/external/statement.ts';
-import { mayOverlap } from '../../../../../../harness/run/checks/evidence/writes.ts';
+import { mayOverlap } from '../../../../../../harness/run/checks/evidence/accesses.ts';
 
 const ofStock = (picks: Columns) => ({ table: 'stock', picks });
 

@@ -1,0 +1,49 @@
+/**
+ * Assembles a run's `results.json` from its verdict (verdicts.ts), its summary (summary.ts) and the facts that were
+ * recorded during the run. A run calls this at its end, and `splitbrain check` when it checks a stored run again.
+ */
+import { defined } from '../../base/json.ts';
+import { countOutcomes } from '../../history/operation.ts';
+import type { RunResults, TestPlan } from '../../store/results.ts';
+import { summarize } from './summary.ts';
+import { findKind } from '../kind.ts';
+import { type Evidence, judgeRun } from './verdicts.ts';
+
+/** The facts about a run that its results only pass on. */
+type RunDetails = Pick<
+  RunResults,
+  'startedMs' | 'watched' | 'misreports' | 'stopped' | 'notes' | 'gaps' | 'keyPrefix' | 'leaders'
+>;
+
+/** Judges the run, and returns the content of its `results.json`. */
+export function buildResults(
+  evidence: Evidence & { readonly plan: TestPlan },
+  details: RunDetails,
+): RunResults {
+  const { plan, target, history, faults } = evidence;
+  const judgement = judgeRun(evidence);
+  const { valid, checks, claims, service, shown } = judgement;
+  const { startedMs, watched, misreports, leaders, stopped, gaps = [], keyPrefix = '' } = details;
+  const notes = [...new Set([...(details.notes ?? []), ...judgement.notes])];
+  const hasFailedOnRealNodes = valid === false && plan.runtime !== 'sim';
+  // A node program's run on real nodes can be tried again in the simulator, which reports point out.
+  const canSimulate = hasFailedOnRealNodes && findKind(target).prefersSimulator === true;
+  const results = {
+    valid,
+    claims,
+    checks,
+    faults,
+    counts: countOutcomes(history),
+    service,
+    shown,
+    ...defined({ startedMs, watched, misreports, leaders }),
+    durationNs: history.at(-1)?.time ?? 0,
+    ...defined({ stopped }),
+    ...(notes.length > 0 && { notes }),
+    ...(gaps.length > 0 && { gaps }),
+    ...(keyPrefix !== '' && { keyPrefix }),
+    ...(canSimulate && { canSimulate }),
+    harnessProblems: judgement.problems,
+  };
+  return { ...results, summary: summarize(plan, results, judgement.unknownReasons) };
+}

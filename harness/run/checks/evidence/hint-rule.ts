@@ -1,0 +1,56 @@
+/**
+ * What a rule for client hints is (client-hints.ts), and the questions that several rules ask about a call.
+ *
+ * A *call* is one operation of the user's client, such as `write 5` on a key. Its *exchanges* are the requests that the
+ * client's function sent for it, with their responses. A rule compares those with what the function has reported.
+ */
+import { equal } from '../../../base/json.ts';
+import type { Signatures } from '../../../client/signature.ts';
+import type { Problem } from '../../../history/checker.ts';
+import type { Exchange } from '../../../history/external/exchange.ts';
+import type { Operation } from '../../../history/operation.ts';
+
+/** A finished operation with its exchanges. */
+export interface RecordedCall {
+  readonly invoke: Operation;
+  readonly completion: Operation;
+  readonly exchanges: readonly Exchange[];
+}
+
+export interface RuleContext {
+  /** The violation to explain. */
+  readonly problem: Problem;
+  readonly signatures: Signatures;
+  /** All operations whose exchanges were kept. */
+  readonly calls: readonly RecordedCall[];
+}
+
+/** Returns the text of a hint, which follows the name of the call's function. Undefined if the rule sees no sign. */
+export type Rule = (call: RecordedCall, context: RuleContext) => string | undefined;
+
+/** The advice for a function that has returned data without a successful request. */
+export const CACHE_HINT = 'If the client has a cache, the result came from there.';
+
+/** A problem may name an operation by the history index of its invocation or of its completion. */
+export function hasIndex({ invoke, completion }: RecordedCall, index: number | undefined): boolean {
+  return invoke.index === index || completion.index === index;
+}
+
+/** Reads have no argument, so the rules take an operation with an argument for a write. */
+export function hasArgument(invoke: Operation): boolean {
+  return invoke.value !== null;
+}
+
+export function haveSameKey(a: Operation, b: Operation): boolean {
+  return equal(a.key ?? null, b.key ?? null);
+}
+
+/** For other protocols, an exchange has only the amount of its `traffic`. */
+export function isHttp({ traffic }: Exchange): boolean {
+  return traffic === undefined;
+}
+
+/** Whether the request has an unusual header, which may hold a condition, an id or a key. Only names are recorded. */
+export function hasCustomHeader({ headers = [] }: Exchange): boolean {
+  return headers.some((name) => name !== 'authorization');
+}

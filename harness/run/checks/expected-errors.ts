@@ -1,0 +1,49 @@
+/**
+ * Prepares the nodes' logs for the checkers. An error in a node's log fails a run, unless an injected fault explains
+ * it. For example, a program whose disk a fault has filled may log an error and exit. The node is then down, as after a
+ * kill, and the fault restarts it when it heals. That violates no claim, so the error is turned into a warning.
+ *
+ * Each fault lists in `errors` the texts that its nodes are expected to log, such as `ENOSPC`.
+ */
+import { SILENT_EXIT } from '../../programs/silent-exit.ts';
+import type { CheckContext, LogEntry } from '../../history/checker.ts';
+import { canonical } from '../../base/json.ts';
+import type { FaultRecord } from '../../store/results.ts';
+import { tellsOfFullDisk } from '../../history/recorder.ts';
+
+/** A fault that allows any error lists this text, which is part of every message. */
+const ANY_ERROR = '';
+
+/**
+ * Returns the logs with each expected error as a warning.
+ *
+ * @param harnessProblems local nodes share the harness's disk, so they are not to blame if that disk was full
+ */
+export function downgradeExpectedErrors(
+  logs: CheckContext['logs'],
+  faults: readonly Pick<FaultRecord, 'nodes' | 'errors'>[],
+  harnessProblems: readonly { readonly explanation: string }[] = [],
+): CheckContext['logs'] {
+  const wasDiskFull = harnessProblems.some(({ explanation }) => tellsOfFullDisk(explanation));
+  return Object.fromEntries(
+    Object.entries(logs).map(([node, log]) => {
+      const expectedTexts = faults.flatMap(({ nodes, errors = [] }) => (nodes.includes(node) ? errors : []));
+      if (wasDiskFull) expectedTexts.push('ENOSPC');
+      if (expectedTexts.length === 0) return [node, log];
+      return [node, log.map((entry) => downgradeIfExpected(entry, expectedTexts))];
+    }),
+  );
+}
+
+function downgradeIfExpected(entry: LogEntry, expectedTexts: readonly string[]): LogEntry {
+  if (entry.level !== 'error') {
+    const isAnyErrorExpected = expectedTexts.includes(ANY_ERROR);
+    // An external system's output has no levels, and some servers word a deliberate abort as a failed assertion. The
+    // mark tells the checkers not to take such a line for a bug.
+    return entry.event === 'output' && isAnyErrorExpected ? { ...entry, mayAbort: true } : entry;
+  }
+  const line = canonical(entry);
+  // A node that has exited without a message has no text to compare, so any expected error explains the exit.
+  const isExpected = entry.event === SILENT_EXIT || expectedTexts.some((text) => line.includes(text));
+  return isExpected ? { ...entry, level: 'warn' } : entry;
+}

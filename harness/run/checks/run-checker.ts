@@ -1,0 +1,138 @@
+/**
+ * Runs one checker in the calling thread, and turns what it returns into a `CheckResult` that reports can trust. A
+ * checker is a function that reads a run's history and returns a verdict: pass, fail or `unknown`. Users write checkers
+ * too, so the verdict becomes `unknown` if:
+ *
+ * - the checker throws, or returns something that is not a verdict;
+ * - it passes without having examined anything (history/examined.ts);
+ * - it fails on a run that was cut short, and the rest of the run might have undone the violation;
+ * - it fails only because the user's client has reported a wrong outcome.
+ *
+ * Nothing here can stop a checker that hangs. check-run.ts does that, by calling this code in another process.
+ */
+import { messageOf } from '../../base/errors.ts';
+import type { CheckContext, Checker, Verdict } from '../../history/checker.ts';
+import { requireEvidence } from '../../history/examined.ts';
+import {
+  explainMisreport,
+  findNamedMisreport,
+  withUnknownOutcomes,
+} from '../../history/external/misreports.ts';
+import type { History } from '../../history/operation.ts';
+import { STARTUP, findFailedStart } from '../../history/external/startup.ts';
+import { isJsonObject } from '../../base/json.ts';
+import { OUT_OF_MEMORY, isOutOfMemory } from '../../base/threads/memory.ts';
+import { describeThrown } from '../../base/mistake.ts';
+import { examinedShape, sanitizeProblem } from '../../store/problem-shape.ts';
+import type { CheckResult } from '../../store/results.ts';
+import { findCut, withTimeUp } from '../../history/time-up.ts';
+import { isPrefixClosed } from './online-checks.ts';
+import { hideInTexts } from '../../base/passwords.ts';
+import { findSecretsOfRun } from '../../store/secrets.ts';
+
+/** Returns the checkers that have something to check in this run (`Checker.applies`). */
+export function filterApplicable(
+  checkers: Iterable<Checker>,
+  history: History,
+  logs?: CheckContext['logs'],
+  watched?: CheckContext['watched'],
+): Checker[] {
+  // A system that did not start has given the other checkers nothing to judge.
+  if (findFailedStart(history) !== undefined) return [...checkers].filter(({ name }) => name === STARTUP);
+  return [...checkers].filter((checker) => checker.applies?.(history, logs, watched) ?? true);
+}
+
+/** Returns the checker's result, with the run's passwords and other secrets hidden. Never rejects. */
+export async function runChecker(
+  checker: Checker,
+  history: History,
+  context: CheckContext,
+): Promise<CheckResult> {
+  const beganMs = performance.now();
+  try {
+    const rawVerdict = await checkAllowingForClientBugs(checker, history, context);
+    // If the run was cut short, the checker may only miss something that was about to happen, such as a delivery.
+    const needsCompleteRun = rawVerdict.valid === false && !isPrefixClosed(checker);
+    const cut = needsCompleteRun ? findCut(history) : undefined;
+    if (cut !== undefined) return unfinishedResult(checker.name, cut.why, performance.now() - beganMs);
+    // The search for secrets reads the whole history, so it is skipped for a pass, which has no problems to show.
+    const secrets = findSecretsOfRun(rawVerdict.valid === true ? [] : history);
+    const verdict = hideInTexts(requireEvidence(rawVerdict), secrets);
+    const problems = verdict.problems.map(sanitizeProblem);
+    const tookMs = Math.round(performance.now() - beganMs);
+    const hasUsedAllTime = tookMs >= context.timeoutMs;
+    return { checker: checker.name, ...withTimeUp({ ...verdict, problems }, hasUsedAllTime), tookMs };
+  } catch (error) {
+    const why =
+      error instanceof RangeError && isOutOfMemory(error)
+        ? OUT_OF_MEMORY
+        : describeThrown(error, Reflect.get(checker, 'check'));
+    return unfinishedResult(checker.name, `the checker failed: ${why}`, performance.now() - beganMs);
+  }
+}
+
+/**
+ * Returns the checker's verdict, or `unknown` if the user's client has caused the violation. A *misreport* is an
+ * outcome that contradicts the client's recorded traffic, such as a success without a response. A failed check is
+ * repeated with those outcomes as unknown, to see whether the violation depends on them.
+ */
+async function checkAllowingForClientBugs(
+  checker: Checker,
+  history: History,
+  context: CheckContext,
+): Promise<Verdict> {
+  const verdict = await checker.check(history, context);
+  assertVerdict(verdict);
+  const { misreports = [] } = context;
+  if (verdict.valid !== false || misreports.length === 0) return verdict;
+  const secondVerdict = await checker.check(withUnknownOutcomes(history, misreports), context);
+  assertVerdict(secondVerdict);
+  if (secondVerdict.valid === false) return secondVerdict;
+
+  const problems = verdict.problems.map(sanitizeProblem);
+  const namedInProblem = findNamedMisreport(misreports, problems, history);
+  const provenCause = namedInProblem?.misreport ?? misreports.find(({ isCertain }) => isCertain);
+  // The second check may be `unknown` only because it ran out of time. So the client gets the blame only if that check
+  // has passed, or if a problem names a misreport, or if some misreport is certain.
+  const isClientToBlame = secondVerdict.valid === true || provenCause !== undefined;
+  if (!isClientToBlame) return verdict;
+  // Without a proven cause, the report shows a false success if there is one.
+  const cause = provenCause ?? misreports.find(({ reported }) => reported === 'ok') ?? misreports[0];
+  const problem = explainMisreport(cause, problems.at(0), namedInProblem?.call);
+  return { valid: 'unknown', summary: cause.sentence, problems: [problem] };
+}
+
+/** Throws a TypeError unless a checker has returned a well-formed verdict. */
+function assertVerdict(verdict: unknown): asserts verdict is Verdict {
+  const fields: Readonly<Record<string, unknown>> = isJsonObject(verdict) ? verdict : {};
+  const { valid, summary, problems, examined, notes = [] } = fields;
+  if (!Array.isArray(notes) || notes.some((note) => typeof note !== 'string'))
+    throw new TypeError(`expected notes: a list of sentences, got ${JSON.stringify(notes)}`);
+  if (examined !== undefined && !examinedShape.safeParse(examined).success)
+    throw new TypeError(
+      `expected examined: { judged, what?, leftOut?, remedy? }, got ${JSON.stringify(examined)}`,
+    );
+  const hasValidity = typeof valid === 'boolean' || valid === 'unknown';
+  if (hasValidity && typeof summary === 'string' && Array.isArray(problems)) return;
+  throw new TypeError(
+    `expected the checker to return { valid, summary, problems }, got ${JSON.stringify(verdict)}`,
+  );
+}
+
+/** Returns the `unknown` result of a check that ended without a verdict. */
+export function unfinishedResult(checker: string, why: string, tookMs: number): CheckResult {
+  const problem = { title: `${checker} gave no verdict`, explanation: why };
+  return { checker, valid: 'unknown', summary: why, problems: [problem], tookMs: Math.round(tookMs) };
+}
+
+/** Returns the result as `results.json` will hold it. Evidence that is not JSON is dropped, but the verdict stays. */
+export function toStorableResult(result: CheckResult): CheckResult {
+  try {
+    return JSON.parse(JSON.stringify(result)) as CheckResult;
+  } catch (error) {
+    const { checker, valid, tookMs, brokenEarly } = result;
+    const summary = `${result.summary} (Evidence omitted, because it is not valid JSON: ${messageOf(error)})`;
+    const problems = result.problems.map(({ title, explanation }) => ({ title, explanation }));
+    return { checker, valid, summary, problems, tookMs, ...(brokenEarly && { brokenEarly }) };
+  }
+}

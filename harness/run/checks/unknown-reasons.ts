@@ -1,0 +1,120 @@
+/**
+ * A run in which no check has failed may still have shown too little to pass. Each function here tests one such rule
+ * for verdicts.ts, and returns the reason for the verdict `unknown`: a clause without a full stop, which becomes part
+ * of the run's summary. Undefined means that the run meets the rule.
+ *
+ * A *claim* is a guarantee of the target, with the checker that tests it (claims.ts). A check *decides* if it counts
+ * for the run's verdict, which it does not if the target makes none of that check's claims under the run's faults.
+ */
+import { PROGRESS } from '../../history/progress.ts';
+import { RECOVERY } from '../../history/recovery.ts';
+import { INVARIANTS } from '../../history/external/background.ts';
+import { type RunKindSettings, findRunTraits } from '../../history/external/run-traits.ts';
+import { formatDuration, NANOS_PER_MS } from '../../base/time.ts';
+import { collectCheckers } from './checkers.ts';
+import { NO_DATABASE, NONE_SUCCEEDED, lacksSuccess } from './claims.ts';
+import { Checklist } from './checklist.ts';
+import { describeMissing } from './missing-requirements.ts';
+import { type Requirement, listRunRequirements } from './requirements.ts';
+import {
+  type CheckResult,
+  type ClaimResult,
+  type FaultRecord,
+  type Shown,
+  type TestPlan,
+  decides,
+} from '../../store/results.ts';
+import type { Target } from '../target/target.ts';
+
+/** Says what the plan requires and the run has not shown, with the remedy. Undefined if nothing is missing. */
+export function describeUnmetRequirements(
+  plan: Pick<TestPlan, 'nemesis' | 'intervalMs' | 'scheduleFile' | 'requires'>,
+  runEvidence: Shown,
+): string | undefined {
+  // By default a checklist counts only complete runs, but whether this run is complete depends on this very answer.
+  const noPreconditions: Requirement[] = [];
+  const { missing } = new Checklist(listRunRequirements(plan), noPreconditions).add(runEvidence);
+  if (missing.length === 0) return undefined;
+  const remedy =
+    plan.scheduleFile === undefined
+      ? 'raise --time-limit, or name other faults in --nemesis'
+      : `change the faults in ${plan.scheduleFile}`;
+  return describeMissing(missing, remedy);
+}
+
+interface JudgedRun {
+  readonly plan: RunKindSettings & Pick<TestPlan, 'nemesis' | 'workload'>;
+  readonly target: Pick<Target, 'system' | 'workloads' | 'checkers'>;
+  readonly checks: readonly CheckResult[];
+}
+
+/**
+ * Says why the run tested nothing. A pass needs both of these:
+ *
+ * - a tested claim that the target makes under the run's faults, unless the target has no claims;
+ * - a deciding check of the target or its workload, unless neither has checkers. The standard checkers are not enough,
+ *   because they only show that the nodes were alive.
+ *
+ * A search for races has neither claims nor a workload, and only needs the check that reports its findings.
+ */
+export function explainNothingTested(
+  { plan, checks, target }: JudgedRun,
+  claims: readonly ClaimResult[],
+): string | undefined {
+  const { search } = findRunTraits(plan);
+  if (search !== undefined) return checks.length > 0 ? undefined : search.words.noReport;
+  const workload = target.workloads.find(({ name }) => name === plan.workload);
+  const targetCheckerNames = collectCheckers(target, workload ?? { checkers: [] }).map(({ name }) => name);
+  const testedClaims = claims.filter(({ untested }) => !untested);
+  const hasTestedClaim = claims.length === 0 || testedClaims.some(({ claimed }) => claimed === 'yes');
+  const targetChecks = checks.filter(({ checker }) => targetCheckerNames.includes(checker));
+  const hasDecidingCheck =
+    targetCheckerNames.length === 0 || targetChecks.some(({ checker }) => decides(checker, claims));
+  if (hasTestedClaim && hasDecidingCheck) return undefined;
+
+  // The possible causes follow, the most helpful first.
+  if (claims.some(lacksSuccess)) return `${NONE_SUCCEEDED}, so no claim was tested`;
+  const lack = hasTestedClaim
+    ? "no check of the system's responses counts for the verdict"
+    : 'no claim was tested';
+  if (testedClaims.some(({ claimed }) => claimed === 'no')) {
+    const reason = `the target makes ${hasTestedClaim ? 'no such claim' : 'none'} under the faults ${plan.nemesis}`;
+    return `${lack}, because ${reason} (--claims all checks them anyway)`;
+  }
+  // The checker `invariants` reads databases, and a node program has none.
+  const checksDatabaseOfProgram = target.system === undefined && targetCheckerNames.includes(INVARIANTS);
+  if (checksDatabaseOfProgram && targetChecks.length === 0) return `${lack}: ${NO_DATABASE}`;
+  const untestedClaim = claims.find(({ why }) => why !== undefined);
+  if (untestedClaim === undefined) return `${lack}, because none of them applies to this history`;
+  return `${lack}; "${untestedClaim.property}": ${untestedClaim.why}`;
+}
+
+/** A target that does not claim to recover violates no claim by staying down, but it does not pass either. */
+export function explainNoRecovery(
+  checks: readonly CheckResult[],
+  claims: readonly ClaimResult[],
+): string | undefined {
+  if (decides(RECOVERY, claims)) return undefined;
+  const hasFailed = checks.some(({ checker, valid }) => checker === RECOVERY && valid === false);
+  return hasFailed
+    ? 'the system did not recover, which it does not claim to do under these faults'
+    : undefined;
+}
+
+/**
+ * Returns one clause for each fault whose effect no probe has confirmed, since it may have done nothing, and for each
+ * fault whose healing no probe has confirmed, since it may have gone on.
+ */
+export function describeUnconfirmedFaults(faults: readonly FaultRecord[]): string[] {
+  return faults.flatMap(({ family, kind, start, end, confirmed, masked, evidence, healed, healEvidence }) => {
+    const fault = `the fault ${family}:${kind} at ${formatDuration(start / NANOS_PER_MS)}`;
+    // A fault is `masked` if other faults have left no node that could observe it. The fault that the progress check
+    // injects is judged by that check.
+    const needsConfirmation = masked !== true && family !== PROGRESS;
+    if (needsConfirmation && !confirmed)
+      return [`${fault} was injected, but no probe confirmed that it took effect: ${evidence}`];
+    if (end !== undefined && !healed)
+      return [`${fault} was healed, but no probe confirmed that its effect ended: ${healEvidence}`];
+    return [];
+  });
+}

@@ -1,0 +1,183 @@
+/**
+ * The part of a run (run.ts) in which the cluster exists. It starts the cluster, lets the request's driver work on it,
+ * and stops it again. The result is a `Recording`: the history of all operations and faults, which is not checked yet.
+ *
+ * Whatever goes wrong, the nodes' logs are collected, the cluster is stopped, and the history so far is kept. A
+ * clean-up step that fails becomes a problem in the `RunLog`, and does not keep the later steps from running.
+ */
+import { join } from 'node:path';
+import type { ClusterPlan } from '../cluster/cluster.ts';
+import { HarnessError, messageOf } from '../base/errors.ts';
+import { type Recorder, openRecorder } from '../history/recorder.ts';
+import type { PackedHistory } from '../history/formats/packed.ts';
+import { writeRunFile } from '../base/files/run-file.ts';
+import { RUN_FILES } from '../store/directory.ts';
+import { releaseDiskSpace, reserveDiskSpace } from '../store/running.ts';
+import type { ExchangeSink } from '../external/exchanges/watch.ts';
+import { assertHealthy } from './cluster-health.ts';
+import { planClusterNodes } from './cluster-nodes.ts';
+import type { DriveOutcome } from './drive/request.ts';
+import { type Follower, followInThisThread } from './checks/follow.ts';
+import { followInOtherProcess } from './checks/follow-in-process.ts';
+import { type NemesisPart, collectAbilities } from './faults/nemesis-spec.ts';
+import { selectStoppingCheckers } from './checks/stop-rules.ts';
+import { isPrefixClosed } from './checks/online-checks.ts';
+import { findKind } from './kind.ts';
+import type { RunLog } from './run-log.ts';
+import { startCluster } from './start.ts';
+import { formatSchedule } from './faults/schedule-file.ts';
+import { collectWithDisks } from '../store/stored-disks.ts';
+import { defined } from '../base/json.ts';
+import { type TestRequest, type StartedRun, CLIENTS_AND_NEMESIS } from './test-request.ts';
+
+/** What is known of a run when its cluster has stopped. */
+export interface Recording extends Pick<
+  DriveOutcome,
+  'faults' | 'problems' | 'notes' | 'passNotes' | 'stopped' | 'watched' | 'misreports' | 'leaders'
+> {
+  /** Milliseconds since the epoch at time 0 of the history. Absent if the test never began. */
+  readonly startedMs?: number;
+  /** The prefix that the client has put before each key, so that runs on the same external system do not collide. */
+  readonly keyPrefix?: string;
+  readonly history: PackedHistory;
+  /** Why the test could not begin, or not go on. */
+  readonly error?: HarnessError;
+}
+
+/**
+ * Runs the cluster and the clients. Each operation is written to the run's directory before its request is sent. A
+ * HarnessError does not reject: it is returned as `error`, with all that was recorded until then.
+ */
+export async function recordHistory(
+  request: TestRequest,
+  log: RunLog,
+  exchangeSink: ExchangeSink,
+): Promise<Recording> {
+  const { directory } = request;
+  const recorder = openRecorder(join(directory, RUN_FILES.history));
+  const history = recorder.packed;
+  const follower = await startFollower(request, history);
+  reserveDiskSpace(directory);
+  try {
+    // The reserved space is freed when the nodes are gone, so that the history can be completed even on a full disk.
+    const outcome = await driveCluster(request, recorder, { follower, log, exchangeSink }).finally(() =>
+      releaseDiskSpace(directory),
+    );
+    await log.attempt('The faults that happened could not be written', () =>
+      writeRunFile(directory, RUN_FILES.faults, formatSchedule(outcome.happened)),
+    );
+    // The follower adds its last note when it is closed.
+    await follower?.close();
+    const followerNotes = hasFailFastFlag(request) ? (follower?.notes ?? []) : [];
+    return { ...outcome, history, notes: [...outcome.notes, ...followerNotes] };
+  } catch (error) {
+    await follower?.close();
+    const line = `failed: ${messageOf(error)}`;
+    if (!(error instanceof HarnessError)) {
+      // The caller shows this error to the user, so it only goes to the file here.
+      log.write(line);
+      throw error;
+    }
+    log.phase(line);
+    const problems = [{ title: 'The run did not end', explanation: error.message }];
+    return { ...log.knownFacts, problems, history, notes: [], error };
+  } finally {
+    await log.attempt('The history could not be written to its end', () => recorder.close());
+  }
+}
+
+/**
+ * Whether the user has given `--fail-fast`. Searches and the demo stop early without that flag, and their users would
+ * be puzzled by notes on its limits.
+ */
+function hasFailFastFlag({ plan }: TestRequest): boolean {
+  return plan.invocation?.failFast === true;
+}
+
+/** Starts the checks that stop a run at its first violation (checks/follow.ts). Undefined if the run must not stop. */
+async function startFollower(request: TestRequest, history: PackedHistory): Promise<Follower | undefined> {
+  const { plan, target, targetModule, workload, runtime, observer } = request;
+  // A run with known failures goes on, because a new failure may follow a known one.
+  const stopsAtViolation = plan.failFast === true && plan.known === undefined;
+  if (!stopsAtViolation || workload === undefined) return undefined;
+  const checkers = selectStoppingCheckers(target, workload, plan);
+  const showNote = (note: string): void => {
+    if (hasFailFastFlag(request)) observer.phase(note, 'routine');
+  };
+  // If no checker can judge an unfinished history, the follower only says so in a note, and needs no process.
+  const hasNothingToCheck = !checkers.some(isPrefixClosed);
+  if (runtime.simulates === true || hasNothingToCheck) return followInThisThread(checkers, showNote);
+  const checkerNames = checkers.map(({ name }) => name);
+  return followInOtherProcess(
+    { targetModule, workload: workload.name, checkers: checkerNames },
+    history,
+    showNote,
+  );
+}
+
+/** Starts the cluster, lets the driver work on it, and stops the cluster whatever happens. */
+async function driveCluster(
+  request: TestRequest,
+  recorder: Recorder,
+  helpers: Pick<StartedRun, 'follower' | 'log' | 'exchangeSink'>,
+): Promise<DriveOutcome> {
+  const { log } = helpers;
+  const { plan, runtime, trace, signal, driver = CLIENTS_AND_NEMESIS } = request;
+  const clusterPlan = planCluster(request, log);
+  await runtime.prepare?.({ progress: (line) => log.phase(line), signal });
+  const cluster = runtime.create(clusterPlan);
+  // `startCluster` may take the cluster down early, so the second call must do nothing.
+  let isDown = false;
+  const takeDown = async (): Promise<void> => {
+    if (isDown) return;
+    isDown = true;
+    log.phase('collecting logs, stopping the cluster', 'routine');
+    const collect = (): Promise<void> => collectWithDisks(cluster, clusterPlan);
+    log.hasLostLogs = !(await log.attempt('Logs could not be collected', collect));
+    await log.attempt('The cluster could not be stopped', () => cluster.stop());
+    await log.attempt('The trace could not be written to its end', () => trace?.close());
+    log.rethrowUsageError();
+  };
+  try {
+    log.phase(`starting ${plan.nodes.join(' ')} on ${plan.runtime}`, 'routine');
+    const failedStartOutcome = await startCluster(cluster, {
+      runtime,
+      plan: clusterPlan,
+      recorder,
+      takeDown,
+      signal,
+    });
+    if (failedStartOutcome !== undefined) return failedStartOutcome;
+    // The addresses let people query a node themselves, with curl or a browser.
+    log.phase(`the nodes listen at ${plan.nodes.map((node) => cluster.endpoint(node)).join(' ')}`, 'routine');
+    await assertHealthy(cluster);
+    return await driver.drive({ ...request, ...helpers, clusterPlan }, cluster, recorder);
+  } finally {
+    await takeDown();
+  }
+}
+
+function planCluster(request: TestRequest, log: RunLog): ClusterPlan {
+  const { plan, target, directory, driver = CLIENTS_AND_NEMESIS } = request;
+  const neededAbilities = collectAbilities([...request.nemesis, ...familiesThatRemoveNodes(request)]);
+  return {
+    runId: plan.runId,
+    ...planClusterNodes(plan, target, neededAbilities),
+    seed: plan.seed,
+    ...defined({ settings: plan.settings }),
+    ...driver.needs,
+    directory,
+    progress: (line) => log.phase(line, findKind(target).warnsAtStart ? undefined : 'routine'),
+  };
+}
+
+/**
+ * With `--progress-limit`, a run ends by taking a minority of the nodes away, to see whether the others make progress.
+ * Returns the fault families that can do that. The runtime must prepare for them although they are not in the schedule.
+ */
+function familiesThatRemoveNodes({ plan, families = [] }: TestRequest): NemesisPart[] {
+  const checksProgress = (plan.progressLimitMs ?? 0) > 0;
+  return families
+    .filter((family) => checksProgress && 'takeAway' in family)
+    .map((family) => ({ family, kinds: Object.keys(family.kinds) }));
+}

@@ -1,0 +1,48 @@
+/**
+ * A *reference* is how a command or a stored run names its target: by a registered name such as `raft`, or by the path
+ * of the user's module, such as `./shop.ts`. This file tells the two apart, and turns a reference into the URL that
+ * load-target.ts loads.
+ */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { UsageError, didYouMean } from '../../base/errors.ts';
+
+/** A path has a slash, or ends like a script (`shop.ts`), or is `package.json`. */
+const PATH_PATTERN = /[/\\]|\.[cm]?[jt]s$|^package\.json$/;
+
+/** Whether a reference to a target or model is the path of a module, and not a registered name such as `raft`. */
+export function isPath(reference: string): boolean {
+  return PATH_PATTERN.test(reference);
+}
+
+/**
+ * Commands and stored runs of earlier releases name the example targets in `targets/external` by the folder
+ * `targets/outside`. Returns the present path of such a target, and any other path unchanged.
+ */
+export function followRenamedFolder(path: string): string {
+  const renamed = path.replace(/\btargets([/\\])outside(?=[/\\])/, 'targets$1external');
+  return existsSync(path) || !existsSync(renamed) ? path : renamed;
+}
+
+/**
+ * Returns the URL of the target's module. Throws a UsageError if there is no such target.
+ *
+ * @param reference a registered name or a path
+ * @param registered the URLs of the built-in targets, by name
+ */
+export function resolveTargetModule(reference: string, registered: Readonly<Record<string, string>>): string {
+  const registeredUrl = Object.hasOwn(registered, reference) ? registered[reference] : undefined;
+  if (registeredUrl !== undefined) return registeredUrl;
+  if (!isPath(reference)) {
+    const names = Object.keys(registered);
+    throw new UsageError(
+      `there is no target "${reference}"${didYouMean(reference, names)}; there are ${names.join(', ')}, ` +
+        'or give the path of your own target, such as ./my-target.ts',
+    );
+  }
+  const path = followRenamedFolder(resolve(reference));
+  if (!existsSync(path))
+    throw new UsageError(`there is no file ${path}; a target is a registered name or the path of a module`);
+  return pathToFileURL(path).href;
+}

@@ -1,0 +1,74 @@
+/**
+ * What `runTest` (run.ts) is asked to do. write-run.ts builds the `TestRequest` from a scenario.
+ *
+ * All kinds of run share the steps of run.ts, and differ only in their `Driver`, which works on the started cluster. An
+ * ordinary test has the driver `CLIENTS_AND_NEMESIS`. A search for races has its own (races/kind/drive.ts).
+ */
+import assert from 'node:assert/strict';
+import type { ClusterPlan, Runtime, Cluster } from '../cluster/cluster.ts';
+import type { History } from '../history/operation.ts';
+import type { Checker } from '../history/checker.ts';
+import type { Recorder } from '../history/recorder.ts';
+import type { ExchangeSink } from '../external/exchanges/watch.ts';
+import { drive } from './drive/drive.ts';
+import type { DriveOutcome, RunSetup } from './drive/request.ts';
+import type { Follower } from './checks/follow.ts';
+import type { Reporter, RunRecord } from '../store/reporter.ts';
+import { RunLog } from './run-log.ts';
+import type { Workload } from './target/workload.ts';
+import type { TraceWriter } from './trace-writer.ts';
+
+export interface TestRequest extends Omit<RunSetup, 'workload'> {
+  /** Undefined if the run has no clients. */
+  readonly workload: Workload | undefined;
+  /** Default: `CLIENTS_AND_NEMESIS`. */
+  readonly driver?: Driver | undefined;
+  /** The run's directory, from `createRun`. */
+  readonly directory: string;
+  /** The URL of the module whose default export is the target. The checkers' process loads the target from it. */
+  readonly targetModule: string;
+  readonly runtime: Runtime;
+  /** Whether the workload's final operations, such as a read of each key, run after the faults are healed. */
+  readonly final: boolean;
+  /** The URL of the module that exports `standardCheckers`. */
+  readonly standardModule: string;
+  readonly reporters: readonly Reporter[];
+  /** Present if the simulator's events are written to `trace.jsonl`. */
+  readonly trace?: Pick<TraceWriter, 'begin' | 'close'> | undefined;
+  /**
+   * The run's checkers, if they are known not to hang on this run. If the run is recorded completely, they work in this
+   * thread, which saves the start of a process.
+   */
+  readonly inThreadCheckers?: readonly Checker[] | undefined;
+}
+
+/** A run whose cluster has started. */
+export interface StartedRun extends TestRequest {
+  readonly clusterPlan: ClusterPlan;
+  readonly log: RunLog;
+  /** The checks that watch the growing history, if the run stops at its first violation. */
+  readonly follower: Follower | undefined;
+  /** Stores the exchanges: the requests that clients send to an external system, with their responses. */
+  readonly exchangeSink?: ExchangeSink | undefined;
+}
+
+/** What a kind of run does with its started cluster. The steps before and after are the same for all kinds. */
+export interface Driver {
+  /** Fields to add to the cluster's plan. */
+  readonly needs?: Pick<ClusterPlan, 'tracesOrigins'>;
+  /** Works on the cluster, and records the history with `recorder`. */
+  drive(run: StartedRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome>;
+  /** If present, these replace all other checkers. They must be quick, because they also judge an interrupted run. */
+  readonly checkers?: readonly Checker[];
+  /** Writes `repro.json`. Present if this kind of run can repeat a failure without shrinking it first. */
+  writeRepro?(directory: string, plan: RunRecord['plan'], history: History): void;
+}
+
+/** The driver of an ordinary test: clients send operations while the nemesis injects faults. */
+export const CLIENTS_AND_NEMESIS: Driver = {
+  drive({ workload, log, ...run }, cluster, recorder) {
+    assert(workload !== undefined, 'a run without clients needs the driver of its kind');
+    run.trace?.begin(cluster.time.now());
+    return drive({ ...run, workload, observer: log, note: log.note.bind(log) }, cluster, recorder);
+  },
+};
