@@ -43,23 +43,22 @@ const HOST_AND_PORT = /^\[?([\w.:-]*?)]?:(\d+)$/;
 const EXPLICIT_PATH = /^\.{0,2}\/./;
 const PATH_PREFIX = /^\.{0,2}\//;
 
+const isUnixSocket = ({ host }: Destination): boolean => host === '';
+
 /** Parses one value of `--allow`. Throws a UsageError unless it is a loopback port or a socket, and not a database. */
 export function parseAllowed(address: string): Destination {
-  const [, host = '', port = ''] = HOST_AND_PORT.exec(address) ?? [];
-  const isPath = EXPLICIT_PATH.test(address);
-  const isValidPort = Number(port) >= 1 && Number(port) <= PORT_MAX;
-  const isHostAndPort = host !== '' && isValidPort;
-  if (!isPath && !isHostAndPort)
+  const destination = tryParseAddress(address);
+  if (destination === undefined)
     throw new UsageError(
       '--allow: expected a port on loopback, such as localhost:1025, or the path of a socket, such as ./mail.sock, ' +
         `got "${address}"; repeat the option for more services`,
     );
-  const destination = isPath ? { host: '', endpoint: address } : { host, endpoint: String(Number(port)) };
   if (!isLocal(destination))
     throw new UsageError(
       `--allow: ${address} is not on loopback, so it may be a real service; run a test service on localhost, ` +
         'or mock the call',
     );
+  // The tests' environment is not known yet. `isAllowed` checks its URLs when a copy connects.
   if (isDatabase(destination, {})) {
     const database = DATABASES_BY_PORT[destination.endpoint] ?? 'a database';
     throw new UsageError(
@@ -70,11 +69,21 @@ export function parseAllowed(address: string): Destination {
   return destination;
 }
 
+function tryParseAddress(address: string): Destination | undefined {
+  if (EXPLICIT_PATH.test(address)) return { host: '', endpoint: address };
+  const match = HOST_AND_PORT.exec(address);
+  if (match === null) return undefined;
+  const [, host, digits] = match;
+  const port = Number(digits);
+  const isValidPort = port >= 1 && port <= PORT_MAX;
+  return host !== '' && isValidPort ? { host, endpoint: String(port) } : undefined;
+}
+
 /** Returns the value of `--allow` that lets copies reach this destination, or undefined if none does. */
 export function suggestAllowed(destination: Destination, env: NodeJS.ProcessEnv): string | undefined {
   if (!canBeAllowed(destination, env)) return undefined;
   const { host, endpoint } = destination;
-  if (host === '') return PATH_PREFIX.test(endpoint) ? endpoint : `./${endpoint}`;
+  if (isUnixSocket(destination)) return PATH_PREFIX.test(endpoint) ? endpoint : `./${endpoint}`;
   const isIpv6 = host.includes(':');
   return isIpv6 ? `[${host}]:${endpoint}` : formatDestination(destination);
 }
@@ -89,8 +98,8 @@ export function isAllowed(
   return isListed && canBeAllowed(destination, env);
 }
 
-function toPortOrAbsolutePath({ host, endpoint }: Destination): string {
-  return host === '' ? resolve(endpoint) : endpoint;
+function toPortOrAbsolutePath(destination: Destination): string {
+  return isUnixSocket(destination) ? resolve(destination.endpoint) : destination.endpoint;
 }
 
 function canBeAllowed(destination: Destination, env: NodeJS.ProcessEnv): boolean {
@@ -101,8 +110,9 @@ function canBeAllowed(destination: Destination, env: NodeJS.ProcessEnv): boolean
 }
 
 /** Whether the address is usual for a database, or has the port of a database URL in the tests' environment `env`. */
-function isDatabase({ host, endpoint }: Destination, env: NodeJS.ProcessEnv): boolean {
-  if (host === '') return DATABASE_SOCKET.test(endpoint);
+function isDatabase(destination: Destination, env: NodeJS.ProcessEnv): boolean {
+  const { endpoint } = destination;
+  if (isUnixSocket(destination)) return DATABASE_SOCKET.test(endpoint);
   const urls = Object.values(env).filter((value = '') => DATABASE_URL.test(value));
   const ports = urls.join(' ').match(PORT_IN_URL);
   return endpoint in DATABASES_BY_PORT || ports?.includes(endpoint) === true;

@@ -38,11 +38,11 @@ export class DirectCalls {
   /**
    * Returns the routes whose handlers the current test has called directly, and resets for the next test.
    *
-   * @param lastWriteAtMs the time of the latest write outside the recorded requests
+   * @param lastWriteAtMs the time of the latest write outside the recorded requests, if there has been one
    */
-  takeRoutes(lastWriteAtMs: number): string[] {
+  takeRoutes(lastWriteAtMs: number | undefined): string[] {
     const routes = [...this.#builtAtMsByRoute]
-      .filter(([, builtAtMs]) => builtAtMs <= lastWriteAtMs)
+      .filter(([, builtAtMs]) => lastWriteAtMs !== undefined && builtAtMs <= lastWriteAtMs)
       .map(([route]) => route);
     this.#builtAtMsByRoute.clear();
     return routes;

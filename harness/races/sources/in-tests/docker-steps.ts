@@ -40,11 +40,16 @@ export interface CommandWithoutDocker {
 
 export function removeDockerSteps(command: string, scripts: Scripts): CommandWithoutDocker {
   const rewriter = new CommandRewriter(scripts);
-  return { command: rewriter.rewriteCommand(command, []), dockerSteps: rewriter.dockerSteps };
+  const rewritten = rewriter.rewriteCommand(command, []);
+  return { command: rewritten, dockerSteps: rewriter.dockerSteps };
 }
 
-/** In each method, `callers` names the scripts that are being expanded, because a script may call itself. */
+/**
+ * Each method returns the text that is left of its input, which may be empty. Its parameter `callers` names the scripts
+ * that are being expanded, because a script may call itself.
+ */
 class CommandRewriter {
+  /** Collects the removed steps that call Docker or Podman. */
   readonly dockerSteps: string[] = [];
   readonly #scripts: Scripts;
 
@@ -63,7 +68,6 @@ class CommandRewriter {
     return rewritten;
   }
 
-  /** Returns an empty string if the step is removed. */
   #rewriteStep(step: string, callers: readonly string[]): string {
     // Quoted text may merely mention Docker, as in `jest -t 'docker compose up'`.
     const unquotedText = step.replaceAll(new RegExp(QUOTED_TEXT, 'g'), '');
@@ -83,17 +87,20 @@ class CommandRewriter {
     const scripts = this.#scripts;
     const [, prefix = '', name = '', args = ''] = SCRIPT_CALL.exec(step) ?? [];
     if (!Object.hasOwn(scripts, name) || callers.includes(name)) return step;
-    const originals = [scripts[`pre${name}`], `${scripts[name]}${args}`, scripts[`post${name}`]].flatMap(
-      (script) => script?.trim() ?? [],
-    );
+    const originals = [scripts[`pre${name}`], `${scripts[name]}${args}`, scripts[`post${name}`]]
+      .filter((script) => script !== undefined)
+      .map((script) => script.trim());
     const rewritten = originals.map((script) => this.rewriteCommand(script, [...callers, name]));
     if (rewritten.every((script, index) => script === originals[index])) return step;
-    const inlined = rewritten
-      .filter((script) => script !== '')
-      .map((script) => (NEEDS_SUBSHELL.test(script) ? `(${script})` : script))
-      .join(' && ');
-    if (prefix === '' || inlined === '') return inlined;
-    // A prefix such as `CI=1` must apply to all of the inlined steps.
-    return `${prefix}sh -c ${quoted(inlined)}`;
+    return joinScripts(rewritten, prefix);
   }
+}
+
+/** Joins scripts into one step. A prefix such as `CI=1 ` must apply to all of them, so it gets a shell around them. */
+function joinScripts(scripts: readonly string[], prefix: string): string {
+  const joined = scripts
+    .filter((script) => script !== '')
+    .map((script) => (NEEDS_SUBSHELL.test(script) ? `(${script})` : script))
+    .join(' && ');
+  return prefix === '' || joined === '' ? joined : `${prefix}sh -c ${quoted(joined)}`;
 }

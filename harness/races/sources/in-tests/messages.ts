@@ -32,7 +32,7 @@ const NO_REQUESTS_BUT_WRITES =
  * Returns the reasons why this run is not enough for a pass, or an empty list.
  *
  * `hasPairs` says whether any pair of requests was raced. That can be so although no request of the tests has written,
- * because derived/ races a refused request after making room for it.
+ * because derived/ may change the data so that a refused request succeeds, and then race that request.
  */
 export function listUnknownReasons(
   result: RunResult,
@@ -49,7 +49,11 @@ export function listUnknownReasons(
   if (result.exit !== 0) return [explainFailedCommand(result, settings, output)];
   const skippedTaskReasons = explainSkippedTasks(output, result.loadedTasks);
   if (skippedTaskReasons.length > 0) return skippedTaskReasons;
-  if (hasPairs) return [];
+  return hasPairs ? [] : explainMissingPairs(result);
+}
+
+/** Says why nothing was raced, although the command has succeeded. */
+function explainMissingPairs(result: RunResult): string[] {
   if (!result.wasLoaded) return [SCRIPT_NOT_LOADED];
   // run.ts has already given a reason for each route whose handler a test calls directly.
   if (result.hasDirectCalls) return [];
@@ -59,6 +63,7 @@ export function listUnknownReasons(
 
 function explainFailedCommand(result: RunResult, { migrate }: RaceSettings, output: string): string {
   const { exit, outputFile, recorder, hasRaced, missingTable } = result;
+  // A command that fails after copies were sent has been run again (search.ts), and this is the last of those runs.
   const when = hasRaced ? 'in every run' : 'with no copy sent';
   const remedy = migrate === undefined ? "; create the tables with --migrate '<command>'" : '';
   const lacksTables = missingTable !== undefined && recorder.writeCount === 0;

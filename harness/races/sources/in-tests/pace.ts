@@ -1,8 +1,8 @@
 /**
  * Tracks how one run of the user's tests divides its time between the tests themselves and the races that follow each
  * test. With a slow application, the races of the first tests would use up the search's time budget, although the most
- * promising pair of requests may be in the last test. So search.ts asks this class whether the races are slow, and if
- * they are, it postpones a part of them until all tests have run.
+ * promising pair of requests may be in the last test. So recorded-pairs.ts asks this class whether the races are slow,
+ * and if they are, it postpones a part of them until all tests have run.
  *
  * The limits are heuristics. Lower limits reach the last test sooner, but postpone more, which costs another run.
  */

@@ -3,33 +3,25 @@
  * loads. The script reports the tests' requests, and sends them again when the harness races them. A request that is
  * sent again is called a *copy*.
  *
- * The two sides share information in two ways:
- * - A process that runs tests or serves requests opens a TCP connection to the harness. Over that *channel*, each side
- *   calls the other side's functions (`HarnessCalls` and `ProcessCalls`).
- * - Facts that every process must be able to read synchronously, even while it starts, are files in a shared
- *   directory: one append-only file for each kind of event (`Events`), and the flag `RACING_FILE`.
+ * A process that runs tests or serves requests opens a TCP connection to the harness. Over that *channel* (channel.ts),
+ * each side calls the other side's functions, `HarnessCalls` and `ProcessCalls`. For a test with one request:
+ *
+ *     process: greet, enterFile, announceRequest
+ *     harness: serve
+ *     process: endTest
+ *     harness: beginRace, sendCopy, sendCopy, …, endSegment
+ *
+ * Facts that a process must read synchronously are not sent, but kept in files (shared-files.ts).
  */
-import fs from 'node:fs';
-import type { Socket } from 'node:net';
-import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import { tryParseJson } from '../../../base/attempt.ts';
 import type { HttpResponse } from '../../../cluster/access.ts';
 import type { TracerSettings } from '../../../external/origins/client.ts';
 import type { Destination } from '../../../project/destination.ts';
-import type { Foreign } from '../../../project/foreign.ts';
 import type { Routes } from '../../../project/routes.ts';
 import type { SentRequest } from '../record/exchange.ts';
 
-// Saved at load time, because the tests may mock `fs` later.
-const { appendFileSync, existsSync, readFileSync } = fs;
-
-/** This file exists in the shared directory while the harness sends copies. */
-export const RACING_FILE = 'racing';
-
 /** The harness writes these settings into the first line of the preload script. */
 export interface PreloadSettings {
-  /** The shared directory. */
+  /** The directory with the files that the harness and all processes share (shared-files.ts). */
   readonly directory: string;
   /** The loopback port at which the harness accepts channels. */
   readonly port: number;
@@ -51,44 +43,6 @@ export interface PreloadSettings {
   readonly tracer?: TracerSettings | undefined;
 }
 
-/** The kinds of event, with the value that each event stores. An *endpoint* is a port, or the path of a socket. */
-interface Events {
-  /** A process has loaded the preload script. */
-  readonly loaded: true;
-  /** The test runner with this process or thread id has queued for its turn (preload/runners/turns.ts). */
-  readonly runner: number;
-  /** A process or thread that runs the test file `main` without a known test runner has queued for its turn. */
-  readonly file: { readonly id: number; readonly ancestors: readonly number[]; readonly main: string };
-  /** A process of this Turborepo or Nx task has loaded the preload script (monorepo.ts). */
-  readonly task: string;
-  /** A server in one of the tests' processes has begun to listen at this endpoint. */
-  readonly listens: string;
-  /** The server at this endpoint has been closed. */
-  readonly closes: string;
-  /** JavaScript code has opened a connection to this endpoint. */
-  readonly dials: string;
-  /** A connection to a database could not be redirected to splitbrain's server. */
-  readonly foreign: Foreign;
-}
-
-export function addEvent<Name extends keyof Events>(
-  directory: string,
-  name: Name,
-  event: Events[Name],
-): void {
-  appendFileSync(join(directory, name), `${JSON.stringify(event)}\n`);
-}
-
-/** Returns the events of one kind from all processes, the oldest first. */
-export function listEvents<Name extends keyof Events>(directory: string, name: Name): Events[Name][] {
-  const file = join(directory, name);
-  const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [];
-  // The text after the last newline is empty, or is a line that is still being written.
-  return lines.slice(0, -1).map((line) => JSON.parse(line) as Events[Name]);
-}
-
-export const isRacing = (directory: string): boolean => existsSync(join(directory, RACING_FILE));
-
 export type RequestHead = Omit<SentRequest, 'body'>;
 export type RequestLine = Pick<RequestHead, 'method' | 'path'>;
 
@@ -98,7 +52,7 @@ export interface ServedRequest {
   readonly body: string;
   /** Absent if the request cannot be sent again, because it streams or has too large a body. */
   readonly response?: HttpResponse | undefined;
-  /** The longest delay among the timers that the request has left pending, or 0 if there are none. */
+  /** The longest delay, up to `lateMsMax`, of the timers that the request has left pending, or 0 if there are none. */
   readonly lateMs: number;
 }
 
@@ -149,67 +103,4 @@ export interface ProcessCalls {
   endSegment(): Promise<void>;
   /** Returns the names of the environment variables that contain this port, for an error message. */
   findVariables(port: number): string[];
-}
-
-type Functions<Calls> = Record<keyof Calls, (...args: never[]) => unknown>;
-
-/** Calls a function at the other end of a channel, as in `call('serve', 1)`. Rejects if the channel closes first. */
-export type RemoteCaller<Calls extends Functions<Calls>> = <Name extends keyof Calls>(
-  name: Name,
-  ...args: Parameters<Calls[Name]>
-) => Promise<Awaited<ReturnType<Calls[Name]>>>;
-
-/** A call, or the reply to the call with the same id. */
-type Message =
-  | { readonly id: number; readonly name: string; readonly args: unknown[] }
-  | { readonly id: number; readonly result?: unknown; readonly error?: string };
-
-/**
- * Opens one end of a channel, on which each message is one line of JSON. The socket keeps this process alive only
- * while a call of this process awaits its reply, so the tests can exit as usual.
- *
- * @param localCalls the functions that the other end may call
- */
-export function openChannel<RemoteCalls extends Functions<RemoteCalls>>(
-  socket: Socket,
-  localCalls: object,
-): RemoteCaller<RemoteCalls> {
-  const pendingCalls = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
-  const send = (message: Message): void => {
-    if (socket.writable) socket.write(`${JSON.stringify(message)}\n`);
-  };
-  const rejectPendingCalls = (): void => {
-    for (const call of pendingCalls.values()) call.reject(new Error('its process has exited'));
-    pendingCalls.clear();
-  };
-  async function receive(message: Message): Promise<void> {
-    const { id } = message;
-    if ('name' in message) {
-      try {
-        const method = Reflect.get(localCalls, message.name) as (...args: unknown[]) => unknown;
-        send({ id, result: await method.apply(localCalls, message.args) });
-      } catch (error) {
-        send({ id, error: String(error) });
-      }
-      return;
-    }
-    if (message.error === undefined) pendingCalls.get(id)?.resolve(message.result);
-    else pendingCalls.get(id)?.reject(new Error(message.error));
-    pendingCalls.delete(id);
-    if (pendingCalls.size === 0) socket.unref();
-  }
-  const lines = createInterface(socket.setNoDelay().on('close', rejectPendingCalls));
-  // A line that is not JSON becomes an empty object, which `receive` ignores.
-  lines.on('line', (line) => void receive(Object(tryParseJson(line)) as Message));
-  // An error needs no handling, because the `close` event that follows it rejects the pending calls.
-  for (const emitter of [socket, lines]) emitter.on('error', () => undefined);
-  let lastId = 0;
-  return (name, ...args) =>
-    new Promise((resolve, reject) => {
-      const id = ++lastId;
-      pendingCalls.set(id, { resolve, reject });
-      send({ id, name: String(name), args });
-      if (socket.destroyed) rejectPendingCalls();
-      else socket.ref();
-    });
 }

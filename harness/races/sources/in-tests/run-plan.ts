@@ -1,6 +1,6 @@
 /**
  * The contract between a run of the user's tests (run.ts), which records their requests, and the searches that decide
- * which of those requests are raced (search.ts, derived/search.ts and unended-transactions.ts).
+ * which of those requests are raced (recorded-pairs.ts, derived/search.ts and unended-transactions.ts).
  *
  * A *segment* is a sequence of recorded requests that are raced in one go, usually all requests of one test. A race
  * begins at a *starting state*: the data as it was just before one of those requests. The harness gets there by undoing
@@ -21,7 +21,7 @@ export interface Race {
   run(): Promise<void>;
 }
 
-/** A test that has finished, or the part of a test up to a pause (see `RunPlan.pauses`). */
+/** A test that has finished, or the part of a test up to the request at which run.ts has paused it for races. */
 export interface EndedTest {
   readonly test: TestName;
   readonly segment: Segment;
@@ -34,12 +34,8 @@ export interface EndedTest {
 export interface RunPlan {
   /** The absolute paths of the test files to run. Undefined means every file. */
   readonly files?: readonly string[] | undefined;
-  /**
-   * The requests at which the test is paused, each named by the `Segment.end` of an earlier run. The segment is then
-   * raced before the test gets that response, and so before the test can close its application or drop a table.
-   * It is undefined in a run that looks for new pairs, and a set (perhaps empty) in a run that returns to known pairs.
-   */
-  readonly pauses?: ReadonlySet<string>;
+  /** Whether the run only returns to requests that an earlier run has recorded, instead of looking for new pairs. */
+  readonly isRevisit: boolean;
   /** Whether to trace the source line behind each database statement, which the report of a finding shows. */
   readonly tracesOrigins?: boolean;
   /** Gives the rounds of races for one test. The run takes the next round only when the previous round is over. */

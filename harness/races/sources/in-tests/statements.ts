@@ -19,14 +19,16 @@ const QUIET_AFTER_TIMER_MS = 200;
 /** The longest wait for such a silence to begin, or for open transactions to end. */
 const WAIT_MS_MAX = 200;
 
+/** The public fields are results for the callers to read. Only this class changes them. */
 export class TestStatements {
   /** Whether the last recorded request has sent a write, and a transaction was still uncommitted after it. */
   hasUncommittedWrites = false;
   /** The database's first error message about a table that does not exist. */
   missingTable: string | undefined;
+  /** The statements that `finishRequest` has found for the last recorded request. */
   lastRequestStatements: readonly SentStatement[] = [];
-  /** When the latest write outside the recorded requests came, in ms since 1970. It is 0 if there has been none. */
-  lastTestWriteAtMs = 0;
+  /** When the latest write outside the recorded requests came, in ms since 1970. Undefined if none has. */
+  lastTestWriteAtMs: number | undefined;
   readonly #session: AppSession;
   /** The timers that have fired without sending a statement, each identified by its request's route and its delay. */
   readonly #silentTimers = new Set<string>();
@@ -35,17 +37,20 @@ export class TestStatements {
     this.#session = session;
   }
 
-  /** Looks at the statements that have come so far, and discards them, so that the next request begins with none. */
+  /**
+   * Takes note of writes and missing tables among the statements that have come so far. It then discards the
+   * statements, so that the next request begins with none. Call it regularly between requests.
+   */
   async drain(): Promise<void> {
     const { traffic, log } = this.#session;
     await traffic.refresh();
     for (const statement of traffic.statements) {
       const { service, atMs, traits, text, isOpen, reply } = statement;
-      // A statement such as DROP DATABASE waits until the harness's own connections have left that database.
+      // A statement such as DROP DATABASE waits for all connections to leave that database, so the harness leaves.
       if (isOpen && traits.changesDatabase === true) await log.sql.get(service)?.release?.(text);
       this.missingTable ??= reply.missingTable;
       if (isWrite(statement) && !this.#belongsToLastRequest(statement))
-        this.lastTestWriteAtMs = Math.max(this.lastTestWriteAtMs, atMs);
+        this.lastTestWriteAtMs = Math.max(this.lastTestWriteAtMs ?? atMs, atMs);
     }
     traffic.clear();
   }

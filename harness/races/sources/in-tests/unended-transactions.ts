@@ -11,7 +11,7 @@ import { ALONE } from '../../observation/observation.ts';
 import { isSelected } from '../../planning/selection.ts';
 import type { StartingState } from '../../planning/starting-state.ts';
 import type { SearchContext } from '../../search/context.ts';
-import { catchLeak, mayTry } from '../../search/leaks.ts';
+import { type SelectionContext, catchLeak, mayTry } from '../../search/leaks.ts';
 import { Tally } from '../../search/tally.ts';
 import { toRaceRequest } from '../record/states.ts';
 import { canUndoTo } from './derived/sample.ts';
@@ -37,12 +37,8 @@ export class UnendedTransactionSearch {
 
   /** Yields one round for each suspect of the test that has not been tried yet. */
   *planRounds(ended: EndedTest, session: AppSession): Generator<Race[]> {
-    const { findings } = this.#search;
     for (const { name, outcome, state } of this.#listSuspects(ended, session)) {
-      // `pair` tells a replay which pair leads to this state. No pair does, so a replay must repeat the whole search.
-      // The tally is discarded, so a suspect that cannot be tried does not make the verdict unknown.
-      const selection = { state, pairs: [], singles: [] };
-      const context = { session, findings, tally: new Tally(), selection, pair: [] };
+      const context = this.#createLeakContext(state, session);
       const routeAndOutcome = `${name} ${outcome}`;
       if (this.#triedRoutesAndOutcomes.has(routeAndOutcome) || !mayTry([name], context)) continue;
       this.#triedRoutesAndOutcomes.add(routeAndOutcome);
@@ -75,13 +71,27 @@ export class UnendedTransactionSearch {
     }
   }
 
+  /** Returns what `mayTry` and `catchLeak` need in order to report a leak. */
+  #createLeakContext(state: StartingState, session: AppSession): SelectionContext {
+    return {
+      session,
+      findings: this.#search.findings,
+      // A suspect that cannot be tried must not make the verdict unknown, so its reason goes to a tally nobody reads.
+      tally: new Tally(),
+      selection: { state, pairs: [], singles: [] },
+      // A replay normally races only the pair of its finding. No pair leads to this state, so it repeats the search.
+      pair: [],
+    };
+  }
+
   #listSuspects({ test, samples }: EndedTest, { log }: AppSession): Suspect[] {
     const { profile, options } = this.#search;
     return samples.flatMap((sample, index) => {
       const { name, outcome, start } = sample.recorded;
       if (!sample.hasUnendedBegin || outcome === 'unfinished') return [];
       // The target's `ignore` list holds routes as well as tables.
-      const isWanted = isSelected([name], options.settings) && !profile.ignored.hasTable(name);
+      const isIgnored = profile.ignored.hasTable(name);
+      const isWanted = isSelected([name], options.settings) && !isIgnored;
       if (!isWanted || !canUndoTo(sample, log)) return [];
       // The id is the same in every run of the test, so `planConfirmation` finds the request again.
       const source = { id: JSON.stringify([test, index]), test };

@@ -11,7 +11,7 @@ import { attempt } from '../../../../base/attempt.ts';
 import { PRELOAD_FILE, captureStack } from '../../../../external/origins/frames.ts';
 import { tests } from '../../../../project/foreign.ts';
 import type { HarnessCalls, RequestLine } from '../protocol.ts';
-import type { Servers } from './servers.ts';
+import type { Originals } from './originals.ts';
 
 // Saved at load time, because the tests may fake the clock.
 const { now } = Date;
@@ -28,16 +28,17 @@ const LIBRARY_FRAME = /\/node_modules\/|[ (]node:/;
  * should not pay for.
  */
 export function watchBuiltRequests(
-  servers: Servers,
+  originals: Originals,
   harness: Pick<HarnessCalls, 'noteBuiltRequest' | 'noteFetch'>,
 ): () => void {
   const proxies = new WeakSet<object>();
+  // Until a `Request` has been reported, no call of `fetch` can match one, so those calls are not reported either.
   let hasReportedRequest = false;
   function construct(target: typeof Request, args: unknown[], newTarget: typeof Request): Request {
     const request = Reflect.construct(target, args, newTarget) as Request;
     // This uses the getters of `Request` itself. A subclass's getters may fail before its constructor has finished.
     const read = (name: string): string => String(Reflect.get(target.prototype, name, request));
-    if (!servers.isCalledByApplication && isCalledByProject())
+    if (!originals.isCalledByApplication && isCalledByProject())
       attempt(() => {
         harness.noteBuiltRequest({ method: read('method'), path: new URL(read('url')).pathname }, now());
         hasReportedRequest = true;
@@ -48,7 +49,8 @@ export function watchBuiltRequests(
     const { method, path } = (message as { request: RequestLine }).request;
     if (hasReportedRequest) harness.noteFetch({ method, path });
   });
-  return () => {
+  return function patchRequestClass() {
+    // `tests.global` is the global object of the current test file.
     const requestClass = tests.global.Request as typeof Request | undefined;
     if (requestClass === undefined || proxies.has(requestClass)) return;
     const proxy = new Proxy(requestClass, { construct });

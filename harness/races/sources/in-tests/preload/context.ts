@@ -3,7 +3,7 @@
  * three cases: an *original* request, which a test has sent and the harness records; a *copy* of such a request, which
  * the harness sends for a race; or neither, as in the test's own code.
  *
- * servers.ts and copies.ts start each request in an AsyncLocalStorage. The context therefore follows the request
+ * Each request is started in an AsyncLocalStorage (originals.ts, copies.ts). The context therefore follows the request
  * through its promises and timers, also after its response.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
@@ -31,23 +31,36 @@ export interface MockedCall {
   readonly chunks: readonly Buffer[];
 }
 
-export interface RequestContext {
-  /** An original request collects its calls here. A copy starts with the original's list, and replays the responses. */
+export interface OriginalContext {
+  readonly kind: 'original';
+  /** Collects the request's calls to mocks. */
   readonly mockedCalls: MockedCall[];
-  /** Present only for a copy. */
-  readonly copy?: Copy;
-  /** Present only for an original request: the timers that it has set. */
-  readonly timers?: NodeJS.Timeout[];
+  /** Collects the timers that the request sets (timers.ts). */
+  readonly timers: NodeJS.Timeout[];
 }
+
+interface CopyContext {
+  readonly kind: 'copy';
+  readonly copy: Copy;
+  /** The original's calls to mocks whose responses this copy can still get. */
+  readonly mockedCalls: MockedCall[];
+}
+
+export type RequestContext = OriginalContext | CopyContext;
 
 export const requestContexts = new AsyncLocalStorage<RequestContext>();
 
 /** Returns undefined unless the running code serves a copy. */
-export const findCopy = (): Copy | undefined => requestContexts.getStore()?.copy;
+export function findCopy(): Copy | undefined {
+  const context = requestContexts.getStore();
+  return context?.kind === 'copy' ? context.copy : undefined;
+}
 
 /** Returns undefined unless the running code serves an original request. */
-export const findOriginal = (): RequestContext | undefined =>
-  findCopy() ? undefined : requestContexts.getStore();
+export function findOriginal(): OriginalContext | undefined {
+  const context = requestContexts.getStore();
+  return context?.kind === 'original' ? context : undefined;
+}
 
 /**
  * Calls `handle` in the context. The `data` and `end` events of the incoming request come from its socket, which is

@@ -1,6 +1,6 @@
 /**
  * Sends *copies* inside a process of the user's tests. A copy is a request that a test has sent (the *original*), and
- * that the harness has this process send again for a race. servers.ts stores each original here.
+ * that the harness has this process send again for a race. originals.ts stores each original here.
  *
  * The application's own server may be closed by then, as supertest's is after each request, or may never have listened,
  * as with Fastify's `inject`. So each copy goes to a temporary private server, which passes it to the function that has
@@ -13,9 +13,9 @@ import type { HttpResponse } from '../../../../cluster/access.ts';
 import type { SentRequest } from '../../record/exchange.ts';
 import type { CopyResult, RequestHead } from '../protocol.ts';
 import { wrapMethod } from '../../../../base/wrap-method.ts';
-import { type Copy, type MockedCall, findCopy, runInContext } from './context.ts';
+import { type Copy, type MockedCall, type RequestContext, findCopy, runInContext } from './context.ts';
 import type { FileWrites } from './file-writes.ts';
-import { MockedCalls } from './mocked-calls.ts';
+import type { MockedCalls } from './mocked-calls.ts';
 import { connectToPrivateServer, startPrivateServer, unpatchedRequest } from './private-network.ts';
 
 /**
@@ -25,7 +25,7 @@ import { connectToPrivateServer, startPrivateServer, unpatchedRequest } from './
 const OMITTED_HEADER =
   /^(?:connection|keep-alive|expect|upgrade|transfer-encoding|content-length|accept-encoding)$/;
 
-/** The requests that servers.ts must let pass: copies, and requests that have passed one of its hooks already. */
+/** The requests that the hooks of servers.ts let pass. This file adds each copy, which must not be recorded again. */
 export const passedRequests = new WeakSet<IncomingMessage>();
 
 interface Original {
@@ -36,16 +36,17 @@ interface Original {
 }
 
 export class Copies {
-  readonly mockedCalls = new MockedCalls();
-  /** The originals since the last `endSegment`, by the id under which servers.ts has announced them. */
+  /** The originals since the last `endSegment`, by the id under which originals.ts has announced them. */
   readonly #originals = new Map<number, Original>();
   readonly #runningCopies = new Set<Copy>();
   /** The functions that remove the patches of `beginRace`. The list is empty outside races. */
   readonly #removePatches: (() => void)[] = [];
   readonly #fileWrites: FileWrites;
+  readonly #mockedCalls: MockedCalls;
 
-  constructor(fileWrites: FileWrites) {
+  constructor(fileWrites: FileWrites, mockedCalls: MockedCalls) {
     this.#fileWrites = fileWrites;
+    this.#mockedCalls = mockedCalls;
   }
 
   keepOriginal(id: number, original: Original): void {
@@ -56,8 +57,10 @@ export class Copies {
   async beginRace(): Promise<void> {
     if (this.#removePatches.length > 0) return;
     this.#fileWrites.beginRace();
-    this.#removePatches.push(this.#catchUncaughtErrors(), this.mockedCalls.watch());
-    await this.mockedCalls.startReplayServer();
+    const stopCatchingErrors = this.#catchUncaughtErrors();
+    const stopWatchingMocks = this.#mockedCalls.watch();
+    this.#removePatches.push(stopCatchingErrors, stopWatchingMocks);
+    await this.#mockedCalls.prepareReplays();
   }
 
   /** Forgets the originals and removes the patches, before the tests go on. */
@@ -75,15 +78,12 @@ export class Copies {
     const request = replacement
       ? { ...replacement, body: Buffer.from(replacement.body, 'base64') }
       : original.request;
-    let resolveFailure: (response: HttpResponse) => void;
-    const failure = new Promise<HttpResponse>((resolve) => (resolveFailure = resolve));
-    const copy: Copy = {
-      route,
-      fail: (error) => resolveFailure({ status: 500, headers: {}, text: `uncaught ${String(error)}` }),
-    };
+    const { copy, failure } = createCopy(route);
     const server = startPrivateServer((incoming, outgoing) => {
       passedRequests.add(incoming);
-      runInContext(incoming, { copy, mockedCalls: [...mockedCalls] }, () => handle(incoming, outgoing));
+      // The list is cloned, because each copy uses up the recorded responses in it.
+      const context: RequestContext = { kind: 'copy', copy, mockedCalls: [...mockedCalls] };
+      runInContext(incoming, context, () => handle(incoming, outgoing));
     });
     await once(server, 'listening');
     const socket = connectToPrivateServer(server);
@@ -115,6 +115,17 @@ export class Copies {
       return true;
     });
   }
+}
+
+/** `failure` resolves only if `copy.fail` is called. It then stands in for the response, which may never come. */
+function createCopy(route: string): { copy: Copy; failure: Promise<HttpResponse> } {
+  let resolveFailure: (response: HttpResponse) => void;
+  const failure = new Promise<HttpResponse>((resolve) => (resolveFailure = resolve));
+  const copy: Copy = {
+    route,
+    fail: (error) => resolveFailure({ status: 500, headers: {}, text: `uncaught ${String(error)}` }),
+  };
+  return { copy, failure };
 }
 
 function sendOverSocket(request: SentRequest, socket: Socket): Promise<HttpResponse> {

@@ -7,7 +7,6 @@
  * A response is taken to come from a mock if this process has never really connected to its address. Responses of real
  * servers are not replayed, because they may depend on the race.
  */
-import { once } from 'node:events';
 import http, { type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http';
 import https from 'node:https';
 import { urlToHttpOptions } from 'node:url';
@@ -16,7 +15,7 @@ import { toRoute } from '../../../../databases/route.ts';
 import { wrapMethod } from '../../../../base/wrap-method.ts';
 import { tests } from '../../../../project/foreign.ts';
 import { type MockedCall, findOriginal, requestContexts } from './context.ts';
-import { connectToPrivateServer, startPrivateServer, unpatchedRequest } from './private-network.ts';
+import { ReplayServer } from './replay-server.ts';
 
 /** A copy's call gets a recorded response if it has the same target as the original's call. */
 type CallTarget = Pick<MockedCall, 'address' | 'route'>;
@@ -29,28 +28,21 @@ interface ClientFunction {
 }
 
 export class MockedCalls {
-  /** The addresses to which this process has really connected, as `host:port`. preload-main.ts adds them. */
-  readonly dialledAddresses = new Set<string>();
-  /**
-   * The responses that the replay server is about to be asked for, each under a path that is used once, such as `/7`.
-   */
-  readonly #pendingReplays = new Map<string | undefined, MockedCall>();
-  /** `http.request` must return a real `ClientRequest`, so its replays come from this private server. */
-  #replayServer: http.Server | undefined;
-  #replayCount = 0;
-  /** How many calls of `watch` have not been ended yet. */
+  /** The addresses to which this process has really connected, as `host:port` or as the path of a socket. */
+  readonly #dialledAddresses: ReadonlySet<string>;
+  readonly #replayServer = new ReplayServer();
+  /** How many calls of `watch` have not been ended yet. They share one set of patches. */
   #watcherCount = 0;
   #removePatches: (() => void)[] = [];
 
+  /** @param dialledAddresses a set to which the caller adds each real connection */
+  constructor(dialledAddresses: ReadonlySet<string>) {
+    this.#dialledAddresses = dialledAddresses;
+  }
+
   /** Call it before copies are sent. */
-  async startReplayServer(): Promise<void> {
-    if (this.#replayServer !== undefined) return;
-    this.#replayServer = startPrivateServer((incoming, outgoing) => {
-      const { status = 404, headers, chunks = [] } = this.#pendingReplays.get(incoming.url) ?? {};
-      this.#pendingReplays.delete(incoming.url);
-      incoming.resume().on('end', () => outgoing.writeHead(status, headers).end(Buffer.concat(chunks)));
-    });
-    await once(this.#replayServer, 'listening');
+  prepareReplays(): Promise<void> {
+    return this.#replayServer.start();
   }
 
   /**
@@ -58,9 +50,11 @@ export class MockedCalls {
    * because they must wrap the test's current mocks, and because the test must find its own mocks in place afterwards.
    */
   watch(): () => void {
-    if (this.#watcherCount++ === 0) this.#removePatches = this.#patchClients();
+    this.#watcherCount++;
+    if (this.#watcherCount === 1) this.#removePatches = this.#patchClients();
     return () => {
-      if (--this.#watcherCount === 0) for (const removePatch of this.#removePatches) removePatch();
+      this.#watcherCount--;
+      if (this.#watcherCount === 0) for (const removePatch of this.#removePatches) removePatch();
     };
   }
 
@@ -69,15 +63,15 @@ export class MockedCalls {
     for (const module of [http, https])
       for (const name of ['request', 'get']) {
         const called = { isHttps: module === https, isGet: name === 'get' };
-        removePatches.push(
-          wrapMethod(module, name, (_, args, send) =>
-            this.#request(args, send as () => ClientRequest, called),
-          ),
+        const removePatch = wrapMethod(module, name, (_, args, send) =>
+          this.#request(args, send as () => ClientRequest, called),
         );
+        removePatches.push(removePatch);
       }
-    if (Reflect.getOwnPropertyDescriptor(tests.global, 'fetch')?.writable === true)
-      removePatches.push(wrapMethod(tests.global, 'fetch', (_, args, send) => this.#fetch(args, send)));
-    return removePatches;
+    // `tests.global` is the global object of the current test file, whose `fetch` may be missing or read-only.
+    if (Reflect.getOwnPropertyDescriptor(tests.global, 'fetch')?.writable !== true) return removePatches;
+    const removeFetchPatch = wrapMethod(tests.global, 'fetch', (_, args, send) => this.#fetch(args, send));
+    return [...removePatches, removeFetchPatch];
   }
 
   /**
@@ -85,8 +79,9 @@ export class MockedCalls {
    * responses for one target are used up in their order, but the last one stays for any further calls.
    */
   #takeRecordedCall(target: CallTarget): MockedCall | undefined {
-    const { copy, mockedCalls = [] } = requestContexts.getStore() ?? {};
-    if (copy === undefined || this.dialledAddresses.has(target.address)) return undefined;
+    const context = requestContexts.getStore();
+    if (context?.kind !== 'copy' || !this.#isMocked(target)) return undefined;
+    const { mockedCalls } = context;
     const matches = mockedCalls.filter(
       ({ address, route }) => address === target.address && route === target.route,
     );
@@ -103,39 +98,19 @@ export class MockedCalls {
     const mockedCalls = findOriginal()?.mockedCalls;
     if (mockedCalls === undefined) return send();
     const request = send();
-    this.#recordResponse(request, target, mockedCalls);
+    // `emit` is patched, because listeners for `response` and `data` would change how Node lets the response flow.
+    wrapMethod(request, 'emit', (_, [event, response], emit) => {
+      if (event === 'response' && this.#isMocked(target))
+        recordNodeResponse(response as IncomingMessage, target, mockedCalls);
+      return emit();
+    });
     return request;
   }
 
   #replayRequest(call: MockedCall, args: unknown[], { isHttps, isGet }: ClientFunction): ClientRequest {
-    const path = `/${++this.#replayCount}`;
-    this.#pendingReplays.set(path, call);
-    const socket = connectToPrivateServer(this.#replayServer as http.Server);
-    // The socket has no TLS, but some HTTPS clients write only after this event.
-    if (isHttps) socket.once('connect', () => socket.emit('secureConnect'));
     const onResponse = args.find((argument) => typeof argument === 'function') as (() => void) | undefined;
-    const request = unpatchedRequest({ method: 'POST', path, createConnection: () => socket }, onResponse);
+    const request = this.#replayServer.request(call, { isHttps, onResponse });
     return isGet ? request.end() : request;
-  }
-
-  /** Patches `emit`, because listeners for `response` and `data` would change how Node lets the response flow. */
-  #recordResponse(request: ClientRequest, target: CallTarget, mockedCalls: MockedCall[]): void {
-    wrapMethod(request, 'emit', (_, [event, argument], emit) => {
-      if (event !== 'response' || this.dialledAddresses.has(target.address)) return emit();
-      const response = argument as IncomingMessage;
-      const chunks: Buffer[] = [];
-      mockedCalls.push({
-        ...target,
-        status: response.statusCode ?? 200,
-        headers: { ...response.headers },
-        chunks,
-      });
-      wrapMethod(response, 'emit', (_response, [responseEvent, chunk], emitOnResponse) => {
-        if (responseEvent === 'data') chunks.push(Buffer.from(chunk as string));
-        return emitOnResponse();
-      });
-      return emit();
-    });
   }
 
   /** Stands in for `fetch`, whose first argument is a string, a URL or a `Request`. */
@@ -151,16 +126,40 @@ export class MockedCalls {
     // A test's mock of `fetch` may return anything, and need not return a promise.
     return Promise.resolve(send()).then((response) => {
       const isReadable = response instanceof Response && !response.bodyUsed;
-      if (!isReadable || this.dialledAddresses.has(target.address)) return response;
-      const head = { ...target, status: response.status, headers: Object.fromEntries(response.headers) };
-      const record = (bytes: ArrayBuffer): unknown =>
-        mockedCalls.push({ ...head, chunks: [Buffer.from(bytes)] });
-      // The application does not wait for this clone, whose body may never end.
-      const body = response.clone().arrayBuffer();
-      body.then(record, () => undefined);
+      if (isReadable && this.#isMocked(target)) recordFetchResponse(response, target, mockedCalls);
       return response;
     });
   }
+
+  /** For an original, ask only once the response has come, because a real call has connected by then. */
+  #isMocked({ address }: CallTarget): boolean {
+    return !this.#dialledAddresses.has(address);
+  }
+}
+
+/** Adds the response to `mockedCalls` at once, and its body as the application reads it. */
+function recordNodeResponse(response: IncomingMessage, target: CallTarget, mockedCalls: MockedCall[]): void {
+  const chunks: Buffer[] = [];
+  mockedCalls.push({
+    ...target,
+    status: response.statusCode ?? 200,
+    headers: { ...response.headers },
+    chunks,
+  });
+  wrapMethod(response, 'emit', (_, [event, chunk], emit) => {
+    if (event === 'data') chunks.push(Buffer.from(chunk as string));
+    return emit();
+  });
+}
+
+/** Adds the response to `mockedCalls` when its body has ended. That may never happen, so nothing waits for it. */
+function recordFetchResponse(response: Response, target: CallTarget, mockedCalls: MockedCall[]): void {
+  const head = { ...target, status: response.status, headers: Object.fromEntries(response.headers) };
+  const body = response.clone().arrayBuffer();
+  body.then(
+    (bytes) => mockedCalls.push({ ...head, chunks: [Buffer.from(bytes)] }),
+    () => undefined,
+  );
 }
 
 function toResponse({ status, headers, chunks }: MockedCall): Response {

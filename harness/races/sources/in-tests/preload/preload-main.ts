@@ -5,36 +5,35 @@
  *
  * The script installs hooks that do four things:
  * - They redirect connections to databases to the servers that splitbrain has started.
- * - They hold back each request that a test sends to the application, so that the harness can record it (servers.ts).
+ * - They hold back each request that a test sends to the application, so that the harness can record it (originals.ts).
  * - They report the end of each test, at which the harness races the test's requests (runners/).
  * - They send *copies* of those requests for the races (copies.ts), and keep them from the outside world (guard.ts).
  *
- * The order of the statements matters, because a later patch of a function wraps an earlier patch. Callbacks refer to
- * constants that are declared further down, which is safe because no callback runs before those constants exist.
+ * This file first creates the parts, and then installs their patches. The order of the patches matters, because a later
+ * patch of a function wraps an earlier patch.
  */
 import { connectToTracer } from '../../../../external/origins/client.ts';
 import { learnSourceMaps } from '../../../../external/origins/frames.ts';
-import { formatDestination, isAmong } from '../../../../project/destination.ts';
+import { type Destination, formatDestination, isAmong } from '../../../../project/destination.ts';
 import { findVariables } from '../../../../project/foreign.ts';
 import { redirectDatabases } from '../../../../project/redirect.ts';
-import {
-  type HarnessCalls,
-  type PreloadSettings,
-  type ProcessCalls,
-  type RemoteCaller,
-  addEvent,
-  openChannel,
-} from '../protocol.ts';
+import { type RemoteCaller, openChannel } from '../channel.ts';
+import type { HarnessCalls, PreloadSettings, ProcessCalls } from '../protocol.ts';
+import { addEvent } from '../shared-files.ts';
 import { watchBuiltRequests } from './built-requests.ts';
 import { Copies } from './copies.ts';
 import { FileWrites } from './file-writes.ts';
 import { installGuard } from './guard.ts';
 import { watchHapi } from './hapi.ts';
 import { watchHono } from './hono.ts';
+import { MockedCalls } from './mocked-calls.ts';
+import { NestedRequests } from './nested-requests.ts';
+import { Originals } from './originals.ts';
 import { connectUnpatched } from './private-network.ts';
 import { hookRunners } from './runners/hook.ts';
 import { Turns } from './runners/turns.ts';
 import { Servers } from './servers.ts';
+import { TestServers } from './test-servers.ts';
 
 /** ../command.ts defines this constant in front of the bundle. */
 declare const SETTINGS: PreloadSettings;
@@ -55,40 +54,31 @@ async function callHarness<Name extends keyof HarnessCalls>(
   await harness(name, ...args).catch(() => undefined);
 }
 
+/** The addresses to which this process has really connected, and not just to a mock. */
+const dialledAddresses = new Set<string>();
+const mockedCalls = new MockedCalls(dialledAddresses);
 const fileWrites = new FileWrites(SETTINGS.directory, (route, file) =>
   callHarness('noteFileWrite', route, file),
 );
-const copies = new Copies(fileWrites);
+const copies = new Copies(fileWrites, mockedCalls);
+/** Makes this process wait while another process of the tests uses the databases. */
 const turns = new Turns(SETTINGS.directory);
-
-const isOwnServer = installGuard(SETTINGS, (destination) => {
-  // Under an unknown test runner, a connection to one of splitbrain's services is the first sign of a test file.
-  if (isAmong(destination, SETTINGS.harnessPorts)) {
+const testServers = new TestServers(SETTINGS.directory);
+const nestedRequests = new NestedRequests();
+const originals = new Originals({
+  settings: SETTINGS,
+  copies,
+  mockedCalls,
+  nestedRequests,
+  announce(id, head) {
     const file = turns.takeTurnAsFile();
-    if (file !== undefined) patchRequestClass();
-  }
-  const address = formatDestination(destination);
-  const { dialledAddresses } = copies.mockedCalls;
-  if (!dialledAddresses.has(address)) addEvent(SETTINGS.directory, 'dials', destination.endpoint);
-  dialledAddresses.add(address);
+    return callHarness('announceRequest', id, head, file);
+  },
 });
-// This patch wraps the guard's patch of `connect`, so the guard sees only the redirected address.
-redirectDatabases(SETTINGS.routes, isOwnServer, (foreign) =>
-  addEvent(SETTINGS.directory, 'foreign', foreign),
-);
-
-const servers = new Servers(SETTINGS, copies, (id, head) =>
-  callHarness('announceRequest', id, head, turns.takeTurnAsFile()),
-);
-watchHono(servers, SETTINGS);
-watchHapi(servers);
-const patchRequestClass = watchBuiltRequests(servers, {
-  noteBuiltRequest: (request, atMs) => void callHarness('noteBuiltRequest', request, atMs),
-  noteFetch: (request) => void callHarness('noteFetch', request),
-});
+const servers = new Servers(SETTINGS.directory, originals, nestedRequests);
 
 const processCalls: ProcessCalls = {
-  serve: (id) => servers.serve(id),
+  serve: (id) => originals.serve(id),
   sendCopy: (id, route, replacement) => copies.send(id, route, replacement),
   beginRace() {
     // The tracer needs source maps for the lines of a finding, and the runner has compiled the application by now.
@@ -99,6 +89,40 @@ const processCalls: ProcessCalls = {
   findVariables,
 };
 
+function noteConnection(destination: Destination): void {
+  // Under an unknown test runner, a connection to one of splitbrain's services is the first sign of a test file.
+  if (isAmong(destination, SETTINGS.harnessPorts)) {
+    const file = turns.takeTurnAsFile();
+    if (file !== undefined) patchRequestClass();
+  }
+  // The harness takes any connection that is not reported here for that of a native driver (../foreign-watch.ts).
+  const address = formatDestination(destination);
+  if (!dialledAddresses.has(address)) addEvent(SETTINGS.directory, 'dials', destination.endpoint);
+  dialledAddresses.add(address);
+}
+
+/**
+ * Whether splitbrain or the tests have started the server, so that connections to it need no redirection. A closed
+ * server does not count: a script may have listened only to find a free port for a database's container.
+ */
+function isOwnServer(destination: Destination): boolean {
+  return isAmong(destination, SETTINGS.harnessPorts) || testServers.isListening(destination);
+}
+
+fileWrites.installPatches();
+testServers.announceOwnServers();
+installGuard(SETTINGS, testServers, noteConnection);
+// This patch wraps the guard's patch of `connect`, so the guard sees only the redirected address.
+redirectDatabases(SETTINGS.routes, isOwnServer, (foreign) =>
+  addEvent(SETTINGS.directory, 'foreign', foreign),
+);
+servers.installHooks();
+watchHono(originals, SETTINGS);
+watchHapi(servers);
+const patchRequestClass = watchBuiltRequests(originals, {
+  noteBuiltRequest: (request, atMs) => void callHarness('noteBuiltRequest', request, atMs),
+  noteFetch: (request) => void callHarness('noteFetch', request),
+});
 hookRunners(SETTINGS, turns, {
   enterFile(file) {
     patchRequestClass();

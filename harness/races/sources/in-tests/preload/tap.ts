@@ -1,38 +1,34 @@
 /**
- * Observes one request that a test sends to a `node:http` server, for servers.ts. A *tap* has two jobs:
+ * Observes one request that a test sends to the application, for servers.ts. A *tap* has two jobs:
  *
  * - It records the bodies of the request and of the response. It patches the streams' methods for that, because a
  *   `data` listener would make the request flow before the application reads it.
  * - It keeps the end of the response from the client until `release`. The harness can thus read what the request has
  *   changed in the databases, before the test goes on and changes more.
+ *
+ * The request either comes over a socket, or is *injected*: the method `inject` of Fastify or hapi makes up objects
+ * that imitate Node's request and response, and passes them to the application without any network.
  */
-import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
-import { brotliDecompressSync, unzipSync } from 'node:zlib';
-import { attempt } from '../../../../base/attempt.ts';
-import type { HttpResponse } from '../../../../cluster/access.ts';
 import { wrapMethod } from '../../../../base/wrap-method.ts';
 import { BodyCollector, isEventStream } from '../../record/exchange.ts';
+import { NOT_RESENDABLE, type ObservedExchange, decodeResponse } from './observed-exchange.ts';
 
 // Saved at load time, because the tests may fake their timers.
 const { setImmediate } = globalThis;
 
-/** What is known about a request once the application has responded. */
-export interface TappedExchange {
-  readonly requestBody: Buffer;
-  /** Absent if the request cannot be sent again: it was aborted, it streams, or its body is too large. */
-  readonly response?: HttpResponse | undefined;
-}
-
 export class Tap {
-  /** Resolves when the application has ended its response, or when that cannot be waited for. */
-  readonly exchange: Promise<TappedExchange>;
+  /** Resolves when the application ends its response. An aborted request or an event stream resolves it earlier. */
+  readonly exchange: Promise<ObservedExchange>;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
   readonly #requestBody = new BodyCollector();
   readonly #responseBody = new BodyCollector();
-  /** What `release` calls, in order: first the functions that remove the patches, and then the withheld calls. */
-  readonly #onRelease: (() => unknown)[] = [];
+  /** The functions that remove the patches of `#withholdCalls`. */
+  readonly #removePatches: (() => void)[] = [];
+  /** The calls that those patches have withheld, in their order. */
+  readonly #withheldCalls: (() => unknown)[] = [];
   #hasRequestEnded = false;
   #hasResponseEnded = false;
   #isReleased = false;
@@ -41,29 +37,34 @@ export class Tap {
   constructor(incoming: IncomingMessage, outgoing: ServerResponse) {
     this.#incoming = incoming;
     this.#outgoing = outgoing;
-    // Node's HTTP parser feeds the body into the stream with `push`, and ends it with `null`.
-    wrapMethod(incoming, 'push', (_, [chunk], push) => {
+    this.#watchRequest();
+    this.exchange = new Promise((resolve) => this.#watchResponse(resolve));
+  }
+
+  /** Lets the client have the response. If the application has not responded yet, nothing will be withheld. */
+  release(): void {
+    this.#isReleased = true;
+    for (const removePatch of this.#removePatches.splice(0)) removePatch();
+    for (const call of this.#withheldCalls.splice(0)) call();
+  }
+
+  /** Node's HTTP parser feeds the body into the stream with `push`, and ends it with `null`. */
+  #watchRequest(): void {
+    wrapMethod(this.#incoming, 'push', (_, [chunk], push) => {
       this.#requestBody.add(chunk);
       if (chunk === null) this.#hasRequestEnded = true;
       return push();
     });
-    this.exchange = new Promise((resolve) => this.#watchResponse(resolve));
   }
 
-  /** Lets the client have the response. */
-  release(): void {
-    this.#isReleased = true;
-    for (const action of this.#onRelease.splice(0)) action();
-  }
-
-  #watchResponse(resolve: (exchange: TappedExchange) => void): void {
+  #watchResponse(resolve: (exchange: ObservedExchange) => void): void {
     const outgoing = this.#outgoing;
     const giveUp = (): void => {
-      if (!this.#hasResponseEnded) resolve({ requestBody: Buffer.alloc(0) });
+      if (!this.#hasResponseEnded) resolve(NOT_RESENDABLE);
     };
     outgoing.once('close', giveUp);
     wrapMethod(outgoing, 'write', (_, [chunk], write) => {
-      // The `end` of a made-up response may call `write` itself, with a chunk that is recorded already.
+      // The `end` of an injected response may call `write` itself, with a chunk that is recorded already.
       if (!this.#hasResponseEnded) this.#responseBody.add(chunk);
       if (isEventStream(outgoing.getHeader('content-type'))) giveUp();
       return write();
@@ -72,17 +73,19 @@ export class Tap {
       if (this.#hasResponseEnded) return end();
       this.#hasResponseEnded = true;
       this.#responseBody.add(chunk);
-      this.#withholdResponse();
-      // A request that `inject` has made up produces its body only for a reader, and the application may not read it.
+      if (!this.#isReleased) this.#withholdResponse();
+      // An injected request produces its body only for a reader, and the application may not read it.
       if (!this.#hasRequestEnded) this.#incoming.resume();
+      // By the next turn of the event loop, `end` below has run, and the resumed request has pushed its body.
       setImmediate(() => resolve(this.#readExchange()));
       return end();
     });
   }
 
-  #readExchange(): TappedExchange {
+  #readExchange(): ObservedExchange {
     const requestBody = this.#requestBody.bytes;
     const { 'content-length': length, 'transfer-encoding': transferEncoding } = this.#incoming.headers;
+    // The application may respond before the request's stream has ended, although all of the body has arrived.
     const hasDeclaredLength = transferEncoding === undefined && requestBody.length === Number(length ?? 0);
     const isComplete = this.#hasRequestEnded || hasDeclaredLength;
     const canResend = isComplete && !this.#requestBody.isTooLarge;
@@ -93,27 +96,23 @@ export class Tap {
 
   /**
    * The application must see its response as sent, so `end` itself is not delayed. Instead, the writes of the socket
-   * below it wait. Without a socket of its own, as with `inject`, the events of the response wait.
+   * below it wait. An injected response has no socket, and an HTTP/2 response shares one, so their events wait.
    */
   #withholdResponse(): void {
-    if (this.#isReleased) return;
     const outgoing = this.#outgoing;
     const { socket } = outgoing;
-    const postpone = (_: object, _args: unknown[], proceed: () => unknown): void =>
-      void this.#onRelease.push(proceed);
-    if (socket instanceof Socket && outgoing.req.httpVersionMajor === 1)
-      this.#onRelease.push(wrapMethod(socket, '_write', postpone), wrapMethod(socket, '_writev', postpone));
-    else this.#onRelease.push(wrapMethod(outgoing, 'emit', postpone));
+    const hasOwnSocket = socket instanceof Socket && outgoing.req.httpVersionMajor === 1;
+    if (hasOwnSocket) this.#withholdCalls(socket, ['_write', '_writev']);
+    else this.#withholdCalls(outgoing, ['emit']);
   }
-}
 
-/** Returns the response with its body as text. A body that cannot be decompressed is taken as it is. */
-export function decodeResponse(status: number, headers: OutgoingHttpHeaders, body: Buffer): HttpResponse {
-  const encoding = headers['content-encoding'];
-  const decompress = encoding === 'br' ? brotliDecompressSync : unzipSync;
-  const decompressed = encoding === undefined ? undefined : attempt(() => decompress(body));
-  const textHeaders = Object.entries(headers).map(
-    ([name, value]) => [name, Array.isArray(value) ? value : String(value)] as const,
-  );
-  return { status, headers: Object.fromEntries(textHeaders), text: String(decompressed ?? body) };
+  /** Patches the methods, so that each call of them is put off until `release`. */
+  #withholdCalls(owner: object, methods: readonly string[]): void {
+    for (const method of methods) {
+      const removePatch = wrapMethod(owner, method, (_, _args, call) => {
+        this.#withheldCalls.push(call);
+      });
+      this.#removePatches.push(removePatch);
+    }
+  }
 }

@@ -5,7 +5,7 @@
  * Each hook reports the end of a test between the test's function and its `afterEach`, and waits there while the
  * harness races the test's requests. The test has made its assertions by then, but its application, its mocks and its
  * data are still there. The hooks also make the files run one at a time, because after a race the harness undoes the
- * database writes of every process (see turns.ts).
+ * database writes of every process (see turns.ts). A runner therefore waits for its *turn* before it runs tests.
  *
  * Jest and Vitest are extended through their documented settings. The other runners have none that fit, and are
  * patched.
@@ -20,7 +20,8 @@ import { patchMocha, prepareMocha } from './mocha.ts';
 import { hookMonorepo } from './monorepo.ts';
 import { patchNodeTest } from './node-test.ts';
 import { FACTORIES_SYMBOL_NAME, type Harness, shouldRunFile } from './runner.ts';
-import { type Turns, findMainScript } from './turns.ts';
+import { findMainScript } from './this-process.ts';
+import type { Turns } from './turns.ts';
 import { createVitestReporter, createVitestRunner, isSupportedVitest, prepareVitest } from './vitest.ts';
 
 /** AVA's command, such as `…/ava/entrypoints/cli.mjs` or `…/ava/cli.js`. It captures the directory of the package. */
@@ -39,25 +40,36 @@ export function hookRunners(
     return calls.enterFile(file);
   };
   const harness = { ...settings, ...calls, enterFile };
-  // The modules that jest.ts and vitest.ts generate call these functions by name.
+  publishFactories(harness);
+  // AVA's workers may be threads. All other patches concern processes.
+  patchAvaWorker(harness);
+  if (!isMainThread) return;
+  const mainScript = findMainScript();
+  patchAnyProcess(harness, mainScript);
+  // A process that a runner has started shares that runner's turn, and its command line must stay as it is.
+  if (!turns.isChildOfRunner) prepareOutermostRunner(harness, turns, mainScript);
+}
+
+/** The modules that jest.ts and vitest.ts generate call these functions by name. */
+function publishFactories(harness: Harness): void {
   Reflect.set(process, Symbol.for(FACTORIES_SYMBOL_NAME), {
     jest: createJestRunner.bind(undefined, harness),
     vitestReporter: createVitestReporter.bind(undefined, harness),
     vitestRunner: createVitestRunner.bind(undefined, harness),
   });
-  // AVA's workers may be threads. All other patches concern processes.
-  patchAvaWorker(harness);
-  if (!isMainThread) return;
+}
 
-  const mainScript = findMainScript();
+/** These patches take effect only if the process turns out to use their tool. */
+function patchAnyProcess(harness: Harness, mainScript: string): void {
   patchMocha(harness);
   patchLab(harness);
-  hookMonorepo(settings.directory, mainScript);
+  hookMonorepo(harness.directory, mainScript);
   // This patch slows down every promise until it has seen a test, so programs such as npm and other runners are spared.
   if (!mainScript.includes('/node_modules/')) patchNodeTest(harness, mainScript);
-  // A process that a runner has started shares that runner's turn, and its command line must stay as it is.
-  if (turns.isChildOfRunner) return;
+}
 
+/** If this process is a runner, this makes it run its files one at a time, and wait for its turn. */
+function prepareOutermostRunner(harness: Harness, turns: Turns, mainScript: string): void {
   patchJestConfig(harness, () => turns.takeTurnAsRunner());
   // `node --test` starts one process for each test file, and sets this variable for it.
   if ('NODE_TEST_CONTEXT' in process.env) {

@@ -64,10 +64,8 @@ const SERIAL_CONFIG = { maxWorkers: 1, maxConcurrency: 1, forceExit: true, watch
 export function patchJestConfig(harness: Harness, takeTurn: () => void): void {
   function adjustConfigs(original: JestConfigs): JestConfigs {
     takeTurn();
-    // The path is part of the keys in Jest's cache, so all runs use one path, which the rename replaces atomically.
-    const testRunner = join(dirname(harness.directory), 'jest-runner.cjs');
-    const source = `module.exports = ${FACTORIES_EXPRESSION}.jest();`;
-    renameSync(writeModule(harness, 'jest.cjs', source), testRunner);
+    const testRunner = writeRunnerModule(harness);
+    // A project with another runner, such as jest-jasmine2, gets no hook.
     const configs = original.configs.map((config) =>
       config.testRunner.includes('jest-circus')
         ? { ...config, testRunner, circus: config.testRunner }
@@ -82,6 +80,18 @@ export function patchJestConfig(harness: Harness, takeTurn: () => void): void {
       return configs instanceof Promise ? configs.then(adjustConfigs) : configs;
     }),
   );
+}
+
+/**
+ * Writes the `testRunner` module, and returns its path. That path is part of the keys in Jest's cache, so it lies
+ * outside this run's directory, and is the same in all runs. Another run may be reading the file, so it is replaced
+ * atomically, by a rename.
+ */
+function writeRunnerModule(harness: Harness): string {
+  const sharedPath = join(dirname(harness.directory), 'jest-runner.cjs');
+  const ownPath = writeModule(harness, 'jest.cjs', `module.exports = ${FACTORIES_EXPRESSION}.jest();`);
+  renameSync(ownPath, sharedPath);
+  return sharedPath;
 }
 
 /** Returns the wrapper around jest-circus, which the generated `testRunner` module exports. */

@@ -8,7 +8,7 @@
  */
 import { createRequire } from 'node:module';
 import { MONOREPO_VARIABLES } from '../../monorepo.ts';
-import { addEvent } from '../../protocol.ts';
+import { addEvent } from '../../shared-files.ts';
 import { FIRST_ARGUMENT_INDEX, replaceOptions } from './options.ts';
 
 /** Such as `…/npm-cli.js`, `…/pnpm.cjs` or `…/yarn-4.5.0.cjs`. */

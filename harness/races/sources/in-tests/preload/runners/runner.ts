@@ -23,7 +23,7 @@ export const shouldRunFile = ({ files }: Harness, file: string): boolean =>
 
 /** Recording makes tests slower, so their timeouts are raised. A timeout of 0 stays, because it means no limit. */
 export function raiseTimeout({ timeoutMsMin }: Harness, timeoutMs: number): number {
-  return timeoutMs && Math.max(timeoutMs, timeoutMsMin);
+  return timeoutMs ? Math.max(timeoutMs, timeoutMsMin) : timeoutMs;
 }
 
 /** Writes a module into the harness's temporary directory, under a name unique to this process. Returns its path. */

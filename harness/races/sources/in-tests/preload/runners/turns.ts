@@ -2,22 +2,21 @@
  * Makes the processes of the user's test command take *turns*, so that only one of them uses the databases at a time.
  * After a race, the harness undoes all database writes, and it would also undo those of a test in another process.
  *
- * There are two queues, each a list of events in the directory that all processes share (../../protocol.ts):
+ * There are two queues, each a list of events in the directory that all processes share (../../shared-files.ts):
  * - A *known runner*, for which hook.ts has a hook, takes the turn for itself and for its children until it exits.
  * - Under an unknown runner, each process or thread counts as one test file. It queues when it first connects to a
- *   database or serves a request.
+ *   database or serves a request, and has the turn until it exits or has been idle for a while.
  *
  * Waiting blocks the whole thread, so that none of its timers or callbacks can run beside another process's race.
  */
 import fs from 'node:fs';
-import { basename, join } from 'node:path';
-import { isMainThread } from 'node:worker_threads';
+import { join } from 'node:path';
 import { attempt } from '../../../../../base/attempt.ts';
-import { addEvent, isRacing, listEvents } from '../../protocol.ts';
-import { FIRST_ARGUMENT_INDEX } from './options.ts';
+import { addEvent, isRacing, listEvents } from '../../shared-files.ts';
+import { findProcessOrThreadId, findVitestFile, guessTestFile } from './this-process.ts';
 
 // Saved at load time, because the tests may mock these later.
-const { readlinkSync, realpathSync, statSync, writeFileSync } = fs;
+const { statSync, writeFileSync } = fs;
 const { now } = Date;
 const kill = process.kill.bind(process);
 
@@ -29,8 +28,6 @@ const ANCESTORS_VARIABLE = 'SPLITBRAIN_ANCESTORS';
 const POLL_MS = 20;
 /** A test file that is idle for longer loses its turn, because it may be a server that waits for the next process. */
 const IDLE_MS_MAX = 10_000;
-/** Such as `a.js`, `a.mts` or `a.tsx`. */
-const SCRIPT_EXTENSION = /\.[cm]?[jt]sx?$/;
 
 /** The signal 0 only checks whether the process exists. */
 const isAlive = (id: number): boolean => attempt(() => kill(id, 0)) === true;
@@ -39,32 +36,6 @@ const isAlive = (id: number): boolean => attempt(() => kill(id, 0)) === true;
 function blockUntilNextPoll(): void {
   const cell = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   Atomics.wait(cell, 0, 0, POLL_MS);
-}
-
-/** Returns the real path of the script that this process runs, or an empty string if it has none. */
-export const findMainScript = (): string => attempt(() => realpathSync(process.argv[1])) ?? '';
-
-/** On Linux, a thread has its own id, which `kill` accepts. Elsewhere, a thread counts as its process. */
-function findProcessOrThreadId(): number {
-  if (isMainThread) return process.pid;
-  const threadDirectory = attempt(() => readlinkSync('/proc/thread-self'));
-  return threadDirectory === undefined ? process.pid : Number(basename(threadDirectory));
-}
-
-/** One worker of a Vitest without a hook may run several files. Vitest keeps the current one in a private global. */
-function findVitestFile(): string | undefined {
-  return (Object(Reflect.get(globalThis, '__vitest_worker__')) as { filepath?: string }).filepath;
-}
-
-/**
- * Guesses this process's test file: its main script, or if that belongs to a package, the last script among its
- * arguments. A counter would not do as a name, because parallel processes start in another order in each run.
- */
-function guessTestFile(): string {
-  const mainScript = findMainScript();
-  if (!mainScript.includes('/node_modules/')) return mainScript;
-  const script = process.argv.slice(FIRST_ARGUMENT_INDEX).findLast((word) => SCRIPT_EXTENSION.test(word));
-  return attempt(() => realpathSync(script ?? mainScript)) ?? mainScript;
 }
 
 export class Turns {
@@ -78,7 +49,11 @@ export class Turns {
   /** The name under which this process counts as a test file. Undefined until it has waited for its turn as one. */
   #fileName: string | undefined;
 
-  /** @param directory the directory that all processes of the tests share */
+  /**
+   * Create one instance when the process starts. It adds this process to the ancestors that its children will see.
+   *
+   * @param directory the directory that all processes of the tests share
+   */
   constructor(directory: string) {
     this.#directory = directory;
     process.env[ANCESTORS_VARIABLE] = [...this.#ancestorIds, this.#id].join(' ');
@@ -101,7 +76,8 @@ export class Turns {
    */
   takeTurnAsFile(): string | undefined {
     if (this.#belongsToRunner) return undefined;
-    if (listEvents(this.#directory, 'runner').some(isAlive)) return undefined;
+    const isRunnerAtWork = listEvents(this.#directory, 'runner').some(isAlive);
+    if (isRunnerAtWork) return undefined;
     this.#markActive();
     this.#fileName ??= this.#queueAsFile();
     return findVitestFile() ?? this.#fileName;
@@ -137,7 +113,7 @@ export class Turns {
     }
   }
 
-  /** Other processes read the time of modification of this file. */
+  /** Touches this process's activity file, whose time of modification tells the others that it is not idle. */
   #markActive(): void {
     writeFileSync(this.#toActivityPath(this.#id), '.');
   }

@@ -1,0 +1,48 @@
+/**
+ * Recognises *nested* requests, for servers.ts. The application sends such a request to itself, or to a stub in the
+ * same process, while it serves a test's request (the *original*). The harness lets only one request through at a time.
+ * So a nested request must not be held back like a test's: it would wait for the original, which waits for it.
+ *
+ * A request loses its sender's asynchronous context on the way through a socket. So it is noted as it leaves, and is
+ * recognised by its method and URL when it arrives.
+ */
+import { channel } from 'node:diagnostics_channel';
+import type { RequestLine } from '../protocol.ts';
+import { findOriginal } from './context.ts';
+
+/**
+ * `http.request` and `fetch` publish each outgoing request here. Node drops a diagnostics channel, with its
+ * subscribers, unless a variable refers to it.
+ */
+const CLIENT_CHANNELS = [channel('http.client.request.start'), channel('undici:request:create')];
+
+const toKey = (method: string | undefined, url: string | undefined): string => `${method} ${url}`;
+
+export class NestedRequests {
+  /** The requests that the latest original has sent, and that have not arrived yet, by `toKey`. */
+  readonly #expected = new Set<string>();
+
+  /** Calls `noteSent` for each request of Node's HTTP clients. Call it once. */
+  watchClients(): void {
+    for (const clientChannel of CLIENT_CHANNELS)
+      clientChannel.subscribe((message) => {
+        const { method, path } = (message as { request: RequestLine }).request;
+        this.noteSent(method, path);
+      });
+  }
+
+  /** Call it in the context of the code that sends a request. It does nothing unless that code serves an original. */
+  noteSent(method: string | undefined, url: string | undefined): void {
+    if (findOriginal() !== undefined) this.#expected.add(toKey(method, url));
+  }
+
+  /** Returns whether a request that has just arrived is nested. If so, it is not expected a second time. */
+  takeArrival(method: string, url: string): boolean {
+    return this.#expected.delete(toKey(method, url));
+  }
+
+  /** Call it when the next original begins. What the previous original has sent to other hosts never arrives here. */
+  clear(): void {
+    this.#expected.clear();
+  }
+}

@@ -1,0 +1,38 @@
+/**
+ * Adds notes to the report of a search inside the user's tests (search.ts), about routes for which a pass means less
+ * than the user may think. A note does not change the verdict. The *tally* collects the search's results and notes.
+ */
+import { listFew } from '../../../base/words.ts';
+import type { Tally } from '../../search/tally.ts';
+import type { RecordedRequest } from '../record/requests.ts';
+
+/** Finds the routes that look as if they write, but that had nothing to race, as when tests only get them refused. */
+export class RoutesWithoutWrites {
+  /** For each route that may write: whether any of its requests has succeeded and changed data. */
+  readonly #hasWrittenByRoute = new Map<string, boolean>();
+
+  add({ name, mayWrite, hasWritten }: RecordedRequest): void {
+    const hasWrittenBefore = this.#hasWrittenByRoute.get(name) ?? false;
+    if (mayWrite) this.#hasWrittenByRoute.set(name, hasWrittenBefore || hasWritten);
+  }
+
+  addNoteTo(tally: Tally): void {
+    // A refused request may still have been raced, as the partner of a request that writes.
+    const racedRoutes = new Set(tally.plannedRequests.flat());
+    const routes = [...this.#hasWrittenByRoute]
+      .filter(([name, hasWritten]) => !hasWritten && !racedRoutes.has(name))
+      .map(([name]) => name);
+    if (routes.length > 0)
+      tally.note(`Not raced, because no test made them succeed and change data: ${routes.join(', ')}.`);
+  }
+}
+
+/** Notes the routes that were raced against themselves, but where a lock always made one request wait for the other. */
+export function noteCopiesQueuedOnLocks(tally: Tally): void {
+  const queuedPairs = tally
+    .toReport()
+    .pairs.filter(({ isQueued, requests: [first, second] }) => isQueued === true && first === second);
+  if (queuedPairs.length === 0) return;
+  const names = listFew(queuedPairs.map(({ requests }) => requests[0]));
+  tally.note(`Equal copies only queued on a lock, so a race would need different requests: ${names}.`);
+}

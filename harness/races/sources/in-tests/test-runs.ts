@@ -1,0 +1,96 @@
+/**
+ * Starts the runs of the user's tests for search.ts, and keeps what those runs share. Each run (run.ts) gets its own
+ * log file, and each run but the first gets fresh databases.
+ *
+ * A run ends early at a *leak*: a request that was sent again for a race has left a transaction open, and so has taken
+ * a connection from the application's pool for good. This class then repeats the run. The search leaves out a route
+ * that has leaked, so the new run gets further.
+ */
+import { join } from 'node:path';
+import { fromHere } from '../../../base/shell.ts';
+import type { AppSession } from '../../execution/app-session.ts';
+import type { SearchContext } from '../../search/context.ts';
+import type { PairCoverage } from '../record/coverage.ts';
+import type { Sample } from './derived/sample.ts';
+import type { RunPlan } from './run-plan.ts';
+import { type RunOptions, type RunResult, TestRun } from './run.ts';
+
+interface TestRunsOptions extends Pick<RunOptions, 'command' | 'onRequest' | 'onFileWrite'> {
+  readonly coverage: PairCoverage;
+  /** Called before each run. */
+  readonly onStart: () => void;
+}
+
+export class TestRuns {
+  readonly #search: SearchContext;
+  readonly #options: TestRunsOptions;
+  /** `RunOptions` explains this set and the map below. */
+  readonly #pauses = new Set<string>();
+  readonly #titlesBySegmentEnd = new Map<string, string>();
+  #count = 0;
+
+  constructor(search: SearchContext, options: TestRunsOptions) {
+    this.#search = search;
+    this.#options = options;
+  }
+
+  /** How many runs have begun. */
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Makes all later runs race the segments with these `Segment.end`s at their last request, before their test ends. */
+  addPauses(segmentEnds: Iterable<string>): void {
+    for (const end of segmentEnds) this.#pauses.add(end);
+  }
+
+  /**
+   * Runs the tests, and runs them again whenever a new leak has cut the run short. Returns the last run's result.
+   *
+   * @param announcement the line that tells the user why the tests run
+   * @param firstSession the databases that the search has started with. Only its first run passes them.
+   */
+  async run(announcement: string, plan: RunPlan, firstSession?: AppSession): Promise<RunResult> {
+    const { findings } = this.#search;
+    // A new leak adds a leaking route, or a finding if this run confirms it. Requiring that keeps the reruns finite.
+    const countDiscoveries = (): number => findings.leakingRoutes.size + findings.confirmed.length;
+    const discoveriesBefore = countDiscoveries();
+    const result = await this.#runOnce(announcement, plan, firstSession);
+    const hasNewLeak = result.hasLeaked && countDiscoveries() > discoveriesBefore;
+    if (!hasNewLeak || plan.isDone?.() === true) return result;
+    return this.run('running the tests again, because a request has left a transaction open', plan);
+  }
+
+  #runOnce(announcement: string, plan: RunPlan, firstSession: AppSession | undefined): Promise<RunResult> {
+    const search = this.#search;
+    const { directory, withFreshCluster, say } = search.options;
+    const { command, coverage, onFileWrite, onStart } = this.#options;
+    this.#count++;
+    const logName = this.#count === 1 ? 'tests.log' : `tests-${this.#count}.log`;
+    const outputFile = fromHere(join(directory, logName));
+    search.firstTestRun ??= { requests: 0, outputFile };
+    say(firstSession === undefined ? announcement : `${announcement}; their output goes to ${outputFile}`);
+    const options: RunOptions = {
+      ...plan,
+      search,
+      command,
+      outputFile,
+      pauses: this.#pauses,
+      titlesBySegmentEnd: this.#titlesBySegmentEnd,
+      coverage: plan.isRevisit ? undefined : coverage,
+      onRequest: (sample) => this.#noteRequest(sample),
+      onFileWrite,
+    };
+    onStart();
+    const runIn = (session: AppSession): Promise<RunResult> => new TestRun(session, options).run();
+    if (firstSession !== undefined) return runIn(firstSession);
+    return withFreshCluster((cluster) => search.withSession(cluster, runIn));
+  }
+
+  /** If the search is interrupted or runs out of time, its report says how many requests the first run has sent. */
+  #noteRequest(sample: Sample): void {
+    const { firstTestRun } = this.#search;
+    if (this.#count === 1 && firstTestRun !== undefined) firstTestRun.requests++;
+    this.#options.onRequest(sample);
+  }
+}
