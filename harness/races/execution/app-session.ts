@@ -10,30 +10,32 @@
  * A *job* is work that a worker or a timer does for a request. The `profile` holds what is known about such work.
  */
 import assert from 'node:assert/strict';
-import { HarnessError, UsageError } from '../../base/errors.ts';
-import { describeThrown } from '../../base/mistake.ts';
+import { HarnessError } from '../../base/errors.ts';
 import { settleAll } from '../../base/settle.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
-import type { Change } from '../../databases/change.ts';
 import { ChangeLog } from '../../external/change-log.ts';
 import type { DataInvariant } from '../../external/invariants/invariant.ts';
-import { type ObservedTrial, type Violation, isOk } from '../observation/observation.ts';
+import type { ObservedTrial, Violation } from '../observation/observation.ts';
+import type { ClassifiedStatement, ObservedStatement } from '../observation/statement.ts';
 import type { StartingState } from '../planning/starting-state.ts';
-import { type AppProfile, LATE_WORK_WAIT_MS } from '../profile/profile.ts';
-import { Background, TIMESTAMP_GAP_MS } from './background.ts';
+import { lengthenLags } from '../profile/lags.ts';
+import type { AppProfile } from '../profile/profile.ts';
+import { Background } from './background.ts';
+import { Classifier } from './classifier.ts';
 import { Invariants } from './invariants.ts';
-import type { WatchOptions } from './job-watch.ts';
 import { LeakWatch } from './leak-watch.ts';
-import type { UnfinishedJob } from './redelivery.ts';
-import { type Redirect, type Response, type Success, checkRedirect } from './response.ts';
+import { mayBeRedelivered } from './redelivery.ts';
+import { type Redirect, type Success, checkRedirect } from './response.ts';
 import type { RunningApp } from './running-app.ts';
 import { Traffic } from './traffic.ts';
-import { type TrialPlan, type TrialRecord, TrialRunner } from './trial-runner.ts';
+import { hasInstanceExited, inspectSingleRequest } from './trial-checks.ts';
+import type { TrialPlan, TrialRecord } from './trial-plan.ts';
+import { TrialRunner } from './trial-runner.ts';
+import { type Baseline, findNewViolations } from './violations.ts';
+import { createWatchOptions } from './watch-options.ts';
 
-/** The sockets of a process close a moment before its exit is noticed. This is how long a trial waits for that. */
-const EXIT_NOTICE_MS = 100;
 /** How often a trial is run before its background work counts as never ending. Each try waits longer for that work. */
 const LATE_WORK_TRIES_MAX = 3;
 /** After a longer pause since the last undo, the undo is repeated, because it restores expired Redis keys. */
@@ -84,13 +86,11 @@ export interface Trial extends ObservedTrial, Omit<TrialRecord, 'responses'> {
   readonly source: StartingState['source'];
 }
 
-interface EnteredState {
+interface EnteredState extends Baseline {
   readonly state: StartingState;
-  /** The operations that have built the state. Invariants get them together with those of a trial. */
-  readonly successes: readonly Success[];
-  /** The invariants that are violated before any trial. No trial is blamed for them. */
-  readonly violations: Violation[];
 }
+
+type SendRequests = () => Promise<TrialRecord>;
 
 export class AppSession implements RunningApp {
   readonly cluster: Cluster;
@@ -118,6 +118,7 @@ export class AppSession implements RunningApp {
     const { system } = cluster;
     assert(system?.application !== undefined, 'the cluster is that of an application');
     const databases = system.databases?.() ?? [];
+    // `bytes` is the protocol of a service whose statements the proxy cannot read.
     const protocolNames = system.application.services.map(
       (service) => databases.find(({ address }) => address === cluster.endpoint(service))?.wire ?? 'bytes',
     );
@@ -129,7 +130,7 @@ export class AppSession implements RunningApp {
     this.signal = options.signal;
     this.timeoutMs = options.timeoutMs;
     this.isInTests = options.isInTests;
-    this.traffic = new Traffic(system.application, protocolNames, log, this.profile);
+    this.traffic = new Traffic(system.application, protocolNames, new Classifier(log, this.profile));
     this.leakWatch = new LeakWatch(this.traffic, system.tracer, this.isInTests);
     this.background = new Background(this, openedMs, options.showProgress);
     this.#checkTime = options.checkTime;
@@ -138,6 +139,7 @@ export class AppSession implements RunningApp {
 
   /** Begins to trace the application's statements, and to log the changes to its data. */
   static async open(cluster: Cluster, options: SessionOptions): Promise<AppSession> {
+    // The first call of `steer` makes the proxies trace the statements.
     await cluster.system?.application?.steer();
     const openedMs = performance.now();
     const log = await ChangeLog.open(cluster.system?.databases?.() ?? [], {
@@ -177,7 +179,7 @@ export class AppSession implements RunningApp {
 
   /** Restores the data of the current starting state. */
   async undo(): Promise<void> {
-    await this.log.undo(this.#state.start);
+    await this.log.undo(this.#current.state.start);
     this.#lastUndoMs = performance.now();
   }
 
@@ -215,18 +217,14 @@ export class AppSession implements RunningApp {
    * incomplete, so the trial is repeated with a longer wait. Throws LeakedTransaction or FailedRestart.
    */
   async run(requests: readonly string[], plan: TrialPlan, precautions: Precautions = {}): Promise<Trial> {
-    const { profile, traffic } = this;
+    const { profile } = this;
     for (let tries = 1; ; tries++) {
+      await this.#prepareTrial(requests, precautions);
       const trial = await this.#runOnce(requests, plan, precautions);
       if (trial.leaks?.length) throw new LeakedTransaction({ schedule: plan, precautions, trial });
       if (plan.breakpoint === undefined) profile.learnSerialRun(trial);
-      await traffic.refresh();
-      // A job queue's cleanup of its internal data does not count, because that data is not compared.
-      const hasLateWork = traffic.statements.some(
-        (late) => late.role !== 'work' || !profile.queues.owns(late),
-      );
-      if (!hasLateWork) return trial;
-      profile.lengthenLags(requests);
+      if (!(await this.#hasLateWork())) return trial;
+      lengthenLags(requests, profile.data);
       await this.background.settle(profile.findLagMs(requests));
       await this.undo();
       if (tries === LATE_WORK_TRIES_MAX) return { ...trial, isSettled: false };
@@ -240,44 +238,46 @@ export class AppSession implements RunningApp {
     if (failure !== undefined) throw new FailedRestart(failure);
   }
 
-  async #runOnce(requests: readonly string[], plan: TrialPlan, precautions: Precautions): Promise<Trial> {
-    const { data } = this.profile;
-    const { start, source } = this.#state;
+  /** Throws if the search's time is up. Otherwise, makes sure that the instances and the data are ready. */
+  async #prepareTrial(requests: readonly string[], { restarts }: Precautions): Promise<void> {
     this.#checkTime();
-    if (precautions.restarts || requests.some((name) => data.needsRestart.has(name))) await this.restart();
+    if (restarts || requests.some((name) => this.profile.data.needsRestart.has(name))) await this.restart();
     if (performance.now() - this.#lastUndoMs > UNDO_AGE_MAX_MS) await this.undo();
     this.#isFreshlyRestarted = false;
+  }
 
-    const requestFunctions = requests.map((name) => this.#state.requests[name]);
-    const watchOptions = this.#createWatchOptions(requests, plan, precautions);
-    const sendRequests = (): Promise<TrialRecord> =>
-      new TrialRunner(this, plan, requestFunctions, watchOptions).run();
+  /** Sends the requests, reads what they have changed, and restores the starting state. */
+  async #runOnce(requests: readonly string[], plan: TrialPlan, precautions: Precautions): Promise<Trial> {
+    const { profile } = this;
+    const { start, source } = this.#current.state;
+    const sendRequests = this.#createSender(requests, plan, precautions);
     await this.log.skipIds(plan.skips ?? []);
     const begunMs = Date.now();
-    const { responses, ...record } = await sendRequests();
+    const record = await sendRequests();
     const endedMs = Date.now();
-    if (requests.length === 1) this.#inspectSingleRequest(requests[0], plan, responses[0], record);
+    const { responses, ...recordWithoutResponses } = record;
+    if (requests.length === 1) inspectSingleRequest(requests[0], plan, record, profile);
 
-    const hasExited = await this.#hasInstanceExited(plan, responses);
+    const hasExited = await hasInstanceExited(this, plan, responses);
     const changes = await this.log.read(start);
     const ids = this.log.listIds(start);
-    const awaitsRedelivery = this.#mayBeRedelivered(record.unfinishedJob, plan, changes, endedMs);
-    const violations = await this.#findViolations(plan, responses, awaitsRedelivery);
+    const awaitsRedelivery =
+      record.unfinishedJob !== undefined &&
+      mayBeRedelivered(record.unfinishedJob, { fault: plan.fault, changes, endedMs }, profile);
+    const violations = await findNewViolations(this.#invariants, this.#current, {
+      plan,
+      responses,
+      awaitsRedelivery,
+    });
 
-    // A request that is still working would disturb the next trial, and its locks would block the undo.
-    const mayStillWork = record.isStuck || record.hasTimedOut;
-    const needsRestart = mayStillWork || hasExited || record.hasLostWorker;
-    const repeatTrial = needsRestart ? undefined : (): Promise<TrialRecord> => this.undo().then(sendRequests);
-    const leaks = await this.leakWatch.findLeaks({ ...record, responses }, repeatTrial);
-    if (leaks.length > 0) this.hasLeakedInTests = this.isInTests;
-    await (needsRestart || leaks.length > 0 ? this.restart() : this.undo());
+    const leaks = await this.#findLeaksAndRestore(record, { hasExited, sendRequests });
     return {
-      ...record,
+      ...recordWithoutResponses,
       leaks,
       requests,
       source,
       outcomes: responses.map((response, index) =>
-        checkRedirect(response, data.redirects.get(requests[index])),
+        checkRedirect(response, profile.data.redirects.get(requests[index])),
       ),
       results: responses.map(({ result = '' }) => result),
       redirects: responses.map(({ redirect }) => redirect),
@@ -291,91 +291,43 @@ export class AppSession implements RunningApp {
     };
   }
 
-  #createWatchOptions(
-    requests: readonly string[],
-    { fault, breakpoint }: TrialPlan,
-    { isPatient = false, isCareful = false }: Precautions,
-  ): WatchOptions {
-    const { profile } = this;
-    // A worker's polls show when its jobs are over. For the work of a timer, only a long silence shows that.
-    const hasTimerJob = (name: string): boolean =>
-      profile.data.lagsMs.has(name) && !profile.jobs.hasWorker(name);
-    const mayWorkAfterSilence = fault === 'kill' || requests.some(hasTimerJob);
-    const needsLongSilence = isPatient || (isCareful && mayWorkAfterSilence);
-    return {
-      requests,
-      isPatient,
-      isCareful,
-      quietMs: needsLongSilence ? LATE_WORK_WAIT_MS : 0,
-      lagMs: profile.findLagMs(requests),
-      isDisturbed: breakpoint !== undefined,
-    };
+  /** Returns a function that sends the trial's requests. The search for leaked transactions may call it again. */
+  #createSender(requests: readonly string[], plan: TrialPlan, precautions: Precautions): SendRequests {
+    const { isPatient: awaitsUnknownJobs = false, isCareful: awaitsSlowJobs = false } = precautions;
+    const functions = requests.map((name) => this.#current.state.requests[name]);
+    const options = createWatchOptions(requests, plan, { awaitsUnknownJobs, awaitsSlowJobs }, this.profile);
+    return () => new TrialRunner(this, plan, functions, options).run();
   }
 
   /**
-   * Checks two things that are certain only if a request has run by itself: whether the target's function for the
-   * request has a bug, and whether the request went to another instance than it was given.
+   * Returns the first statement of each transaction that the trial has leaked. Afterwards, the data is in the starting
+   * state again, and damaged instances have been restarted.
    */
-  #inspectSingleRequest(
-    name: string,
-    plan: TrialPlan,
-    { bug }: Response,
-    { sent, instances }: Omit<TrialRecord, 'responses'>,
-  ): void {
-    if (bug !== undefined && plan.breakpoint === undefined)
-      throw new UsageError(`the request "${name}": ${describeThrown(bug)}`);
-    const senders = sent.filter(({ isJob }) => !isJob).map(({ from }) => from);
-    if (senders.length > 0 && !senders.includes(instances[0])) this.profile.data.ignoresInstance = true;
+  async #findLeaksAndRestore(
+    record: TrialRecord,
+    { hasExited, sendRequests }: { hasExited: boolean; sendRequests: SendRequests },
+  ): Promise<ObservedStatement[]> {
+    // A request that is still working would disturb the next trial, and its locks would block the undo.
+    const mayStillWork = record.isStuck || record.hasTimedOut;
+    const isDamaged = mayStillWork || hasExited || record.hasLostWorker;
+    const repeatTrial: SendRequests = () => this.undo().then(sendRequests);
+    const leaks = await this.leakWatch.findLeaks(record, isDamaged ? undefined : repeatTrial);
+    if (leaks.length > 0) this.hasLeakedInTests = this.isInTests;
+    await (isDamaged || leaks.length > 0 ? this.restart() : this.undo());
+    return leaks;
   }
 
-  /** Looks for an exit only if there is a reason to suspect one: a missing response, or a fault. */
-  async #hasInstanceExited({ fault }: TrialPlan, responses: readonly Response[]): Promise<boolean> {
-    const lacksResponse = responses.some(({ isLost }) => isLost);
-    if (!lacksResponse && fault === undefined) return false;
-    const isAnyDown = async (): Promise<boolean> => (await this.listDown()).length > 0;
-    return this.traffic.until(isAnyDown, lacksResponse ? EXIT_NOTICE_MS : 0);
+  /** Whether statements have come since the end of the last trial. */
+  async #hasLateWork(): Promise<boolean> {
+    await this.traffic.refresh();
+    // A job queue's cleanup of its internal data does not count, because that data is not compared.
+    const isQueueCleanup = (statement: ClassifiedStatement): boolean =>
+      statement.role === 'work' && this.profile.queues.owns(statement);
+    return !this.traffic.statements.every(isQueueCleanup);
   }
 
-  /** Whether a job that the trial has left unfinished may still be delivered again, after the trial has ended. */
-  #mayBeRedelivered(
-    job: UnfinishedJob | undefined,
-    { fault }: TrialPlan,
-    changes: readonly Change[],
-    trialEndedMs: number,
-  ): boolean {
-    if (job === undefined) return false;
-    if (job.isSwept) return true;
-    // A job that has reported its failure is retried only if it has a time that still lies ahead. After a kill, the
-    // statements of the restarting worker look like such a report, so there any time counts.
-    const hasReportedFailure = job.state === 'failed' && fault !== 'kill';
-    return this.profile.queues.hasDeadline(changes, hasReportedFailure ? trialEndedMs - TIMESTAMP_GAP_MS : 0);
-  }
-
-  /** Returns the invariants that hold in the starting state, but not after the trial. */
-  async #findViolations(
-    { fault, serialRuns = [] }: TrialPlan,
-    responses: readonly Response[],
-    awaitsRedelivery: boolean,
-  ): Promise<Violation[]> {
-    const { successes = [], violations: violationsAtStart = [] } = this.#entered ?? {};
-    const check = (runs: readonly Pick<Response, 'successes'>[]): Promise<Violation[]> =>
-      this.#invariants.check([...successes, ...runs.flatMap((run) => run.successes)], {
-        isFinal: !awaitsRedelivery,
-      });
-    const isAmong = (violations: readonly Violation[], { invariant }: Violation): boolean =>
-      violations.some((violation) => violation.invariant === invariant);
-    const violations = (await check(responses)).filter((violation) => !isAmong(violationsAtStart, violation));
-
-    // After a lost reply or a kill, a request that has failed may still have done its work. So a violation counts only
-    // if it remains when the invariant is told of the successes of the undisturbed request.
-    const mayHaveSucceeded = (fault === 'lose' || fault === 'kill') && !isOk(responses[0].outcome);
-    if (violations.length === 0 || !mayHaveSucceeded) return violations;
-    const violationsIfSucceeded = await check(serialRuns);
-    return violations.filter((violation) => isAmong(violationsIfSucceeded, violation));
-  }
-
-  get #state(): StartingState {
+  get #current(): EnteredState {
     assert(this.#entered !== undefined, 'a starting state has been entered');
-    return this.#entered.state;
+    return this.#entered;
   }
 }

@@ -1,13 +1,15 @@
 /**
  * Works out which request each database statement of a trial belongs to, and whether the request itself or one of its
  * background jobs has sent it. A *trial* runs one or two requests, and a request's *position* is its index there. The
- * statements carry no mark of their request, so trial-runner.ts calls this to infer the owners from these clues:
+ * statements carry no mark of their request, so trial-requests.ts calls this to infer the owners from these clues:
  *
  * - The statement's *turn*: for most of a trial only one request runs, and the statement records which.
  * - All statements of a transaction have the same owner.
  * - If the two requests went to different instances, the sending instance shows the request.
  * - A worker works for the request whose job it has last taken. The statement that takes a job is a *claim*. Queues are
  *   assumed to hand out jobs in the order in which the requests began.
+ *
+ * In a *serial* trial, the requests and their jobs do not overlap, so the turn is enough to tell the request.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import {
@@ -37,6 +39,7 @@ interface SentRequests {
   readonly isSerial: boolean;
 }
 
+/** `by` is the position of the request, and `isJob` whether one of its jobs has sent the statement. */
 type Owner = Pick<ObservedStatement, 'by' | 'isJob'>;
 type Statements = readonly ClassifiedStatement[];
 
@@ -49,20 +52,44 @@ export function attributeStatements(statements: Statements, trial: SentRequests)
   const owners = new OwnerTracker(statements, trial);
   return statements.map((statement, index) => {
     const owner = owners.assign(statement);
-    const previousMs = index === 0 ? 0 : statements[index - 1].atMs;
-    const respondedMs = trial.requests[owner.by].endedMs ?? Infinity;
+    const { endedMs: respondedMs } = trial.requests[owner.by];
     // The time until a worker's next poll is not a pause within the job.
     const isPartOfPoll = statement.role !== 'work' && owners.hasClaim(statement.transaction);
-    const pauseMs = isPartOfPoll ? 0 : Math.max(0, statement.atMs - Math.max(previousMs, respondedMs));
+    const previous = index === 0 ? undefined : statements[index - 1];
+    const pauseMs = isPartOfPoll ? 0 : measurePauseMs(statement, previous, respondedMs);
     return Object.assign(statement, owner, { pauseMs });
   });
 }
 
+/** Returns the time since the previous statement or the response, whichever was later. It is 0 before the response. */
+function measurePauseMs(
+  { atMs }: ClassifiedStatement,
+  previous: ClassifiedStatement | undefined,
+  respondedMs: number | undefined,
+): number {
+  if (respondedMs === undefined) return 0;
+  return Math.max(0, atMs - Math.max(previous?.atMs ?? respondedMs, respondedMs));
+}
+
+/** Returns the position of each request by its instance, if two different such instances have sent statements. */
+function mapInstancesToPositions(statements: Statements, { requests }: SentRequests): Map<string, number> {
+  const senders = new Set(statements.map(({ from }) => from));
+  const positions = new Map(requests.map(({ instance }, position) => [instance, position]));
+  const isTelling = positions.size === 2 && requests.every(({ instance }) => senders.has(instance));
+  return isTelling ? positions : new Map<string, number>();
+}
+
+/** Returns the names of the statements that the requests' jobs typically send, and the requests themselves do not. */
+function collectJobOnlyNames({ requests }: SentRequests): Set<string> {
+  const typical = requests.flatMap(({ typicalStatements }) => typicalStatements);
+  const namesOfRequests = new Set(typical.filter(({ isJob }) => !isJob).map(({ name }) => name));
+  return new Set(typical.map(({ name }) => name)).difference(namesOfRequests);
+}
+
+/** Goes through the statements in the order of arrival, and remembers what each shows about later statements. */
 class OwnerTracker {
   readonly #trial: SentRequests;
-  /** The instance of each request, by position. Empty unless two different such instances have sent statements. */
-  readonly #distinctInstances: readonly string[];
-  /** The names of the statements that only jobs send. */
+  readonly #positionsByInstance: ReadonlyMap<string, number>;
   readonly #jobOnlyNames: ReadonlySet<string>;
   readonly #statementsByTransaction: ReadonlyMap<string, Statements>;
   readonly #transactionsWithClaim: ReadonlySet<string>;
@@ -76,13 +103,9 @@ class OwnerTracker {
 
   constructor(statements: Statements, trial: SentRequests) {
     const { requests, isSerial } = trial;
-    const instances = requests.map(({ instance }) => instance);
-    const activeInstances = new Set(instances).intersection(new Set(statements.map(({ from }) => from)));
-    const typical = isSerial ? [] : requests.flatMap(({ typicalStatements }) => typicalStatements);
-    const requestNames = new Set(typical.filter(({ isJob }) => !isJob).map(({ name }) => name));
     this.#trial = trial;
-    this.#distinctInstances = !isSerial && activeInstances.size === 2 ? instances : [];
-    this.#jobOnlyNames = new Set(typical.map(({ name }) => name)).difference(requestNames);
+    this.#positionsByInstance = isSerial ? new Map() : mapInstancesToPositions(statements, trial);
+    this.#jobOnlyNames = isSerial ? new Set() : collectJobOnlyNames(trial);
     this.#statementsByTransaction = Map.groupBy(statements, ({ transaction }) => transaction);
     this.#transactionsWithClaim = new Set(statements.filter(isClaim).map(({ transaction }) => transaction));
     this.#expectedClaims = requests.map(({ typicalStatements }) =>
@@ -96,14 +119,8 @@ class OwnerTracker {
 
   /** Returns the statement's owner. Call this once for each statement, in the order of arrival. */
   assign(statement: ClassifiedStatement): Owner {
-    const { from, transaction, isAtBreakpoint } = statement;
-    // Some ORMs never end a transaction that only reads, so in a serial run one transaction may serve both requests.
-    const maySpanRequests = this.#trial.isSerial && !this.hasClaim(transaction);
-    const owner = maySpanRequests
-      ? this.#inferOwner(statement, [statement])
-      : getOrInsert(this.#ownersByTransaction, transaction, () =>
-          this.#inferOwner(statement, this.#statementsByTransaction.get(transaction) ?? []),
-        );
+    const { from, isAtBreakpoint } = statement;
+    const owner = this.#findOwner(statement);
     this.#positionsByConnection.set(toConnectionKey(statement), owner.by);
     // The owner of a job at the breakpoint is certain, so it overrides what was inferred from the worker's claim.
     const correctsWorker = isAtBreakpoint && owner.isJob && this.#positionsByWorker.has(from);
@@ -111,29 +128,50 @@ class OwnerTracker {
     return owner;
   }
 
-  /** @param group the statements that must share this owner, of which `first` is the earliest */
-  #inferOwner(first: ClassifiedStatement, group: Statements): Owner {
-    const { requests, order, entries, isSerial } = this.#trial;
+  #findOwner(statement: ClassifiedStatement): Owner {
+    const { transaction } = statement;
+    // Some ORMs never end a transaction that only reads, so in a serial run one transaction may serve both requests.
+    const maySpanRequests = this.#trial.isSerial && !this.hasClaim(transaction);
+    if (maySpanRequests) return this.#inferOwner([statement]);
+    return getOrInsert(this.#ownersByTransaction, transaction, () =>
+      this.#inferOwner(this.#statementsByTransaction.get(transaction) ?? [statement]),
+    );
+  }
+
+  /** @param group the statements that must share one owner, in the order of arrival */
+  #inferOwner(group: Statements): Owner {
+    const { order, isSerial } = this.#trial;
+    const [first] = group;
     const claim = group.find(isClaim);
     const position = this.#inferPosition(first, claim);
-    const isFromWorker = !entries.includes(first.from);
-    const isAfterResponse = first.atMs > (requests[position].endedMs ?? Infinity);
-    const looksLikeJob = claim !== undefined || group.some(({ name }) => this.#jobOnlyNames.has(name));
-    const isJob = isFromWorker || isAfterResponse || looksLikeJob;
+    const isJob = this.#isJob(group, position);
     if (!isJob || isSerial) return { by: position, isJob };
 
+    // Where work overlaps, a job may run in the turn of the other request, so better clues come first.
     const claimedPosition = claim === undefined ? undefined : this.#takeExpectedClaim(claim);
     // The breakpoint, at which the trial pauses a job or injects a fault, is set for the first request.
     if (group.some(({ isAtBreakpoint }) => isAtBreakpoint)) return { by: order[0], isJob };
     return { by: claimedPosition ?? this.#positionsByWorker.get(first.from) ?? position, isJob };
   }
 
+  /** Whether a job has sent these statements, and not the request at this position itself. */
+  #isJob(group: Statements, position: number): boolean {
+    const [{ from, atMs }] = group;
+    const { endedMs } = this.#trial.requests[position];
+    const isFromWorker = !this.#trial.entries.includes(from);
+    const isAfterResponse = endedMs !== undefined && atMs > endedMs;
+    const looksLikeJob = group.some(
+      (statement) => isClaim(statement) || this.#jobOnlyNames.has(statement.name),
+    );
+    return isFromWorker || isAfterResponse || looksLikeJob;
+  }
+
   /** Infers the request from the instance, the turn or the connection, whichever is the first to tell. */
   #inferPosition(statement: ClassifiedStatement, claim: ClassifiedStatement | undefined): number {
     const { requests, order } = this.#trial;
     if (requests.length === 1) return 0;
-    if (this.#distinctInstances.includes(statement.from))
-      return this.#distinctInstances.indexOf(statement.from);
+    const positionOfInstance = this.#positionsByInstance.get(statement.from);
+    if (positionOfInstance !== undefined) return positionOfInstance;
     // A worker's transaction may begin in an earlier turn than the turn in which it finds its job.
     const { turn } = claim ?? statement;
     return turn ?? this.#positionsByConnection.get(toConnectionKey(statement)) ?? order[0];

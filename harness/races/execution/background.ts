@@ -4,11 +4,12 @@
  * that work may fall into a trial. search/ and sources/ call this between trials, through `AppSession.background`.
  *
  * Some traffic never stops, such as the *polls* with which workers look for jobs. `watchIdle` learns this *idle
- * traffic*, and from then on the application counts as silent if it sends nothing else.
+ * traffic*, and from then on the application counts as silent if it sends nothing else. A *scheduler* runs periodic
+ * tasks, such as cron jobs. It shows as work that keeps coming beside the idle traffic.
  */
 import type { Reading } from '../../history/external/statement.ts';
 import { now } from '../observation/statement.ts';
-import { LATE_WORK_WAIT_MS } from '../profile/profile.ts';
+import { LATE_WORK_WAIT_MS } from '../profile/lags.ts';
 import {
   POLL_INTERVAL_MAX_MS,
   learnIdleTraffic,
@@ -61,33 +62,25 @@ export class Background {
    * @param suspectedWorkers instances that the caller suspects of polling
    */
   async watchIdle(suspectedWorkers: readonly string[] = []): Promise<void> {
-    const { profile, signal, traffic, application } = this.#app;
+    const { profile, signal, traffic } = this.#app;
     const begunMs = now();
     await this.awaitTimestampGap();
-    const connectedInstances = await application.listCallers();
-    // Blocking polls such as BRPOP are recognised on sight. Any other known poll comes from an earlier watch.
-    const isFirstWatch = profile.idle.polls.every(({ isBlocking }) => isBlocking);
-    const declaredWorkers = isFirstWatch
-      ? this.workers.filter((worker) => connectedInstances.includes(worker))
-      : [];
-    const expectedWorkers = [...declaredWorkers, ...suspectedWorkers];
-    const expectedPollNames = isFirstWatch ? await application.listEarlyPolls() : [];
+    const expected = await this.#listExpectedPolls();
+    const expectedWorkers = [...expected.workers, ...suspectedWorkers];
     const expectsPolls =
       expectedWorkers.length > 0 ||
-      expectedPollNames.length > 0 ||
+      expected.pollNames.length > 0 ||
       traffic.allStatements.some(isShortBlockingCommand);
     const hasTraffic = traffic.statements.length > 0;
-    if (expectsPolls || hasTraffic || profile.idle.polls.length > 0) profile.data.hasBackground = true;
-    if (!expectsPolls) {
-      if (!hasTraffic) return;
-      // The traffic may be only the end of the start. It then stops, and no instance looks like a sleeping worker.
-      const hasStopped = await traffic.settle(LATE_WORK_WAIT_MS, LATE_WORK_WAIT_MS);
-      if (hasStopped && listLikelyWorkers(traffic.statements).length === 0) return;
-    }
+    const hasKnownPolls = profile.idle.polls.length > 0;
+    if (expectsPolls || hasTraffic || hasKnownPolls) profile.data.hasBackground = true;
+
+    const isWorthWatching = expectsPolls || (hasTraffic && !(await this.#isOnlyEndOfStart()));
+    if (!isWorthWatching) return;
     this.#showProgress('watching how often the workers poll');
     await learnIdleTraffic(traffic, profile.idle, {
       expectedSenders: [...expectedWorkers, ...listLikelyWorkers(traffic.statements)],
-      expectedPollNames,
+      expectedPollNames: expected.pollNames,
       withinMs: expectsPolls ? POLL_INTERVAL_MAX_MS : UNLIKELY_POLL_WAIT_MS,
       begunMs,
       signal,
@@ -132,12 +125,13 @@ export class Background {
    */
   async settle(quietMs: number, limitMs = SETTLE_LIMIT_MS): Promise<Reading[]> {
     const { traffic, signal } = this.#app;
+    // Without the names of requests, the watch expects no particular job. It waits for any queue that was written to.
     const watch = new JobWatch(this.#app, {
       requests: [],
       quietMs,
       lagMs: 0,
-      isPatient: false,
-      isCareful: false,
+      awaitsUnknownJobs: false,
+      awaitsSlowJobs: false,
       isDisturbed: false,
     });
     const phase = { requests: [], sinceMs: now() };
@@ -145,6 +139,27 @@ export class Background {
     const { statements } = traffic;
     traffic.clear();
     return statements.map(({ reading }) => reading);
+  }
+
+  /**
+   * Returns the declared workers that have connected to a service, and the polls that instances sent when they started.
+   * Both lists are empty if an earlier watch has already learned the polls.
+   */
+  async #listExpectedPolls(): Promise<{ workers: string[]; pollNames: string[] }> {
+    const { profile, application } = this.#app;
+    const connectedInstances = await application.listCallers();
+    // Blocking polls such as BRPOP are recognised on sight. Any other known poll comes from an earlier watch.
+    const hasWatchedBefore = profile.idle.polls.some(({ isBlocking }) => !isBlocking);
+    if (hasWatchedBefore) return { workers: [], pollNames: [] };
+    const workers = this.workers.filter((worker) => connectedInstances.includes(worker));
+    return { workers, pollNames: await application.listEarlyPolls() };
+  }
+
+  /** Whether the traffic so far only belongs to the start: it stops soon, and leaves no sign of a sleeping worker. */
+  async #isOnlyEndOfStart(): Promise<boolean> {
+    const { traffic } = this.#app;
+    const hasStopped = await traffic.settle(LATE_WORK_WAIT_MS, LATE_WORK_WAIT_MS);
+    return hasStopped && listLikelyWorkers(traffic.statements).length === 0;
   }
 
   /** Tells the profile which data changes while no request runs, so that trials do not compare that data. */

@@ -18,9 +18,9 @@ import type { RunningApp } from './running-app.ts';
 const STALL_MS = 2000;
 
 export class Gate {
-  isClosed = false;
   readonly #app: RunningApp;
   readonly #watch: JobWatch;
+  #isClosed = false;
   /** When a request last began, or a poll was last admitted, by `performance.now()`. */
   #lastProgressMs = performance.now();
 
@@ -29,13 +29,17 @@ export class Gate {
     this.#watch = watch;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   /** Call before the first request. The gate stays open if there are no polls, or if it keeps stalling a request. */
   async close(): Promise<void> {
     const { application, traffic, profile } = this.#app;
     const polls = this.#listPollsToGate();
-    this.isClosed = polls.length > 0 && profile.jobs.mayGate(this.#watch.options.requests);
-    if (!this.isClosed) return;
-    // A signal only wakes its worker, and takes no job, so it may pass.
+    this.#isClosed = polls.length > 0 && profile.jobs.mayGate(this.#watch.options.requests);
+    if (!this.#isClosed) return;
+    // A signal is a command that only wakes its worker, and takes no job, so it may pass.
     await application.gate(polls.filter(({ isSignal }) => !isSignal).map(({ pollName }) => pollName));
     // A poll that has passed just before the gate closed could still find the request's job, so it must end first.
     const isGatedKind = ({ poll }: ClassifiedStatement): boolean =>
@@ -44,8 +48,8 @@ export class Gate {
   }
 
   async open(): Promise<void> {
-    if (this.isClosed) await this.#app.application.gate([]);
-    this.isClosed = false;
+    if (this.#isClosed) await this.#app.application.gate([]);
+    this.#isClosed = false;
   }
 
   /** Restarts the countdown to a stall. Call when a request begins. */
@@ -54,20 +58,20 @@ export class Gate {
   }
 
   /**
-   * Lets the oldest waiting poll through if no request or job is running. Call this repeatedly during the trial. If the
-   * running request has stalled, it may be waiting for its own job, so the gate opens for the rest of the trial.
+   * Lets the oldest waiting poll through if no request or job is running. Call this repeatedly during the trial.
+   * There are two ways out of a stall: a stalled request may be waiting for its own job, so the gate opens for the rest
+   * of the trial, and a stalled job does not keep the next job from beginning.
    *
    * @param runningRequest the name of the request that is running, if any
    */
   async admitNext(runningRequest: string | undefined): Promise<void> {
-    if (!this.isClosed) return;
+    if (!this.#isClosed) return;
     const { application, traffic } = this.#app;
     const waitingPolls = traffic.allStatements
       .filter(({ isGated }) => isGated)
       .sort((a, b) => a.atMs - b.atMs);
     if (waitingPolls.length === 0) return;
-    const isStalled =
-      performance.now() - Math.max(this.#lastProgressMs, this.#findLastNewStatementMs()) > STALL_MS;
+    const isStalled = this.#isStalled();
     if (runningRequest !== undefined && isStalled) {
       this.#countStall(runningRequest);
       return this.open();
@@ -82,13 +86,13 @@ export class Gate {
     await traffic.refresh();
   }
 
-  /** Returns the polls that take the requests' jobs. If those jobs are still to be discovered, any poll may do so. */
+  /** Returns the polls that take the requests' jobs. While the jobs are unknown, any poll of an empty queue may. */
   #listPollsToGate(): readonly Poll[] {
     const { jobs, idle } = this.#app.profile;
-    const { requests, isPatient } = this.#watch.options;
+    const { requests, awaitsUnknownJobs } = this.#watch.options;
     const hasNewRequest = requests.some((request) => jobs.listTypical(request).length === 0);
-    const isDiscoveringJobs = (isPatient || hasNewRequest) && this.#watch.jobs.length === 0;
-    return isDiscoveringJobs ? idle.polls.filter(({ isEmpty }) => isEmpty) : this.#watch.polls;
+    const isDiscoveringJobs = (awaitsUnknownJobs || hasNewRequest) && this.#watch.jobs.length === 0;
+    return isDiscoveringJobs ? idle.polls.filter(({ isEmpty }) => isEmpty) : this.#watch.jobPolls;
   }
 
   /** Records the stall for `Jobs.mayGate`, unless a pause or a fault that the trial has injected may be its cause. */
@@ -109,12 +113,15 @@ export class Gate {
   }
 
   /**
-   * Returns when a statement with a new name last came, by `performance.now()`. Repetitions do not count as progress,
-   * because a request may ask again and again whether its job is done.
+   * Whether nothing new has happened for `STALL_MS`. Only the first statement with each name counts as new, because a
+   * request may ask again and again whether its job is done.
    */
-  #findLastNewStatementMs(): number {
-    const statementsByName = Map.groupBy(this.#app.traffic.statements, ({ name }) => name);
-    const newest = [...statementsByName.values()].at(-1)?.[0];
-    return (newest?.endedMs ?? newest?.atMs ?? 0) - performance.timeOrigin;
+  #isStalled(): boolean {
+    const repetitionsByName = Map.groupBy(this.#app.traffic.statements, ({ name }) => name);
+    const lastNewStatement = [...repetitionsByName.values()].at(-1)?.[0];
+    const progressTimesMs = [this.#lastProgressMs];
+    if (lastNewStatement !== undefined)
+      progressTimesMs.push((lastNewStatement.endedMs ?? lastNewStatement.atMs) - performance.timeOrigin);
+    return performance.now() - Math.max(...progressTimesMs) > STALL_MS;
   }
 }

@@ -16,7 +16,7 @@ import {
   touchesData,
 } from '../observation/statement.ts';
 import type { IdleTraffic } from '../profile/idle-traffic.ts';
-import { LATE_WORK_WAIT_MS } from '../profile/profile.ts';
+import { LATE_WORK_WAIT_MS } from '../profile/lags.ts';
 import type { Traffic } from './traffic.ts';
 
 /** The longest wait for a worker's poll. A worker that polls more rarely goes unnoticed. */
@@ -56,8 +56,8 @@ export function listLikelyWorkers(statements: Statements): string[] {
  * Whether the statement is a blocking command, such as `BRPOP jobs 5`, that times out within a watch. What its worker
  * does after the timeout is idle traffic too, so the watch waits for that.
  */
-export function isShortBlockingCommand({ traits: { blocksMs = Infinity } }: SentStatement): boolean {
-  return blocksMs < POLL_INTERVAL_MAX_MS;
+export function isShortBlockingCommand({ traits: { blocksMs } }: SentStatement): boolean {
+  return blocksMs !== undefined && blocksMs < POLL_INTERVAL_MAX_MS;
 }
 
 /** Watches `traffic` for as long as needed, passes the idle traffic to `idle`, and clears `traffic`. */
@@ -66,28 +66,31 @@ export async function learnIdleTraffic(
   idle: IdleTraffic,
   options: IdleWatchOptions,
 ): Promise<void> {
-  const { begunMs, withinMs, signal } = options;
-  let idleSinceMs = begunMs;
-  const hasSeenEnough = (): boolean => {
-    const statements = traffic.allStatements;
-    // The last job of the backlog, or the work of the last request, gets some time to finish.
-    idleSinceMs = Math.max(begunMs, findEndOfBacklogMs(statements)) + LATE_WORK_WAIT_MS;
-    const hasSqlQueue = statements.filter(isQueueStatement).some(({ dataKind }) => dataKind === 'row');
-    const watchedMs = now() - idleSinceMs;
-    if (watchedMs < (hasSqlQueue ? WATCH_MIN_MS.sqlQueue : WATCH_MIN_MS.normal)) return false;
-    return watchedMs > withinMs || hasSeenExpectedPolls(statements, idleSinceMs, options);
-  };
-  const hasEndedInTime = await traffic.until(hasSeenEnough, WATCH_MAX_MS, signal);
-  // Work that never ends counts as idle traffic.
-  if (!hasEndedInTime) idleSinceMs = now() - POLL_INTERVAL_MAX_MS;
+  const { begunMs, signal } = options;
+  const isDone = (): boolean => hasWatchedEnough(traffic.allStatements, options);
+  const hasEndedInTime = await traffic.until(isDone, WATCH_MAX_MS, signal);
+  // If the backlog never ends, its latest part counts as idle traffic.
+  const idleSinceMs = hasEndedInTime
+    ? findIdleSinceMs(traffic.allStatements, begunMs)
+    : now() - POLL_INTERVAL_MAX_MS;
 
+  // A poll that finds its queue empty is idle traffic even during the backlog.
   const isEmptyPoll = (statement: SentStatement): boolean =>
     isQueueStatement(statement) && foundNothing(statement);
   const idleStatements = listEnded(traffic.allStatements)
     .sort((a, b) => a.atMs - b.atMs)
     .filter((statement) => statement.atMs >= idleSinceMs || isEmptyPoll(statement));
-  idle.learn(idleStatements, Math.min(POLL_INTERVAL_MAX_MS, now() - begunMs));
+  const watchedMs = Math.min(POLL_INTERVAL_MAX_MS, now() - begunMs);
+  idle.learn(idleStatements, watchedMs);
   traffic.clear();
+}
+
+function hasWatchedEnough(statements: Statements, options: IdleWatchOptions): boolean {
+  const idleSinceMs = findIdleSinceMs(statements, options.begunMs);
+  const hasSqlQueue = statements.filter(isQueueStatement).some(({ dataKind }) => dataKind === 'row');
+  const idleMs = now() - idleSinceMs;
+  if (idleMs < (hasSqlQueue ? WATCH_MIN_MS.sqlQueue : WATCH_MIN_MS.normal)) return false;
+  return idleMs > options.withinMs || hasSeenExpectedPolls(statements, idleSinceMs, options);
 }
 
 function hasSeenExpectedPolls(
@@ -110,23 +113,35 @@ function hasSeenExpectedPolls(
   return statements.filter(isShortBlockingCommand).every(({ pollName }) => completedNames.has(pollName));
 }
 
-/** Returns when a worker last took a job of the backlog, in milliseconds since 1970, or 0 if there was no backlog. */
-function findEndOfBacklogMs(statements: Statements): number {
-  const byPollName = Map.groupBy(listEnded(statements).filter(touchesData), ({ pollName }) => pollName);
-  return Math.max(0, ...[...byPollName.values()].map(findLastBacklogJobMs));
+/** Returns from when on the application counts as idle, in milliseconds since 1970. */
+function findIdleSinceMs(statements: Statements, begunMs: number): number {
+  const repetitionsByName = Map.groupBy(
+    listEnded(statements).filter(touchesData),
+    ({ pollName }) => pollName,
+  );
+  const lastClaimsMs = [...repetitionsByName.values()].flatMap(
+    (repetitions) => findLastBacklogClaim(repetitions)?.atMs ?? [],
+  );
+  // The last job of the backlog, or the work of the last request, gets some time to finish.
+  return Math.max(begunMs, ...lastClaimsMs) + LATE_WORK_WAIT_MS;
 }
 
 /**
- * Takes the repetitions of one statement. A poll with a backlog finds work in one unbroken series. A statement that
- * finds work again after it has found none, or finds the same work each time, is a cleanup, and gives 0.
+ * Takes the repetitions of one statement, and returns the last repetition that has taken a job of the backlog, if any.
+ * A poll with a backlog finds rows in one unbroken series, as in "job, job, nothing, nothing". A statement that finds
+ * rows again after it has found none, or that finds the same rows each time, is a cleanup instead.
  */
-function findLastBacklogJobMs(repetitions: Statements): number {
-  const firstHit = repetitions.findIndex((statement) => !foundNothing(statement));
-  const lastHit = repetitions.findLastIndex((statement) => !foundNothing(statement));
-  if (firstHit < 0 || repetitions.slice(firstHit, lastHit).some(foundNothing)) return 0;
+function findLastBacklogClaim(repetitions: Statements): SentStatement | undefined {
+  const foundRows = (statement: SentStatement): boolean => !foundNothing(statement);
+  if (!repetitions.some(foundRows)) return undefined;
+  const series = repetitions.slice(
+    repetitions.findIndex(foundRows),
+    repetitions.findLastIndex(foundRows) + 1,
+  );
+  if (series.some(foundNothing)) return undefined;
   const [example] = repetitions;
   const takesNewJobEachTime =
     isQueueStatement(example) && new Set(repetitions.map(digestReply)).size === repetitions.length;
   const isPoll = repetitions.some(foundNothing) || isBlocking(example) || takesNewJobEachTime;
-  return isPoll ? repetitions[lastHit].atMs : 0;
+  return isPoll ? series.at(-1) : undefined;
 }

@@ -10,16 +10,10 @@
  * trial is repeated. It is a leak only if the application never returns to it, or begins another transaction inside it.
  */
 import { ProcessTracer } from '../../external/origins/tracer.ts';
-import {
-  type ObservedStatement,
-  type SentStatement,
-  hasFailed,
-  hasWritten,
-  now,
-  toConnectionKey,
-} from '../observation/statement.ts';
+import { type ObservedStatement, hasFailed, now, toConnectionKey } from '../observation/statement.ts';
 import type { Response } from './response.ts';
 import type { Traffic } from './traffic.ts';
+import { beginsTransaction, findOpener, groupByConnection, isTransactionBoundary } from './transactions.ts';
 
 /**
  * How often a trial is repeated until the application must have come back to a connection. This is twice the size of a
@@ -30,8 +24,6 @@ const REPETITIONS_MAX = 20;
 const LEAK_SILENCE_MS = 5000;
 /** A transaction that still sends statements this long after the response is in use, so it is not reported. */
 const LATE_STATEMENTS_MS = 1000;
-/** Matches a text such as `COMMIT; BEGIN`, of which the parser reports only the last part. */
-const END_BEFORE_NEXT_STATEMENT = /\b(?:commit|rollback)\s*;/i;
 
 type Statements = readonly ObservedStatement[];
 /** For each request of a trial: when it responded, or undefined if it has no response. */
@@ -48,7 +40,7 @@ export interface OpenTransaction {
   readonly silentSinceMs: number;
 }
 
-/** The part of `TrialRecord` (trial-runner.ts) that is needed here. */
+/** The part of `TrialRecord` (trial-plan.ts) that is needed here. */
 interface TrialResult {
   readonly sent: Statements;
   readonly responses: readonly Response[];
@@ -56,6 +48,16 @@ interface TrialResult {
   readonly hasTimedOut: boolean;
   readonly openTransactions: readonly OpenTransaction[];
 }
+
+type RepeatTrial = () => Promise<TrialResult>;
+
+/**
+ * What a repetition of the trial shows about a transaction that has only read:
+ * - `leaked`: the application does not know about the transaction, or has run out of connections.
+ * - `continued`: a later request has gone on with the transaction, as drivers without autocommit do.
+ * - `nothing`: no request has used the transaction.
+ */
+type Evidence = 'leaked' | 'continued' | 'nothing';
 
 export class LeakWatch {
   readonly #traffic: Traffic;
@@ -102,46 +104,40 @@ export class LeakWatch {
    *
    * @param repeatTrial undefined if the trial cannot be repeated without a restart
    */
-  async findLeaks(
-    trial: TrialResult,
-    repeatTrial: (() => Promise<TrialResult>) | undefined,
-  ): Promise<ObservedStatement[]> {
-    // Inside tests, every open transaction is a leak. They run on Node, whose drivers have autocommit. Repetitions
-    // would also drain the tests' connection pool, which no restart can refill.
-    const leaks = trial.openTransactions.filter(({ isHarmful }) => isHarmful || this.#isInTests);
-    for (const transaction of trial.openTransactions) {
-      if (leaks.length > 0 || repeatTrial === undefined) break;
-      if (await this.#isAbandoned(transaction, trial, repeatTrial)) leaks.push(transaction);
-    }
+  async findLeaks(trial: TrialResult, repeatTrial: RepeatTrial | undefined): Promise<ObservedStatement[]> {
+    const leaks = await this.#selectLeaks(trial, repeatTrial);
     // The instances know which lines of code have sent the statements, and the restart would lose that.
     if (leaks.length > 0 && this.#tracer instanceof ProcessTracer) await this.#tracer.flush();
     return leaks.map(({ opener }) => opener);
+  }
+
+  /** Returns the certain leaks if there are any, or else the first leak that repetitions of the trial reveal. */
+  async #selectLeaks(trial: TrialResult, repeatTrial: RepeatTrial | undefined): Promise<OpenTransaction[]> {
+    // Inside tests, every open transaction is a leak. They run on Node, whose drivers have autocommit. Repetitions
+    // would also drain the tests' connection pool, which no restart can refill.
+    const certainLeaks = trial.openTransactions.filter(({ isHarmful }) => isHarmful || this.#isInTests);
+    if (certainLeaks.length > 0 || repeatTrial === undefined) return certainLeaks;
+    for (const transaction of trial.openTransactions)
+      if (await this.#isAbandoned(transaction, trial, repeatTrial)) return [transaction];
+    return [];
   }
 
   /** Repeats the trial until the application returns to the connection of a transaction that has only read. */
   async #isAbandoned(
     { last, silentSinceMs }: OpenTransaction,
     trial: TrialResult,
-    repeatTrial: () => Promise<TrialResult>,
+    repeatTrial: RepeatTrial,
   ): Promise<boolean> {
     const connection = toConnectionKey(last);
     const isUntouched = (): boolean => this.#traffic.isLatestOfOpenTransaction(last);
     for (let count = 0; count < REPETITIONS_MAX && isUntouched(); count++) {
       this.#isRepeating = true;
       const repetition = await repeatTrial().finally(() => (this.#isRepeating = false));
-      const hasNewFailure = countFailedRequests(repetition) > countFailedRequests(trial);
-      const isPoolExhausted = repetition.isStuck || repetition.hasTimedOut || hasNewFailure;
-      if (isPoolExhausted) return true;
-
-      const laterStatements = repetition.sent.filter(
-        (statement) => toConnectionKey(statement) === connection,
-      );
-      if (laterStatements.at(0)?.continues !== true) continue;
-      // A BEGIN inside the open transaction shows that the application does not know about that transaction.
-      const firstBoundary = laterStatements.find(isTransactionBoundary);
-      if (firstBoundary !== undefined && beginsTransaction(firstBoundary)) return true;
-      this.#reusedConnections.add(connection);
+      const evidence = readEvidence(connection, trial, repetition);
+      if (evidence === 'leaked') return true;
+      if (evidence === 'continued') this.#reusedConnections.add(connection);
     }
+    // `awaitEnds` may have skipped the wait for a long silence, so the rest of that wait follows here.
     const remainingSilenceMs = silentSinceMs + LEAK_SILENCE_MS - now();
     const isUsedAgain = await this.#traffic.until(() => !isUntouched(), remainingSilenceMs);
     return !isUsedAgain;
@@ -150,66 +146,31 @@ export class LeakWatch {
   /** Takes the statements of one connection. Returns its open transaction if that may be the leak of a request. */
   #findOpen(statements: Statements, respondedMs: ResponseTimes): OpenTransaction | undefined {
     const last = statements[statements.length - 1];
-    if (last.dataKind !== 'row' || !this.#traffic.isLatestOfOpenTransaction(last)) return undefined;
-    if (last.isOpen) return undefined;
+    const isInSqlTransaction = last.dataKind === 'row' && this.#traffic.isLatestOfOpenTransaction(last);
+    // A transaction whose statement still awaits its reply is in use.
+    if (!isInSqlTransaction || last.isOpen) return undefined;
     const opener = findOpener(statements);
     if (opener === undefined || opener.isJob) return undefined;
+    // A request without a response may still be working.
     const responseMs = respondedMs[opener.by];
     if (responseMs === undefined) return undefined;
     const hasError = statements.slice(statements.indexOf(opener)).some(hasFailed);
     const isHarmful = this.#traffic.isLatestOfUncommitted(last) || hasError;
     if (!isHarmful && this.#reusedConnections.has(toConnectionKey(last))) return undefined;
-    return { opener, last, isHarmful, silentSinceMs: Math.max(responseMs, last.endedMs ?? 0) };
+    return { opener, last, isHarmful, silentSinceMs: Math.max(responseMs, last.endedMs ?? responseMs) };
   }
 }
 
-/** Whether these statements of one request begin an SQL transaction that they do not end. */
-export function hasUnendedBegin(sent: readonly SentStatement[]): boolean {
-  return groupByConnection(sent.filter(({ dataKind }) => dataKind === 'row')).some(
-    (statements) => statements.findLastIndex(beginsTransaction) > statements.findLastIndex(endsTransaction),
-  );
-}
-
-/**
- * Takes the statements of a connection that is inside a transaction, and returns the statement that has begun that
- * transaction. Returns undefined if none of these statements is to blame for it.
- */
-function findOpener(statements: Statements): ObservedStatement | undefined {
-  const lastEndIndex = statements.findLastIndex(endsTransaction);
-  const sinceLastEnd = statements.slice(lastEndIndex + 1);
-  const explicitBegin = sinceLastEnd.findLast(beginsTransaction);
-  // Without autocommit, MySQL begins a transaction with any statement. That is to blame only if there was a write.
-  const opener = explicitBegin ?? sinceLastEnd.findLast(({ continues }) => !continues);
-  if (opener === undefined) return undefined;
-  if (sinceLastEnd.slice(sinceLastEnd.indexOf(opener)).some(hasWritten)) return opener;
-
-  // A request that finds a transaction open, ends it and begins another has left the connection as it was.
-  const [first] = statements;
-  const wasOpenBefore = first.continues && !beginsTransaction(first);
-  const hasEndedEarlierOne = lastEndIndex >= 0 && statements[lastEndIndex].by === opener.by;
-  return wasOpenBefore && hasEndedEarlierOne ? undefined : explicitBegin;
-}
-
-/** Whether the statement is a BEGIN, and does not itself end an earlier transaction as `COMMIT; BEGIN` does. */
-function beginsTransaction(statement: SentStatement): boolean {
-  const { kind, control } = statement.reading;
-  // Inside a MySQL transaction, BEGIN commits implicitly, so it has the kind `commit` and the control `begin`.
-  const isBegin = kind === 'begin' || (kind === 'commit' && control === 'begin');
-  return isBegin && !END_BEFORE_NEXT_STATEMENT.test(statement.text);
-}
-
-function endsTransaction({ reading }: SentStatement): boolean {
-  const control = reading.control ?? reading.kind;
-  return control === 'commit' || control === 'rollback';
-}
-
-function isTransactionBoundary(statement: SentStatement): boolean {
-  if (END_BEFORE_NEXT_STATEMENT.test(statement.text)) return true;
-  return beginsTransaction(statement) || endsTransaction(statement);
-}
-
-function groupByConnection<Statement extends SentStatement>(statements: readonly Statement[]): Statement[][] {
-  return [...Map.groupBy(statements, toConnectionKey).values()];
+/** @param connection the connection of the open transaction, by `toConnectionKey` */
+function readEvidence(connection: string, trial: TrialResult, repetition: TrialResult): Evidence {
+  const hasNewFailure = countFailedRequests(repetition) > countFailedRequests(trial);
+  const isPoolExhausted = repetition.isStuck || repetition.hasTimedOut || hasNewFailure;
+  if (isPoolExhausted) return 'leaked';
+  const laterStatements = repetition.sent.filter((statement) => toConnectionKey(statement) === connection);
+  if (laterStatements.at(0)?.continues !== true) return 'nothing';
+  // A BEGIN inside the open transaction shows that the application does not know about that transaction.
+  const firstBoundary = laterStatements.find(isTransactionBoundary);
+  return firstBoundary !== undefined && beginsTransaction(firstBoundary) ? 'leaked' : 'continued';
 }
 
 function countFailedRequests({ responses }: TrialResult): number {

@@ -1,6 +1,7 @@
 /**
  * Finds a background job that a fault or a race has interrupted, and that may therefore be delivered again.
- * trial-runner.ts waits for such a job before the data of the run is judged.
+ * trial-runner.ts waits for such a job before the data of the run is judged. If the job does not come, app-session.ts
+ * asks whether it may still come later (`mayBeRedelivered`), or is lost for good.
  *
  * The statements of the disturbed run are compared with *serial runs*, in which the same requests ran undisturbed. A
  * job may come again in two cases:
@@ -8,6 +9,7 @@
  * - The job's last statement is missing, and the application has a *sweeper*: a timer that searches the data for
  *   unfinished rows, such as orders without an email, and enqueues their jobs again.
  */
+import type { Change } from '../../databases/change.ts';
 import type { Fault, Observation } from '../observation/observation.ts';
 import {
   type ClassifiedStatement,
@@ -19,8 +21,10 @@ import {
   touchesData,
 } from '../observation/statement.ts';
 import type { Job } from '../profile/data.ts';
-import { mayCreateJobFor } from '../profile/idle-traffic.ts';
+import { hasDeadline } from '../profile/deadlines.ts';
+import { mayCreateJobFor } from '../profile/polls.ts';
 import type { AppProfile } from '../profile/profile.ts';
+import { TIMESTAMP_GAP_MS } from './background.ts';
 
 export interface UnfinishedJob {
   /** The name of the job's statement that has not come. */
@@ -32,7 +36,7 @@ export interface UnfinishedJob {
    */
   readonly state: 'claimed' | 'failed' | 'not taken';
   /** Whether a sweeper has a condition with `<` or `>`. It may then skip recent rows, and find the job only later. */
-  readonly isSwept: boolean;
+  readonly mayBeSweptLater: boolean;
 }
 
 type Statements = readonly ClassifiedStatement[];
@@ -55,6 +59,7 @@ export function findUnfinishedJob(
   profile: AppProfile,
 ): UnfinishedJob | undefined {
   const jobs = profile.jobs.list(requests);
+  // A statement is missing if it has come less often than in each of the serial runs.
   const isMissing = (name: string): boolean =>
     serialRuns.every(({ sent }) => countCompleted(statements, name) < countCompleted(sent, name));
   const isTaken = mayHaveEnqueued(statements, jobs, profile) && statements.some(isClaim);
@@ -63,12 +68,30 @@ export function findUnfinishedJob(
   if (missing === undefined) return undefined;
 
   const sweepers = listSweepers(statements, profile);
-  const isSwept = sweepers.some(({ traits }) => traits.hasRange);
+  const mayBeSweptLater = sweepers.some(({ traits }) => traits.hasRange);
   if (missingAck !== undefined) {
     const state = hasReportedFailure(statements, serialRuns, profile) ? 'failed' : 'claimed';
-    return { missing, state, isSwept };
+    return { missing, state, mayBeSweptLater };
   }
-  return sweepers.length === 0 ? undefined : { missing, state: 'not taken', isSwept };
+  return sweepers.length === 0 ? undefined : { missing, state: 'not taken', mayBeSweptLater };
+}
+
+/**
+ * Whether an unfinished job may still be delivered again after its run has ended.
+ *
+ * @param run the run's fault, its changes to the data, and its end in milliseconds since 1970
+ */
+export function mayBeRedelivered(
+  job: UnfinishedJob,
+  run: { fault: Fault | undefined; changes: readonly Change[]; endedMs: number },
+  profile: AppProfile,
+): boolean {
+  if (job.mayBeSweptLater) return true;
+  // A job that has reported its failure is retried only if its deadline still lies ahead. After a kill, the statements
+  // of the restarting worker look like such a report, so there any deadline counts.
+  const needsFutureDeadline = job.state === 'failed' && run.fault !== 'kill';
+  if (!needsFutureDeadline) return hasDeadline(run.changes, profile);
+  return hasDeadline(run.changes, profile, run.endedMs - TIMESTAMP_GAP_MS);
 }
 
 /** Whether a statement with which the requests normally enqueue their jobs has succeeded. True if none is known. */
@@ -108,9 +131,12 @@ function hasReportedFailure(
   const isNormal = ({ name }: ClassifiedStatement): boolean => normalNames.has(name);
   const isUnusualQueueWrite = (statement: ClassifiedStatement): boolean =>
     queues.writesPolledTable(statement) && !isNoOp(statement) && !isNormal(statement);
-  const resumesWork = (later: Statements): boolean => later.find(isNormal)?.role === 'work';
+  const includesReport = (sent: Statements): boolean =>
+    sent.some((statement, index) => {
+      if (!isUnusualQueueWrite(statement)) return false;
+      const resumesWork = sent.slice(index).find(isNormal)?.role === 'work';
+      return !resumesWork;
+    });
   const statementsByInstance = Map.groupBy(statements.filter(touchesData), ({ from }) => from);
-  return [...statementsByInstance.values()].some((sent) =>
-    sent.some((statement, index) => isUnusualQueueWrite(statement) && !resumesWork(sent.slice(index))),
-  );
+  return [...statementsByInstance.values()].some(includesReport);
 }

@@ -21,6 +21,9 @@ import { Refusal } from '../../node/program.ts';
 
 /** A longer message, such as a whole error page, is cut, because reports show it in one line. */
 const MESSAGE_LENGTH_MAX = 200;
+/** The value of `ProfileData.redirects` for a request that succeeds without a redirect. */
+const NO_REDIRECT = '';
+/** The only fields that the body of a GraphQL response may have. */
 const GRAPHQL_FIELDS = ['errors', 'data', 'extensions'];
 
 /** A request or an operation that has succeeded, in the form that the target's invariants get. `f` is its name. */
@@ -59,9 +62,8 @@ interface FinishedCall {
 /** Returns the response of a request whose function has returned `result`. */
 export function classifyResult(result: unknown, { name, successes, visit }: FinishedCall): Response {
   const status = findStatus(result);
-  const httpResponse = isHttpResponse(result) ? result : undefined;
-  const bodyText = typeof httpResponse?.text === 'string' ? httpResponse.text : undefined;
-  if (httpResponse !== undefined && isErrorStatus(status)) {
+  const bodyText = findBodyText(result);
+  if (isHttpResponse(result) && isErrorStatus(status)) {
     const message = bodyText === undefined ? `status ${status}` : `status ${status}: ${bodyText}`;
     const outcome = createOutcome(isClientError(status) ? 'refused' : 'failed', message);
     return { outcome, successes, isLost: false };
@@ -70,11 +72,13 @@ export function classifyResult(result: unknown, { name, successes, visit }: Fini
   if (graphqlError !== undefined)
     return { outcome: createOutcome('refused', graphqlError), successes, isLost: false };
 
+  // A request that has called no operation counts as one operation itself, so that invariants learn of its success.
   if (successes.length === 0) successes.push({ f: name, value: (result ?? null) as Json });
   // The headers of an HTTP response differ each time, so only its status and body are kept for comparison.
   const comparable = bodyText === undefined ? result : [status, bodyText];
   return {
     outcome: { type: 'ok' },
+    // A result that cannot be turned into JSON, such as a circular object, is not compared.
     result: attempt(() => JSON.stringify(comparable ?? null)) ?? '',
     redirect: readRedirect(visit),
     successes,
@@ -85,10 +89,10 @@ export function classifyResult(result: unknown, { name, successes, visit }: Fini
 /** Returns the response of a request whose function has thrown `error`, or has timed out. */
 export function classifyError(error: unknown, successes: readonly Success[]): Response {
   // axios has the status in `error.response`.
-  const status = findStatus(error) ?? findStatus((error as { response?: unknown } | null)?.response);
+  const status = findStatus(error) ?? findStatus(readField(error, 'response'));
   const isRefused = error instanceof Refusal || isClientError(status);
   // `fetch` reports a network error as a TypeError too, but that error has a cause.
-  const isBug = isProgrammingError(error) && (error as Error).cause === undefined;
+  const isBug = isProgrammingError(error) && readField(error, 'cause') === undefined;
   return {
     outcome: createOutcome(isRefused ? 'refused' : 'failed', messageOf(error)),
     successes,
@@ -101,14 +105,14 @@ export function classifyError(error: unknown, successes: readonly Success[]): Re
  * Returns the response's outcome, but turns a success into a refusal if it has led to an unusual page. An HTML form
  * reports an error by redirecting somewhere else, or by showing itself again without a redirect.
  *
- * @param successRoute where the request redirects to when it does its work: '' for nowhere, undefined if unknown
+ * @param successRoute where the request redirects to when it does its work, or `NO_REDIRECT`. Undefined if unknown.
  */
 export function checkRedirect(
   { outcome, redirect }: Response,
   successRoute: string | undefined,
 ): RequestOutcome {
   if (outcome.type !== 'ok' || successRoute === undefined) return outcome;
-  const route = redirect?.route ?? '';
+  const route = redirect?.route ?? NO_REDIRECT;
   if (route === successRoute) return outcome;
   return {
     type: 'refused',
@@ -131,27 +135,39 @@ function createOutcome(type: 'refused' | 'failed', text: string): RequestOutcome
   return { type, message: hidePasswords(oneLine).slice(0, MESSAGE_LENGTH_MAX).trim() };
 }
 
-const isErrorStatus = (status = 0): boolean => status >= 400;
-const isClientError = (status = 0): boolean => status >= 400 && status < 500;
+const isErrorStatus = (status: number | undefined): boolean => status !== undefined && status >= 400;
+const isClientError = (status: number | undefined): boolean =>
+  status !== undefined && status >= 400 && status < 500;
+
+/** Reads a field of any value that the user's code has produced, even of `null`. */
+function readField(value: unknown, field: string): unknown {
+  return (Object(value) as Record<string, unknown>)[field];
+}
 
 function findStatus(value: unknown): number | undefined {
-  const { status } = Object(value) as { status?: unknown };
+  const status = readField(value, 'status');
   return typeof status === 'number' ? status : undefined;
+}
+
+/** Returns the body of an HTTP response that has it as a string. In a response of `fetch`, `text` is a method. */
+function findBodyText(result: unknown): string | undefined {
+  const text = readField(result, 'text');
+  return typeof text === 'string' ? text : undefined;
 }
 
 /** Returns the first message of a body such as `{ errors: [{ message }] }`. GraphQL sends that with status 200. */
 function findGraphqlError(body: unknown): string | undefined {
-  const fields = Object(body) as { errors?: unknown };
-  const firstError: unknown = Array.isArray(fields.errors) ? fields.errors[0] : undefined;
-  const { message } = Object(firstError) as { message?: unknown };
+  const errors = readField(body, 'errors');
+  const message = Array.isArray(errors) ? readField(errors[0], 'message') : undefined;
   if (typeof message !== 'string') return undefined;
-  return Object.keys(fields).every((field) => GRAPHQL_FIELDS.includes(field)) ? message : undefined;
+  const fields = Object.keys(body ?? {});
+  return fields.every((field) => GRAPHQL_FIELDS.includes(field)) ? message : undefined;
 }
 
 /**
  * Whether the value is a whole response, as `fetch`, axios and `user(name).request` return it. A `status` is not enough
  * to tell, because a parsed body may have a field of that name.
  */
-function isHttpResponse(value: unknown): value is { readonly text?: unknown } {
+function isHttpResponse(value: unknown): boolean {
   return ['headers', 'text'].some((field) => field in Object(value));
 }

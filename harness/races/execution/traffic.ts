@@ -3,31 +3,24 @@
  * has no other view into the application: the statements show when a request is paused, when it waits, and when its
  * background work is over. The proxies buffer the statements, so all state here is as of the last `refresh`.
  *
- * Each statement gets its transaction, its tables and a role. *Idle traffic* is what the application also sends without
- * requests, such as a worker's *poll* of an empty queue. A *claim* is a poll that has found a job. Everything else is
- * *work*. A statement's *turn* is the index of the request that was allowed to run when the statement came.
+ * *Idle traffic* is what the application also sends without requests, such as a worker's poll of an empty queue.
+ * classifier.ts recognises it. The *turn* is the index of the request that is allowed to run at present. Each statement
+ * is marked with the turn in which it came.
  */
 import { sleep } from '../../base/time.ts';
 import type { Application, TracedStatement } from '../../cluster/application.ts';
-import type { ChangeLog } from '../../external/change-log.ts';
-import { findFootprint } from '../../databases/footprint.ts';
 import { PROTOCOLS } from '../../databases/wire.ts';
 import {
   type ClassifiedStatement,
   type SentStatement,
-  digestReply,
-  isRead,
   toConnectionKey,
+  toStatementKey,
 } from '../observation/statement.ts';
-import type { AppProfile } from '../profile/profile.ts';
+import type { Classifier } from './classifier.ts';
 
 /** Most waits take milliseconds, so `until` checks often at first. A long wait needs less precision, and less CPU. */
 const REFRESH_INTERVAL = { fastMs: 2, slowMs: 10, slowAfterMs: 100 };
 const TRANSACTION_CONTROLS = ['begin', 'commit', 'rollback'];
-
-/** Returns the key for a statement in a Map or Set. An `id` is unique only within its service. */
-export const toStatementKey = ({ service, id }: Pick<SentStatement, 'service' | 'id'>): string =>
-  `${service} ${id}`;
 
 /** Returns the statements of this turn, or all statements if the turn is undefined. */
 export function filterByTurn(
@@ -44,20 +37,15 @@ export class Traffic {
   hasDataBehindHold = false;
   readonly #application: Application;
   readonly #protocolNames: readonly string[];
-  readonly #log: ChangeLog;
-  readonly #profile: AppProfile;
+  readonly #classifier: Classifier;
   /** The statements since the last `clear`, by `toStatementKey`. */
   readonly #statementsByKey = new Map<string, ClassifiedStatement>();
-  /** The latest transaction of each connection, by `toConnectionKey`. */
-  readonly #transactionsByConnection = new Map<string, string>();
   /** The transactions that contain more than idle traffic. */
   readonly #workingTransactions = new Set<string>();
-  /** The sender, template and reply of each claim that has only read, since the last work. */
-  readonly #recentReadClaims = new Set<string>();
   /** When anything but idle traffic was last seen, by `performance.now()`. */
   #lastActivityMs = 0;
-  /** The key of the statement that has reached the breakpoint, where the proxy pauses it or injects a fault. */
-  #breakpointKey = '';
+  /** The key of the statement that a proxy has last paused or given a fault, if any. */
+  #breakpointKey: string | undefined;
   /** The key of the connection whose statement is paused, if any. */
   #heldConnection: string | undefined;
   /** The key of the latest statement of each open transaction. */
@@ -66,16 +54,10 @@ export class Traffic {
   #uncommittedKeys: readonly string[] = [];
 
   /** @param protocolNames for each of `application.services`: the name of its protocol in `PROTOCOLS` */
-  constructor(
-    application: Application,
-    protocolNames: readonly string[],
-    log: ChangeLog,
-    profile: AppProfile,
-  ) {
+  constructor(application: Application, protocolNames: readonly string[], classifier: Classifier) {
     this.#application = application;
     this.#protocolNames = protocolNames;
-    this.#log = log;
-    this.#profile = profile;
+    this.#classifier = classifier;
   }
 
   /** All statements since the last `clear`, including the idle traffic. */
@@ -95,7 +77,7 @@ export class Traffic {
 
   /** The statement that was paused or got a fault since the last `clear`, if any. */
   get atBreakpoint(): ClassifiedStatement | undefined {
-    return this.#statementsByKey.get(this.#breakpointKey);
+    return this.#breakpointKey === undefined ? undefined : this.#statementsByKey.get(this.#breakpointKey);
   }
 
   /** Whether the statement's transaction contains more than idle traffic. */
@@ -116,7 +98,7 @@ export class Traffic {
   /** Forgets the statements so far. A statement that still awaits its reply comes back with the next `refresh`. */
   clear(): void {
     this.#statementsByKey.clear();
-    this.#transactionsByConnection.clear();
+    this.#classifier.forgetTransactions();
     this.#workingTransactions.clear();
   }
 
@@ -174,33 +156,17 @@ export class Traffic {
   /** Stores a statement. The proxy reports a statement in each trace until it has ended, so this may be an update. */
   #add(traced: TracedStatement, serviceIndex: number): void {
     const service = this.#application.services[serviceIndex];
-    const protocol = PROTOCOLS[this.#protocolNames[serviceIndex]];
     const key = toStatementKey({ service, id: traced.id });
-    const connection = toConnectionKey({ service, connection: traced.connection });
-    const earlierVersion = this.#statementsByKey.get(key);
-    // A transaction is identified by the key of its first statement.
-    const continuedTransaction = traced.continues
-      ? this.#transactionsByConnection.get(connection)
-      : undefined;
-    const transaction = earlierVersion?.transaction ?? continuedTransaction ?? key;
-    this.#transactionsByConnection.set(connection, transaction);
-    // A statement keeps the turn in which it was first seen. But a waiting poll gets the turn in which it finds a job.
-    const keepsTurn = earlierVersion !== undefined && earlierVersion.role !== 'idle';
-    // The traced object is extended in place. Copies would slow down a request with hundreds of statements.
-    const sent = Object.assign(traced, {
+    const statement = this.#classifier.classify(traced, {
       service,
-      name: `${service} ${traced.template}`,
-      dataKind: protocol.dataKind,
-      footprint: findFootprint(traced, protocol, this.#log.sql.get(service)?.schema),
-      turn: keepsTurn ? earlierVersion.turn : this.turn,
-      transaction,
-    });
-    const statement = Object.assign(sent, {
-      role: this.#findRole(sent),
-      poll: this.#profile.idle.findPoll(sent),
+      protocol: PROTOCOLS[this.#protocolNames[serviceIndex]],
+      currentTurn: this.turn,
+      earlierVersion: this.#statementsByKey.get(key),
     });
     this.#statementsByKey.set(key, statement);
-    if (statement.role !== 'idle') this.#workingTransactions.add(transaction);
+    if (statement.role !== 'idle') this.#workingTransactions.add(statement.transaction);
+
+    const connection = toConnectionKey(statement);
     if (statement.isAtBreakpoint) {
       this.#breakpointKey = key;
       this.#heldConnection = statement.isOpen ? connection : undefined;
@@ -210,23 +176,11 @@ export class Traffic {
     if (!isHeld && !this.#isIdle(statement)) this.#lastActivityMs = performance.now();
   }
 
-  #findRole(statement: SentStatement): ClassifiedStatement['role'] {
-    const { idle, queues } = this.#profile;
-    const role = queues.isMaintenance(statement) ? 'idle' : idle.findRole(statement);
-    if (role === 'work') this.#recentReadClaims.clear();
-    if (role !== 'claim' || !isRead(statement)) return role;
-    // A timer that reads the same rows again, without any work in between, only monitors the data and takes no job.
-    const readKey = `${statement.from} ${statement.template} ${digestReply(statement)}`;
-    if (this.#recentReadClaims.has(readKey)) return 'idle';
-    this.#recentReadClaims.add(readKey);
-    return role;
-  }
-
   #isIdle(statement: ClassifiedStatement): boolean {
     if (statement.role !== 'idle') return false;
     // An empty poll and a real job send the same BEGIN and COMMIT. The rest of the transaction tells which it is.
-    const framesWork =
+    const beginsOrEndsWork =
       TRANSACTION_CONTROLS.includes(statement.reading.kind) && this.isInWorkingTransaction(statement);
-    return !framesWork;
+    return !beginsOrEndsWork;
   }
 }

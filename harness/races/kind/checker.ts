@@ -73,8 +73,10 @@ function describeWarnings(group: readonly Race[]): string[] {
 
 function toProblem({ kind, origin, sentence, remedy, statements }: Race): Problem {
   const codePlace = findPlace({ statements });
+  // The origin is the table, column or request that the finding is about. Some findings have none.
+  const hasOrigin = origin !== '';
   return {
-    title: origin === '' ? capitalized(kind) : `${capitalized(kind)}: ${origin}`,
+    title: hasOrigin ? `${capitalized(kind)}: ${origin}` : capitalized(kind),
     kind,
     origin,
     sentence: withFullStop(sentence),
@@ -107,6 +109,7 @@ function listUnknownReasons(report: RaceEntry, history: History): string[] {
 
 /** Returns undefined if the search has tested something, or if `--shard` or `--only` has left it nothing to test. */
 function explainNothingTested(report: RaceEntry, history: History): string | undefined {
+  // `breaks` counts the runs with a broken connection. `part` is the shard.
   const { pairs, breaks, only, part } = report;
   const isShard = part !== undefined && part.count > 1;
   // A schedule is an interleaving: a run in which one request was paused while another request or a job ran.

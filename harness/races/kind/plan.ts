@@ -5,6 +5,10 @@
  * checks and reports. So this file builds an ordinary plan, but without clients or a schedule of faults. Their place is
  * taken by a *driver* (drive.ts), which performs the search on the started cluster.
  *
+ * Planning has three steps. `loadRaceSubject` loads the *subject*: the target, and the runtime that starts it.
+ * `confirmCommands` asks for consent if the project's own commands would run unprotected. `planRaces` makes the plan.
+ * `assertReplayable` checks the flags of a replay against the stored search.
+ *
  * `RaceSettings` holds the options of the search. With its field `tests`, the application runs inside the user's tests.
  */
 import { dirname, normalize, relative } from 'node:path';
@@ -65,6 +69,7 @@ export async function resolveRaceRuntime(
   const races = readRaceSettings(flags);
   const system = races.tests === undefined ? undefined : findSystem(target, flags.variant);
   if (system === undefined) return resolveRuntime(target, targetModule, flags);
+  // Only a search inside tests needs these modules, so other commands do not load them.
   const { adaptToTests } = await import('../../project/tests-system.ts');
   const { chooseServers } = await import('../../project/servers.ts');
   const targetFile = fileURLToPath(targetModule);
@@ -132,6 +137,7 @@ export function planRaces(
   const requirements = listRequirements(runtime, races);
   // The shards of a search must meet the requirements together, so a single shard requires nothing.
   const isShard = races.part !== undefined && races.part.count !== 1;
+  // A search has no nemesis, the part of a test that injects faults at intervals.
   const requested = { nemesis: 'none', intervalMs: 0, requires: isShard ? [] : requirements };
   const driver = createRaceDriver(begunMs);
   return { ...plan, driver, nemesis: [], requested, requirements, createScenario, command: () => command };

@@ -6,7 +6,8 @@
  * placeholders such as `<fresh>`. A *mismatch* is a row in which two states differ. For example, if two concurrent
  * deposits leave `balance` at 110, and a serial run leaves 120, that row is a mismatch with the column `balance`.
  */
-import { addTo, getOrInsert, sum } from '../../base/collections.ts';
+import assert from 'node:assert/strict';
+import { getOrInsert, sum } from '../../base/collections.ts';
 import type { Change } from '../../databases/change.ts';
 import { hasMask, looksGenerated, splitWords } from './words.ts';
 
@@ -94,12 +95,15 @@ export function isSameState(a: State, b: State): boolean {
 /** Returns the rows in which the two states differ, sorted by table. Rows without an id are paired within a table. */
 export function listMismatches(found: State, expected: State): Mismatch[] {
   if (isSameState(found, expected)) return [];
-  const unpairedExpected = new Map<string, Row[]>();
-  for (const row of subtract(expected, found)) addTo(unpairedExpected, toRowKey(row), row);
-  const mismatches = subtract(found, expected).map((row) =>
-    toMismatch(row, unpairedExpected.get(toRowKey(row))?.pop()),
-  );
-  for (const row of [...unpairedExpected.values()].flat()) mismatches.push(toMismatch(undefined, row));
+  const onlyFound = subtract(found, expected);
+  const onlyExpectedByKey = Map.groupBy(subtract(expected, found), toRowKey);
+  const mismatches: Mismatch[] = [];
+  for (const row of onlyFound) {
+    const counterpart = onlyExpectedByKey.get(toRowKey(row))?.pop();
+    mismatches.push(toMismatch(row, counterpart));
+  }
+  // The expected rows that are left have no counterpart.
+  for (const row of [...onlyExpectedByKey.values()].flat()) mismatches.push(toMismatch(undefined, row));
   return mismatches.sort((a, b) => Number(a.table > b.table) - Number(a.table < b.table));
 }
 
@@ -117,9 +121,10 @@ function subtract(rows: State, subtracted: State): Row[] {
   return rows.filter((row) => unmatched.get(row.text)?.pop() === undefined);
 }
 
-/** Compares the two versions of one row. At least one of the versions must be defined. */
+/** Compares the two versions of one row. A version is undefined if its run has not changed the row. */
 export function toMismatch(found: Row | undefined, expected?: Row): Mismatch {
-  const row = (found ?? expected) as Row;
+  const row = found ?? expected;
+  assert(row !== undefined, 'a mismatch has a row');
   // A run that has not changed the row has left it as it was in the starting state.
   const exists = (version: Row | undefined): boolean =>
     (version === undefined ? row.before : version.after) !== null;
@@ -136,6 +141,7 @@ function listDifferingColumns(found: Row | undefined, expected: Row | undefined)
 export function isMissingWrite({ found, expected, columns }: Mismatch): boolean {
   if (found === undefined) return true;
   if (expected === undefined) return false;
+  // A new row has a cell for each column, so there a column that was not written is NULL.
   const isUnwritten = (column: string): boolean => (found.cells.get(column) ?? 'null') === 'null';
   return isDeleted(expected) || columns.some((column) => expected.cells.has(column) && isUnwritten(column));
 }
@@ -145,10 +151,13 @@ export function isMissingWrite({ found, expected, columns }: Mismatch): boolean 
  * or a rate limiter differs in this way. Data that uses something up or moves an amount does not.
  */
 export function isInsertOrIncrement({ found, expected, columns }: Mismatch): boolean {
-  if (!found?.after) return false;
+  if (found === undefined || found.after === null) return false;
   const { after, before, cells } = found;
   const baseline = expected === undefined ? before : expected.after;
-  const isIncremented = (column: string): boolean =>
-    Number(after[column]) === Number(baseline?.[column] ?? NaN) + 1;
+  const isIncremented = (column: string): boolean => {
+    const oldValue = baseline?.[column] ?? null;
+    return oldValue !== null && Number(after[column]) === Number(oldValue) + 1;
+  };
+  // An extra row has no differing columns, so it always passes.
   return columns.every((column) => hasMask(cells.get(column) ?? '') || isIncremented(column));
 }

@@ -2,7 +2,7 @@
  * The statements that an application sends to its services (SQL, Redis commands, calls to a mock), and the questions
  * that a search for races asks about them. A proxy traces each statement, and the search adds to it in three stages:
  *
- * 1. `SentStatement`: its service, its transaction and the tables that it touches (execution/traffic.ts).
+ * 1. `SentStatement`: its service, its transaction and the tables that it touches (execution/classifier.ts).
  * 2. `ClassifiedStatement`: whether it is real work, or traffic that an idle application sends too (same file).
  * 3. `ObservedStatement`: the request that it belongs to (execution/attribution.ts).
  *
@@ -22,7 +22,10 @@ export interface SentStatement extends TracedStatement {
   readonly dataKind: Change['kind'];
   /** The tables that the statement reads and writes. */
   readonly footprint: Footprint;
-  /** The position of the only request that was running when the statement came. Undefined if both were running. */
+  /**
+   * The position whose work was allowed to run when the statement came. Undefined if both requests were running. While
+   * a single request is paused, its jobs run under the unused position 1.
+   */
   readonly turn: number | undefined;
   /** An id that all statements of one transaction share. A statement outside a transaction has its own id. */
   readonly transaction: string;
@@ -90,6 +93,8 @@ export const isNoOp = ({ reply }: WithReply): boolean => reply.isNoOp === true;
 export const tookEffect = (statement: WithReply): boolean => !hasFailed(statement) && !isNoOp(statement);
 export const hasWritten = (statement: SentStatement): boolean => isWrite(statement) && !isNoOp(statement);
 export const foundNothing = ({ isOpen, reply }: SentStatement): boolean => !isOpen && reply.rows === 0;
+/** Whether the proxy has done something to the statement, such as losing its reply. `fault` then describes that. */
+export const wasHitByFault = ({ fault }: SentStatement): boolean => fault !== '';
 /** Returns a text that is equal for two statements whose replies have the same data. */
 export const digestReply = ({ outcome, checksum = 0 }: SentStatement): string => `${outcome} ${checksum}`;
 
@@ -145,6 +150,10 @@ export function matchStatements<Other extends SentStatement>(
   const unmatched = Map.groupBy(otherRun.toReversed(), ({ name }) => name);
   return statements.map(({ name }) => unmatched.get(name)?.pop());
 }
+
+/** Returns the key for a statement in a Map or Set. An `id` is unique only within its service. */
+export const toStatementKey = ({ service, id }: Pick<SentStatement, 'service' | 'id'>): string =>
+  `${service} ${id}`;
 
 /** Returns the key in a Map or Set for the connection that has carried the statement. */
 export const toConnectionKey = ({

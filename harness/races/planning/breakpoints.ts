@@ -4,7 +4,8 @@
  * run for each breakpoint. (holds.ts chooses the breakpoints for a race between two requests.)
  *
  * The functions read the statements of an undisturbed run, usually `aloneRun`, in which the request ran by itself. A
- * *claim* is the statement with which a worker takes a job from its queue.
+ * *claim* is the statement with which a worker takes a job from its queue. A *step* is a statement with the tables that
+ * it may read and write (steps.ts).
  */
 import type { Breakpoint, Observation } from '../observation/observation.ts';
 import { type ObservedStatement, isClaim, isCommit, tookEffect } from '../observation/statement.ts';
@@ -52,8 +53,7 @@ export function listReadsBefore(
   profile: AppProfile,
 ): Breakpoint[] {
   const steps = takeStepsBefore(listSteps(aloneRun, 0, profile), breakpoint);
-  // A statement with an empty template runs nothing.
-  const reads = steps.filter(({ writes, statement }) => writes.length === 0 && statement.template !== '');
+  const reads = steps.filter(({ writes, statement }) => writes.length === 0 && runsAnything(statement));
   const lastReadByService = new Map(reads.map((step) => [step.statement.service, step]));
   return toBreakpoints([...lastReadByService.values()]);
 }
@@ -74,12 +74,18 @@ export function listEarlierBreakpoints(
   );
 }
 
+/** A message of the database's protocol that runs no command has an empty template. */
+function runsAnything({ template }: ObservedStatement): boolean {
+  return template !== '';
+}
+
 /** Whether the statement takes a job and also writes or locks, so that no other worker can take the same job. */
 function isExclusiveClaim(statement: ObservedStatement): boolean {
   const onlyReads = statement.reading.tables?.every(([action]) => action === 'read') === true;
   return isClaim(statement) && !onlyReads;
 }
 
+/** If the breakpoint is not among the steps, this returns all steps but the last. */
 function takeStepsBefore(steps: readonly Step[], { name, occurrence }: Breakpoint): Step[] {
   const end = steps.findIndex((step) => step.statement.name === name && step.occurrence === occurrence);
   return steps.slice(0, end);

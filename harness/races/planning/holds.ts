@@ -7,7 +7,10 @@
  * - before each write and commit that conflicts with the other request;
  * - before a statement that locks a whole table;
  * - *inside* some statements outside a transaction, which means between the write and its automatic commit;
- * - before a read whose result the other request changes.
+ * - before a read whose result the other request changes (changed-reads.ts).
+ *
+ * A *step* is a statement with the tables that it may touch (steps.ts). A *claim* is the statement with which a worker
+ * takes a job. *Noise* is data that differs even between equal runs, such as generated ids and current times.
  *
  * For example, if both requests send `SELECT balance` and then `UPDATE wallet`, the only hold is before the UPDATE. A
  * hold before the SELECT would let the other request run entirely first, which is just a serial run again.
@@ -15,17 +18,9 @@
 import { ANY } from '../../databases/footprint.ts';
 import { type Breakpoint, type Observation, listStatements } from '../observation/observation.ts';
 import { type TableRef, filterByTable, hasTable, listTables } from '../observation/state.ts';
-import {
-  type ObservedStatement,
-  hasSameReply,
-  isClaim,
-  isCommit,
-  isRead,
-  matchStatements,
-  reads,
-  tookEffect,
-} from '../observation/statement.ts';
+import { type ObservedStatement, isClaim, isCommit, reads, tookEffect } from '../observation/statement.ts';
 import type { AppProfile } from '../profile/profile.ts';
+import { listChangedReads } from './changed-reads.ts';
 import { type Step, listSteps, tablesOverlap, toBreakpoints } from './steps.ts';
 
 /**
@@ -33,6 +28,16 @@ import { type Step, listSteps, tablesOverlap, toBreakpoints } from './steps.ts';
  * UPDATE may be their actual purpose, and skipping its holds would save little time.
  */
 const REQUESTS_FOR_ROUTINE_MIN = 6;
+
+/** Where the steps of the held request conflict with the other request. */
+interface Conflicts {
+  /** The held request's conflicting writes and commits, without claims. */
+  readonly writes: readonly Step[];
+  /** The held request's steps from its first conflicting read or write on. Empty if there is no conflict. */
+  readonly sinceFirst: readonly Step[];
+  /** The tables that the other request may write. */
+  readonly otherWrites: readonly TableRef[];
+}
 
 export class HoldPlanner {
   readonly #profile: AppProfile;
@@ -60,32 +65,20 @@ export class HoldPlanner {
     const otherSteps = serialRuns.flatMap((run) => this.#listRacingSteps(run, 1 - heldPosition));
     // The second copy of a request may be refused before it writes. In a race, it may do all that the first copy does.
     if (serialRuns.length === 1) otherSteps.push(...steps);
+    const conflicts = findConflicts(steps, otherSteps, this.#listRoutineTables(serialRuns, steps));
 
-    const routineTables = this.#listRoutineTables(serialRuns, steps);
-    const listWrites = (step: Step): TableRef[] =>
-      step.writes.filter((table) => !hasTable(routineTables, table));
-    const otherWrites = listTables(otherSteps.flatMap(listWrites));
-    const otherUses = listTables([...otherSteps.flatMap((step) => step.reads), ...otherWrites]);
-    const isConflictingWrite = (step: Step): boolean => tablesOverlap(listWrites(step), otherUses);
-    const firstConflictIndex = steps.findIndex(
-      (step) => isConflictingWrite(step) || tablesOverlap(step.reads, otherWrites),
-    );
-    const conflictingWrites = steps.filter((step) => isConflictingWrite(step) && !isClaim(step.statement));
-
-    // A hold before the first conflict gives a serial run. Redis keys are an exception: an earlier read of the key may
-    // be missing from the steps, because it was mistaken for a worker's poll.
-    const heldBefore = conflictingWrites.filter(
-      (step) => step !== steps[firstConflictIndex] || step.statement.dataKind === 'key',
-    );
+    const heldBefore = selectWritesToHoldBefore(conflicts);
     // A hold inside a plain write is tried only if the request has no write before which it can be held.
-    const autocommits = conflictingWrites.filter(canHoldInside);
+    const autocommits = conflicts.writes.filter(canHoldInside);
     const heldInside = heldBefore.length === 0 ? autocommits : autocommits.filter(isConditionalWrite);
-    // A table lock also blocks the other request's reads, so a hold after the lock would give a serial run.
-    const afterFirstConflict = firstConflictIndex < 0 ? [] : steps.slice(firstConflictIndex + 1);
-    const tableLocks = afterFirstConflict.filter(({ statement }) => statement.traits.verb === 'lock');
-    const changedReads = this.#listChangedReads(serialRuns, heldPosition, steps, otherWrites);
+    const changedReads = listChangedReads({
+      steps,
+      sentAsSecond: listSentAsSecond(serialRuns, heldPosition),
+      otherWrites: conflicts.otherWrites,
+      changedTables: serialRuns.flatMap((run) => this.#listChangedTables(run)),
+    });
     return [
-      ...toBreakpoints([...heldBefore, ...tableLocks]),
+      ...toBreakpoints([...heldBefore, ...selectTableLocks(conflicts)]),
       ...toBreakpoints(heldInside, { isInside: true }),
       ...toBreakpoints(changedReads),
     ];
@@ -100,49 +93,7 @@ export class HoldPlanner {
     return readsChanges(first, second) || readsChanges(second, first);
   }
 
-  /** Returns the held request's reads that get another result if the other request has run first. */
-  #listChangedReads(
-    serialRuns: readonly Observation[],
-    heldPosition: number,
-    steps: readonly Step[],
-    otherWrites: readonly TableRef[],
-  ): Step[] {
-    const changedTables = serialRuns.flatMap((run) => this.#listChangedTables(run));
-    const changedByOther = changedTables.filter((table) => tablesOverlap([table], otherWrites));
-    const sentAsSecond =
-      serialRuns.length === 1
-        ? listStatements(serialRuns[0], 1 - heldPosition)
-        : listStatements(serialRuns[1], heldPosition);
-    const counterparts = matchStatements(
-      steps.map(({ statement }) => statement),
-      sentAsSecond,
-    );
-    const hasOtherResult = (step: Step, index: number): boolean =>
-      tablesOverlap(step.reads, changedByOther) && !hasSameReply(step.statement, counterparts[index]);
-    // A hold gives a serial run unless the request has already used data that the other request changes.
-    const firstSharedIndex = steps.findIndex(
-      (step, index) => tablesOverlap(step.writes, otherWrites) || hasOtherResult(step, index),
-    );
-    if (firstSharedIndex < 0) return [];
-
-    const lastWriteIndex = steps.findLastIndex(({ writes }) => writes.length > 0);
-    const tablesOfSkippedReads: TableRef[] = [];
-    return steps.filter((step, index) => {
-      const { statement } = step;
-      if (index <= firstSharedIndex || !isRead(statement)) return false;
-      if (isClaim(statement) || !hasOtherResult(step, index)) return false;
-      const counterpart = counterparts[index];
-      // A read after the last write cannot affect the data, so it counts only if a row appears or disappears.
-      if (counterpart !== undefined)
-        return index < lastWriteIndex || summarizeReply(counterpart) !== summarizeReply(statement);
-      // The request skips this read when it runs second. Of such reads, the first of each table is enough.
-      const newTables = step.reads.filter((table) => !hasTable(tablesOfSkippedReads, table));
-      tablesOfSkippedReads.push(...newTables);
-      return newTables.length > 0;
-    });
-  }
-
-  /** Returns the tables in which the run has changed more than noise (generated ids, current times and the like). */
+  /** Returns the tables in which the run has changed more than noise. */
   #listChangedTables(run: Observation): TableRef[] {
     return listTables(this.#profile.noise.findState(run));
   }
@@ -183,9 +134,44 @@ function collectUpdateTemplates({ sent }: Observation): Set<string> {
   return new Set(sent.filter(({ traits }) => traits.verb === 'update').map(({ template }) => template));
 }
 
-/** Returns the number of rows for SQL, and the shortened reply for Redis or a mock, which have no rows. */
-function summarizeReply({ dataKind, reply, outcome }: ObservedStatement): number | string | undefined {
-  return dataKind === 'row' ? reply.rows : outcome;
+/** Returns the statements that the held request sends when the other request has run first. */
+function listSentAsSecond(serialRuns: readonly Observation[], heldPosition: number): ObservedStatement[] {
+  const isPairedWithItself = serialRuns.length === 1;
+  if (isPairedWithItself) return listStatements(serialRuns[0], 1 - heldPosition);
+  return listStatements(serialRuns[1], heldPosition);
+}
+
+/** @param routineTables the tables in which writes do not count */
+function findConflicts(
+  steps: readonly Step[],
+  otherSteps: readonly Step[],
+  routineTables: readonly TableRef[],
+): Conflicts {
+  const listWrites = (step: Step): TableRef[] =>
+    step.writes.filter((table) => !hasTable(routineTables, table));
+  const otherWrites = listTables(otherSteps.flatMap(listWrites));
+  const otherUses = listTables([...otherSteps.flatMap((step) => step.reads), ...otherWrites]);
+  const isConflictingWrite = (step: Step): boolean => tablesOverlap(listWrites(step), otherUses);
+  const isConflictingRead = (step: Step): boolean => tablesOverlap(step.reads, otherWrites);
+  const firstIndex = steps.findIndex((step) => isConflictingWrite(step) || isConflictingRead(step));
+  return {
+    writes: steps.filter((step) => isConflictingWrite(step) && !isClaim(step.statement)),
+    sinceFirst: firstIndex < 0 ? [] : steps.slice(firstIndex),
+    otherWrites,
+  };
+}
+
+/**
+ * A hold before the first conflict gives a serial run, so it is left out. Redis keys are an exception: an earlier read
+ * of the key may be missing from the steps, because it was mistaken for a worker's poll.
+ */
+function selectWritesToHoldBefore({ writes, sinceFirst }: Conflicts): Step[] {
+  return writes.filter((step) => step !== sinceFirst.at(0) || step.statement.dataKind === 'key');
+}
+
+/** A table lock also blocks the other request's reads, so the request must be held before it takes the lock. */
+function selectTableLocks({ sinceFirst }: Conflicts): Step[] {
+  return sinceFirst.slice(1).filter(({ statement }) => statement.traits.verb === 'lock');
 }
 
 /** Whether the step is an SQL write outside a transaction. Only SQL servers give a connection a `backend` id. */

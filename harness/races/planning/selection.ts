@@ -41,7 +41,7 @@ export function selectTrials(state: StartingState, settings: RaceSettings): Sele
 export function isSelected(requests: readonly string[], { only, part }: RaceSettings): boolean {
   if (only !== undefined && !only.some((givenNames) => matchesGivenNames(requests, givenNames))) return false;
   if (part === undefined) return true;
-  // Each shard makes its own recording, so the names are all that two shards can be sure to agree on.
+  // `part` is the shard, counted from 1. Each shard makes its own recording, so shards can agree only on the names.
   const hash = fnv1a(toRequestsKey(requests)) >>> WEAK_HASH_BITS;
   return hash % part.count === part.index - 1;
 }
@@ -54,12 +54,15 @@ export const toFormerName = (name: string): string => name.replace(PATH_IN_NAME,
 
 /** Whether `givenNames` are the current or former names of exactly these one or two requests, in any order. */
 export function matchesGivenNames(requests: readonly string[], givenNames: readonly string[]): boolean {
+  const givenKey = toRequestsKey(givenNames);
+  return givenKey === toRequestsKey(requests) || givenKey === toRequestsKey(toFormerNames(requests));
+}
+
+function toFormerNames(requests: readonly string[]): string[] {
   const formerNames = requests.map(toFormerName);
   // If two different requests had the same former name, the second was called `another POST /api/:id`.
   const haveSameFormerName = requests[0] !== requests[1] && formerNames[0] === formerNames[1];
-  if (haveSameFormerName) formerNames[1] = `another ${formerNames[1]}`;
-  const givenKey = toRequestsKey(givenNames);
-  return givenKey === toRequestsKey(requests) || givenKey === toRequestsKey(formerNames);
+  return haveSameFormerName ? [formerNames[0], `another ${formerNames[1]}`] : formerNames;
 }
 
 /** Throws a UsageError if `--only` names a request that is not among `knownNames`, unless that list is empty. */

@@ -57,6 +57,7 @@ export function listSteps(run: Observation, position: number, profile: AppProfil
     const directWrites = listComparedTables(service, footprint.mayWrite, profile);
     // It is unknown which write has caused a cascade, so every write counts as its cause.
     const writes = directWrites.length === 0 ? [] : [...directWrites, ...cascadeTables];
+    // A statement that continues a transaction adds to the writes that the transaction has made so far.
     const connection = toConnectionKey(statement);
     const uncommitted = continues ? (uncommittedByConnection.get(connection) ?? []) : [];
     uncommittedByConnection.set(connection, listTables([...uncommitted, ...writes]));

@@ -52,13 +52,16 @@ export class Bookkeeping {
   learnRefusal(run: Observation, aloneRuns: readonly Observation[] = []): void {
     const refusedIndex = run.outcomes.findIndex(({ type }) => type === 'refused');
     if (refusedIndex < 0) return;
-    const runsOfOtherRequest = aloneRuns.filter((_, index) => index !== refusedIndex);
-    const [state, stateOfOtherRequest = []] = this.#noise.mask([run, ...runsOfOtherRequest]);
+    const otherRun = aloneRuns.find((_, index) => index !== refusedIndex);
+    const state = this.#noise.findState(run);
+    const stateOfOtherRequest = otherRun === undefined ? [] : this.#noise.findState(otherRun, run.requests);
     const refusedStatements = listStatements(run, refusedIndex);
     // What the other request does not explain is due to the refused request, if that has written to the table.
-    for (const mismatches of groupByTable(listMismatches(state, stateOfOtherRequest)))
-      if (refusedStatements.some((statement) => writes(statement, mismatches[0])))
+    for (const mismatches of groupByTable(listMismatches(state, stateOfOtherRequest))) {
+      const [table] = mismatches;
+      if (refusedStatements.some((statement) => writes(statement, table)))
         this.#remember(run.requests[refusedIndex], mismatches);
+    }
   }
 
   /**
@@ -76,6 +79,7 @@ export class Bookkeeping {
       brokenRun.sent.findIndex((statement) => writes(statement, table)) > breakIndex;
     const tables = listTables(normalState).filter(isFirstWrittenAfterBreak);
     const rows = brokenState.filter((row) => hasTable(tables, row));
+    // A comparison with the empty state gives a mismatch for each row, with the columns that were written.
     this.#remember(brokenRun.requests[0], listMismatches(rows, []).filter(isInsertOrIncrement));
   }
 

@@ -14,7 +14,7 @@ import type { Variation } from './variation.ts';
 
 /** The noise in one column of one row, by the path within the column's JSON value. A plain value has the path ''. */
 export type CellNoise = Map<string, Variation>;
-/** The noise of all cells that have any, by `toCellKey` (noise.ts). */
+/** The noise of all cells that have any, by `toCellKey` (cells.ts). */
 export type NoiseByCell = Map<string, CellNoise>;
 
 /** How one table changes while no request runs. */
@@ -40,9 +40,9 @@ export interface Job {
   readonly statements: readonly ObservedStatement[];
   /** The job's statements together with the statements of its request. */
   readonly statementsWithRequest: readonly ObservedStatement[];
-  /** The name of the last statement. Its arrival shows that the work is over. */
+  /** The name of the very last statement. Its arrival shows that the work is over. */
   readonly ending: string;
-  /** If there are several jobs: the name of the last statement of each job but the final job. */
+  /** The earlier endings, if there are several jobs: the name of the last statement of each job but the final job. */
   readonly endings: readonly string[];
   /** The names of the acknowledgements: the statements with which the worker tells the queue that the job is done. */
   readonly acks: readonly string[];
@@ -50,7 +50,7 @@ export interface Job {
   readonly silenceMs: number;
 }
 
-/** The tables and Redis keys that belong to job queues. queues.ts learns them. */
+/** The tables and Redis keys that belong to job queues. queue-tables.ts finds them. */
 export interface QueueTables {
   /** All polls that were known when these tables were learned. */
   readonly polls: readonly Poll[];
@@ -98,7 +98,7 @@ export class ProfileData {
   readonly workers = new Set<string>();
   /** By request name: how often the request has got stuck while the polls were held back (execution/gate.ts). */
   readonly gateStalls = new Map<string, number>();
-  /** The writes that have turned out to create no job, by `#toWriteKey` (execution/job-watch.ts). */
+  /** The writes that have turned out to create no job, by `#toWriteKey` (execution/queue-watch.ts). */
   readonly joblessWrites = new Set<string>();
   /** The redeliveries of jobs that a trial has waited for in vain, by `toRedeliveryKey` (execution/redelivery.ts). */
   readonly timedOutRedeliveries = new Set<string>();

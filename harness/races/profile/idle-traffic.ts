@@ -1,32 +1,27 @@
 /**
  * Tells an application's *idle traffic* from its real work. Idle traffic is the statements that the application sends
  * while no request runs: heartbeats, cleanups, and above all the *polls* with which workers look for jobs.
- * execution/idle-watch.ts collects that traffic for `learn`, and execution/traffic.ts asks about each later statement.
+ * execution/idle-watch.ts collects that traffic for `learn`, and execution/classifier.ts asks about later statements.
  *
  * No queue library is known here. A poll that gets another kind of reply than in the idle application has found a job,
  * and is then called a *claim*. For example, `SELECT … FOR UPDATE SKIP LOCKED` is idle traffic when it returns no row,
  * and a claim when it returns a row. A *blocking* poll, such as `BRPOP`, waits at the server until there is a job.
+ * In some queues, such as BullMQ, the blocking command is only a *signal*: it wakes the worker, and a script then takes
+ * the job.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import { ANY } from '../../databases/footprint.ts';
 import { withoutIds } from '../../databases/framing.ts';
 import {
   type ClassifiedStatement,
   type Poll,
   type SentStatement,
-  type TableUser,
   foundNothing,
   hasFailed,
   isBlocking,
-  tookEffect,
   touchesData,
 } from '../observation/statement.ts';
 import type { ProfileData } from './data.ts';
-
-/** `bull:mail:` in the Redis key `bull:mail:wait`. */
-const KEY_PREFIX = /^.*:/;
-/** `pgboss.` in the table `pgboss.job`. */
-const SCHEMA_PREFIX = /^[^:]*\./;
+import { listPolledTableNames, sharesQueue } from './polls.ts';
 
 export class IdleTraffic {
   readonly #idleReplies: ProfileData['idleReplies'];
@@ -56,6 +51,7 @@ export class IdleTraffic {
       poll.intervalMs = gapsMs.length === 0 ? watchedMs : gapsMs.reduce((a, b) => Math.max(a, b));
       poll.isEmpty = repetitions.every(foundNothing);
       poll.repeats = repetitions.length > 1;
+      // A statement that came only once, and found rows, may be a cleanup that does not come again for a long time.
       poll.isRare = gapsMs.length === 0 && !poll.isEmpty;
       for (const sender of repetitionsBySender.keys()) poll.senders.add(sender);
     }
@@ -65,39 +61,46 @@ export class IdleTraffic {
    * Returns the poll that the statement repeats, if any, and adds the statement's sender to that poll. A blocking
    * command always counts as a poll, even if the idle application has not sent it.
    */
-  findPoll(statement: SentStatement): Poll | undefined {
-    if (isBlocking(statement))
-      getOrInsert(this.#pollsByQueue, toQueueKey(statement), () => createPoll(statement));
-    else if (this.#findIdleReplies(statement) === undefined) return undefined;
-    const poll = this.#pollsByQueue.get(toQueueKey(statement)) ?? this.#findSimilarPoll(statement);
+  registerPoll(statement: SentStatement): Poll | undefined {
+    if (!this.#mayBePoll(statement)) return undefined;
+    const queueKey = toQueueKey(statement);
+    const poll = isBlocking(statement)
+      ? getOrInsert(this.#pollsByQueue, queueKey, () => createPoll(statement))
+      : (this.#pollsByQueue.get(queueKey) ?? this.#findSimilarPoll(statement));
     poll?.senders.add(statement.from);
     return poll;
   }
 
-  /** Classifies the statement. On a claim, this also marks the blocking commands of the same queue as `isSignal`. */
-  findRole(statement: SentStatement): ClassifiedStatement['role'] {
+  /** Returns the statement's role. A claim also shows which blocking commands are signals, and this records that. */
+  classify(statement: SentStatement): ClassifiedStatement['role'] {
     if (statement.traits.isKeepAlive === true) return 'idle';
-    const idleReplies = this.#findIdleReplies(statement);
-    if (idleReplies === undefined && !isBlocking(statement)) return 'work';
-
+    if (!this.#mayBePoll(statement)) return 'work';
+    // Until its reply shows otherwise, a poll is assumed to find nothing.
     const lacksReply = statement.isOpen || ['missing', 'unsent'].includes(statement.reply.status);
-    if (lacksReply) return 'idle';
-    const hasIdleReply = isBlocking(statement)
-      ? foundNothing(statement)
-      : idleReplies?.has(toReplyKind(statement));
-    if (hasIdleReply) return 'idle';
+    if (lacksReply || this.#hasIdleReply(statement)) return 'idle';
     const hasFoundJob = touchesData(statement) && !hasFailed(statement) && !foundNothing(statement);
     if (!hasFoundJob) return 'work';
 
-    const poll = this.findPoll(statement);
-    // If a script takes the jobs, the blocking commands of its queue only wake the worker.
-    if (poll?.isBlocking === false) for (const signal of this.listBlockingPolls(poll)) signal.isSignal = true;
+    const poll = this.registerPoll(statement);
+    // If a poll that does not block takes the jobs, the blocking commands of its queue only wake the worker.
+    if (poll !== undefined && !poll.isBlocking)
+      for (const signal of this.listBlockingPolls(poll)) signal.isSignal = true;
     return poll?.isSignal === true ? 'idle' : 'claim';
   }
 
   /** Returns the blocking commands with which workers wait for the poll's queue. */
   listBlockingPolls(poll: Poll): Poll[] {
     return this.polls.filter((candidate) => candidate.isBlocking && sharesQueue(candidate, poll));
+  }
+
+  /** Whether the statement is a blocking command, or the idle application has sent it too, apart from its values. */
+  #mayBePoll(statement: SentStatement): boolean {
+    return isBlocking(statement) || this.#findIdleReplies(statement) !== undefined;
+  }
+
+  #hasIdleReply(statement: SentStatement): boolean {
+    if (isBlocking(statement)) return foundNothing(statement);
+    return this.#findIdleReplies(statement)?.has(toReplyKind(statement)) === true;
   }
 
   /** Finds a poll that differs from the statement only in its values, as a poll with a changing cursor does. */
@@ -112,47 +115,6 @@ export class IdleTraffic {
     // Most applications have no idle traffic. The first test saves them the hashing of a long key for each statement.
     return this.#idleReplies.size === 0 ? undefined : this.#idleReplies.get(toPollKey(statement));
   }
-}
-
-/** Returns the tables that a poll takes jobs from: those it writes, or else the first it reads, without joins. */
-export function listPolledTableNames({ footprint: { reads, writes } }: TableUser): readonly string[] {
-  const tables = writes.length > 0 ? writes : reads.slice(0, 1);
-  // A Redis key without any plain word has the pattern `*`, which would be mistaken for "every table".
-  return tables.filter((table) => table !== ANY);
-}
-
-/**
- * Returns what the names of all the poll's tables begin with: an SQL schema such as `pgboss.`, or the prefix of a
- * script's keys such as `bull:mail:`. Returns undefined if there is no such prefix.
- */
-export function findQueuePrefix(poll: Poll): string | undefined {
-  const tables = listPolledTableNames(poll);
-  const isScriptWithSeveralKeys = poll.traits.verb === 'script' && tables.length > 1;
-  const pattern = isScriptWithSeveralKeys ? KEY_PREFIX : SCHEMA_PREFIX;
-  const prefix = pattern.exec(tables.at(0) ?? '')?.[0];
-  if (prefix === undefined) return undefined;
-  return tables.every((table) => table.startsWith(prefix)) ? prefix : undefined;
-}
-
-/** Whether the two polls are the same, or are the blocking command and the script of one queue, as in BullMQ. */
-export function sharesQueue(poll: Poll | undefined, otherPoll: Poll): boolean {
-  if (poll?.service !== otherPoll.service) return false;
-  if (poll.isBlocking === otherPoll.isBlocking) return poll === otherPoll;
-  const blockingCommand = poll.isBlocking ? poll : otherPoll;
-  const script = poll.isBlocking ? otherPoll : poll;
-  const prefix = findQueuePrefix(script);
-  return prefix !== undefined && listPolledTableNames(blockingCommand).some((key) => key.startsWith(prefix));
-}
-
-/** Whether the statement may have written a job that the poll can find. */
-export function mayCreateJobFor(statement: SentStatement, poll: TableUser): boolean {
-  if (statement.service !== poll.service || !tookEffect(statement)) return false;
-  const { writes, mayWrite } = statement.footprint;
-  const writtenTables = writes.length > 0 ? writes : mayWrite;
-  const polledTables = listPolledTableNames(poll);
-  const mayPollAnyTable = polledTables.length === 0 && poll.footprint.mayRead.includes(ANY);
-  if (mayPollAnyTable) return writtenTables.length > 0;
-  return writtenTables.some((table) => table === ANY || polledTables.includes(table));
 }
 
 /** Returns a poll with default values, which `learn` replaces if the idle application sends the poll. */

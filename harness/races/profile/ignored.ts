@@ -17,7 +17,7 @@ export class Ignored {
   readonly #data: ProfileData;
   /** The regular expression for each entry of `ignore`. */
   readonly #patterns: ReadonlyMap<string, RegExp>;
-  /** For each name that has been looked up: the entries of `ignore` that match the name. */
+  /** For each name that has been looked up: the matching entries of `ignore`. A cache, and the record of their use. */
   readonly #matchingEntries = new Map<string, string[]>();
 
   constructor(data: ProfileData) {
@@ -31,9 +31,9 @@ export class Ignored {
     return [...this.#patterns.keys()].filter((entry) => !usedEntries.includes(entry));
   }
 
-  /** Whether `ignore` names the whole table. This also serves to look up a route that must not be raced. */
-  hasTable(table: string): boolean {
-    return this.#matchesEntry(table) || this.#matchesEntry(`${table}.*`);
+  /** Whether `ignore` names this whole table, or this route. A request whose route is ignored is not raced. */
+  hasTable(name: string): boolean {
+    return this.#matchesEntry(name) || this.#matchesEntry(`${name}.*`);
   }
 
   /** Whether a timer has been seen to write to the table. */
@@ -84,7 +84,8 @@ export class Ignored {
 
   /** The `table` of a Redis key is a pattern such as `cart:*`, but `ignore` may also name the key itself. */
   #isIgnoredKey({ kind, before, after }: Change): boolean {
-    return kind === 'key' && this.#matchesEntry((after ?? before)?.['key'] as string);
+    const key = (after ?? before)?.['key'];
+    return kind === 'key' && typeof key === 'string' && this.#matchesEntry(key);
   }
 
   #matchesEntry(name: string): boolean {

@@ -17,7 +17,7 @@ import {
   isWrite,
 } from '../observation/statement.ts';
 import type { Job, ProfileData, TypicalRun } from './data.ts';
-import { mayCreateJobFor } from './idle-traffic.ts';
+import { mayCreateJobFor } from './polls.ts';
 import type { Queues } from './queues.ts';
 
 /** Three is the smallest number of runs in which a majority can outvote one unusual run. */
@@ -52,12 +52,13 @@ export class Jobs {
 
   /** Whether the request has a job that a worker takes from a queue, as opposed to a job that a timer runs. */
   hasWorker(request: string): boolean {
-    return Boolean(this.find(request)?.polls.length);
+    const job = this.find(request);
+    return job !== undefined && job.polls.length > 0;
   }
 
   /**
-   * Whether the polls may be held back while these requests run (execution/gate.ts). That stalls a request which waits
-   * for its own job, or which sends the same statement as a poll.
+   * Whether the polls may be held back while these requests run (execution/gate.ts). They may not if that keeps
+   * stalling a request, because the request waits for its own job, or sends the same statement as a poll.
    */
   mayGate(requests: readonly string[]): boolean {
     return requests.every((request) => (this.#data.gateStalls.get(request) ?? 0) < GATE_STALLS_MAX);
@@ -78,21 +79,20 @@ export class Jobs {
   learn(run: Observation): void {
     const [request] = run.requests;
     const { sent } = this.#learnTypicalRun(run);
-    const background = sent.filter(({ isJob, poll }) => isJob && poll?.isSignal !== true);
-    // Background work that only reads leaves no data to compare, so it does not count as a job.
-    const candidates = background.some(isWrite) ? background : [];
-    const claims = listClaimsCausedByRun(sent).filter((claim) => candidates.includes(claim));
+    const background = listBackgroundWork(sent);
+    const claims = listClaimsCausedByRun(sent).filter((claim) => background.includes(claim));
     const polls = [...new Set(claims.flatMap(({ poll }) => poll ?? []))];
 
     // The queues are learned first, because `isMaintenance` and `#describeJob` depend on them.
     const claimingPolls = [...polls, ...this.polls];
     if (claimingPolls.length > 0) this.#queues.learn(claimingPolls);
-    const statements = candidates.filter((statement) => !this.#queues.isMaintenance(statement));
+    const statements = background.filter((statement) => !this.#queues.isMaintenance(statement));
     for (const { from } of statements) this.#data.workers.add(from);
     if (statements.length === 0) this.#data.jobs.delete(request);
     else this.#data.jobs.set(request, this.#describeJob(polls, statements, sent));
   }
 
+  /** Adds the run to the request's recent runs. Stores and returns what most of those runs have in common. */
   #learnTypicalRun({ requests: [request], sent, changes }: Observation): TypicalRun {
     const recentRuns = getOrInsert(this.#data.recentRuns, request, () => []);
     recentRuns.push({ sent, changed: listTables(changes) });
@@ -109,11 +109,12 @@ export class Jobs {
 
   /** @param sent the typical statements of the request, including the job's `statements` */
   #describeJob(polls: readonly Poll[], statements: Statements, sent: Statements): Job {
-    const onData = statements.filter(({ footprint }) => footprint.kind !== 'other');
+    const dataStatements = statements.filter(({ footprint }) => footprint.kind !== 'other');
     // A blocking command such as BRPOP cannot mark the end: each idle worker may wake up, so their number varies.
-    const last = onData.findLast(({ poll }) => poll?.isBlocking !== true) ?? statements[0];
-    const beforeClaims = onData.filter((_, index) => onData.at(index + 1)?.role === 'claim');
-    const acks = onData.filter(
+    const last = dataStatements.findLast(({ poll }) => poll?.isBlocking !== true) ?? statements[0];
+    // If the request has several jobs, each claim shows that the statement before it has ended a job.
+    const beforeClaims = dataStatements.filter((_, index) => dataStatements.at(index + 1)?.role === 'claim');
+    const acks = dataStatements.filter(
       (statement) => statement.role === 'work' && this.#queues.mayReportProgress(statement),
     );
     return {
@@ -126,6 +127,13 @@ export class Jobs {
       silenceMs: findLongestJobSilenceMs(sent),
     };
   }
+}
+
+/** Returns the statements of jobs, without the commands that only wake a worker. */
+function listBackgroundWork(sent: Statements): Statements {
+  const background = sent.filter(({ isJob, poll }) => isJob && poll?.isSignal !== true);
+  // Background work that only reads leaves no data to compare, so it does not count as a job.
+  return background.some(isWrite) ? background : [];
 }
 
 /** Returns the longest time that has passed between a job's statement and the statement before it. */

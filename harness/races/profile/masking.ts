@@ -5,6 +5,9 @@
  * *Noise* is data that differs even between equal runs, and to *mask* it is to replace it with a placeholder. For
  * example, `Invoice 8f3a2c for Ann` becomes `Invoice <fresh> for Ann`. A mask can hide a bug, so as much as possible
  * stays visible: a word that all equal runs agreed on is not masked, and a time keeps its offset from the present.
+ *
+ * An update that only moves times along with the clock counts as no change at all. That covers a time of last use, and
+ * a *sliding expiry*, which each request sets to "now + 1 hour" again.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { type Json, canonical } from '../../base/json.ts';
@@ -35,6 +38,14 @@ const OFFSET_STEP_MS = 900_000;
 
 type Span = Observation['span'];
 type TextMask = (text: string) => string;
+
+/** What is needed to tell whether a time in one column has only moved along with the clock. */
+interface ClockContext {
+  /** When the run began and ended. */
+  readonly span: Span;
+  readonly searchStartedMs: number;
+  readonly mayBeSlidingExpiry: boolean;
+}
 
 /**
  * Returns a column's new value as a masked text, or undefined if the value counts as unchanged. `before` is undefined
@@ -83,35 +94,34 @@ export function createCellMask(
   const maskText = (text: string, path: string): string =>
     getOrInsert(masksByPath, path, () => createTextMask(listVariations(path), span))(text);
 
-  // Only a noisy column may hold a sliding expiry. But a recording, whose runs have no `requests`, is read before any
-  // noise is known, so there every column may.
-  const mayBeSlidingExpiry = cellNoises.length > 0 || requests.length === 0;
-  const [runBegunMs] = span;
-  const followsClock = (oldMs: number, newMs: number): boolean => {
-    const movedMs = newMs - oldMs;
-    if (movedMs === 0 || isWithin(newMs, span)) return true;
-    // An expiry such as "now + 1 hour" cannot have moved further than the clock has since the search began.
-    const hasMovedWithClock = movedMs > 0 && isWithin(runBegunMs - movedMs, [searchStartedMs, runBegunMs]);
-    return mayBeSlidingExpiry && hasMovedWithClock;
-  };
+  // Only a noisy column may hold a sliding expiry. But a recording of the user's tests, whose runs have no `requests`,
+  // is read before any noise is known, so there every column may.
+  const isRecording = requests.length === 0;
+  const clock = { span, searchStartedMs, mayBeSlidingExpiry: cellNoises.length > 0 || isRecording };
 
   return (value, before) => {
-    if (before === undefined) return renderValue(value, maskText);
-    const isUnchanged = before === value || differsOnlyInTimes(before, value, followsClock);
+    const isUnchanged = before !== undefined && (before === value || onlyFollowsClock(before, value, clock));
     return isUnchanged ? undefined : renderValue(value, maskText);
   };
 }
 
-/** Whether only times that follow the clock have changed, such as a session's time of last use and its expiry. */
-function differsOnlyInTimes(
-  before: Json,
-  after: Json,
-  followsClock: (oldMs: number, newMs: number) => boolean,
-): boolean {
+/** Whether the two values differ only in times, and each of those times has moved along with the clock. */
+function onlyFollowsClock(before: Json, after: Json, clock: ClockContext): boolean {
   const oldValue = extractTimes(before);
   const newValue = extractTimes(after);
   if (oldValue.withoutTimes !== newValue.withoutTimes) return false;
-  return newValue.timesMs.every((newMs, index) => followsClock(oldValue.timesMs[index], newMs));
+  return newValue.timesMs.every((newMs, index) => followsClock(oldValue.timesMs[index], newMs, clock));
+}
+
+function followsClock(oldMs: number, newMs: number, clock: ClockContext): boolean {
+  const { span, searchStartedMs, mayBeSlidingExpiry } = clock;
+  const movedMs = newMs - oldMs;
+  if (movedMs === 0 || isWithin(newMs, span)) return true;
+  // If a sliding expiry has moved by 20 seconds, its old value was set 20 seconds ago. That must lie within the search.
+  // An expiry that has moved by 30 days was extended on purpose.
+  const [runBegunMs] = span;
+  const oldValueSetMs = runBegunMs - movedMs;
+  return mayBeSlidingExpiry && movedMs > 0 && isWithin(oldValueSetMs, [searchStartedMs, runBegunMs]);
 }
 
 function extractTimes(value: Json): { timesMs: number[]; withoutTimes: string } {
@@ -123,6 +133,7 @@ function extractTimes(value: Json): { timesMs: number[]; withoutTimes: string } 
   return { timesMs, withoutTimes };
 }
 
+/** Returns a function that masks a text as a whole if all of it is noise, and otherwise word by word. */
 function createTextMask(variations: readonly Variation[], span: Span): TextMask {
   const listNoises = (wordIndex: number): WordNoise[] =>
     variations.flatMap((variation) => variation.get(wordIndex) ?? []);
@@ -145,8 +156,9 @@ function createTextMask(variations: readonly Variation[], span: Span): TextMask 
 
 /** Returns the placeholder for the word, or undefined if the word stays visible. `UNKNOWN` outranks `FRESH`. */
 function findWordMask(word: string, noises: readonly WordNoise[]): string | undefined {
-  const agreements = noises.map(({ agreed }) => agreed.get(word));
-  const isConstant = agreements.includes(true) && !agreements.includes(false);
+  // A word stays visible if equal runs have had it, and have always agreed on it.
+  const noisesWithWord = noises.filter(({ agreed }) => agreed.has(word));
+  const isConstant = noisesWithWord.length > 0 && noisesWithWord.every(({ agreed }) => agreed.get(word));
   if (isConstant) return undefined;
   if (noises.some(({ mask }) => mask === UNKNOWN)) return UNKNOWN;
   return noises.find(({ mask }) => mask !== undefined)?.mask;

@@ -10,38 +10,27 @@
  * and masking.ts applies the result. A balance or a status that differs between equal runs is not noise. It usually
  * shows a cache that still has data from an earlier run, so the search reports it.
  */
-import { addTo, getOrInsert } from '../../base/collections.ts';
+import { getOrInsert } from '../../base/collections.ts';
 import { type Json, equal } from '../../base/json.ts';
 import type { Change } from '../../databases/change.ts';
 import type { Observation } from '../observation/observation.ts';
-import {
-  type State,
-  groupByTable,
-  isDeleted,
-  isInserted,
-  labelRow,
-  toTableKey,
-} from '../observation/state.ts';
-import { renderValue } from '../observation/words.ts';
+import { type State, groupByTable, isDeleted, isInserted } from '../observation/state.ts';
+import { groupByCell, groupTextsByPath, toCellKey, toRowKey } from './cells.ts';
 import type { CellNoise, NoiseByCell, ProfileData, QueueTables } from './data.ts';
 import type { Ignored } from './ignored.ts';
 import { type CellMask, createCellMask, maskChange } from './masking.ts';
 import type { Queues } from './queues.ts';
-import { type Variation, learnVariation } from './variation.ts';
+import { type Circumstances, type Variation, type WordNoise, learnVariation } from './variation.ts';
 
-/** The values that one run has written to one cell. There are several if rows share a label, as all new rows do. */
-interface WrittenCell {
-  /** One of the changed rows. */
-  readonly change: Change;
-  readonly column: string;
-  readonly values: readonly Json[];
+/** What equal runs have written to one cell. */
+interface CellSamples {
+  readonly valuesByRun: readonly (readonly Json[])[];
+  readonly circumstances: Circumstances;
 }
 
 /** For each run: its masked states, by `toRequestsKey` of the requests whose noise is masked. */
 type StatesByRun = WeakMap<Observation, Map<string, State>>;
 
-const toRowKey = (change: Change): string => `${toTableKey(change)}\n${labelRow(change)}`;
-const toCellKey = (rowKey: string, column: string): string => `${rowKey}\n${column}`;
 const toRequestsKey = (requests: readonly string[]): string => JSON.stringify(requests.toSorted());
 
 export class Noise {
@@ -60,33 +49,37 @@ export class Noise {
     this.#queues = queues;
   }
 
-  /** Learns from equal runs. `AppProfile.learnEqualRuns` describes the parameters. */
+  /**
+   * Learns from two or three equal runs. The databases' sequences must have given the second run other ids than the
+   * first, and a third run the same ids as the first.
+   *
+   * @param isCacheRuledOut whether the instances were restarted before each run
+   */
   learn(runs: readonly Observation[], isCacheRuledOut: boolean): void {
     const { requests } = runs[0];
-    const aboutRuns = {
-      spans: runs.map(({ span }) => span),
-      isCacheRuledOut,
-      hasOtherIds: this.#canRevealSequenceIds(runs),
-    };
-    const learned = getOrInsert(this.#data.noise, toRequestsKey(requests), (): NoiseByCell => new Map());
+    const spans = runs.map(({ span }) => span);
+    const hasOtherIds = this.#canRevealSequenceIds(runs);
+    const noiseOfRequests = getOrInsert(
+      this.#data.noise,
+      toRequestsKey(requests),
+      (): NoiseByCell => new Map(),
+    );
     const applicableNoise = this.#listApplicableNoise(requests);
     const cellsByRun = runs.map((run) => groupByCell(this.#listComparedChanges(run, requests)));
     for (const [cellKey, { change, column }] of cellsByRun[0]) {
       const valuesByRun = cellsByRun.map((cells) => cells.get(cellKey)?.values ?? []);
+      const knownNoises = applicableNoise.flatMap((noise) => noise.get(cellKey) ?? []);
       const isConstant = valuesByRun.every((values) => equal(values, valuesByRun[0]));
       // A constant value in a noisy cell is worth learning, because it is then exempt from the cell's mask.
-      if (isConstant && !applicableNoise.some((noise) => noise.has(cellKey))) continue;
-      const pathsByRun = valuesByRun.map(groupTextsByPath);
-      const circumstances = { ...aboutRuns, isNewRow: isInserted(change), role: change.roles?.[column] };
-      for (const path of pathsByRun[0].keys()) {
-        const variation = learned.get(cellKey)?.get(path) ?? (new Map() as Variation);
-        const knownVariations = applicableNoise.flatMap((noise) => noise.get(cellKey)?.get(path) ?? []);
-        const textsByRun = pathsByRun.map((paths) => paths.get(path) ?? []);
-        learnVariation(variation, textsByRun, circumstances, knownVariations);
-        if (variation.size === 0) continue;
-        getOrInsert(learned, cellKey, (): CellNoise => new Map()).set(path, variation);
-        this.#data.noiseColumns.add(`${change.table}.${column}`);
-      }
+      if (isConstant && knownNoises.length === 0) continue;
+
+      const role = change.roles?.[column];
+      const circumstances = { spans, isCacheRuledOut, hasOtherIds, isNewRow: isInserted(change), role };
+      const cellNoise: CellNoise = noiseOfRequests.get(cellKey) ?? new Map<string, Variation>();
+      extendCellNoise(cellNoise, { valuesByRun, circumstances }, knownNoises);
+      if (cellNoise.size === 0) continue;
+      noiseOfRequests.set(cellKey, cellNoise);
+      this.#data.noiseColumns.add(`${change.table}.${column}`);
     }
     this.#stateCache = new WeakMap();
   }
@@ -135,7 +128,7 @@ export class Noise {
 
   /** Returns the run's changes without the internal data of job queues, and without ignored data. */
   #listComparedChanges({ changes }: Observation, requests: readonly string[]): Change[] {
-    const compared = this.#ignored.filter(this.#queues.filter(changes, requests));
+    const compared = this.#ignored.filter(this.#queues.removeInternalData(changes, requests));
     return groupByTable(compared).flatMap(joinKeylessUpdate);
   }
 
@@ -144,16 +137,15 @@ export class Noise {
    * ids. That does not follow if the second run has missed a job: an amount that the job adds would differ likewise.
    */
   #canRevealSequenceIds(runs: readonly Observation[]): boolean {
-    if (runs.length < 3 || runs[0].ids.length === 0) return false;
+    const hasSkippedIds = runs.length >= 3 && runs[0].ids.length > 0;
+    if (!hasSkippedIds) return false;
     const [first, second, third] = runs;
     const jobWrites = first.sent
       .filter((statement) => statement.isJob && !this.#queues.owns(statement))
       .filter(({ footprint }) => footprint.writes.length > 0);
-    return [...new Set(jobWrites.map(({ name }) => name))].every((name) => {
-      const count = ({ sent }: Observation): number =>
-        sent.filter((statement) => statement.name === name).length;
-      return count(second) >= Math.min(count(first), count(third));
-    });
+    const isMissingInSecondRun = (name: string): boolean =>
+      countNamed(second, name) < Math.min(countNamed(first, name), countNamed(third, name));
+    return ![...new Set(jobWrites.map(({ name }) => name))].some(isMissingInSecondRun);
   }
 
   #maskRun(run: Observation, requests: readonly string[]): State {
@@ -168,31 +160,32 @@ export class Noise {
         });
       return changes.flatMap((change) => maskChange(change, findMask) ?? []);
     });
-    return rows.sort((a, b) => (a.text < b.text ? -1 : Number(a.text > b.text)));
+    return rows.sort((a, b) => Number(a.text > b.text) - Number(a.text < b.text));
   }
 }
 
-/** Returns the written values by `toCellKey`. */
-function groupByCell(changes: readonly Change[]): Map<string, WrittenCell> {
-  const cells = new Map<string, WrittenCell>();
-  for (const [rowKey, rows] of Map.groupBy(changes, toRowKey))
-    for (const column of new Set(rows.flatMap(({ after }) => Object.keys(after ?? {})))) {
-      const values = rows.map(({ after }) => after?.[column] ?? null);
-      cells.set(toCellKey(rowKey, column), { change: rows[0], column, values });
-    }
-  return cells;
+/**
+ * Adds to `cellNoise` what the samples show, for each path within the cell's JSON value.
+ *
+ * @param knownNoises all that is known about the cell in runs of these requests. Its masks are taken over.
+ */
+function extendCellNoise(
+  cellNoise: CellNoise,
+  { valuesByRun, circumstances }: CellSamples,
+  knownNoises: readonly CellNoise[],
+): void {
+  const pathsByRun = valuesByRun.map(groupTextsByPath);
+  for (const path of pathsByRun[0].keys()) {
+    const variation: Variation = cellNoise.get(path) ?? new Map<number, WordNoise>();
+    const knownVariations = knownNoises.flatMap((noise) => noise.get(path) ?? []);
+    const textsByRun = pathsByRun.map((paths) => paths.get(path) ?? []);
+    learnVariation(variation, textsByRun, circumstances, knownVariations);
+    if (variation.size > 0) cellNoise.set(path, variation);
+  }
 }
 
-/** Returns the strings and numbers in the JSON values as texts, by their path, such as `.items[].id`. */
-function groupTextsByPath(values: readonly Json[]): Map<string, string[]> {
-  const textsByPath = new Map<string, string[]>();
-  // `renderValue` serves only to walk through the value, so that the paths are the same as in masking.
-  for (const value of values)
-    renderValue(value, (text, path) => {
-      addTo(textsByPath, path, text);
-      return '';
-    });
-  return textsByPath;
+function countNamed({ sent }: Observation, name: string): number {
+  return sent.filter((statement) => statement.name === name).length;
 }
 
 /** In a table without a key, an update of one row is logged as a deletion and an insertion. This rejoins the two. */

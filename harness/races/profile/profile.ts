@@ -4,32 +4,22 @@
  * background work, and judge/ asks which differences in the data matter.
  *
  * Each field of `AppProfile` covers one topic, and all of them store their knowledge in `ProfileData`. The class itself
- * learns three small things: the noise in responses, which tables are ever read, and each request's *lag*. The lag is
- * how long the application must be silent after a response before the request's background work counts as finished.
+ * learns two small things: which words of a response differ by chance, and which tables are ever read.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { ANY } from '../../databases/footprint.ts';
 import type { Observation } from '../observation/observation.ts';
 import { type TableRef, isInserted, toTableKey } from '../observation/state.ts';
-import { type ObservedStatement, isClaim } from '../observation/statement.ts';
 import { maskGenerated, splitWords } from '../observation/words.ts';
 import { Bookkeeping } from './bookkeeping.ts';
 import { ProfileData } from './data.ts';
 import { IdleTraffic } from './idle-traffic.ts';
 import { Ignored } from './ignored.ts';
 import { Jobs } from './jobs.ts';
+import { findLagMs, learnLags } from './lags.ts';
 import { Noise } from './noise.ts';
 import { Queues } from './queues.ts';
 
-/**
- * How long the search waits for background work that it does not know yet. Work that begins after a longer silence is
- * noticed only if a worker polls for it. A larger value would find slower timers, but slow down every search.
- */
-export const LATE_WORK_WAIT_MS = 1500;
-/** The longest pause within a known job that a run waits for. */
-export const JOB_PAUSE_MAX_MS = 2 * LATE_WORK_WAIT_MS;
-/** A lag is a multiple of the longest pause that was seen, plus a margin, because the next pause may be longer. */
-const LAG = { pauseFactor: 2, marginMs: 25 };
 /** In a list of the indexes of differing words, this entry says that the number of words differs. */
 const WORD_COUNT_DIFFERS = -1;
 /** The actions of a statement that change no existing row. `request` is a call to a mock. */
@@ -57,7 +47,7 @@ export class AppProfile {
   learnSerialRun(run: Observation): void {
     if (run.requests.length === 1) this.jobs.learn(run);
     this.#learnReadTables(run);
-    this.#learnLags(run);
+    learnLags(run, this);
   }
 
   /**
@@ -73,9 +63,7 @@ export class AppProfile {
     const joinOutcomes = ({ outcomes }: Observation): string => outcomes.map(({ type }) => type).join();
     if (repetitions.some((run) => joinOutcomes(run) !== joinOutcomes(first))) return;
     this.noise.learn(runs, isCacheRuledOut);
-    if (first.requests.length > 1) return;
-    const noisyWords = getOrInsert(this.data.responseNoise, first.requests[0], () => new Set());
-    for (const index of repetitions.flatMap((run) => listDifferingWords(first, run))) noisyWords.add(index);
+    if (first.requests.length === 1) this.#learnResponseNoise(first, repetitions);
   }
 
   /** Whether the responses in two runs of one request differ by more than noise. False if that cannot be told. */
@@ -95,17 +83,17 @@ export class AppProfile {
     return this.isRead(table) || this.isRead({ service: table.service, table: ANY });
   }
 
-  /** Returns the longest lag of these requests, which is 0 if none of them works after its response. */
+  /** Returns how long a silence must last before the background work of these requests counts as over (lags.ts). */
   findLagMs(requests: readonly string[]): number {
-    return Math.max(...requests.map((request) => this.data.lagsMs.get(request) ?? 0));
+    return findLagMs(requests, this.data);
   }
 
-  /** Call when work of these requests has come after their run was thought to be over. */
-  lengthenLags(requests: readonly string[]): void {
-    for (const request of requests)
-      this.data.lagsMs.set(request, Math.min(LATE_WORK_WAIT_MS, addLagMargin(this.findLagMs([request]))));
+  #learnResponseNoise(first: Observation, repetitions: readonly Observation[]): void {
+    const noisyWords = getOrInsert(this.data.responseNoise, first.requests[0], () => new Set());
+    for (const index of repetitions.flatMap((run) => listDifferingWords(first, run))) noisyWords.add(index);
   }
 
+  /** An update or a delete counts as a read, because it has to find its rows. */
   #learnReadTables({ sent, changes }: Observation): void {
     const { readTables } = this.data;
     for (const change of changes) if (!isInserted(change)) readTables.add(toTableKey(change));
@@ -117,39 +105,6 @@ export class AppProfile {
       for (const table of tables) readTables.add(toTableKey({ service, table }));
     }
   }
-
-  #learnLags({ requests, sent }: Observation): void {
-    const jobStatements = sent.filter(({ isJob }) => isJob);
-    const work = jobStatements.filter((statement) => isClaim(statement) || !this.queues.owns(statement));
-    if (work.length === 0) return;
-    // Without a visible claim, a worker may still have taken the job with a poll whose reply looks as it does when
-    // idle. The lag must then cover the wait for that poll.
-    const polls = work.some(isClaim) ? [] : this.idle.polls.filter(({ isBlocking }) => !isBlocking);
-    const pollWaitMs = polls.length === 0 ? 0 : Math.min(...polls.map((poll) => poll.intervalMs));
-    // In a pair, the work is put down to the request that is known to have a lag, or else to both requests.
-    const knownToLag = requests.filter((request) => this.data.lagsMs.has(request));
-    for (const request of knownToLag.length > 0 ? knownToLag : requests) {
-      const job = this.jobs.find(request);
-      if (job === undefined || job.polls.length === 0) {
-        this.data.lagsMs.set(request, Math.max(computeLagMs(work, pollWaitMs), this.findLagMs([request])));
-      } else if (requests.length === 1) {
-        // The known statements of a worker's job include no chance traffic, so they may also shorten the lag.
-        this.data.lagsMs.set(request, computeLagMs(job.statements, 0));
-      }
-    }
-  }
-}
-
-function computeLagMs(statements: readonly ObservedStatement[], pauseMinMs: number): number {
-  const longestPauseMs = statements.reduce(
-    (longestMs, { pauseMs }) => Math.max(longestMs, pauseMs),
-    pauseMinMs,
-  );
-  return Math.min(JOB_PAUSE_MAX_MS, addLagMargin(longestPauseMs));
-}
-
-function addLagMargin(pauseMs: number): number {
-  return LAG.marginMs + LAG.pauseFactor * pauseMs;
 }
 
 /** Returns the indexes of the words in which two responses of one request differ, apart from ids and times. */

@@ -28,12 +28,15 @@ const GENERATED_NAME_RUNS_MIN = 3;
 /** The key in a `Variation` for noise that covers the whole text, and not a single word. */
 export const WHOLE_TEXT = -1;
 
+/** `FRESH` is for an id or a token, whose value does not matter. `UNKNOWN` is for a value that cannot be compared. */
 type Mask = typeof FRESH | typeof UNKNOWN;
+/** `relative`: the times have a fixed offset from the present. `any`: they do not. */
+type TimeNoise = 'relative' | 'any';
 /** For each of the equal runs: its texts, or its words. A run has several if it has written several similar rows. */
 type Samples = readonly (readonly string[])[];
 
 /** The facts about the runs and the column that may explain a difference. */
-interface Circumstances {
+export interface Circumstances {
   /** When each run began and ended. */
   readonly spans: readonly Observation['span'][];
   /** Whether the instances were restarted before each run, so that no cache can explain a difference. */
@@ -50,8 +53,8 @@ interface Circumstances {
 export interface WordNoise {
   /** The mask for words that are not times. Absent if only times have differed. */
   mask?: Mask;
-  /** `relative`: the times have a fixed offset from the present. `any`: they do not. Absent if no time has differed. */
-  times?: 'relative' | 'any';
+  /** Absent if no time has differed. */
+  times?: TimeNoise;
   /** For each word that was seen: whether all equal runs had it equally often. If so, the word is not masked. */
   readonly agreed: Map<string, boolean>;
 }
@@ -70,18 +73,17 @@ export function learnVariation(
   circumstances: Circumstances,
   knownVariations: readonly Variation[],
 ): void {
+  // Runs that have written different numbers of values differ by more than noise.
   if (!haveSameLength(textsByRun)) return;
   const findKnownMask = (wordIndex: number): Mask | undefined =>
-    [variation, ...knownVariations].map((known) => known.get(wordIndex)?.mask).find(Boolean);
+    [variation, ...knownVariations].flatMap((known) => known.get(wordIndex)?.mask ?? []).at(0);
 
   let hasUnexplainedWord = false;
   for (const [wordIndex, wordsByRun] of groupByWordIndex(textsByRun).entries()) {
+    // Times have their own masks, so they are learned apart from the other words.
     const timesByRun = wordsByRun.map((words) => words.filter(isTime));
     const timeNoise = classifyTimes(timesByRun, circumstances.spans);
-    if (timeNoise !== undefined) {
-      const noise = getOrCreateNoise(variation, wordIndex);
-      if (noise.times !== 'any') noise.times = timeNoise;
-    }
+    if (timeNoise !== undefined) setTimeNoise(getOrCreateNoise(variation, wordIndex), timeNoise);
 
     const plainWordsByRun = wordsByRun.map((words) => words.filter((word) => !isTime(word)));
     const agreement = findAgreement(plainWordsByRun);
@@ -91,9 +93,15 @@ export function learnVariation(
     else if (differingWords.length > 0) hasUnexplainedWord = true;
   }
 
+  // If a word has no explanation by itself, the whole text may still be a generated name.
   const isGeneratedName = hasUnexplainedWord && areGeneratedNames(textsByRun, circumstances);
   if (isGeneratedName || findKnownMask(WHOLE_TEXT) !== undefined)
     setMask(getOrCreateNoise(variation, WHOLE_TEXT), UNKNOWN, findAgreement(textsByRun));
+}
+
+function setTimeNoise(noise: WordNoise, times: TimeNoise): void {
+  // Times that have once lacked a fixed offset stay `any`, even if later runs agree on an offset.
+  if (noise.times !== 'any') noise.times = times;
 }
 
 function getOrCreateNoise(variation: Variation, wordIndex: number): WordNoise {
@@ -108,11 +116,12 @@ function setMask(noise: WordNoise, mask: Mask, agreement: ReadonlyMap<string, bo
 }
 
 /** Returns undefined unless the runs have equally many times, and those differ. */
-function classifyTimes(timesByRun: Samples, spans: Circumstances['spans']): WordNoise['times'] {
+function classifyTimes(timesByRun: Samples, spans: Circumstances['spans']): TimeNoise | undefined {
   if (!haveSameLength(timesByRun) || haveSameWords(timesByRun)) return undefined;
   const offsetsByRun = timesByRun.map((times, runIndex) => {
     const [runBegunMs] = spans[runIndex];
-    return Float64Array.from(times, (time) => (parseTime(time) as number) - runBegunMs).sort();
+    const timesMs = times.flatMap((time) => parseTime(time) ?? []);
+    return Float64Array.from(timesMs, (timeMs) => timeMs - runBegunMs).sort();
   });
   const [firstOffsetsMs] = offsetsByRun;
   const hasFixedOffset = offsetsByRun.every((offsetsMs) =>
@@ -132,7 +141,8 @@ function chooseMask(
   const [firstRun, , thirdRun] = wordsByRun;
   if (hasOtherIds && haveSameWords([firstRun, thirdRun])) return FRESH;
   if (isNewRow && role === 'generated') return FRESH;
-  // A long number may be an id that the application has generated, except in a column that may hold a balance.
+  // A long number may be an id that the application has generated. In a new row, that is assumed unless the column may
+  // hold an amount. In an existing row, it is assumed only for a foreign key, because the number may be a balance.
   const mayNumberBeId = isNewRow ? role !== 'amount' : role === 'reference';
   const possibleIds = mayNumberBeId ? differingWords : differingWords.filter((word) => !isNumber(word));
   if (possibleIds.some(looksRandom)) return FRESH;

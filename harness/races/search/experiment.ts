@@ -4,7 +4,7 @@
  * so that confirm.ts can run the same experiment again after a fresh start of the application.
  */
 import type { Precautions, Trial } from '../execution/app-session.ts';
-import type { TrialPlan } from '../execution/trial-runner.ts';
+import type { TrialPlan } from '../execution/trial-plan.ts';
 import type { Experiment } from '../observation/observation.ts';
 
 export interface LiveExperiment extends Experiment {

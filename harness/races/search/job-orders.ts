@@ -10,7 +10,7 @@
  * This file also plans the races that only the second kind of order makes possible.
  */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
-import type { TrialPlan } from '../execution/trial-runner.ts';
+import type { TrialPlan } from '../execution/trial-plan.ts';
 import { otherPosition } from '../judge/evidence.ts';
 import { listStatements } from '../observation/observation.ts';
 import { type TableRef, isInserted, listTables } from '../observation/state.ts';

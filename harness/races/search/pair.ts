@@ -7,7 +7,7 @@
  * different results, the baseline is worthless, and the whole pair is tried again with more precautions.
  */
 import type { Precautions, Trial } from '../execution/app-session.ts';
-import type { TrialPlan } from '../execution/trial-runner.ts';
+import type { TrialPlan } from '../execution/trial-plan.ts';
 import { otherPosition } from '../judge/evidence.ts';
 import { findMaskedConflict } from '../judge/repetition.ts';
 import { isOk, listSerialSchedules } from '../observation/observation.ts';

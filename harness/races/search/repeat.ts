@@ -7,7 +7,7 @@
  *   statement did not come.
  */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
-import type { TrialPlan } from '../execution/trial-runner.ts';
+import type { TrialPlan } from '../execution/trial-plan.ts';
 import { describeDifference } from '../judge/repetition.ts';
 import type { Observation } from '../observation/observation.ts';
 import type { AppProfile } from '../profile/profile.ts';

@@ -8,7 +8,7 @@
  */
 import type { ChangeLog } from '../../../../external/change-log.ts';
 import type { Columns } from '../../../../history/external/statement.ts';
-import { hasUnendedBegin } from '../../../execution/leak-watch.ts';
+import { hasUnendedBegin } from '../../../execution/transactions.ts';
 import { type TableRef, hasTable, toTableKey } from '../../../observation/state.ts';
 import {
   type SentStatement,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { LeakWatch, hasUnendedBegin } from '../../../../../harness/races/execution/leak-watch.ts';
+import { LeakWatch } from '../../../../../harness/races/execution/leak-watch.ts';
 import type { Traffic } from '../../../../../harness/races/execution/traffic.ts';
+import { hasUnendedBegin } from '../../../../../harness/races/execution/transactions.ts';
 import { judge } from '../../../../../harness/races/judge/judge.ts';
 import { now } from '../../../../../harness/races/observation/statement.ts';
 import { createProfile, name, run, toStatement } from '../runs.ts';

@@ -1,20 +1,22 @@
 import assert from 'node:assert/strict';
+import { hasDeadline } from '../../../../../harness/races/profile/deadlines.ts';
 import { createProfile, insert, setKey, toStatement, update } from '../runs.ts';
 
 const MAIL = toStatement(['job', 'INSERT INTO mail VALUES (1)']);
 
 /** @param poll the statement that takes the job of the request `order` */
 function learn(poll, sent, changed) {
-  const { data, idle, queues } = createProfile();
+  const profile = createProfile();
+  const { data, idle, queues } = profile;
   idle.learn([poll], 1000);
   data.typicalRuns.set('order', { sent: [poll, ...sent], changed });
   queues.learn(idle.polls);
-  return queues;
+  return profile;
 }
 
 const listCompared = (poll, sent, changed) =>
   learn(poll, sent, changed)
-    .filter(changed, ['order'])
+    .queues.removeInternalData(changed, ['order'])
     .map(({ table }) => table);
 // The schema of `toStatement` has no qualified names.
 const claim = (table, rest = 'SET state = 1') => toStatement(['job', `UPDATE "${table}" ${rest}`]);
@@ -34,7 +36,10 @@ describe("a queue's own data", () => {
 
   it('should have the rest of its schema, unless the application writes there', () => {
     const [job, mail, other] = ['boss.job', 'mail', 'boss.other'].map((table) => insert(table));
-    assert.deepEqual(learn(claim('boss.job'), [MAIL], [job, mail]).filter([other], ['order']), []);
+    assert.deepEqual(
+      learn(claim('boss.job'), [MAIL], [job, mail]).queues.removeInternalData([other], ['order']),
+      [],
+    );
     assert.deepEqual(listCompared(claim('boss.job'), [MAIL], [job, mail, other]), ['mail', 'boss.other']);
   });
 
@@ -52,20 +57,17 @@ describe("a queue's own data", () => {
 
 describe('the deadline of an unfinished job', () => {
   const time = Date.now();
-  const hasDeadline = (sql, afterMs) =>
-    learn(claim('task', sql), [], []).hasDeadline(
-      [insert('task', { at: new Date(time).toISOString() })],
-      afterMs,
-    );
+  const entry = insert('task', { at: new Date(time).toISOString() });
+  const findsDeadline = (sql, afterMs) => hasDeadline([entry], learn(claim('task', sql), [], []), afterMs);
 
   it('should be a time that the worker sets or compares, and not one by which it sorts', () => {
-    assert.equal(hasDeadline('SET at = now()'), true);
-    assert.equal(hasDeadline('SET state = 1 WHERE now() > at'), true);
-    assert.equal(hasDeadline('SET state = 1 ORDER BY at LIMIT 1'), false);
+    assert.equal(findsDeadline('SET at = now()'), true);
+    assert.equal(findsDeadline('SET state = 1 WHERE now() > at'), true);
+    assert.equal(findsDeadline('SET state = 1 ORDER BY at LIMIT 1'), false);
   });
 
   it('should lie ahead, if the job has failed', () => {
-    assert.equal(hasDeadline('SET state = 1 WHERE at < now()', time - 1), true);
-    assert.equal(hasDeadline('SET state = 1 WHERE at < now()', time + 1), false);
+    assert.equal(findsDeadline('SET state = 1 WHERE at < now()', time - 1), true);
+    assert.equal(findsDeadline('SET state = 1 WHERE at < now()', time + 1), false);
   });
 });

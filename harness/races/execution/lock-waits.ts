@@ -1,5 +1,5 @@
 /**
- * Detects that a request is waiting for a lock. While one request of a pair is paused, trial-runner.ts lets the other
+ * Detects that a request is waiting for a lock. While one request of a pair is paused, hold.ts lets the other
  * request run. If the paused request has a lock that the running request needs, the pause must end, or neither request
  * would finish. A request can wait inside the database (`findBlocked`), or by retrying in a loop (`isSpinning`).
  */

@@ -1,0 +1,49 @@
+/**
+ * Decides which violations of the target's invariants a *trial* (a run of one or two requests) is to blame for.
+ * app-session.ts calls this before it undoes the trial's changes. invariants.ts evaluates the invariants themselves.
+ *
+ * An invariant may compare the data with the requests that have succeeded, as in "there is one order for each `buy`".
+ * So it gets the successes that have built the starting data, followed by the successes of the trial.
+ */
+import { type Violation, isOk } from '../observation/observation.ts';
+import type { Invariants } from './invariants.ts';
+import type { Response, Success } from './response.ts';
+import type { TrialPlan } from './trial-plan.ts';
+
+/** What is known about the data from which the trials start. */
+export interface Baseline {
+  /** The operations that have built the data. */
+  readonly successes: readonly Success[];
+  /** The invariants that are violated before any trial. */
+  readonly violations: Violation[];
+}
+
+interface FinishedTrial {
+  readonly plan: TrialPlan;
+  readonly responses: readonly Response[];
+  /** Whether a queue may still deliver an unfinished job again, so that the data is not final. */
+  readonly awaitsRedelivery: boolean;
+}
+
+/** Returns the invariants that hold in the baseline, but not after the trial. */
+export async function findNewViolations(
+  invariants: Invariants,
+  baseline: Baseline,
+  { plan: { fault, serialRuns = [] }, responses, awaitsRedelivery }: FinishedTrial,
+): Promise<Violation[]> {
+  const checkWith = (successes: readonly Success[]): Promise<Violation[]> =>
+    invariants.check([...baseline.successes, ...successes], { isFinal: !awaitsRedelivery });
+  const violations = await checkWith(responses.flatMap(({ successes }) => successes));
+  const newViolations = violations.filter((violation) => !isAmong(baseline.violations, violation));
+
+  // After a lost reply or a kill, a request that has failed may still have done its work. So a violation counts only
+  // if it remains when the invariant is told of the successes of the undisturbed request.
+  const mayHaveSucceeded = (fault === 'lose' || fault === 'kill') && !isOk(responses[0].outcome);
+  if (newViolations.length === 0 || !mayHaveSucceeded) return newViolations;
+  const violationsIfSucceeded = await checkWith(serialRuns.flatMap(({ successes }) => successes));
+  return newViolations.filter((violation) => isAmong(violationsIfSucceeded, violation));
+}
+
+function isAmong(violations: readonly Violation[], { invariant }: Violation): boolean {
+  return violations.some((violation) => violation.invariant === invariant);
+}
