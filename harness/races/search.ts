@@ -29,6 +29,7 @@ export async function searchRaces(options: RaceSearchOptions): Promise<RaceRepor
       search.tally.note(`Unconfirmed warning: ${sentence}.`);
     return createReport(search);
   };
+  // The caller asks for this report only after an interruption. The aborted signal then gives the reason, not an error.
   options.onBegin?.(() => reportEarlyEnd(undefined));
   try {
     search.checkTime();
@@ -88,7 +89,7 @@ function createReport(search: SearchContext): RaceReport {
   const report = {
     ...tally.toReport(confirmed, findings.unknownReasons),
     noise: describeNoise(search.profile.data.noiseColumns, confirmed),
-    excused: findings.excuses,
+    excused: findings.suspicions.excuses,
   };
   const { ignore = [] } = options;
   return ignore.length === 0 ? report : { ...report, ignored: ignore };

@@ -28,7 +28,11 @@ export function overshoots({ found, expected, columns }: Mismatch): boolean {
   );
 }
 
-/** Whether the change from `before` to `found` goes in the same direction as the change to `expected`, but further. */
+/**
+ * Whether the change from `before` to `found` goes in the same direction as the change to `expected`, but further.
+ * Lists of different lengths are compared by their lengths. Any other list or object overshoots if one of its values
+ * does.
+ */
 function valueOvershoots(found: unknown, expected: unknown, before: unknown): boolean {
   const areLists = Array.isArray(found) && Array.isArray(expected);
   if (areLists && found.length !== expected.length)
@@ -39,14 +43,16 @@ function valueOvershoots(found: unknown, expected: unknown, before: unknown): bo
     );
 
   const expectedChange = Number(expected) - Number(before ?? 0);
-  if (!Number.isNaN(expectedChange)) {
-    const excess = Number(found) - Number(expected);
-    const hasSameDirection = expectedChange * excess > 0;
-    // A timestamp is higher in any later run.
-    return hasSameDirection && !isTime(String(found));
-  }
+  const isNumeric = !Number.isNaN(expectedChange);
+  if (!isNumeric) return isAppendedTwice(found, expected, before);
+  const excess = Number(found) - Number(expected);
+  const hasSameDirection = expectedChange * excess > 0;
+  // A timestamp is higher in any later run.
+  return hasSameDirection && !isTime(String(found));
+}
 
-  // A text overshoots if its new ending was appended twice: `a` has become `abb` instead of `ab`.
+/** Whether the new ending of a text was appended twice: `a` has become `abb` instead of `ab`. */
+function isAppendedTwice(found: unknown, expected: unknown, before: unknown): boolean {
   const oldText = typeof before === 'string' ? before : '';
   if (typeof expected !== 'string' || expected === oldText) return false;
   return found === expected + expected.slice(oldText.length);

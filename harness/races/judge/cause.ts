@@ -1,6 +1,6 @@
 /**
  * The cause of a race between two requests: a known pattern, such as a lost update, at a row. The cause gives a finding
- * its name, as in `lost update [item.stock]`. patterns.ts recognises the patterns, and ranking.ts orders the causes.
+ * its name, as in `lost update [item.stock]`. ranking.ts collects the possible causes, and orders them.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import type { TableRef, Row } from '../observation/state.ts';
@@ -35,8 +35,6 @@ export interface Cause {
    * The finding is then named after this table.
    */
   readonly staleTable?: TableRef;
-  /** Whether a request that is refused in a serial order reads the table of `row`. */
-  readonly isReadBeforeRefusal?: boolean;
   /**
    * The causes that earlier releases report for the same difference. Users list findings by name as known failures, so
    * the names of these causes must still match.
@@ -51,7 +49,7 @@ export function nameCause({ kind, row, column, staleTable }: Cause): Pick<Anomal
   return { kind, origin: hasColumn ? `${row.table}.${column}` : row.table };
 }
 
-export function addFormerCauses(cause: Cause, formerCauses: readonly Cause[]): Cause {
+export function addFormerCauses<T extends Cause>(cause: T, formerCauses: readonly Cause[]): T {
   return { ...cause, formerCauses: [...(cause.formerCauses ?? []), ...formerCauses] };
 }
 

@@ -1,15 +1,14 @@
 /**
- * Compares the data that two overlapping requests have left (the *trial*) with each result that would be correct.
- * pair.ts draws the verdict from these comparisons. A correct application may leave:
+ * Compares the data that two overlapping requests have left (the *trial*) with each result that would be correct
+ * (allowed-results.ts). pair.ts draws the verdict from these comparisons.
  *
- * - the data of a *serial order*, in which the requests run one after the other;
- * - the data of one request alone, if the other request (the *loser*) was refused or has failed;
- * - no change at all, if neither request has succeeded.
+ * Not every difference counts. The rules in exemptions.ts *excuse* some, such as an empty cache, and turn others into
+ * warnings. This file gathers the facts that those rules ask for. Many are about the *losers* of a result: the requests
+ * that were rejected in the trial, and so must have left nothing but entries in logs.
  */
-import { isOk, listStatements } from '../observation/observation.ts';
+import { listStatements } from '../observation/observation.ts';
 import {
   type Mismatch,
-  type State,
   isExpiringKey,
   groupByTable,
   isInsertOrIncrement,
@@ -18,19 +17,11 @@ import {
   toTableKey,
 } from '../observation/state.ts';
 import { type ObservedStatement, writes } from '../observation/statement.ts';
+import { type AllowedResult, listAllowedResults } from './allowed-results.ts';
 import { isWrittenBeforeReads } from './conditions.ts';
-import { type Evidence, hasSerialOutcome, otherPosition } from './evidence.ts';
+import type { Evidence } from './evidence.ts';
 import { Excuses, findExemption } from './exemptions.ts';
 import { listLosingStatements } from './losing-statements.ts';
-
-/** A result that a correct application may leave. A *position* is the index of a request in `trial.requests`. */
-interface AllowedResult {
-  readonly expected: State;
-  /** For each position: whether that request succeeds in this result. */
-  readonly succeeded: readonly boolean[];
-  /** The positions of the requests that must have left no data, if the trial is to match this result. */
-  readonly losers: readonly number[];
-}
 
 export interface Comparison extends AllowedResult {
   /** The differences from `expected` that no rule in exemptions.ts covers. If there are none, the data is right. */
@@ -70,62 +61,29 @@ export function filterTables(comparison: Comparison, isKept: (table: string) => 
   };
 }
 
-function listAllowedResults(evidence: Evidence): AllowedResult[] {
-  const { trial, serialRuns, serialStates, alone, aloneStates } = evidence;
-  const results: AllowedResult[] = [];
-  for (const [index, expected] of serialStates.entries()) {
-    const succeeded = serialRuns[index].outcomes.map(isOk);
-    results.push({ expected, succeeded, losers: [] });
-    // Two copies of one request run in only one serial order, which stands for both orders.
-    if (trial.requests[0] === trial.requests[1])
-      results.push({ expected, succeeded: succeeded.toReversed(), losers: [] });
-  }
-
-  const hasSucceeded = trial.outcomes.map(isOk);
-  const isRejectedOnlyInRace = (position: number): boolean => !hasSerialOutcome(evidence, position);
-  if (!hasSucceeded.includes(true))
-    results.push({ expected: [], succeeded: [false, false], losers: [0, 1].filter(isRejectedOnlyInRace) });
-
-  for (const [position, expected] of aloneStates.entries()) {
-    const loser = otherPosition(position);
-    if (hasSucceeded[loser]) continue;
-    // Two logins with wrong passwords are refused in a serial order too, and must count as two attempts. Only a
-    // request that is rejected because of the race may leave nothing beside another refusal.
-    if (!hasSucceeded[position] && !isRejectedOnlyInRace(loser)) continue;
-    const succeeded = [false, false].with(position, isOk(alone[position].outcomes[0]));
-    results.push({ expected, succeeded, losers: [loser] });
-  }
-  return results;
-}
-
 /** Sorts the differences from one allowed result into mismatches, warnings and excused differences. */
 function applyPairRules(
-  { result, excuses, differences, differingTables }: RawComparison,
+  raw: RawComparison,
   rawComparisons: readonly RawComparison[],
-  { trial, profile, trialState, alone, aloneStates }: Evidence,
+  evidence: Evidence,
 ): Comparison {
+  const { trial, profile, trialState } = evidence;
+  const { result, excuses, differences } = raw;
   const changedTables = listTables(trialState).filter((table) => !isExpiringKey(table));
-  const contestedTables = aloneStates
-    .flatMap(listTables)
-    .filter((table) => !isExpiringKey(table) && !differingTables.has(toTableKey(table)));
-  const loserStatements = result.losers.flatMap((position) => listStatements(trial, position));
-  const losingStatements = result.losers.flatMap((position) =>
-    listLosingStatements(listStatements(trial, position), alone[position].sent, contestedTables),
-  );
+  const { sentByLosers, sentWhileLosing } = collectStatementsOfLosers(raw, evidence);
 
   const mismatches: Mismatch[] = [];
   const warnings: Mismatch[] = [];
   for (const tableDifferences of groupByTable(differences)) {
     const [table] = tableDifferences;
     const writesTable = (statement: ObservedStatement): boolean => writes(statement, table);
-    const isWrittenByLoser = loserStatements.some(writesTable);
-    const isWrittenWhileLosing = losingStatements.some(writesTable);
+    const isWrittenByLoser = sentByLosers.some(writesTable);
+    const isIndependentOfLoss = isWrittenByLoser && !sentWhileLosing.some(writesTable);
     const tableFacts = {
       isWrittenByLoser,
-      fitsOtherResult: rawComparisons.some((raw) => !raw.differingTables.has(toTableKey(table))),
-      isEntryOfLoser:
-        isWrittenByLoser && !isWrittenWhileLosing && tableDifferences.every(isInsertOrIncrement),
-      precedesReads: isWrittenBeforeReads(table, trial, changedTables),
+      fitsOtherResult: rawComparisons.some(({ differingTables }) => !differingTables.has(toTableKey(table))),
+      looksLikeLogOfLoser: isIndependentOfLoss && tableDifferences.every(isInsertOrIncrement),
+      isWrittenBeforeAnyRead: isWrittenBeforeReads(table, trial, changedTables),
     };
     for (const mismatch of tableDifferences) {
       const rule = findExemption('pair', { mismatch, trial, profile, ...tableFacts });
@@ -135,4 +93,22 @@ function applyPairRules(
     }
   }
   return { ...result, excuses, mismatches, warnings };
+}
+
+/** `sentWhileLosing` is the part of `sentByLosers` from a loser's read of the contested data to its rejection. */
+function collectStatementsOfLosers(
+  { result: { losers }, differingTables }: RawComparison,
+  { trial, alone, aloneStates }: Evidence,
+): Record<'sentByLosers' | 'sentWhileLosing', ObservedStatement[]> {
+  // The requests have raced for some table that they change. That is not a cache, and not a table that differs from
+  // this result, because there the loser's write has gone through.
+  const contestedTables = aloneStates
+    .flatMap(listTables)
+    .filter((table) => !isExpiringKey(table) && !differingTables.has(toTableKey(table)));
+  return {
+    sentByLosers: losers.flatMap((position) => listStatements(trial, position)),
+    sentWhileLosing: losers.flatMap((position) =>
+      listLosingStatements(listStatements(trial, position), alone[position].sent, contestedTables),
+    ),
+  };
 }

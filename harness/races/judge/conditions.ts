@@ -31,6 +31,7 @@ export function isEmptyCache({ row, found }: Mismatch, serialStates: readonly St
     (written === undefined ? row.before : written.after) !== null;
   if (row.kind !== 'key' || existsAfter(found)) return false;
   if (isExpiringKey(row)) return true;
+  // A key with a generated name has no id, and cannot be looked up in another run.
   const hasFixedName = row.id !== undefined;
   return hasFixedName && serialStates.some((state) => !existsAfter(findRow(state, row)));
 }
@@ -38,12 +39,14 @@ export function isEmptyCache({ row, found }: Mismatch, serialStates: readonly St
 /** Whether each run has inserted a row with a generated key, such as a line of a log, but with different values. */
 export function isDifferentNewRow({ found, expected, row }: Mismatch): boolean {
   const isWrittenInBothRuns = found !== undefined && expected !== undefined;
-  return isWrittenInBothRuns && row.id === undefined;
+  const hasGeneratedKey = row.id === undefined;
+  return isWrittenInBothRuns && hasGeneratedKey;
 }
 
 /**
  * Whether the requests never read the table, and write it only before they read any of the data that they change. Such
- * a write, like the record of a visit, cannot depend on that data.
+ * a write, like the record of a visit, cannot depend on that data. If a request reads none of that data, nothing shows
+ * that its write is a preliminary, and the result is false.
  *
  * @param changedRows the data that the requests change
  */
@@ -55,11 +58,11 @@ export function isWrittenBeforeReads(table: TableRef, run: Observation, changedR
     const statements = listStatements(run, position);
     const lastWriteIndex = statements.findLastIndex((statement) => writes(statement, table));
     if (lastWriteIndex < 0) return true;
-    // If the request reads none of the changed data, the index is -1, and the write does not count as early.
     const firstReadIndex = statements.findIndex((statement) =>
       changedTables.some((changedTable) => reads(statement, changedTable)),
     );
-    return lastWriteIndex < firstReadIndex;
+    const readsChangedData = firstReadIndex >= 0;
+    return readsChangedData && lastWriteIndex < firstReadIndex;
   });
 }
 

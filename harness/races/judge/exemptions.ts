@@ -30,16 +30,16 @@ interface Difference {
 export interface RuleInputs {
   /** Any difference from an undisturbed run. The judge consults this list before the other lists. */
   cache: { readonly mismatch: Mismatch; readonly serialStates: readonly State[] };
-  /** Two overlapping requests have left other data than one of their allowed results (comparison.ts). */
+  /** Two overlapping requests have left other data than one of their allowed results (allowed-results.ts). */
   pair: Difference & {
     /** Whether the table of the mismatch matches another allowed result. */
     readonly fitsOtherResult: boolean;
     /** Whether a loser has written the table. */
     readonly isWrittenByLoser: boolean;
     /** Whether the loser has only added rows or counted up, before it read the contested data or after it lost. */
-    readonly isEntryOfLoser: boolean;
+    readonly looksLikeLogOfLoser: boolean;
     /** Whether the requests never read the table, and write it before they read the data that they change. */
-    readonly precedesReads: boolean;
+    readonly isWrittenBeforeAnyRead: boolean;
   };
   /** One request has met a fault or has overlapped with its own background jobs, and has left other data than alone. */
   single: Difference & { readonly expected: State; readonly fault?: Fault };
@@ -79,6 +79,7 @@ export interface RuleInputs {
   };
 }
 
+/** One rule. `Input` is its entry in `RuleInputs`. Without `Input`, the type fits a rule of any list. */
 export interface Exemption<Input = never> {
   /** Appears in reports and in docs/reference/races.md. */
   readonly name: string;
@@ -133,15 +134,15 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       reason:
         'It looks like bookkeeping, but no serial run has shown that the request writes it when it is refused.',
       example: 'An edit adds a row to `access_log`, and then loses its version check.',
-      applies: ({ isEntryOfLoser }) => isEntryOfLoser,
+      applies: ({ looksLikeLogOfLoser }) => looksLikeLogOfLoser,
     },
     {
       name: 'write before any read',
       verdict: 'warning',
       reason: 'What requests write before they read their data, and never read again, records no decision.',
       example: 'Each request first sets `visit.last_user`, and the two then book in the other order.',
-      applies: ({ isWrittenByLoser, fitsOtherResult, precedesReads }) =>
-        !isWrittenByLoser && fitsOtherResult && precedesReads,
+      applies: ({ isWrittenByLoser, fitsOtherResult, isWrittenBeforeAnyRead }) =>
+        !isWrittenByLoser && fitsOtherResult && isWrittenBeforeAnyRead,
     },
   ],
   single: [
@@ -313,5 +314,9 @@ export class Excuses extends Map<string, Exemption> {
     if (rule?.verdict !== 'pass') return false;
     if (!this.has(table)) this.set(table, rule);
     return true;
+  }
+
+  addAll(excuses: Excuses): void {
+    for (const [table, rule] of excuses) this.set(table, rule);
   }
 }

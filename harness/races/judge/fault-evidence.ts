@@ -1,11 +1,14 @@
 /**
  * What the judge knows about one request that has met a fault: a broken connection, a lost reply or a killed process.
- * fault.ts gathers this evidence, and passes it to lost-writes.ts and repeated-writes.ts.
+ * fault.ts gathers this evidence, and passes it to the files that each look for one type of anomaly.
  */
 import type { Fault } from '../observation/observation.ts';
 import type { Mismatch, State } from '../observation/state.ts';
+import { describeMismatch } from './describe-mismatch.ts';
 import type { Evidence } from './evidence.ts';
-import { describeMismatch } from './show.ts';
+
+/** The kind of a warning about data that differs after a fault, although no write is lost or repeated. */
+export const OTHER_DATA_KIND = 'other data after an error';
 
 export interface FaultEvidence extends Evidence {
   readonly fault: Fault;

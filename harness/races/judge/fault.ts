@@ -1,9 +1,14 @@
 /**
  * Judges a *trial* in which one request, or a background job of that request, has met a fault: a broken connection, a
- * lost reply or a killed process. The data is compared with a run of the same request without the fault.
+ * lost reply or a killed process. The data is compared with a run of the same request without the fault. A *mismatch*
+ * is a row that differs between the two runs. The rules in exemptions.ts *excuse* harmless mismatches, and the report
+ * lists each rule that was used.
  *
- * This file decides which question fits the trial. It first looks for work that was done twice (repeated-writes.ts),
- * then for a job that was never done, and last for missing writes of the request itself (both in lost-writes.ts).
+ * This file asks three questions, and stops at the first that finds an anomaly:
+ *
+ * 1. Was work done twice (repeated-writes.ts)?
+ * 2. Was a job never done (lost-jobs.ts)?
+ * 3. Are writes of the request itself missing (lost-writes.ts after a success, or else failed-request.ts)?
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import {
@@ -14,40 +19,55 @@ import {
 } from '../observation/observation.ts';
 import { type Mismatch, type State, listMismatches, toMismatch } from '../observation/state.ts';
 import type { Evidence } from './evidence.ts';
+import { judgeFailedRequest } from './failed-request.ts';
 import type { FaultEvidence } from './fault-evidence.ts';
-import { judgeFailedRequest, judgeLostJob, judgeSuccessfulRequest } from './lost-writes.ts';
+import { judgeLostJob } from './lost-jobs.ts';
+import { judgeSuccessfulRequest } from './lost-writes.ts';
 import { judgeRepeatedWrites } from './repeated-writes.ts';
 
-export function judgeFault(evidence: Evidence, fault: Fault): Anomaly[] {
-  const { trial, profile, excuses, trialState, aloneStates } = evidence;
+export function judgeFault(generalEvidence: Evidence, fault: Fault): Anomaly[] {
+  const evidence = gatherFaultEvidence(generalEvidence, fault);
+  // A write can only be repeated if a job is delivered again, or if a client retries a write that has taken effect.
+  const mayRepeatWrites = evidence.isInJob || fault === 'lose';
+  const repeated = mayRepeatWrites ? judgeRepeatedWrites(evidence) : [];
+  if (repeated.length > 0) return repeated;
+
+  // A missing write proves nothing while the queue may still deliver the job again.
+  if (evidence.trial.awaitsRedelivery) return [];
+  const mismatches = evidence.mismatches.filter((mismatch) => !tryExcuse(mismatch, evidence));
+  return mismatches.length === 0 ? [] : judgeMissingWrites({ ...evidence, mismatches });
+}
+
+function gatherFaultEvidence(evidence: Evidence, fault: Fault): FaultEvidence {
+  const { trial, excuses, trialState, aloneStates } = evidence;
   const [expected] = aloneStates;
-  const differences = listMismatches(trialState, expected).filter(
+  const mismatches = listMismatches(trialState, expected).filter(
     (mismatch) => !excuses.tryExcuse(mismatch.table, 'cache', { mismatch, serialStates: [] }),
   );
-  if (differences.length === 0) return [];
   const isInJob = findBreakpointStatement(trial)?.isJob === true;
   const sentenceStart = `with ${describeFault(fault)}, ${trial.requests[0]}`;
-  const faultFacts = { ...evidence, fault, sentenceStart, isInJob, expected };
+  return { ...evidence, fault, sentenceStart, isInJob, expected, mismatches };
+}
 
-  // A write can only be repeated if a job is delivered again, or if a client retries a write that has taken effect.
-  const mayRepeatWrites = isInJob || fault === 'lose';
-  const repeated = mayRepeatWrites ? judgeRepeatedWrites({ ...faultFacts, mismatches: differences }) : [];
-  if (repeated.length > 0) return repeated;
-  // A missing write proves nothing while the queue may still deliver the job again.
-  if (trial.awaitsRedelivery) return [];
-
-  const isExcused = (mismatch: Mismatch): boolean =>
-    excuses.tryExcuse(mismatch.table, 'single', { mismatch, trial, profile, expected, fault });
-  const mismatches = differences.filter((mismatch) => !isExcused(mismatch));
-  if (mismatches.length === 0) return [];
-  const faultEvidence: FaultEvidence = { ...faultFacts, mismatches };
-  // This is called only where it is needed, because it adds the excused tables to the report.
-  const listKeptRows = (): State => trialState.filter((row) => !isExcused(toMismatch(row)));
-
-  if (isInJob) return judgeLostJob(faultEvidence, listKeptRows());
-  const lostJobs = fault === 'kill' ? judgeLostJob(faultEvidence, listKeptRows()) : [];
+function judgeMissingWrites(evidence: FaultEvidence): Anomaly[] {
+  const { trial, fault, isInJob } = evidence;
+  if (isInJob) return judgeLostJob(evidence, listKeptRows(evidence));
+  // A process that is killed may take a job with it that it has not stored yet.
+  const lostJobs = fault === 'kill' ? judgeLostJob(evidence, listKeptRows(evidence)) : [];
   if (lostJobs.length > 0) return lostJobs;
   return hasSucceeded(trial)
-    ? judgeSuccessfulRequest(faultEvidence)
-    : judgeFailedRequest(faultEvidence, listKeptRows());
+    ? judgeSuccessfulRequest(evidence)
+    : judgeFailedRequest(evidence, listKeptRows(evidence));
+}
+
+/**
+ * Returns the rows that the trial has changed, without excused rows such as those of an access log. The report then
+ * lists those excuses, so call this only where the rows are needed.
+ */
+function listKeptRows(evidence: FaultEvidence): State {
+  return evidence.trialState.filter((row) => !tryExcuse(toMismatch(row), evidence));
+}
+
+function tryExcuse(mismatch: Mismatch, { excuses, trial, profile, expected, fault }: FaultEvidence): boolean {
+  return excuses.tryExcuse(mismatch.table, 'single', { mismatch, trial, profile, expected, fault });
 }

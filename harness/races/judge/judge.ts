@@ -29,25 +29,33 @@ export interface Judgement {
 }
 
 export function judge(experiment: Experiment, profile: AppProfile): Judgement {
+  const { anomalies, excuses } = findAnomalies(experiment, profile);
+  const isWarning = ({ severity }: Anomaly): boolean => severity === 'warning';
+  const failuresFirst = mergeByName(anomalies).sort((a, b) => Number(isWarning(a)) - Number(isWarning(b)));
+  return { anomalies: failuresFirst, excuses };
+}
+
+function findAnomalies(experiment: Experiment, profile: AppProfile): Judgement {
   const { schedule, trial } = experiment;
   const { leaks = [] } = trial;
   // The writes of a transaction that was left open are invisible, so a comparison of the data would mislead.
   if (leaks.length > 0) {
     const anomalies = leaks.map((opener) => reportLeak(opener, trial, describeTrial(experiment)));
-    return { anomalies: mergeByName(anomalies), excuses: new Excuses() };
+    return { anomalies, excuses: new Excuses() };
   }
-  // A trial without a breakpoint is itself a serial run, so its data is correct by definition.
-  const evidence = schedule.breakpoint === undefined ? undefined : gatherEvidence(experiment, profile);
-  const anomalies = mergeByName([
-    ...(evidence === undefined ? [] : judgeData(evidence)),
+  const violationsAndCrash = [
     ...trial.violations.map((violation) => reportViolation(violation, experiment)),
     ...(trial.hasCrashed ? [reportCrash(experiment)] : []),
-    ...(evidence === undefined ? judgeSerialError(experiment) : []),
-  ]);
-  anomalies.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
-  return { anomalies, excuses: evidence?.excuses ?? new Excuses() };
+  ];
+  // In a trial without a breakpoint, nothing overlaps or meets a fault. Its data is correct by definition.
+  if (schedule.breakpoint === undefined)
+    return { anomalies: [...violationsAndCrash, ...judgeSerialError(experiment)], excuses: new Excuses() };
+  const evidence = gatherEvidence(experiment, profile);
+  const dataAnomalies = judgeData(evidence);
+  return { anomalies: [...dataAnomalies, ...violationsAndCrash], excuses: evidence.excuses };
 }
 
+/** Also adds the rules that let a difference pass to `evidence.excuses`. */
 function judgeData(evidence: Evidence): JudgedAnomaly[] {
   const { fault, order } = evidence.schedule;
   if (fault !== undefined) return judgeFault(evidence, fault);
@@ -60,10 +68,12 @@ function mergeByName(anomalies: readonly JudgedAnomaly[]): JudgedAnomaly[] {
   return [...groups.values()].map(mergeGroup);
 }
 
+/** The result has the `formerNames` of the whole group: the names that earlier releases give to these anomalies. */
 function mergeGroup(group: readonly JudgedAnomaly[]): JudgedAnomaly {
   const { origin, sentence, remedy, ignore, formerNames: _, ...otherFields } = group[0];
   const formerNames = group.flatMap((anomaly) => anomaly.formerNames ?? []);
-  // `ignore` names data that no request reads. The anomaly may be named after other data, which is read.
+  // `ignore` is present if no request reads the wrong data, such as `audit_log` or `audit_log.total`. It says something
+  // about the origin only if it names the same table or column.
   const isUnread = ignore !== undefined && (ignore === origin || ignore.startsWith(`${origin}.`));
   // An outdated read is a bug even if nobody reads the wrong data, so the report must not suggest ignoring that data.
   const suggestsIgnore = isUnread && otherFields.decidedBy === undefined;
@@ -98,6 +108,7 @@ function reportViolation({ invariant, rows }: Violation, experiment: Experiment)
     sentence: `${describeTrial(experiment)} violated the invariant "${invariant}"`,
     remedy:
       'Check the condition in the transaction that writes, under a row lock, or let a constraint enforce it.',
+    // The invariant's rows are shown like a table with its name, which belongs to no service.
     rows: found.length === 0 ? [] : [{ service: '', table: invariant, found, expected: [], columns: [] }],
   };
 }
@@ -107,6 +118,7 @@ function reportCrash(experiment: Experiment): Anomaly {
   return {
     severity: 'warning',
     kind: 'crash',
+    // Without a fault, nothing tells crashes apart. The origin is then empty, and they all share one finding.
     origin: fault ? `connection to ${breakpoint?.service}` : '',
     sentence: `${describeTrial(experiment)} made an instance exit`,
     remedy: fault

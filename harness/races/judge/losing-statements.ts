@@ -24,7 +24,7 @@ import {
  *
  * @param racedStatements what the loser has sent in the race
  * @param aloneStatements what the same request sends when it runs alone
- * @param contestedTables the tables that either request changes, except caches and tables with leftovers of the loser
+ * @param contestedTables the tables for which the two requests may have raced, such as `cart`
  */
 export function listLosingStatements(
   racedStatements: readonly ObservedStatement[],
@@ -56,6 +56,7 @@ function findStoppingStatement(
 
   const writesContested = (statement: ObservedStatement): boolean =>
     contestedTables.some((table) => writes(statement, table));
+  // Each match is one statement as it was sent in the race, and as it was sent in the run alone.
   const matches = racedStatements.flatMap((raced, index) =>
     counterparts[index] ? { raced, alone: counterparts[index] } : [],
   );
@@ -63,11 +64,12 @@ function findStoppingStatement(
   const missedWrite = newNoOps.find(({ raced }) => writesContested(raced));
   if (missedWrite !== undefined) return missedWrite.raced;
 
-  // A reply cannot have stopped the request if it came after the place where the request skipped its write.
-  const alsoSentInRace = new Set(counterparts);
+  // Suppose that the request alone sends `SELECT cart`, `UPDATE cart` and `SELECT user`, and skips the UPDATE in the
+  // race. Only a reply from before the UPDATE can have made it skip that write, so `SELECT user` is not a candidate.
+  const sentInBothRuns = new Set(counterparts);
   const skippedIndex = aloneStatements.findLastIndex(
-    (statement) => !alsoSentInRace.has(statement) && writesContested(statement),
+    (statement) => !sentInBothRuns.has(statement) && writesContested(statement),
   );
-  const beforeSkip = new Set(skippedIndex < 0 ? aloneStatements : aloneStatements.slice(0, skippedIndex));
-  return matches.findLast(({ raced, alone }) => beforeSkip.has(alone) && !hasSameReply(raced, alone))?.raced;
+  const candidates = new Set(skippedIndex < 0 ? aloneStatements : aloneStatements.slice(0, skippedIndex));
+  return matches.findLast(({ raced, alone }) => candidates.has(alone) && !hasSameReply(raced, alone))?.raced;
 }

@@ -2,17 +2,19 @@
  * Judges a race between one request and its own background jobs. In such a *trial*, the search pauses the request while
  * its jobs run, or pauses a job while the other workers run. For example, a job may look for an order that its request
  * has not committed yet. The data must equal that of a *serial run*, in which the jobs run one at a time after the
- * request.
+ * request. A *mismatch* is a row that differs, and the rules in exemptions.ts *excuse* harmless mismatches.
  */
 import type { Anomaly } from '../../history/external/races.ts';
 import { findBreakpointStatement, hasSucceeded } from '../observation/observation.ts';
 import { type Mismatch, type State, listMismatches } from '../observation/state.ts';
 import { writes } from '../observation/statement.ts';
+import { describeMismatch } from './describe-mismatch.ts';
 import { type Evidence, groupReadTablesFirst } from './evidence.ts';
 import { Excuses } from './exemptions.ts';
 import { HANDLE_CONFLICT } from './remedies.ts';
 import { nameByError } from './responses.ts';
-import { describeMismatch, describeOutcome, showData } from './show.ts';
+import { showData } from './show-data.ts';
+import { describeOutcome } from './show.ts';
 
 /** For each kind of finding: the words for the trial and for the serial run, and the fix. */
 const WORDING = {
@@ -29,6 +31,7 @@ const WORDING = {
       'Take a job with one atomic statement (FOR UPDATE SKIP LOCKED, or LMOVE), and lock what several jobs change.',
   },
 };
+type RaceKind = keyof typeof WORDING;
 /** Earlier releases report the same races under these kinds, which users may list as known failures. */
 const FORMER_KINDS = ['inconsistent data', 'duplicate row', 'repeated call'];
 
@@ -41,39 +44,52 @@ interface SerialComparison {
 
 /** Returns a failure for each wrong table, and a warning if the race has made the request fail. */
 export function judgeOwnJobs(evidence: Evidence): Anomaly[] {
-  const { trial, trialState } = evidence;
-  const [request] = trial.requests;
-  const kind = findBreakpointStatement(trial)?.isJob === true ? 'concurrent jobs' : 'early job';
-  const { inTrial, inSerialRun, remedy } = WORDING[kind];
+  const { trial } = evidence;
+  const isJobPaused = findBreakpointStatement(trial)?.isJob === true;
+  const kind = isJobPaused ? 'concurrent jobs' : 'early job';
   const { expected, mismatches, excuses } = compareWithSerialRuns(evidence);
-  for (const [table, rule] of excuses) evidence.excuses.set(table, rule);
+  evidence.excuses.addAll(excuses);
+  const failures = groupReadTablesFirst(mismatches, evidence).map((tableMismatches) =>
+    reportWrongTable(kind, tableMismatches, expected, evidence),
+  );
+  return hasSucceeded(trial) ? failures : [...failures, reportError(kind, evidence)];
+}
 
-  const outcome = `${inTrial}, ${request} ${describeOutcome(trial.outcomes[0])}`;
-  const sentenceStart = hasSucceeded(trial) ? `${inTrial}, ${request}` : `${outcome} and`;
-  const failures = groupReadTablesFirst(mismatches, evidence).map((tableMismatches): Anomaly => {
-    const { did, instead, verb } = describeMismatch(tableMismatches[0], trialState, expected);
-    const origin = tableMismatches[0].table;
-    return {
-      severity: 'failure',
-      kind,
-      origin,
-      sentence: `${sentenceStart} ${did}; ${inSerialRun}, it ${verb}s ${instead}`,
-      remedy,
-      ...showData(tableMismatches, expected, evidence),
-      formerNames: FORMER_KINDS.map((formerKind) => ({ kind: formerKind, origin })),
-    };
-  });
-  if (hasSucceeded(trial)) return failures;
+function reportWrongTable(
+  kind: RaceKind,
+  tableMismatches: readonly Mismatch[],
+  expected: State,
+  evidence: Evidence,
+): Anomaly {
+  const { trial, trialState } = evidence;
+  const { inTrial, inSerialRun, remedy } = WORDING[kind];
+  const { did, instead, verb } = describeMismatch(tableMismatches[0], trialState, expected);
+  const events = hasSucceeded(trial) ? did : `${describeOutcome(trial.outcomes[0])} and ${did}`;
+  const origin = tableMismatches[0].table;
+  return {
+    severity: 'failure',
+    kind,
+    origin,
+    sentence: `${inTrial}, ${trial.requests[0]} ${events}; ${inSerialRun}, it ${verb}s ${instead}`,
+    remedy,
+    ...showData(tableMismatches, expected, evidence),
+    formerNames: FORMER_KINDS.map((formerKind) => ({ kind: formerKind, origin })),
+  };
+}
+
+function reportError(kind: RaceKind, { trial }: Evidence): Anomaly {
+  const { inTrial, inSerialRun } = WORDING[kind];
+  const [request] = trial.requests;
   const warning: Anomaly = {
     severity: 'warning',
     kind: 'concurrent error',
     origin: request,
-    sentence: `${outcome}; ${inSerialRun}, it succeeds`,
+    sentence: `${inTrial}, ${request} ${describeOutcome(trial.outcomes[0])}; ${inSerialRun}, it succeeds`,
     remedy: HANDLE_CONFLICT,
     rows: [],
   };
   const requestStatements = trial.sent.filter(({ isJob }) => !isJob);
-  return [...failures, nameByError(warning, requestStatements)];
+  return nameByError(warning, requestStatements);
 }
 
 /** Returns a comparison without mismatches if there is one, and otherwise the comparison with the first serial run. */
@@ -95,6 +111,7 @@ function compareWithState(expected: State, evidence: Evidence): SerialComparison
     if (excuses.tryExcuse(table, 'cache', { mismatch, serialStates })) return true;
     if (excuses.tryExcuse(table, 'single', { mismatch, trial, profile, expected })) return true;
     if (hasSucceeded(trial)) return false;
+    // A request that has failed may also log other lines, and may leave its caches half filled.
     const writers = statements.filter((statement) => writes(statement, mismatch));
     const isWrittenOnlyByRequest = writers.length > 0 && !writers.some(({ isJob }) => isJob);
     if (excuses.tryExcuse(table, 'overtaken', { mismatch, trial, profile, isWrittenOnlyByRequest }))

@@ -1,17 +1,19 @@
 /**
- * Judges a *trial* in which two requests have overlapped. The data must match an *allowed result*, such as the data
- * that the requests leave when they run one after the other (comparison.ts lists these results). There are three tests:
+ * Judges a *trial* in which two requests have overlapped. Its data must match an *allowed result*, such as the data
+ * that the requests leave when they run one after the other (allowed-results.ts). A *comparison* lists the rows, called
+ * *mismatches*, in which the trial differs from one such result. `judgePair` tells three cases apart:
  *
- * 1. Each table must match some allowed result. Each table that matches none gets its own anomaly, so that a known race
- *    in one table cannot hide a new race in another table.
- * 2. The remaining tables must all match the same allowed result.
- * 3. The responses must agree with that result (responses.ts).
+ * 1. The data matches a result. Then only the responses can be wrong.
+ * 2. The data matches no result, and one request, the *loser*, was rejected only because of the race. Whatever the
+ *    loser has left is a partial commit. That anomaly also quotes the loser's error, so nothing else is reported.
+ * 3. The data matches no result in any other way.
  */
 import { isOk } from '../observation/observation.ts';
 import { toTableKey } from '../observation/state.ts';
 import { type Comparison, compareWithAllowedResults, filterTables } from './comparison.ts';
 import { type Evidence, type JudgedAnomaly, hasSerialOutcome } from './evidence.ts';
-import { reportPartialCommit, reportWarnings, reportWrongData } from './pair-anomalies.ts';
+import { reportWarnings, reportWrongData } from './pair-anomalies.ts';
+import { reportPartialCommit } from './partial-commit.ts';
 import { judgeErrors } from './responses.ts';
 import { judgeUnexplainedSuccess } from './unexplained-success.ts';
 
@@ -20,40 +22,73 @@ const isMatch = ({ mismatches }: Comparison): boolean => mismatches.length === 0
 /** The first anomaly in the result is the likeliest cause of the other anomalies. */
 export function judgePair(evidence: Evidence): JudgedAnomaly[] {
   const comparisons = compareWithAllowedResults(evidence);
-  const isDataRight = comparisons.some(isMatch);
-  const winnerAlone = isDataRight ? undefined : findComparisonWithWinnerAlone(evidence, comparisons);
-  if (winnerAlone !== undefined) return reportPartialCommit(evidence, winnerAlone, 'failure');
+  const matching = comparisons.filter(isMatch);
+  if (matching.length > 0) return [...judgeRightData(evidence, matching), ...judgeErrors(evidence)];
 
-  const wrongTables = findTablesThatMatchNoResult(comparisons);
-  const anomalies = isDataRight ? [] : reportWrongData(evidence, comparisons, wrongTables);
-  const remaining = comparisons.map((comparison) =>
-    filterTables(comparison, (table) => !wrongTables.has(table)),
-  );
-  const matching = remaining.filter(isMatch);
-  if (matching.length > 0)
-    anomalies.push(...judgeMatchingResults(evidence, matching, anomalies, isDataRight));
-  // Without a wrong table, the first report is already about the remaining tables.
-  else if (wrongTables.size > 0) anomalies.push(...reportMixedResults(evidence, remaining, anomalies));
-  return [...anomalies, ...judgeErrors(evidence)];
+  const withoutLoser = findComparisonWithoutLoser(evidence, comparisons);
+  if (withoutLoser !== undefined) return reportPartialCommit(evidence, withoutLoser, 'failure');
+
+  return [...judgeWrongData(evidence, comparisons), ...judgeErrors(evidence)];
+}
+
+/** Checks that the successes fit the data, and warns about differences that are only probably harmless. */
+function judgeRightData(evidence: Evidence, matching: readonly Comparison[]): JudgedAnomaly[] {
+  const { closest, explaining } = matchSuccesses(evidence, matching);
+  evidence.excuses.addAll(closest.excuses);
+  if (explaining.length === 0) return judgeUnexplainedSuccess(evidence, closest.succeeded, []);
+  return reportWarnings(evidence, explaining);
 }
 
 /**
- * Returns the comparison with the winner's data alone, if one request has succeeded and the other request was rejected
- * only because of the race. Any difference from that data is a leftover of the loser.
+ * Returns the comparison with the data of the winner alone. Returns undefined unless one request has succeeded, and the
+ * other request was rejected in a way that no serial order shows.
  */
-function findComparisonWithWinnerAlone(
+function findComparisonWithoutLoser(
   evidence: Evidence,
   comparisons: readonly Comparison[],
 ): Comparison | undefined {
-  const losers = evidence.trial.outcomes.flatMap((outcome, position) => (isOk(outcome) ? [] : position));
-  if (losers.length !== 1 || hasSerialOutcome(evidence, losers[0])) return undefined;
-  return comparisons.find((comparison) => comparison.losers.includes(losers[0]));
+  const rejected = evidence.trial.outcomes.flatMap((outcome, position) => (isOk(outcome) ? [] : position));
+  if (rejected.length !== 1 || hasSerialOutcome(evidence, rejected[0])) return undefined;
+  return comparisons.find(({ losers }) => losers.includes(rejected[0]));
+}
+
+/**
+ * Reports each table that matches no result, and then judges the remaining tables by themselves. That way, a known race
+ * in one table cannot hide a new race in another table.
+ */
+function judgeWrongData(evidence: Evidence, comparisons: readonly Comparison[]): JudgedAnomaly[] {
+  const wrongTables = findTablesThatMatchNoResult(comparisons);
+  const reported = reportWrongData(evidence, comparisons, wrongTables);
+  // Each table matches some result, but no result matches all tables. `reported` is already about that mixture.
+  if (wrongTables.size === 0) return reported;
+  const remaining = comparisons.map((comparison) =>
+    filterTables(comparison, (table) => !wrongTables.has(table)),
+  );
+  return [...reported, ...judgeRemainingTables(evidence, remaining, reported)];
 }
 
 /** Returns the tables as `toTableKey` names them. */
 function findTablesThatMatchNoResult(comparisons: readonly Comparison[]): Set<string> {
   const differingTables = comparisons.map(({ mismatches }) => new Set(mismatches.map(toTableKey)));
   return differingTables.reduce((common, tables) => common.intersection(tables));
+}
+
+/**
+ * The remaining tables must all match the same result, and the successes must fit that result.
+ *
+ * @param remaining the comparisons without the tables that match no result
+ * @param reported the anomalies for those tables
+ */
+function judgeRemainingTables(
+  evidence: Evidence,
+  remaining: readonly Comparison[],
+  reported: readonly JudgedAnomaly[],
+): JudgedAnomaly[] {
+  const matching = remaining.filter(isMatch);
+  if (matching.length === 0) return reportMixedResults(evidence, remaining, reported);
+  const { closest, explaining } = matchSuccesses(evidence, matching);
+  evidence.excuses.addAll(closest.excuses);
+  return explaining.length === 0 ? judgeUnexplainedSuccess(evidence, closest.succeeded, reported) : [];
 }
 
 /**
@@ -66,27 +101,23 @@ function reportMixedResults(
   reported: readonly JudgedAnomaly[],
 ): JudgedAnomaly[] {
   const mixedTables = new Set(comparisons.flatMap(({ mismatches }) => mismatches.map(({ table }) => table)));
-  const isReported = reported.some(({ table = '' }) => mixedTables.has(table));
-  return isReported ? [] : reportWrongData(evidence, comparisons, new Set());
+  if (reported.some(({ table }) => table !== undefined && mixedTables.has(table))) return [];
+  const noWrongTables = new Set<string>();
+  return reportWrongData(evidence, comparisons, noWrongTables);
 }
 
-/**
- * Checks that some matching result explains every success in the trial. Also records that result's excuses.
- *
- * @param matching the comparisons that have no mismatch outside the tables of `reported`
- * @param isDataRight whether all tables match one result. Only then are differences that are warnings worth reporting.
- */
-function judgeMatchingResults(
-  evidence: Evidence,
-  matching: readonly Comparison[],
-  reported: readonly JudgedAnomaly[],
-  isDataRight: boolean,
-): JudgedAnomaly[] {
-  const successes = evidence.trial.outcomes.flatMap((outcome, position) => (isOk(outcome) ? position : []));
+interface SuccessMatch {
+  /** The results in which every request succeeds that has succeeded in the trial. */
+  readonly explaining: readonly Comparison[];
+  /** The result with the fewest harmless differences. It is from `explaining`, unless that list is empty. */
+  readonly closest: Comparison;
+}
+
+/** @param matching the comparisons that have no mismatch. There must be at least one. */
+function matchSuccesses({ trial }: Evidence, matching: readonly Comparison[]): SuccessMatch {
+  const successes = trial.outcomes.flatMap((outcome, position) => (isOk(outcome) ? position : []));
   const explaining = matching.filter(({ succeeded }) => successes.every((position) => succeeded[position]));
   const candidates = explaining.length > 0 ? explaining : matching;
   const [closest] = candidates.toSorted((a, b) => a.excuses.size - b.excuses.size);
-  for (const [table, rule] of closest.excuses) evidence.excuses.set(table, rule);
-  if (explaining.length === 0) return judgeUnexplainedSuccess(evidence, closest.succeeded, reported);
-  return isDataRight ? reportWarnings(evidence, explaining) : [];
+  return { explaining, closest };
 }

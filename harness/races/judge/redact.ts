@@ -37,6 +37,7 @@ export function redactRow(row: Row, values: JsonObject | null): JsonObject {
 }
 
 function redactValue(name: string, value: Json): Json {
+  // `hideSecrets` recognises secrets by the names of properties, and keeps the shape of its argument.
   const withoutSecrets = (hideSecrets({ [name]: parseEmbeddedJson(value) }) as JsonObject)[name];
   if (typeof withoutSecrets === 'string') return redactText(withoutSecrets);
   const isNested = isJsonObject(withoutSecrets) || Array.isArray(withoutSecrets);

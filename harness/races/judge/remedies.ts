@@ -48,7 +48,7 @@ export function suggestRemedy(
   decidedBy: ObservedStatement | undefined,
   { trial }: Evidence,
 ): string {
-  const { kind, row, staleTable } = cause;
+  const { kind, row, staleTable, referenceColumn } = cause;
   const writers = trial.sent.filter((statement) => writes(statement, row));
   // The module of a database may attach its own advice to a statement.
   const databaseRemedy = writers.at(0)?.traits.remedy;
@@ -59,20 +59,32 @@ export function suggestRemedy(
       `key or SET NX. Change \`${row.table}\` only if that write took effect.`
     );
   if (row.kind === 'key') return suggestForRedisKey(cause);
-  if (kind === 'orphaned row') return suggestForOrphan(cause);
+  // Only an orphaned row has a reference column.
+  if (referenceColumn !== undefined) return suggestForOrphan(row, referenceColumn);
   const defaultRemedy = DEFAULT_REMEDIES[kind](`\`${row.table}\``);
   if (kind === 'duplicate row') return explainInsufficientUniqueKeys(row) ?? defaultRemedy;
   if (decidedBy === undefined || row.kind === 'call') return defaultRemedy;
+  return suggestForStaleStatement(decidedBy, writers, row) ?? defaultRemedy;
+}
+
+/**
+ * Returns a remedy if the outdated data was read in a way that looks safe: inside the write itself, or under a lock.
+ *
+ * @param writers the statements that write the table of the wrong row
+ */
+function suggestForStaleStatement(
+  decidedBy: ObservedStatement,
+  writers: readonly ObservedStatement[],
+  { table }: Row,
+): string | undefined {
   if (isWrite(decidedBy))
     return (
       'A subquery does not see what another request has yet to commit. Lock a row that both requests need ' +
       '(SELECT … FOR UPDATE) in an earlier statement of the same transaction, or use SERIALIZABLE.'
     );
-  const isLockReleasedEarly =
-    isLocking(decidedBy) && !writers.some(({ transaction }) => transaction === decidedBy.transaction);
-  return isLockReleasedEarly
-    ? `The read's lock ends before \`${row.table}\` is written. Send both statements in one transaction.`
-    : defaultRemedy;
+  const writesInSameTransaction = writers.some(({ transaction }) => transaction === decidedBy.transaction);
+  if (!isLocking(decidedBy) || writesInSameTransaction) return undefined;
+  return `The read's lock ends before \`${table}\` is written. Send both statements in one transaction.`;
 }
 
 function suggestForRedisKey({ kind, row }: Cause): string {
@@ -85,7 +97,7 @@ function suggestForRedisKey({ kind, row }: Cause): string {
 }
 
 /** The advice names the column, because the table may already have foreign keys on other columns. */
-function suggestForOrphan({ row, referenceColumn = '' }: Cause): string {
+function suggestForOrphan(row: Row, referenceColumn: string): string {
   const column = `\`${row.table}.${referenceColumn}\``;
   const hasForeignKey = row.constraints?.parents[referenceColumn] !== undefined;
   if (!hasForeignKey) return DEFAULT_REMEDIES['orphaned row'](column);

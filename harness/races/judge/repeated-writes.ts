@@ -14,7 +14,7 @@ import { overshoots } from './amounts.ts';
 import { groupReadTablesFirst } from './evidence.ts';
 import { findExemption } from './exemptions.ts';
 import { type FaultEvidence, describeFaultEffect } from './fault-evidence.ts';
-import { showData } from './show.ts';
+import { showData } from './show-data.ts';
 
 const REMEDIES: Record<Row['kind'], string> = {
   call: 'Send the same idempotency key with each attempt.',
@@ -51,22 +51,27 @@ function isWrittenMoreOften(table: TableRef, evidence: FaultEvidence): boolean {
 
 /** @param repeated the mismatches in one table */
 function reportRepeatedWrites(repeated: readonly Mismatch[], evidence: FaultEvidence): Anomaly {
-  const { trial, profile, expected, sentenceStart, fault, isInJob } = evidence;
   const [mismatch] = repeated;
-  const { row } = mismatch;
-  // A queue promises to deliver a job again after a broken connection or a kill, so those faults only give warnings.
-  const hasLostReply = fault === 'lose';
-  const hasWarningRule = findExemption('repeatedWrite', { mismatch, trial, profile, isInJob }) !== undefined;
-  const isFailure = hasLostReply && !hasWarningRule;
-  // A harmless second entry in a queue is reported as a repeated job, even if a retry has added the entry.
-  const blamesRetry = isFailure || (hasLostReply && !profile.queues.has(row));
-  const event = blamesRetry ? 'did its work twice' : 'had its job run again';
+  const { severity, kind } = classifyRepetition(mismatch, evidence);
+  const event = kind === 'repeated effect' ? 'did its work twice' : 'had its job run again';
   return {
-    severity: isFailure ? 'failure' : 'warning',
-    kind: blamesRetry ? 'repeated effect' : 'repeated job',
-    origin: row.table,
-    sentence: `${sentenceStart} ${event}, and ${describeFaultEffect(mismatch, evidence)}`,
-    remedy: REMEDIES[row.kind],
-    ...showData(repeated, expected, evidence),
+    severity,
+    kind,
+    origin: mismatch.table,
+    sentence: `${evidence.sentenceStart} ${event}, and ${describeFaultEffect(mismatch, evidence)}`,
+    remedy: REMEDIES[mismatch.row.kind],
+    ...showData(repeated, evidence.expected, evidence),
   };
+}
+
+function classifyRepetition(
+  mismatch: Mismatch,
+  { trial, profile, fault, isInJob }: FaultEvidence,
+): { severity: Anomaly['severity']; kind: 'repeated effect' | 'repeated job' } {
+  // A queue promises to deliver a job again after a broken connection or a kill, so those faults only give warnings.
+  if (fault !== 'lose') return { severity: 'warning', kind: 'repeated job' };
+  const hasWarningRule = findExemption('repeatedWrite', { mismatch, trial, profile, isInJob }) !== undefined;
+  if (!hasWarningRule) return { severity: 'failure', kind: 'repeated effect' };
+  // A harmless second entry in a queue is reported as a repeated job, even if a retry has added the entry.
+  return { severity: 'warning', kind: profile.queues.has(mismatch.row) ? 'repeated job' : 'repeated effect' };
 }

@@ -17,7 +17,8 @@ import {
 import { isNoOp, writes } from '../observation/statement.ts';
 import { UNKNOWN } from '../observation/words.ts';
 import type { AppProfile } from '../profile/profile.ts';
-import { describeMismatch, describeOutcome, toSingleLine } from './show.ts';
+import { describeMismatch } from './describe-mismatch.ts';
+import { describeOutcome, toSingleLine } from './show.ts';
 
 /**
  * Says how runs of the same requests in the same order differ beyond their noise, as in "it left 1 row in `payment`,
@@ -48,7 +49,7 @@ export function findMaskedConflict(
   { orders, alone }: Pick<Experiment, 'orders' | 'alone'>,
   profile: AppProfile,
 ): string | undefined {
-  // `mask` applies the noise of its first run to all runs. That run must be one of the pair.
+  // `mask` applies the noise of its first run to all runs. A run of the pair goes first only to supply that noise.
   const [, firstState, secondState] = profile.noise.mask([orders[0], ...alone]);
   const column = findIncomparableColumn(firstState, secondState);
   if (column !== undefined) return column;
@@ -59,6 +60,7 @@ export function findMaskedConflict(
 
 /** Finds a cell that both states have, and whose value cannot be compared in one of them, such as a random PIN. */
 function findIncomparableColumn(firstState: State, secondState: State): string | undefined {
+  // The mask `UNKNOWN` replaces an amount or a name that differs between equal runs, but may matter.
   for (const row of firstState)
     for (const [column, secondValue] of findRow(secondState, row)?.cells ?? []) {
       const firstValue = row.cells.get(column);

@@ -13,11 +13,17 @@ const samplesByList = new WeakMap<readonly TableRef[], TableRef[]>();
 
 /** Returns the first rows of each table, in their original order. The caller must not change either list. */
 export function sampleRows<Item extends TableRef>(rows: readonly Item[]): Item[] {
+  // The cached sample was taken from this very list, so its items have the list's type.
+  return getOrInsert(samplesByList, rows, () => takeSample(rows)) as Item[];
+}
+
+function takeSample(rows: readonly TableRef[]): TableRef[] {
+  const sample: TableRef[] = [];
   const countsByTable = new Map<string, number>();
-  const isWithinLimit = ({ table }: Item): boolean => {
-    const count = countsByTable.get(table) ?? 0;
-    countsByTable.set(table, count + 1);
-    return count < ROWS_PER_TABLE_MAX;
-  };
-  return getOrInsert(samplesByList, rows, () => rows.filter(isWithinLimit)) as Item[];
+  for (const row of rows) {
+    const count = countsByTable.get(row.table) ?? 0;
+    countsByTable.set(row.table, count + 1);
+    if (count < ROWS_PER_TABLE_MAX) sample.push(row);
+  }
+  return sample;
 }

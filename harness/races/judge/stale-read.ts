@@ -4,19 +4,16 @@
  * the old value.
  *
  * The proxy cannot see which replies an application uses. So this file compares the *trial*, in which the requests have
- * overlapped, with the *serial orders*, in which they ran one after the other. A read is suspect if it got the reply
+ * overlapped, with the *serial orders*, in which they ran one after the other. A read is *suspect* if it got the reply
  * that it gets when its request comes first, but gets another reply when its request comes second. For example, both
  * requests have read `stock = 1`, although the second request of a serial order reads `stock = 0`.
  */
-import { findInSerialRun, listStatements } from '../observation/observation.ts';
 import { type TableRef, type Row, type State, isUpdated } from '../observation/state.ts';
 import {
   type ObservedStatement,
   hasSameReply,
   isLocking,
   isRead,
-  isWrite,
-  matchStatements,
   mayRead,
   mayWrite,
   reads,
@@ -24,22 +21,7 @@ import {
 } from '../observation/statement.ts';
 import { hasMask, maskGenerated } from '../observation/words.ts';
 import { type Evidence, otherPosition } from './evidence.ts';
-
-/** A statement of the trial that occurs in both serial orders, and has got the same reply as `asFirst`. */
-interface Suspect {
-  readonly statement: ObservedStatement;
-  /** The same statement in the serial order in which its request comes first. */
-  readonly asFirst: ObservedStatement;
-  /** The same statement in the serial order in which its request comes second. */
-  readonly asSecond: ObservedStatement;
-  /** The writes that its request has sent after the statement in the trial. */
-  readonly laterWrites: readonly ObservedStatement[];
-  /** Whether the request goes on differently when it comes second: with other writes, a rollback or another outcome. */
-  readonly changesPath: boolean;
-}
-
-/** Selects the statements that may become suspects. The parameters are those of `Suspect`. */
-type SuspectFilter = (statement: ObservedStatement, asSecond: ObservedStatement) => boolean;
+import { type Suspect, listSuspects } from './suspects.ts';
 
 /**
  * Returns the stale read, or a write whose own subquery has read outdated data, as in
@@ -53,18 +35,21 @@ export function findDecidingStatement(
   wrongTable: TableRef,
   preferredTable = wrongTable,
 ): ObservedStatement | undefined {
-  const readsChangedData = (statement: ObservedStatement): boolean =>
-    listChangesOfOtherRequest(evidence, statement).some((row) => reads(statement, row));
-  const writesWithSubquery = listSuspects(evidence, (statement) => {
-    const isConditionalWrite = statement.footprint.isConditional && writes(statement, wrongTable);
-    return isConditionalWrite && readsChangedData(statement);
-  });
+  const writesWithSubquery = listWritesWithStaleSubquery(evidence, wrongTable);
   // If a write has the same text in both orders, no earlier reply has gone into its values. Its subquery is to blame.
   const selfContainedWrite = writesWithSubquery.findLast(
     ({ asFirst, asSecond }) => maskGenerated(asFirst.text) === maskGenerated(asSecond.text),
   );
   if (selfContainedWrite !== undefined) return selfContainedWrite.statement;
   return findStaleRead(evidence, wrongTable, preferredTable) ?? writesWithSubquery.at(-1)?.statement;
+}
+
+/** Lists the suspect writes to the table that themselves read data which the other request changes. */
+function listWritesWithStaleSubquery(evidence: Evidence, table: TableRef): Suspect[] {
+  return listSuspects(evidence, (statement) => {
+    if (!statement.footprint.isConditional || !writes(statement, table)) return false;
+    return listChangesOfOtherRequest(evidence, statement).some((row) => reads(statement, row));
+  });
 }
 
 /**
@@ -78,6 +63,7 @@ export function findStaleRead(
   wrongTable?: TableRef,
   preferredTable?: TableRef,
 ): ObservedStatement | undefined {
+  // A read with a lock, such as `SELECT … FOR UPDATE`, is rarely outdated.
   const takesNoLock = ({ statement }: Suspect): boolean => !isLocking(statement);
   const mayCauseWrongData = ({ changesPath, laterWrites }: Suspect): boolean =>
     changesPath || (wrongTable !== undefined && laterWrites.some((write) => mayWrite(write, wrongTable)));
@@ -112,8 +98,8 @@ function listChangesOfOtherRequest({ aloneStates }: Evidence, statement: Observe
 }
 
 /**
- * Whether the read can see a meaningful change in the row. A change of a masked value, such as a timestamp, does not
- * count. The exception is a value that was null and affects the request's path, as `used_at` does.
+ * Whether the read can see a meaningful change in the row. A *masked* value, such as a timestamp, differs in every run,
+ * so its change does not count. The exception is a column like `used_at`, which was null, and may stop the request.
  */
 function seesChange({ statement, changesPath }: Suspect, row: Row): boolean {
   if (!mayRead(statement, row)) return false;
@@ -128,47 +114,4 @@ function listChangedReads(evidence: Evidence): Suspect[] {
     evidence,
     (statement, asSecond) => isRead(statement) && !hasSameReply(statement, asSecond),
   );
-}
-
-/**
- * Lists the suspects of both requests. The request that has finished its writes last has probably acted on outdated
- * data, so its suspects come last, where the callers prefer them. After a tie, the request that began first comes last.
- */
-function listSuspects(evidence: Evidence, isWanted: SuspectFilter): Suspect[] {
-  const { schedule, trial } = evidence;
-  const findLastWriteMs = (position: number): number =>
-    listStatements(trial, position).findLast((statement) => !isRead(statement))?.endedMs ?? 0;
-  const positions = schedule.order.toReversed().sort((a, b) => findLastWriteMs(a) - findLastWriteMs(b));
-  return positions.flatMap((position) => listSuspectsOfRequest(evidence, position, isWanted));
-}
-
-/** @param position the index of the request in `trial.requests` */
-function listSuspectsOfRequest(
-  { trial, orders }: Evidence,
-  position: number,
-  isWanted: SuspectFilter,
-): Suspect[] {
-  const statements = listStatements(trial, position);
-  const runAsFirst = findInSerialRun(orders, position, 0);
-  const runAsSecond = findInSerialRun(orders, position, 1);
-  const counterpartsAsFirst = matchStatements(statements, runAsFirst.sent);
-  const counterpartsAsSecond = matchStatements(statements, runAsSecond.sent);
-  return statements.flatMap((statement, index) => {
-    const asFirst = counterpartsAsFirst[index];
-    const asSecond = counterpartsAsSecond[index];
-    if (asFirst === undefined || asSecond === undefined) return [];
-    if (!hasSameReply(statement, asFirst) || !isWanted(statement, asSecond)) return [];
-    const laterWrites = statements.slice(index + 1).filter(isWrite);
-    const changesPath = summarizePath(runAsFirst, asFirst) !== summarizePath(runAsSecond, asSecond);
-    return { statement, asFirst, asSecond, laterWrites, changesPath };
-  });
-}
-
-/** Returns a text that is equal for two runs if, after the statement, they send the same writes and end alike. */
-function summarizePath(
-  { sent, outcome }: ReturnType<typeof findInSerialRun>,
-  after: ObservedStatement,
-): string {
-  const laterWrites = sent.slice(sent.indexOf(after) + 1).filter((statement) => !isRead(statement));
-  return [...laterWrites.map(({ name }) => name), outcome.type].join('\n');
 }

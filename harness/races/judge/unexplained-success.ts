@@ -4,26 +4,17 @@
  * because it matches a *serial order*, in which the requests run one after the other.
  *
  * pair.ts calls this file if no result that matches the data also explains the responses. Two successes can still be
- * harmless, as with two logouts. The list `doubleSuccess` in exemptions.ts has the rules for that.
+ * harmless, as with two logouts. double-success.ts has the facts for that.
  */
-import type { Json } from '../../base/json.ts';
 import type { Anomaly } from '../../history/external/races.ts';
-import { type Observation, isOk, listStatements } from '../observation/observation.ts';
-import {
-  type Row,
-  type State,
-  filterByTable,
-  isInserted,
-  isSameState,
-  toMismatch,
-} from '../observation/state.ts';
-import { type ObservedStatement, mayWrite, tookEffect } from '../observation/statement.ts';
-import { FRESH, UNKNOWN, isNumber, isTime, maskTimes } from '../observation/words.ts';
+import { type Observation, isOk } from '../observation/observation.ts';
+import { type Row, type State, filterByTable, toMismatch } from '../observation/state.ts';
 import { type Cause, nameCause } from './cause.ts';
+import { describeMismatch } from './describe-mismatch.ts';
+import { compareSuccesses } from './double-success.ts';
 import type { Evidence, JudgedAnomaly } from './evidence.ts';
-import type { RuleInputs } from './exemptions.ts';
 import { rankCauses } from './ranking.ts';
-import { describeMismatch, describePair } from './show.ts';
+import { describePair } from './show.ts';
 import { findDecidingStatement } from './stale-read.ts';
 
 export const UNEXPLAINED_SUCCESS = 'unexplained success';
@@ -41,18 +32,18 @@ export function judgeUnexplainedSuccess(
 ): JudgedAnomaly[] {
   const evidence = keepUnreportedData(fullEvidence, reported);
   const { trial, trialState, aloneStates, excuses } = evidence;
+  // No row is wrong, so a cause can only be a row that both requests use up, such as the seat.
   const cause = rankCauses(evidence, []).at(0);
   // The reported anomalies account for the success, unless both requests also use up a row in another table.
   if (cause === undefined && reported.length > 0) return [];
+  // Without a cause, any changed row names the anomaly. If the requests change nothing, no success can be wrong.
   const row = cause?.row ?? [...trialState, ...aloneStates.flat()].at(0);
   if (row === undefined) return [];
   const haveBothSucceeded = trial.outcomes.every(isOk);
   if (haveBothSucceeded && excuses.tryExcuse(row.table, 'doubleSuccess', compareSuccesses(evidence, row)))
     return [];
 
-  const trialRow = filterByTable(trialState, row).find(({ id }) => id === row.id);
-  const mismatch = trialRow === undefined ? toMismatch(undefined, row) : toMismatch(trialRow);
-  const { did } = describeMismatch(mismatch, trialState, [], cause?.column);
+  const did = describeRow(row, cause?.column, trialState);
   return [
     {
       severity: 'failure',
@@ -81,42 +72,12 @@ function keepUnreportedData(evidence: Evidence, reported: readonly Anomaly[]): E
   return { ...evidence, trialState: filterState(trialState), aloneStates: aloneStates.map(filterState) };
 }
 
-/**
- * @param contestedRow the row that decides which request may succeed. Only an amount in this row counts, because an
- *   amount in another row, such as a count of comments, just follows from the decision.
- */
-function compareSuccesses({ trial, aloneStates }: Evidence, contestedRow: Row): RuleInputs['doubleSuccess'] {
-  const [firstAlone, secondAlone] = aloneStates;
-  const [firstResponse, secondResponse] = trial.results.map(maskTimes);
-  const { cells, roles, before } = contestedRow;
-  const valueColumns = [...cells.keys()].filter((column) => roles?.[column] !== 'reference');
-  const tokenRows = firstAlone.filter((row) => !isInserted(row) && hasGeneratedValue(row));
-  return {
-    areAlike: firstResponse === secondResponse && isSameState(firstAlone, secondAlone),
-    takesAmount: valueColumns.some((column) => isAmount(before?.[column])),
-    setsToken: tokenRows.length > 0,
-    hasSecondCopyStopped: trial.requests[0] === trial.requests[1] && hasSkippedToken(trial, tokenRows),
-  };
-}
-
-function isAmount(value: Json | undefined): boolean {
-  if (typeof value === 'object') return false;
-  return isNumber(String(value)) && !isTime(String(value));
-}
-
-/** Whether a written value is masked because it differs in each run, as a token or a PIN does. */
-function hasGeneratedValue({ cells }: Row): boolean {
-  return [...cells.values()].some((value) => value.includes(FRESH) || value.includes(UNKNOWN));
-}
-
-/** Whether one request has sent fewer writes to the tables of the tokens, and none of these writes has taken effect. */
-function hasSkippedToken(trial: Observation, tokenRows: State): boolean {
-  const listTokenWrites = (position: number): ObservedStatement[] =>
-    listStatements(trial, position).filter((statement) => tokenRows.some((row) => mayWrite(statement, row)));
-  const [fewerWrites, moreWrites] = [listTokenWrites(0), listTokenWrites(1)].sort(
-    (a, b) => a.length - b.length,
-  );
-  return fewerWrites.length < moreWrites.length && !fewerWrites.some(tookEffect);
+/** Says how the overlapping requests have left the row, which may come from another run. */
+function describeRow(row: Row, column: string | undefined, trialState: State): string {
+  const trialRow = filterByTable(trialState, row).find(({ id }) => id === row.id);
+  // `describeMismatch` needs a difference: either the row's change is missing, or it is set against no change at all.
+  const mismatch = trialRow === undefined ? toMismatch(undefined, row) : toMismatch(trialRow);
+  return describeMismatch(mismatch, trialState, [], column).did;
 }
 
 /** @param did what the requests have done to the data, such as "left `seat.owner` at "ann"" */

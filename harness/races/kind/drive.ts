@@ -17,7 +17,7 @@ import type { Recorder } from '../../history/recorder.ts';
 import { findBarrierObstacle } from '../../project/barrier/barrier.ts';
 import { findServiceUse } from '../../run/application/background.ts';
 import { type DriveOutcome, createEmptyOutcome } from '../../run/drive/request.ts';
-import type { Driver, StartedRun } from '../../run/run.ts';
+import type { Driver, StartedRun } from '../../run/test-request.ts';
 import { findSecretsOfRun } from '../../store/secrets.ts';
 import { races } from './checker.ts';
 import { writeRaceRepro } from './repro.ts';

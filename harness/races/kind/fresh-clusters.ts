@@ -6,7 +6,7 @@ import { HarnessError } from '../../base/errors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { NotStarted, startUnlessAborted } from '../../cluster/not-started.ts';
 import { assertHealthy } from '../../run/cluster-health.ts';
-import type { StartedRun } from '../../run/run.ts';
+import type { StartedRun } from '../../run/test-request.ts';
 import { abandonAfterInterrupt } from './interrupt.ts';
 
 export class FreshClusters {

@@ -22,7 +22,7 @@ import {
   type RaceSettings,
   readRaceSettings,
 } from '../../history/external/races.ts';
-import type { StartedRun } from '../../run/run.ts';
+import type { StartedRun } from '../../run/test-request.ts';
 import { listDataInvariants } from '../../run/target/target.ts';
 import type { RaceSearchOptions } from '../search/context.ts';
 import { FreshClusters } from './fresh-clusters.ts';

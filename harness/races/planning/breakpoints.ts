@@ -60,7 +60,7 @@ export function listReadsBefore(
 
 /**
  * Returns the statements on data that `run.requests[position]` sends to the service of `breakpoint`, before that
- * breakpoint. A pair whose requests share one connection is held at these statements too (search/pair.ts).
+ * breakpoint. A pair whose requests share one connection is held at these statements too (search/interleavings.ts).
  */
 export function listEarlierBreakpoints(
   run: Observation,

@@ -64,8 +64,11 @@ export class OutOfTime extends Error {}
 
 export class SearchContext {
   readonly options: RaceSearchOptions;
+  /** What the search has learned about the application. */
   readonly profile: AppProfile;
+  /** Names recorded requests after their routes, such as `POST /orders/:id`. */
   readonly routes: RouteNames;
+  /** What the search has planned and finished. */
   readonly tally = new Tally();
   readonly findings: Findings;
   /** When the budget ends, by `performance.now()`. The time in which a person records requests extends it. */
@@ -113,12 +116,14 @@ export class SearchContext {
     // The extra millisecond puts the abort after the deadline, so that `checkTime` then throws too.
     setTimeout(() => timeout.abort(new OutOfTime()), timerMs(Math.max(0, remainingMs + 1))).unref();
     const limit = AbortSignal.any([this.options.signal, timeout.signal]);
-    // A test runner that is stopped prints its tests as failed. The output from before shows what they were doing.
-    limit.addEventListener('abort', () => {
-      if (this.firstTestRun?.requests === 0)
-        this.firstTestRun.outputAtEnd ??= tryReadFile(this.firstTestRun.outputFile);
-    });
+    limit.addEventListener('abort', () => this.#saveOutputOfIdleTests());
     return limit;
+  }
+
+  /** A test runner that is stopped prints its tests as failed. The output from before shows what they were doing. */
+  #saveOutputOfIdleTests(): void {
+    if (this.firstTestRun?.requests === 0)
+      this.firstTestRun.outputAtEnd ??= tryReadFile(this.firstTestRun.outputFile);
   }
 
   /** Throws if the search was interrupted, and throws OutOfTime if its budget has ended. */
@@ -143,7 +148,11 @@ export class SearchContext {
     this.options.say(`suspected: ${failure.sentence}`);
   }
 
-  /** @param reproduce starts the application afresh and calls `findings.confirm`. Skipped if no anomaly is waiting. */
+  /**
+   * Confirms the anomalies that wait for it, if there are any. The deadline does not apply meanwhile.
+   *
+   * @param reproduce starts the application afresh, and calls `findings.confirm`
+   */
   async confirmPending(reproduce: () => Promise<void>): Promise<void> {
     if (this.findings.listUnconfirmed().length === 0) return;
     this.announceFirstFailure();
@@ -154,10 +163,12 @@ export class SearchContext {
 
   /** Awaits the work and then confirms its anomalies, even if the budget or a failed restart has ended the work. */
   async confirmAfter(work: Promise<void>, reproduce: () => Promise<void>): Promise<void> {
-    await work.catch(async (error: unknown) => {
+    try {
+      await work;
+    } catch (error) {
       if (error instanceof OutOfTime || error instanceof FailedRestart) await this.confirmPending(reproduce);
       throw error;
-    });
+    }
     await this.confirmPending(reproduce);
   }
 }

@@ -13,10 +13,10 @@ export interface Sighting {
   /** The pairs, or single requests, that have shown the anomaly. The key is `toRequestsKey`. */
   readonly pairs: Map<string, readonly string[]>;
   /**
-   * One run of the requests can show several anomalies, and the judge puts the likeliest cause first. This is the name
-   * of that first anomaly in the first run that showed this anomaly. Undefined once this anomaly has come first itself.
+   * One run can show several anomalies, and the judge ranks the likeliest cause first. If this anomaly has never ranked
+   * first, this is the `nameAnomaly` of the anomaly that did, in the first run that showed both. Otherwise undefined.
    */
-  follows: string | undefined;
+  outrankedBy: string | undefined;
   /** Whether the anomaly was first seen after an injected fault, and not in a race. */
   readonly isFromFault?: boolean;
 }
@@ -30,18 +30,19 @@ export const isFailure = ({ anomaly }: Sighting): boolean => anomaly.severity ==
 export const isLeak = ({ anomaly }: Sighting): boolean => anomaly.kind === LEAKED_TRANSACTION;
 
 /**
- * Returns the sighting that is the root cause of this sighting. That is the sighting itself, unless it is related to a
- * sighting that is more telling, or is as telling and was seen earlier.
+ * Returns the root cause of the sighting, which may be the sighting itself. The sightings are ranked by how much they
+ * look like a cause, and only a sighting of a higher rank can be the cause. So the recursion ends.
  *
  * @param sightings all sightings including `sighting`, in the order in which they were first seen
  */
 export function findCause(sighting: Sighting, sightings: readonly Sighting[]): Sighting {
-  const ranked = sightings.toSorted(compareMostTellingFirst);
+  const ranked = sightings.toSorted(compareCausesFirst);
   const candidates = ranked
     .slice(0, ranked.indexOf(sighting))
     .filter((candidate) => mayShareCause(candidate, sighting));
+  // Four kinds of evidence for a common bug, from the strongest to the weakest.
   const cause =
-    candidates.find(({ anomaly }) => nameAnomaly(anomaly) === sighting.follows) ??
+    candidates.find(({ anomaly }) => nameAnomaly(anomaly) === sighting.outrankedBy) ??
     candidates.find((candidate) => showsInSamePairs(candidate, sighting)) ??
     candidates.find((candidate) => sharesStaleRead(candidate, sighting)) ??
     candidates.find((candidate) => stopsSameRequestHalfway(candidate, sighting));
@@ -51,13 +52,14 @@ export function findCause(sighting: Sighting, sightings: readonly Sighting[]): S
 /** The signs that a sighting is a consequence and not a cause, from the strongest sign to the weakest. */
 const SIGNS_OF_CONSEQUENCE: readonly ((sighting: Sighting) => boolean)[] = [
   (sighting) => !isFailure(sighting),
-  ({ follows }) => follows !== undefined,
+  ({ outrankedBy }) => outrankedBy !== undefined,
+  // Data that no request reads, such as a log, only records what went wrong elsewhere.
   ({ anomaly }) => anomaly.isUnread === true,
   // Wrong data tells more about a race than a wrong response does.
   ({ anomaly }) => anomaly.kind === UNEXPLAINED_SUCCESS,
 ];
 
-function compareMostTellingFirst(a: Sighting, b: Sighting): number {
+function compareCausesFirst(a: Sighting, b: Sighting): number {
   const decidingSign = SIGNS_OF_CONSEQUENCE.find((hasSign) => hasSign(a) !== hasSign(b));
   if (decidingSign === undefined) return 0;
   return decidingSign(a) ? 1 : -1;
@@ -74,9 +76,9 @@ function mayShareCause(a: Sighting, b: Sighting): boolean {
 function showsInSamePairs(cause: Sighting, effect: Sighting): boolean {
   // A request that mishandles a fault and also races with its own job has two bugs.
   if (cause.isFromFault !== effect.isFromFault) return false;
-  // A race in a table that many requests use also shows in the pairs of unrelated races. So a failure that has been the
-  // likeliest cause in some run is only grouped with a cause that has exactly the same pairs.
-  const needsEqualPairs = effect.follows === undefined && isFailure(effect);
+  // A race in `watcher`, which many requests write, also shows in the pairs of an unrelated race in `edge`. So having
+  // more pairs does not make it the cause of a failure that has ranked first in some run. The pairs must be equal.
+  const needsEqualPairs = effect.outrankedBy === undefined && isFailure(effect);
   if (needsEqualPairs && cause.pairs.size !== effect.pairs.size) return false;
   return [...effect.pairs.keys()].every((pair) => cause.pairs.has(pair));
 }

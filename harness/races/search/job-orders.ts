@@ -1,59 +1,82 @@
 /**
  * Runs the additional serial orders of requests that have background *jobs*, which workers take from a queue. In a
- * plain *serial order*, one request and all its jobs finish before the other request begins. But a correct application
+ * *plain* serial order, one request and all its jobs finish before the other request begins. But a correct application
  * may also do the same steps in these orders, so their data must count as correct too:
  *
  * - The jobs of one request run in another order.
  * - A request runs between another request and its job, as when an order is cancelled before it is shipped.
  *
- * Each such run has to wait for the workers to poll, so submit.ts asks for them only after a race has looked wrong.
- * This file also plans the races that only the second kind of order makes possible.
+ * The search forces such an order by *holding* (pausing) a job before its first statement, or by *deferring* all jobs
+ * until both requests have responded. Each run has to wait for the workers to poll, so submit.ts asks for these runs
+ * only after a race has looked wrong. `first` is the index, in the pair, of the request that begins.
  */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
 import type { TrialPlan } from '../execution/trial-plan.ts';
 import { otherPosition } from '../judge/evidence.ts';
 import { listStatements } from '../observation/observation.ts';
-import { type TableRef, isInserted, listTables } from '../observation/state.ts';
+import { type TableRef, isInserted } from '../observation/state.ts';
 import {
   type ObservedStatement,
   hasSameReply,
   isClaim,
-  reads,
   touchesData,
   writes,
 } from '../observation/statement.ts';
 import { listJobStarts } from '../planning/breakpoints.ts';
-import type { HoldPlanner } from '../planning/holds.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import type { SerialRuns } from './experiment.ts';
 import { repeatSerialRun } from './repeat.ts';
 
-/**
- * Returns the runs of the additional orders, without the runs that are not repeatable or that show a bug themselves.
- */
-export async function runJobOrders(
+/** Returns the runs of the additional orders, except those that are not repeatable or that show a bug themselves. */
+export function runJobOrders(
+  session: AppSession,
+  serialRuns: SerialRuns,
+  precautions: Precautions,
+): Promise<Trial[]> {
+  const isPair = serialRuns.orders.length > 0;
+  return isPair
+    ? runOrdersOfPair(session, serialRuns, precautions)
+    : runOrdersOfSingle(session, serialRuns.alone, precautions);
+}
+
+async function runOrdersOfSingle(
+  session: AppSession,
+  alone: readonly Trial[],
+  precautions: Precautions,
+): Promise<Trial[]> {
+  const [plainRun] = alone;
+  const runs: Trial[] = [];
+  for (const plan of planForSingle(alone, session.profile)) {
+    const run = await session.run(plainRun.requests, plan, precautions);
+    if (isHeldJobTakenTwice(run, plan, plainRun)) continue;
+    const { difference } = await repeatSerialRun(session, run, plan, precautions);
+    if (difference === undefined) runs.push(run);
+  }
+  return runs;
+}
+
+async function runOrdersOfPair(
   session: AppSession,
   serialRuns: SerialRuns,
   precautions: Precautions,
 ): Promise<Trial[]> {
   const { profile } = session;
-  const { orders, alone } = serialRuns;
-  const isPair = orders.length > 0;
-  const haveJobs = alone.map(({ requests }) => profile.jobs.find(requests[0]) !== undefined);
+  const haveJobs = serialRuns.alone.map(({ requests }) => profile.jobs.find(requests[0]) !== undefined);
   const runs: Trial[] = [];
-  // The index of a plain run is the position, in the pair, of the request that comes first in that run.
-  for (const [first, plainRun] of (isPair ? orders : alone).entries()) {
-    const plans = isPair ? planForPair(serialRuns, first, haveJobs, profile) : planForSingle(alone, profile);
-    for (const plan of plans) {
+  for (const [first, plainRun] of serialRuns.orders.entries())
+    for (const plan of planForPair(serialRuns, first, haveJobs, profile)) {
       const run = await session.run(plainRun.requests, plan, precautions);
-      // If a second worker has taken the held job too, the run is a race and not a serial order.
-      if (plan.breakpoint !== undefined && countTakenJobs(run) > countTakenJobs(plainRun)) continue;
-      if (isPair && overwritesBlindly(run, plainRun, first, profile)) continue;
+      if (isHeldJobTakenTwice(run, plan, plainRun) || overwritesBlindly(run, plainRun, first, profile))
+        continue;
       const { difference } = await repeatSerialRun(session, run, plan, precautions);
       if (difference === undefined) runs.push(run);
     }
-  }
   return runs;
+}
+
+/** Whether a second worker has taken the held job too. The run is then a race, and not a serial order. */
+function isHeldJobTakenTwice(run: Trial, plan: TrialPlan, plainRun: Trial): boolean {
+  return plan.breakpoint !== undefined && countTakenJobs(run) > countTakenJobs(plainRun);
 }
 
 /** Holds each job before its first statement, so that the request's other jobs overtake it. */
@@ -91,6 +114,7 @@ function planForPair(
  * it got the same replies as in the plain order. Such a run shows a bug, and must not count as correct.
  */
 function overwritesBlindly(run: Trial, plainRun: Trial, first: number, { queues }: AppProfile): boolean {
+  // With more or fewer jobs than in the plain order, the second request has had an effect on the jobs.
   if (countTakenJobs(run) !== countTakenJobs(plainRun)) return false;
   const jobStatements = listStatements(plainRun, first)
     .filter(({ isJob, role }) => isJob && role === 'work')
@@ -98,61 +122,14 @@ function overwritesBlindly(run: Trial, plainRun: Trial, first: number, { queues 
   const secondStatements = listStatementsWithoutJobs(run, otherPosition(first));
   const isWrittenByBoth = (table: TableRef): boolean =>
     anyWrites(jobStatements, table) && anyWrites(secondStatements, table);
-  if (!run.changes.some((row) => !isInserted(row) && isWrittenByBoth(row))) return false;
-  return jobStatements.every((plain) =>
-    run.sent.some((statement) => statement.name === plain.name && hasSameReply(plain, statement)),
-  );
-}
-
-/**
- * Plans the races between the second request of a pair and the job of the first request. For example, `cancel` reads
- * that the order from `buy` is not shipped, and is then held while the job ships the order.
- *
- * @param orders the plain serial orders of the pair
- * @returns the plans, and the serial runs with deferred jobs from which the plans were derived
- */
-export async function planRacesWithDeferredJobs(
-  session: AppSession,
-  orders: readonly Trial[],
-  precautions: Precautions,
-  planner: HoldPlanner,
-): Promise<{ runs: Trial[]; plans: TrialPlan[] }> {
-  const { profile } = session;
-  const runs: Trial[] = [];
-  const plans: TrialPlan[] = [];
-  for (const [first, plainRun] of orders.entries()) {
-    if (!canDeferJobs(plainRun, first, profile) || !secondSeesFirst(plainRun, first, profile)) continue;
-    const second = otherPosition(first);
-    const run = await session.run(
-      plainRun.requests,
-      { order: [first, second], defersJobs: true },
-      precautions,
-    );
-    // A plan's order begins with the held request. With `defersJobs`, the other request still runs before it.
-    const plan = { order: [second, first], serialRuns: [...orders, run], defersJobs: true };
-    const holds = planner.listHolds([run, plainRun], second).filter(({ isJob }) => !isJob);
-    runs.push(run);
-    plans.push(...holds.map((breakpoint) => ({ ...plan, breakpoint })));
-  }
-  return { runs, plans };
-}
-
-/** Whether the second request reads, updates or deletes from a table that the first request has changed itself. */
-function secondSeesFirst(plainRun: Trial, first: number, { queues }: AppProfile): boolean {
-  const firstStatements = listStatementsWithoutJobs(plainRun, first).filter(
-    (statement) => !queues.owns(statement),
-  );
-  const secondStatements = listStatementsWithoutJobs(plainRun, otherPosition(first));
-  const secondNonInserts = secondStatements.filter(({ traits }) => traits.verb !== 'insert');
-  const isSeenBySecond = (table: TableRef): boolean =>
-    secondStatements.some((statement) => reads(statement, table)) || anyWrites(secondNonInserts, table);
-  return listTables(plainRun.changes).some(
-    (table) => isSeenBySecond(table) && anyWrites(firstStatements, table),
-  );
+  const changesSharedRow = run.changes.some((row) => !isInserted(row) && isWrittenByBoth(row));
+  const getsSameReply = (plain: ObservedStatement): boolean =>
+    run.sent.some((statement) => statement.name === plain.name && hasSameReply(plain, statement));
+  return changesSharedRow && jobStatements.every(getsSameReply);
 }
 
 /** Whether the search can delay the request's job by holding back the workers' polls. It cannot delay a timer. */
-function canDeferJobs({ requests }: Trial, position: number, { jobs }: AppProfile): boolean {
+export function canDeferJobs({ requests }: Trial, position: number, { jobs }: AppProfile): boolean {
   return jobs.hasWorker(requests[position]) && jobs.mayGate(requests);
 }
 
@@ -161,10 +138,10 @@ function countTakenJobs({ sent }: Trial): number {
   return sent.filter((statement) => isClaim(statement) && statement.poll?.isBlocking === false).length;
 }
 
-function listStatementsWithoutJobs(run: Trial, position: number): ObservedStatement[] {
+export function listStatementsWithoutJobs(run: Trial, position: number): ObservedStatement[] {
   return listStatements(run, position).filter(({ isJob }) => !isJob);
 }
 
-function anyWrites(statements: readonly ObservedStatement[], table: TableRef): boolean {
+export function anyWrites(statements: readonly ObservedStatement[], table: TableRef): boolean {
   return statements.some((statement) => writes(statement, table));
 }

@@ -4,8 +4,10 @@
  * requests, and run them inside `catchLeak`.
  *
  * A leak is reported like any other anomaly. The search does not send requests of that route again, because each
- * further leak would take another connection from the application's pool.
+ * further leak would take another connection from the application's pool. The report of a leak has a *replay*: a
+ * command that searches only the requests that lead to the leak.
  */
+import type { UnknownReason } from '../../history/external/races.ts';
 import { LeakedTransaction } from '../execution/app-session.ts';
 import { toRouteName } from '../observation/observation.ts';
 import type { Selection } from '../planning/selection.ts';
@@ -23,21 +25,27 @@ export interface SelectionContext extends StateContext {
 }
 
 /** Returns whether the requests may still run. If not, marks their verdict as unknown in the tally. */
-export function mayTry(requests: readonly string[], { session, findings, tally }: StateContext): boolean {
+export function mayTry(requests: readonly string[], context: StateContext): boolean {
+  const reason = findReasonToSkip(requests, context);
+  if (reason !== undefined) context.tally.markUnknown(reason.requests, reason.sentence);
+  return reason === undefined;
+}
+
+/** Returns why an earlier leak keeps the requests from running, or undefined if they may run. */
+function findReasonToSkip(
+  requests: readonly string[],
+  { session, findings }: StateContext,
+): UnknownReason | undefined {
   const leaking = requests.find((name) => findings.leakingRoutes.has(toRouteName(name)));
   if (leaking !== undefined) {
-    tally.markUnknown([leaking], `${leaking} was not raced any further, because it left a transaction open`);
-    return false;
+    const sentence = `${leaking} was not raced any further, because it left a transaction open`;
+    return { requests: [leaking], sentence };
   }
   // An application inside the user's tests cannot be restarted, so a leak there ends the session for all requests.
-  if (session.hasLeakedInTests) {
-    tally.markUnknown(
-      requests,
-      `The races of ${requests.join(' and ')} were left out, because another request had left a transaction open`,
-    );
-    return false;
-  }
-  return true;
+  if (!session.hasLeakedInTests) return undefined;
+  const names = requests.join(' and ');
+  const sentence = `The races of ${names} were left out, because another request had left a transaction open`;
+  return { requests, sentence };
 }
 
 /** Returns the part of the selection that may still run, and marks the verdict of the other part as unknown. */
@@ -58,14 +66,21 @@ export async function catchLeak<T>(work: Promise<T>, context: SelectionContext):
     return await work;
   } catch (error) {
     if (!(error instanceof LeakedTransaction)) throw error;
-    const { findings, selection } = context;
-    const { requests, leaks = [] } = error.run.trial;
-    const pair = context.pair ?? findPairForReplay(error.run, selection);
-    findings.add({ ...error.run, orders: [], alone: [], pair });
-    for (const { by: position } of leaks) findings.leakingRoutes.add(toRouteName(requests[position]));
-    // This call is only made to mark the affected pairs as unknown.
-    dropLeaking(selection, context);
+    recordLeak(error.run, context);
     return undefined;
+  }
+}
+
+/** Passes the leak to the judge, blocks its route, and marks the selected requests that it blocks as unknown. */
+function recordLeak(run: LeakedTransaction['run'], context: SelectionContext): void {
+  const { findings, tally, selection } = context;
+  const { requests, leaks = [] } = run.trial;
+  const pair = context.pair ?? findPairForReplay(run, selection);
+  findings.suspicions.add({ ...run, orders: [], alone: [], pair });
+  for (const { by: position } of leaks) findings.leakingRoutes.add(toRouteName(requests[position]));
+  for (const selected of [...selection.pairs, ...selection.singles.map((name) => [name])]) {
+    const reason = findReasonToSkip(selected, context);
+    if (reason !== undefined) tally.markUnknown(reason.requests, reason.sentence);
   }
 }
 

@@ -1,7 +1,8 @@
 /**
  * Tells the user what a search for races has not tested. Each source of requests (sources/) calls this at its end.
  * A gap that makes a pass meaningless, such as that no request has written anything, makes the verdict unknown. A
- * smaller gap becomes a note in the report. The search's tally collects both.
+ * smaller gap becomes a note in the report. The search's tally collects both. *Bookkeeping* is data that a request
+ * writes whatever its outcome is, such as an access log. An *instance* is one process that serves requests.
  */
 import { formatList } from '../../base/words.ts';
 import type { RaceSettings } from '../../history/external/races.ts';
@@ -11,13 +12,13 @@ import type { SearchContext } from './context.ts';
 import type { Tally } from './tally.ts';
 
 export async function noteLimits({ tally, options }: SearchContext, session: AppSession): Promise<void> {
-  noteUntestedRequests(tally, session, options.settings);
-  noteInstanceLimits(tally, session);
-  noteUncomparedData(tally, session, options.settings);
-  await noteUntestedJobs(tally, session);
+  reportUntestedRequests(tally, session, options.settings);
+  reportInstanceLimits(tally, session);
+  reportUncomparedData(tally, session, options.settings);
+  await reportUntestedJobs(tally, session);
 }
 
-function noteUntestedRequests(tally: Tally, session: AppSession, { part, only = [] }: RaceSettings): void {
+function reportUntestedRequests(tally: Tally, session: AppSession, { part, only = [] }: RaceSettings): void {
   // The message would mislead if no request was selected, or if the user's tests have a more specific problem.
   const hasOtherExplanation = tally.isEmpty || (session.isInTests && tally.hasUnknownReasons);
   if (tally.writingRequests.size === 0 && !hasOtherExplanation)
@@ -26,13 +27,14 @@ function noteUntestedRequests(tally: Tally, session: AppSession, { part, only = 
       'No request changed any data but bookkeeping, so nothing was tested. Race requests that write',
     );
   // With `--shard`, a pair that `--only` names may belong to another shard.
-  if (part !== undefined) return;
+  const isShard = part !== undefined;
+  if (isShard) return;
   for (const requests of only)
     if (!tally.plannedRequests.some((planned) => matchesGivenNames(planned, requests)))
       tally.markUnknown(requests, `The recording has no state from which to race ${requests.join(' and ')}`);
 }
 
-function noteInstanceLimits(tally: Tally, { system, isInTests, profile }: AppSession): void {
+function reportInstanceLimits(tally: Tally, { system, isInTests, profile }: AppSession): void {
   const { needsRestart, ignoresInstance } = profile.data;
   if (isInTests)
     tally.note('The tests run the application in one process, so a mutex inside it may hide a race.');
@@ -48,7 +50,7 @@ function noteInstanceLimits(tally: Tally, { system, isInTests, profile }: AppSes
     );
 }
 
-function noteUncomparedData(
+function reportUncomparedData(
   tally: Tally,
   { log, profile }: AppSession,
   { part, only = [] }: RaceSettings,
@@ -65,7 +67,7 @@ function noteUncomparedData(
 }
 
 /** Reports on the workers, which take background jobs from a queue by polling it. */
-async function noteUntestedJobs(
+async function reportUntestedJobs(
   tally: Tally,
   { application, background, profile }: AppSession,
 ): Promise<void> {

@@ -1,10 +1,7 @@
 /**
- * The two reasons for which the search runs the same requests again from the same data:
- *
- * - A *serial run*, in which nothing overlaps, is repeated to learn its *noise*: the values that differ each time, such
- *   as ids and timestamps. Any other difference means that the run cannot serve as a baseline.
- * - A run with a *breakpoint*, the statement at which a request is to be held or to meet a fault, is retried if that
- *   statement did not come.
+ * Checks that a *serial run*, in which no requests overlap, is repeatable. Two runs of the same requests from the same
+ * data may differ in their *noise*: values such as ids and timestamps, which the application's profile learns here. Any
+ * other difference means that the run cannot serve as a baseline for judging races.
  */
 import type { AppSession, Precautions, Trial } from '../execution/app-session.ts';
 import type { TrialPlan } from '../execution/trial-plan.ts';
@@ -12,7 +9,7 @@ import { describeDifference } from '../judge/repetition.ts';
 import type { Observation } from '../observation/observation.ts';
 import type { AppProfile } from '../profile/profile.ts';
 
-interface Repetition {
+export interface Repetition {
   /** Says how the runs differ beyond their noise. Undefined if the run is repeatable. */
   readonly difference: string | undefined;
   /** The last run that was made. */
@@ -39,8 +36,11 @@ export function compareEqualRuns(
 }
 
 /**
- * Repeats a serial run with other ids from the database's sequences. If the runs differ, a third run with the ids of
- * the first run shows whether the differing values just follow from the ids.
+ * Repeats a serial run with other ids from the database's sequences, so that generated ids show as noise. If the two
+ * runs differ beyond that, a third run with the ids of the first run can still explain a differing value in two ways:
+ *
+ * - The value is as in the first run again, so it follows from an id, as `INV-0007` does.
+ * - The value differs again although no cache can be the cause, so it is random.
  *
  * @param plan the plan with which `firstRun` was made
  */
@@ -56,32 +56,14 @@ export async function repeatSerialRun(
   const usesSequences = ids.length > 0;
   const secondRun = await session.run(requests, { ...plan, skips: ids }, precautions);
   const difference = compareEqualRuns([firstRun, secondRun], profile);
-  const mayBeNoise = usesSequences || isCacheRuledOut;
-  if (difference === undefined || !mayBeNoise) return { difference, run: secondRun };
+  const canThirdRunExplain = usesSequences || isCacheRuledOut;
+  if (difference === undefined || !canThirdRunExplain) return { difference, run: secondRun };
 
   const thirdRun = await session.run(requests, plan, precautions);
   const unexplained = compareEqualRuns([firstRun, secondRun, thirdRun], profile, isCacheRuledOut);
   if (unexplained === undefined || !usesSequences) return { difference: unexplained, run: thirdRun };
-  // A request may send the very id that the request before it creates, and then works only if no ids are skipped.
+  // Other ids can also break a run: `pay` may name order 7, which `buy` creates only if no ids are skipped. It is
+  // therefore enough if the two runs with the same ids agree.
   const repeatsWithSameIds = compareEqualRuns([firstRun, thirdRun], profile) === undefined;
   return { difference: repeatsWithSameIds ? undefined : unexplained, run: thirdRun };
-}
-
-/**
- * Runs the plan, and retries if the request has not reached the breakpoint. An earlier fault may have left a broken
- * connection in a pool, or an instance that only a restart repairs. The last try may still have missed the breakpoint.
- */
-export async function runToBreakpoint(
-  session: AppSession,
-  requests: readonly string[],
-  plan: TrialPlan,
-  precautions: Precautions = {},
-): Promise<Trial> {
-  const firstTry = await session.run(requests, plan, precautions);
-  // A cache may spare the request a read, so a missed read is not worth another try.
-  if (firstTry.hold !== 'missed' || plan.breakpoint?.isRead === true) return firstTry;
-  const secondTry = await session.run(requests, plan, { ...precautions, isCareful: true });
-  const hasFailedEarly = secondTry.hold === 'missed' && secondTry.outcomes[0].type === 'failed';
-  const needsRestart = hasFailedEarly && plan.fault !== undefined;
-  return needsRestart ? session.run(requests, plan, { isCareful: true, restarts: true }) : secondTry;
 }

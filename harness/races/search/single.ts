@@ -2,23 +2,24 @@
  * Tests one request by itself, for state-search.ts: in races with its own background jobs, and under three faults. The
  * connection breaks before a statement arrives, the reply to a statement is lost, or the process is killed.
  *
- * Each test is one *trial*: a run of the request that is disturbed at one statement, the *breakpoint*. Most breakpoints
- * are *effects*: the statements that make a change permanent, such as a COMMIT or a write outside a transaction. A
- * *claim* is the statement with which a worker takes a job from its queue.
+ * Each test is one *trial*: a run of the request that is held (paused) or meets a fault at one statement, the
+ * *breakpoint*. With the undisturbed run, a trial forms an *experiment*, which is submitted to the judge. Most
+ * breakpoints are *effects*: the statements that make a change permanent, such as a COMMIT or a write outside a
+ * transaction. A *claim* is the statement with which a worker takes a job from its queue.
  */
 import type { Trial } from '../execution/app-session.ts';
 import { type Breakpoint, type Fault, describeFault, hasSucceeded } from '../observation/observation.ts';
-import { type ObservedStatement, hasStatementNamed, isClaim, isWrite } from '../observation/statement.ts';
 import { listBreaks, listEffects, listReadsBefore } from '../planning/breakpoints.ts';
 import type { AppProfile } from '../profile/profile.ts';
 import type { LiveExperiment } from './experiment.ts';
-import { runToBreakpoint } from './repeat.ts';
+import { runToBreakpoint } from './reach-breakpoint.ts';
+import { Reactions } from './reactions.ts';
 import { type StateContext, submitExperiment } from './submit.ts';
 
 /** The counter in the tally for each type of trial. The key `hold` stands for a race with the request's own jobs. */
 const COUNTERS = { hold: 'jobSchedules', break: 'breaks', lose: 'lostReplies', kill: 'kills' } as const;
 
-/** Call `breakConnections` before `loseReplies` and `listKills`, which use what it has learned. */
+/** Call `breakConnections` before `loseReplies` and `listKills`, which use the reactions that it has seen. */
 export class SingleSearch {
   /** The name of the request. */
   readonly name: string;
@@ -26,10 +27,7 @@ export class SingleSearch {
   readonly #context: StateContext;
   readonly #profile: AppProfile;
   readonly #effects: readonly Breakpoint[];
-  /** The breakpoints at which the request retries or compensates after a broken connection, by `identifyBreakpoint`. */
-  readonly #recoveringBreakpoints = new Set<string>();
-  /** Maps `identifyBreakpoint` to the `summarizeReaction` of the trial in which the connection was reset there. */
-  readonly #reactionsToReset = new Map<string, string>();
+  readonly #reactions: Reactions;
 
   /** @param alone an undisturbed run in which the request has succeeded */
   constructor(alone: Trial, context: StateContext) {
@@ -38,13 +36,14 @@ export class SingleSearch {
     this.#context = context;
     this.#profile = context.session.profile;
     this.#effects = listEffects(alone, this.#profile);
+    this.#reactions = new Reactions(alone);
   }
 
   /** Holds the request or its job before each effect, while the workers go on. */
   async raceOwnJobs(): Promise<void> {
     const job = this.#profile.jobs.find(this.name);
     if (job === undefined) return;
-    // Before the first effect, no worker can find a job in a queue. A timer can fire at any time.
+    // A queue has no job before the first effect, so a hold there would race with nothing. A timer needs no queue.
     const runsOnTimer = job.polls.length === 0;
     const breakpoints = runsOnTimer ? this.#effects : this.#effects.slice(1);
     for (const breakpoint of breakpoints)
@@ -56,7 +55,7 @@ export class SingleSearch {
     // All trials run before any is judged, because each trial can show that some table is only a log.
     const experiments: LiveExperiment[] = [];
     for (const breakpoint of listBreaks(this.#alone, this.#profile)) {
-      const experiment = await this.#breakConnection(breakpoint, { resets: true });
+      const experiment = await this.#breakConnection({ ...breakpoint, resets: true });
       this.#count(experiment);
       experiments.push(experiment);
     }
@@ -64,20 +63,24 @@ export class SingleSearch {
   }
 
   /**
-   * Drops the reply to each effect. A connection can end with a reset (RST) or a normal close (FIN), and some drivers
-   * retry after only one of them. To save trials, broken connections use RST, and lost replies use FIN. A driver cannot
-   * tell the two faults apart, so if the request reacts differently, the ending matters, and both faults are also tried
-   * with the other ending.
+   * Drops the reply to each effect, and ends the connection.
+   *
+   * A connection can end with a reset (RST) or a normal close (FIN), and some drivers retry after only one of them. To
+   * save trials, `breakConnections` tries only RST, and this method at first only FIN. To a driver, the two faults
+   * differ in nothing else. So if the request reacts differently, the ending matters, and the two remaining
+   * combinations of fault and ending are tried too.
    */
   async loseReplies(): Promise<void> {
     for (const breakpoint of this.#effects) {
-      const experiment = await this.#runTrial({ ...breakpoint, resets: false }, 'lose');
+      const withClose = { ...breakpoint, resets: false };
+      const withReset = { ...breakpoint, resets: true };
+      const experiment = await this.#runTrial(withClose, 'lose');
       await this.#countAndSubmit(experiment);
-      if (breakpoint.isClaim) continue;
-      const reactionToReset = this.#reactionsToReset.get(identifyBreakpoint(breakpoint));
-      if (reactionToReset === summarizeReaction(experiment.trial)) continue;
-      await this.#submit(await this.#breakConnection(breakpoint, { resets: false }));
-      await this.#submit(await this.#runTrial({ ...breakpoint, resets: true }, 'lose'));
+      // `breakConnections` leaves out claims, so there is no reaction to compare with.
+      if (breakpoint.isClaim || this.#reactions.isSameAsAfterReset(breakpoint, experiment.trial)) continue;
+      // The tally counts each fault once for each statement, so these variants are not counted.
+      await this.#submit(await this.#breakConnection(withClose));
+      await this.#submit(await this.#runTrial(withReset, 'lose'));
     }
   }
 
@@ -89,8 +92,8 @@ export class SingleSearch {
     // A kill before the request's first effect leaves no data at all.
     const afterFirstEffect = this.#effects.filter(({ isJob }, index) => index > 0 || isJob);
     const candidates = afterFirstEffect.filter((breakpoint) => !breakpoint.isClaim);
-    if (this.#profile.jobs.find(this.name) !== undefined) return candidates;
-    return candidates.filter((breakpoint) => this.#recoveringBreakpoints.has(identifyBreakpoint(breakpoint)));
+    const hasJobs = this.#profile.jobs.find(this.name) !== undefined;
+    return hasJobs ? candidates : candidates.filter((breakpoint) => this.#reactions.recoversAt(breakpoint));
   }
 
   async kill(breakpoint: Breakpoint): Promise<void> {
@@ -107,45 +110,40 @@ export class SingleSearch {
   }
 
   async #submit(experiment: LiveExperiment): Promise<void> {
-    await this.#probeForBookkeeping(experiment);
+    for (const probe of this.#planBookkeepingProbes(experiment)) await this.#breakConnection(probe);
     await submitExperiment(experiment, this.#context);
   }
 
   /**
    * A new anomaly may only concern *bookkeeping*: data such as an access log, which a request writes even when it
-   * fails. To find out, this makes the request fail early on a broken connection, so that the profile sees what it
-   * still writes.
+   * fails. A *probe* finds that out. It makes the request fail early on a broken connection, so that the profile sees
+   * what the request still writes. Returns the breakpoints of the probes that could explain this experiment.
    */
-  async #probeForBookkeeping(experiment: LiveExperiment): Promise<void> {
+  #planBookkeepingProbes(experiment: LiveExperiment): Breakpoint[] {
     const { session, findings } = this.#context;
     const { breakpoint, fault } = experiment.schedule;
     const hasIgnoredLostWrite = fault === 'break' && hasSucceeded(experiment.trial);
-    const hasFailedByOwnJob = fault === undefined && !hasSucceeded(experiment.trial);
     if (hasIgnoredLostWrite) {
-      if (breakpoint === undefined || !findings.showsNewAnomaly(experiment)) return;
-      for (const read of listReadsBefore(this.#alone, breakpoint, this.#profile))
-        if (!read.isJob) await this.#breakConnection(read, { resets: breakpoint.resets ?? true });
-    } else if (hasFailedByOwnJob) {
-      // Inside the user's tests, the search injects no faults.
-      if (session.isInTests || !findings.showsNewAnomaly(experiment)) return;
-      const firstWrite = listBreaks(this.#alone, this.#profile).at(0);
-      if (firstWrite !== undefined) await this.#breakConnection(firstWrite, { resets: true });
+      // If the request makes this write even after an earlier read has failed, the write is bookkeeping.
+      if (breakpoint === undefined || !findings.suspicions.showsNewAnomaly(experiment)) return [];
+      const reads = listReadsBefore(this.#alone, breakpoint, this.#profile).filter(({ isJob }) => !isJob);
+      return reads.map((read) => ({ ...read, resets: breakpoint.resets ?? true }));
     }
+    const hasFailedByOwnJob = fault === undefined && !hasSucceeded(experiment.trial);
+    // Inside the user's tests, the search injects no faults.
+    if (!hasFailedByOwnJob || session.isInTests) return [];
+    if (!findings.suspicions.showsNewAnomaly(experiment)) return [];
+    const firstWrite = listBreaks(this.#alone, this.#profile).at(0);
+    return firstWrite === undefined ? [] : [{ ...firstWrite, resets: true }];
   }
 
-  /** Runs one trial with a broken connection, which ends with RST or FIN, and learns how the request reacts. */
-  async #breakConnection(breakpoint: Breakpoint, { resets }: { resets: boolean }): Promise<LiveExperiment> {
-    const experiment = await this.#runTrial({ ...breakpoint, resets }, 'break');
-    const { trial } = experiment;
-    if (trial.hold !== 'reached') return experiment;
-    if (resets) this.#reactionsToReset.set(identifyBreakpoint(breakpoint), summarizeReaction(trial));
-    this.#profile.bookkeeping.learnFailure(trial, this.#alone);
-    const { untilFault, afterFault } = splitAtFault(trial);
-    const isRetry = ({ name }: ObservedStatement): boolean => hasStatementNamed(untilFault, name);
-    const isCompensation = ({ name }: ObservedStatement): boolean =>
-      !hasStatementNamed(this.#alone.sent, name);
-    if (afterFault.filter(isWrite).some((write) => isRetry(write) || isCompensation(write)))
-      this.#recoveringBreakpoints.add(identifyBreakpoint(breakpoint));
+  /** Runs one trial with a broken connection, and learns from how the request reacts. */
+  async #breakConnection(breakpoint: Breakpoint): Promise<LiveExperiment> {
+    const experiment = await this.#runTrial(breakpoint, 'break');
+    if (experiment.trial.hold === 'reached') {
+      this.#reactions.learn(breakpoint, experiment.trial);
+      this.#profile.bookkeeping.learnFailure(experiment.trial, this.#alone);
+    }
     return experiment;
   }
 
@@ -155,39 +153,20 @@ export class SingleSearch {
     const alone = [this.#alone];
     const schedule = { order: [0], breakpoint, fault, serialRuns: alone };
     const trial = await runToBreakpoint(session, [this.name], schedule);
-    if (fault !== undefined) {
-      if (trial.awaitsRedelivery) tally.noteLateRedelivery(this.name, describeFault(fault));
-      if (trial.hasLostWorker)
-        tally.note(
-          `A worker stopped polling after ${describeFault(fault)} in ${this.name}, so it was restarted.`,
-        );
-    }
+    if (fault !== undefined) this.#noteWorkerTrouble(trial, fault);
     if (trial.hold === 'missed' && (breakpoint.isJob || fault === 'kill'))
       tally.note(
         `Untested: a kill or a step of a job of ${this.name}, because its statement did not come again.`,
       );
     return { schedule, precautions: {}, trial, orders: [], alone };
   }
-}
 
-/** Returns a key that is equal for breakpoints at the same statement. */
-function identifyBreakpoint({ name, occurrence }: Breakpoint): string {
-  return `${name} ${occurrence}`;
-}
-
-/** `untilFault` ends with the statement that has met the fault, and is empty if no statement has. */
-function splitAtFault({ sent }: Trial): Record<'untilFault' | 'afterFault', ObservedStatement[]> {
-  const end = sent.findIndex(({ isAtBreakpoint }) => isAtBreakpoint) + 1;
-  return { untilFault: sent.slice(0, end), afterFault: sent.slice(end) };
-}
-
-/**
- * Returns a text that is equal for trials with the same outcome and the same writes after the fault. Jobs are left out,
- * because whether a job follows depends on the data that was written, and not on how the request handles the error.
- */
-function summarizeReaction(trial: Trial): string {
-  const { afterFault } = splitAtFault(trial);
-  const claimIndex = afterFault.findIndex(isClaim);
-  const beforeJob = claimIndex < 0 ? afterFault : afterFault.slice(0, claimIndex);
-  return [trial.outcomes[0].type, ...beforeJob.filter(isWrite).map(({ name }) => name)].join('\n');
+  #noteWorkerTrouble({ awaitsRedelivery, hasLostWorker }: Trial, fault: Fault): void {
+    const { tally } = this.#context;
+    if (awaitsRedelivery) tally.noteLateRedelivery(this.name, describeFault(fault));
+    if (hasLostWorker)
+      tally.note(
+        `A worker stopped polling after ${describeFault(fault)} in ${this.name}, so it was restarted.`,
+      );
+  }
 }

@@ -1,7 +1,11 @@
 /**
- * Passes the result of a race or a fault to the findings, after ruling out harmless explanations. pair.ts and single.ts
- * submit each *experiment*: a *trial*, in which a request was held or has met a fault, together with the undisturbed
- * runs that the trial is compared with. The extra runs here cost time, so they are made only if the trial looks wrong.
+ * Passes the result of a race or a fault to the judge, after ruling out harmless explanations. pair.ts and single.ts
+ * submit each *experiment*: a *trial*, in which a request was held (paused) or has met a fault, together with the
+ * undisturbed runs that the trial is compared with.
+ *
+ * If the judge finds an *anomaly*, such as a lost update, the trial may still be right for three reasons: background
+ * jobs have run in another order, the clock has moved on, or work has come late. Each reason costs further runs, so it
+ * is examined only if the trial looks wrong.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { AppSession, Trial } from '../execution/app-session.ts';
@@ -28,16 +32,19 @@ export async function submitExperiment(submitted: LiveExperiment, context: State
   const { findings, tally } = context;
   const { schedule, trial } = submitted;
   if (trial.hold !== 'reached') return;
-  const experiment = await recheckNewAnomaly(await addJobOrders(submitted, context), context);
+  const withJobOrders = await addJobOrders(submitted, context);
+  await relearnNoise(withJobOrders, context);
+  const experiment = await awaitLateWork(withJobOrders, context);
+
   // A job that has failed in the race may still be retried by its queue, which could repair the data.
   const mayBeRepaired = isHold(schedule) && experiment.trial.awaitsRedelivery;
-  if (mayBeRepaired && findings.showsAnomaly(experiment))
+  if (mayBeRepaired && findings.suspicions.showsAnomaly(experiment))
     tally.markUnknown(
       trial.requests,
       `A job of ${[...new Set(trial.requests)].join(' or ')} failed in a race, and its retry did not come in time. ` +
         'Shorten its backoff, or raise --operation-timeout',
     );
-  else findings.add(experiment);
+  else findings.suspicions.add(experiment);
 }
 
 /** If a race of requests with background jobs looks wrong, adds the other orders in which those jobs may run. */
@@ -47,29 +54,37 @@ async function addJobOrders(
 ): Promise<LiveExperiment> {
   const { schedule, precautions, trial, orders, alone } = experiment;
   const isRaceWithJobs = isHold(schedule) && session.profile.jobs.list(trial.requests).length > 0;
-  if (!isRaceWithJobs || !findings.showsAnomaly(experiment)) return experiment;
+  if (!isRaceWithJobs || !findings.suspicions.showsAnomaly(experiment)) return experiment;
   const jobOrders = getOrInsert(jobOrdersByRun, orders.at(0) ?? alone[0], () =>
     runJobOrders(session, experiment, precautions),
   );
   return { ...experiment, jobOrders: await jobOrders };
 }
 
-/** Rules out two accidents of timing that look like a race. Returns the experiment, possibly with a new trial. */
-async function recheckNewAnomaly(
+/**
+ * A new minute or day may have begun since the requests ran alone, which changes the dates that they write. Running
+ * them alone again teaches the profile that such values are *noise*, which the judge does not compare.
+ */
+async function relearnNoise(experiment: LiveExperiment, { session, findings }: StateContext): Promise<void> {
+  if (!findings.suspicions.showsNewAnomaly(experiment)) return;
+  const precautions = { ...experiment.precautions, isCareful: true };
+  for (const earlierRun of new Set(experiment.alone)) {
+    const laterRun = await session.run(earlierRun.requests, ALONE, precautions);
+    compareEqualRuns([earlierRun, laterRun], session.profile);
+  }
+}
+
+/**
+ * Work that a request does after its response may have come too late for the trial. If the application is known to do
+ * such work, this returns the experiment with a new trial that has waited longer.
+ */
+async function awaitLateWork(
   experiment: LiveExperiment,
   { session, findings }: StateContext,
 ): Promise<LiveExperiment> {
-  const { profile } = session;
-  const { schedule, trial, alone } = experiment;
+  const hasLateWork = session.profile.data.lagsMs.size > 0;
+  if (!hasLateWork || !findings.suspicions.showsNewAnomaly(experiment)) return experiment;
   const precautions = { ...experiment.precautions, isCareful: true };
-  // A new minute or day may have begun since the requests ran alone. Running them again shows that as harmless.
-  if (findings.showsNewAnomaly(experiment))
-    for (const run of new Set(alone))
-      compareEqualRuns([run, await session.run(run.requests, ALONE, precautions)], profile);
-
-  // Work that a request does after its response may have come too late for the trial. A careful run waits longer.
-  const hasLateWork = profile.data.lagsMs.size > 0;
-  if (!hasLateWork || !findings.showsNewAnomaly(experiment)) return experiment;
-  const carefulTrial = await session.run(trial.requests, schedule, precautions);
+  const carefulTrial = await session.run(experiment.trial.requests, experiment.schedule, precautions);
   return carefulTrial.hold === 'reached' ? { ...experiment, trial: carefulTrial } : experiment;
 }

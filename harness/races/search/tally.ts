@@ -8,24 +8,9 @@
  */
 import { getOrInsert, sum } from '../../base/collections.ts';
 import { formatList, plural } from '../../base/words.ts';
-import type { PairResult, UnknownReason, RaceFinding, RaceReport } from '../../history/external/races.ts';
+import type { UnknownReason, RaceFinding, RaceReport } from '../../history/external/races.ts';
 import { type Pair, toRequestsKey } from '../planning/starting-state.ts';
-
-interface PairCounts {
-  readonly requests: Pair;
-  /** How often the pair is to be raced. A recording may race one pair from several starting states. */
-  planned: number;
-  finished: number;
-  /** The number of schedules that were run as planned. */
-  schedules: number;
-  /** The part of `schedules` from races in which a lock always kept the two requests apart. */
-  queuedSchedules: number;
-}
-
-/** Whether the reason is about this pair, or about one of its requests. */
-export function concernsPair({ requests }: UnknownReason, pair: Pair): boolean {
-  return requests.length === 1 ? pair.includes(requests[0]) : toRequestsKey(requests) === toRequestsKey(pair);
-}
+import { type PairCounts, isFinished, toPairResult } from './pair-result.ts';
 
 export class Tally {
   /** The number of runs with each type of fault, and of races between a request and its own background jobs. */
@@ -40,11 +25,12 @@ export class Tally {
   unpaired: RaceReport['unpaired'];
   /** The key is `toRequestsKey`. */
   readonly #pairs = new Map<string, PairCounts>();
-  /** The key is the sentence. */
+  /** The key is the sentence, so a reason that is given twice counts once. */
   readonly #unknownReasons = new Map<string, UnknownReason>();
   readonly #notes = new Set<string>();
   /** Every request that was ever planned, in a pair or as a single. */
   readonly #requests = new Set<string>();
+  /** The requests that were planned as singles. */
   readonly #singles = new Set<string>();
   /** Maps the description of a fault to the requests whose jobs were not delivered again in time after that fault. */
   readonly #lateRedeliveries = new Map<string, Set<string>>();
@@ -53,7 +39,7 @@ export class Tally {
   /** A line such as "3 of 10 pairs, 14 interleavings, 2 faults". */
   get progress(): string {
     const pairs = [...this.#pairs.values()];
-    const finishedCount = pairs.filter(({ finished, planned }) => finished >= planned).length;
+    const finishedCount = pairs.filter(isFinished).length;
     const scheduleCount = this.counts.jobSchedules + sum(pairs.map(({ schedules }) => schedules));
     const faultCount = this.counts.breaks + this.counts.lostReplies + this.counts.kills;
     const faults = faultCount === 0 ? '' : `, ${plural(faultCount, 'fault')}`;
@@ -94,7 +80,11 @@ export class Tally {
     }
   }
 
-  /** @param isQueued whether a lock has kept the two requests apart in each of these schedules */
+  /**
+   * Reports that one planned race of the pair has finished. A pair that is not planned, or was dropped, is ignored.
+   *
+   * @param isQueued whether a lock has kept the two requests apart in each of the race's schedules
+   */
   finishPair(pair: Pair, scheduleCount: number, isQueued = false): void {
     const counts = this.#pairs.get(toRequestsKey(pair));
     if (counts === undefined) return;
@@ -103,6 +93,7 @@ export class Tally {
     if (isQueued) counts.queuedSchedules += scheduleCount;
   }
 
+  /** Reports that so many of the planned singles have met all their faults. */
   finishSingles(count = 1): void {
     this.#unfinishedSingleCount -= count;
   }
@@ -117,8 +108,10 @@ export class Tally {
 
   /** Adds the fault counts, writing requests, changed tables and notes of another tally, but not its verdicts. */
   mergeFacts(source: Tally): void {
-    for (const counter of Object.keys(this.counts) as (keyof Tally['counts'])[])
-      this.counts[counter] += source.counts[counter];
+    this.counts.breaks += source.counts.breaks;
+    this.counts.lostReplies += source.counts.lostReplies;
+    this.counts.kills += source.counts.kills;
+    this.counts.jobSchedules += source.counts.jobSchedules;
     for (const [fault, requests] of source.#lateRedeliveries)
       for (const request of requests) this.noteLateRedelivery(request, fault);
     for (const request of source.writingRequests) this.writingRequests.add(request);
@@ -127,7 +120,8 @@ export class Tally {
   }
 
   /**
-   * Adds the pairs of another tally that have a verdict, and its facts. Returns false, and adds nothing, if none has.
+   * Adds the pairs of another tally whose state is not unknown, and calls `mergeFacts`. Returns false, and adds
+   * nothing, if there is no such pair.
    */
   mergeFinishedPairs(source: Tally): boolean {
     const finished = source.toReport().pairs.filter(({ state }) => state !== 'unknown');
@@ -150,6 +144,7 @@ export class Tally {
     this.#unknownReasons.set(sentence, { requests, sentence: `${sentence.replace(/\.$/, '')}.` });
   }
 
+  /** Adds a sentence to the report that does not affect the verdict. Equal sentences appear once. */
   note(sentence: string): void {
     this.#notes.add(sentence);
   }
@@ -162,7 +157,7 @@ export class Tally {
   /** Returns the words that complete "The search ended with …". */
   describeUntried(): string {
     if (this.isEmpty) return 'nothing tried';
-    const untried = [...this.#pairs.values()].filter(({ planned, finished }) => finished < planned);
+    const untried = [...this.#pairs.values()].filter((counts) => !isFinished(counts));
     // Inside the user's tests, pairs are planned test by test. So a search can end early with all its plans finished.
     if (untried.length + this.#unfinishedSingleCount === 0) return 'the requests of later tests untried';
     if (untried.length === 0) return `faults untried, after ${this.progress}`;
@@ -184,6 +179,7 @@ export class Tally {
       pairs: [...this.#pairs.values()].map((counts) => toPairResult(counts, findings, reasons)),
       ...this.counts,
       findings,
+      // `doubts` and `reached` are the names of these fields in stored reports.
       doubts: distinctReasons,
       reached: [...this.changedTables].sort(),
       ...(this.unpaired && { unpaired: this.unpaired }),
@@ -206,32 +202,4 @@ export class Tally {
         "Shorten the queue's leases and backoffs, or raise --operation-timeout.",
     ];
   }
-}
-
-function toPairResult(
-  counts: PairCounts,
-  findings: readonly RaceFinding[],
-  reasons: readonly UnknownReason[],
-): PairResult {
-  const { requests, schedules, queuedSchedules } = counts;
-  const isQueued = schedules > 0 && queuedSchedules === schedules;
-  return {
-    requests,
-    state: findPairState(counts, findings, reasons),
-    schedules,
-    ...(isQueued && { isQueued }),
-  };
-}
-
-function findPairState(
-  { requests, planned, finished, schedules }: PairCounts,
-  findings: readonly RaceFinding[],
-  reasons: readonly UnknownReason[],
-): PairResult['state'] {
-  const pairName = toRequestsKey(requests);
-  const pairFindings = findings.filter(({ pairs }) => pairs.some((pair) => toRequestsKey(pair) === pairName));
-  if (pairFindings.some(({ severity }) => severity === 'failure')) return 'failed';
-  if (finished < planned || reasons.some((reason) => concernsPair(reason, requests))) return 'unknown';
-  if (pairFindings.length > 0) return 'warned';
-  return schedules === 0 ? 'independent' : 'passed';
 }

@@ -129,7 +129,7 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: 'successes.some((position) =>',
   },
   'successful-request-may-leave-nothing': {
-    file: 'harness/races/judge/comparison.ts',
+    file: 'harness/races/judge/allowed-results.ts',
     correct: 'if (hasSucceeded[loser]) continue;',
     wrong: '',
   },
@@ -145,8 +145,8 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'noise-hides-race': {
     file: 'harness/races/search/pair.ts',
-    correct: 'if (interleavings.length > 0) noteMaskedConflict(',
-    wrong: 'if (interleavings.length === 0) noteMaskedConflict(',
+    correct: 'if (interleavings.length > 0) checkMaskedConflict(',
+    wrong: 'if (interleavings.length === 0) checkMaskedConflict(',
   },
 };
 

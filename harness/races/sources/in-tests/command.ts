@@ -20,7 +20,7 @@ import type { Foreign } from '../../../project/foreign.ts';
 import { ROUTES_VARIABLE, type Routes, redirectUrls } from '../../../project/routes.ts';
 import { bundleRedirect } from '../../../project/tests-system.ts';
 import { writeWrappers } from '../../../project/wrappers.ts';
-import { LATE_WORK_WAIT_MS } from '../../profile/profile.ts';
+import { LATE_WORK_WAIT_MS } from '../../profile/lags.ts';
 import { buildSearchPath, runSender } from '../record/senders.ts';
 import { type OfferedCalls, ProcessChannels, type TestProcess } from './process-channels.ts';
 import { ForeignWatch } from './foreign-watch.ts';

@@ -9,7 +9,7 @@
  */
 import type { AppSession } from '../../execution/app-session.ts';
 import { isShortBlockingCommand } from '../../execution/idle-watch.ts';
-import { LATE_WORK_WAIT_MS } from '../../profile/profile.ts';
+import { LATE_WORK_WAIT_MS } from '../../profile/lags.ts';
 import type { SearchContext } from '../../search/context.ts';
 import type { PairCoverage, RecordedSelection } from '../record/coverage.ts';
 import type { RecordedRequest } from '../record/requests.ts';

@@ -17,8 +17,9 @@ import { type Selection, assertKnownRequests, selectTrials } from '../../plannin
 import { type Pair, type StartingState, toRequestsKey } from '../../planning/starting-state.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { catchLeak, dropLeaking } from '../../search/leaks.ts';
+import { concernsPair } from '../../search/pair-result.ts';
 import { type StateTask, searchState } from '../../search/state-search.ts';
-import { Tally, concernsPair } from '../../search/tally.ts';
+import { Tally } from '../../search/tally.ts';
 import type { Segment, SegmentId } from './recorder.ts';
 import { PAIRS_MAX, type RecordedState, findOccurrence, nameVariants } from './states.ts';
 

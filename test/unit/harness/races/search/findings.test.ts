@@ -18,7 +18,7 @@ describe('a failure that was seen and not confirmed', () => {
         );
       const pair = `${request}:ok ${request}:ok`;
       const alone = () => leave(`${request}:ok`, 1);
-      findings.add(preparePair(leave(pair, 2), [() => leave(pair, 1)], alone, alone, profile)[0]);
+      findings.suspicions.add(preparePair(leave(pair, 2), [() => leave(pair, 1)], alone, alone, profile)[0]);
       tally.plan([[request, request]], []);
       tally.finishPair([request, request], 1);
     }

@@ -6,7 +6,7 @@ function sight(origin, pairs, { severity = 'failure', kind = 'lost update', foll
   return {
     anomaly: { severity, kind, origin, ...facts },
     pairs: new Map(pairs.split(' ').map((pair) => [pair, pair.split(',')])),
-    follows: follows && nameAnomaly(follows.anomaly),
+    outrankedBy: follows && nameAnomaly(follows.anomaly),
   };
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { findPlace } from '../../../../../harness/history/external/races.ts';
 import { RouteNames } from '../../../../../harness/races/planning/route-names.ts';
-import { toFinding } from '../../../../../harness/races/search/confirm.ts';
+import { toFinding } from '../../../../../harness/races/search/stored-finding.ts';
 import { createProfile, run } from '../runs.ts';
 
 describe('toFinding', () => {

@@ -1,0 +1,74 @@
+/**
+ * Keeps a race from being named after a column such as `updated_at`, for ranking.ts. If both requests set a timestamp
+ * that was null, contested-rows.ts suggests the cause `used twice`. That is right for `voucher.used_at`, but wrong for
+ * `updated_at`, which only says that the row was touched. Any other *masked* column, whose values differ in each run,
+ * has the same problem.
+ *
+ * So such a cause is *doubtful* unless a query checks its column, and a doubtful cause is dropped if something else
+ * explains the race.
+ *
+ * `formerCauses` are the names that earlier releases give to the same race, which users' known failures may still use.
+ */
+import { isSameTable } from '../observation/state.ts';
+import { isRead, mayRead, reads } from '../observation/statement.ts';
+import { hasMask } from '../observation/words.ts';
+import { type Cause, addFormerCauses, listWithFormerCauses } from './cause.ts';
+import type { Evidence } from './evidence.ts';
+import { findStaleRead } from './stale-read.ts';
+
+/**
+ * @param ranked all causes, with the likeliest first
+ * @param contested the causes in `ranked` that come from contested-rows.ts
+ */
+export function dropTouchedTimestamps(
+  ranked: readonly Cause[],
+  contested: readonly Cause[],
+  evidence: Evidence,
+): readonly Cause[] {
+  const masked = contested.filter(isAboutMaskedColumn);
+  if (masked.length === 0) return ranked;
+  const doubtful = masked.filter((cause) => !isColumnChecked(cause, evidence));
+  const dropped = listBetterExplained(doubtful, ranked, evidence);
+  const kept = ranked.filter((cause) => !dropped.includes(cause));
+  if (kept.length === 0) return ranked;
+
+  // The cause that takes the place of a dropped cause, overall or in its table, gets it as a former cause.
+  const findReplacement = (droppedCause: Cause): Cause | undefined =>
+    droppedCause === ranked[0] ? kept[0] : kept.find(({ row }) => isSameTable(row, droppedCause.row));
+  return kept.map((cause) => {
+    const replaced = dropped.filter((droppedCause) => findReplacement(droppedCause) === cause);
+    if (!isColumnAmbiguous(cause, doubtful)) return addFormerCauses(cause, replaced);
+    return { ...cause, column: undefined, formerCauses: [...listWithFormerCauses(cause), ...replaced] };
+  });
+}
+
+function isAboutMaskedColumn({ row, column }: Cause): boolean {
+  const value = column === undefined ? undefined : row.cells.get(column);
+  return value !== undefined && hasMask(value);
+}
+
+/** Whether a query of the race has a condition on the column, such as `WHERE used_at IS NULL`. */
+function isColumnChecked({ row, column }: Cause, { trial }: Evidence): boolean {
+  if (column === undefined) return false;
+  const queries = trial.sent.filter((statement) => isRead(statement) && reads(statement, row));
+  return queries.some(({ traits }) => traits.operands?.includes(column.toLowerCase()));
+}
+
+/** Returns the doubtful causes whose row has a better cause, or whose table is not the one with the outdated read. */
+function listBetterExplained(
+  doubtful: readonly Cause[],
+  ranked: readonly Cause[],
+  evidence: Evidence,
+): Cause[] {
+  const staleRead = findStaleRead(evidence);
+  const strongerCauses = ranked.filter((cause) => !doubtful.includes(cause));
+  return doubtful.filter(({ row }) => {
+    if (staleRead !== undefined && !mayRead(staleRead, row)) return true;
+    return strongerCauses.some((cause) => isSameTable(cause.row, row) && cause.row.id === row.id);
+  });
+}
+
+/** Nothing tells `used_at` from `updated_at` if the requests set both. The name of the race then has no column. */
+function isColumnAmbiguous(cause: Cause, doubtful: readonly Cause[]): boolean {
+  return doubtful.includes(cause) && doubtful.filter(({ row }) => row === cause.row).length > 1;
+}

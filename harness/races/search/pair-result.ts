@@ -1,0 +1,56 @@
+/**
+ * Gives each pair of requests its state in the report of a search for races, from what tally.ts has counted. A pair
+ * passes only if all its planned races have finished. It is `independent` if the two requests had nothing to race for,
+ * so that no *schedule*, a way to overlap them, had to be run.
+ */
+import type { PairResult, UnknownReason, RaceFinding } from '../../history/external/races.ts';
+import { type Pair, toRequestsKey } from '../planning/starting-state.ts';
+
+export interface PairCounts {
+  readonly requests: Pair;
+  /** How often the pair is to be raced. A recording may race one pair from several starting states. */
+  planned: number;
+  /** How many of the planned races of the pair have finished. */
+  finished: number;
+  /** The number of schedules that were run as planned. */
+  schedules: number;
+  /** The part of `schedules` from races in which a lock always kept the two requests apart. */
+  queuedSchedules: number;
+}
+
+export const isFinished = ({ planned, finished }: PairCounts): boolean => finished >= planned;
+
+/** Whether the reason is about this pair, or about one of its requests. */
+export function concernsPair({ requests }: UnknownReason, pair: Pair): boolean {
+  return requests.length === 1 ? pair.includes(requests[0]) : toRequestsKey(requests) === toRequestsKey(pair);
+}
+
+/** @param reasons all reasons for which the search cannot pass, whichever pair they concern */
+export function toPairResult(
+  counts: PairCounts,
+  findings: readonly RaceFinding[],
+  reasons: readonly UnknownReason[],
+): PairResult {
+  const { requests, schedules, queuedSchedules } = counts;
+  const isQueued = schedules > 0 && queuedSchedules === schedules;
+  return {
+    requests,
+    state: findPairState(counts, findings, reasons),
+    schedules,
+    ...(isQueued && { isQueued }),
+  };
+}
+
+function findPairState(
+  counts: PairCounts,
+  findings: readonly RaceFinding[],
+  reasons: readonly UnknownReason[],
+): PairResult['state'] {
+  const { requests, schedules } = counts;
+  const pairKey = toRequestsKey(requests);
+  const pairFindings = findings.filter(({ pairs }) => pairs.some((pair) => toRequestsKey(pair) === pairKey));
+  if (pairFindings.some(({ severity }) => severity === 'failure')) return 'failed';
+  if (!isFinished(counts) || reasons.some((reason) => concernsPair(reason, requests))) return 'unknown';
+  if (pairFindings.length > 0) return 'warned';
+  return schedules === 0 ? 'independent' : 'passed';
+}

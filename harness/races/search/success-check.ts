@@ -1,0 +1,138 @@
+/**
+ * Checks that the requests of one *starting state*, the data from which each run begins, really do their work. A
+ * request that is always refused cannot race, and its races would pass without testing anything. So such a request
+ * makes the verdict unknown. state-search.ts passes in each *serial run*, in which no requests overlap, and asks for
+ * each request at the end.
+ *
+ * A response can look like a success without being one: a cache may have answered, or a form may have redirected to a
+ * login page. The check therefore also looks at the data. *Bookkeeping*, such as an access log, does not count as work,
+ * because a request writes it whatever its outcome is.
+ */
+import type { Trial } from '../execution/app-session.ts';
+import { otherPosition } from '../judge/evidence.ts';
+import { ALONE, hasSucceeded, isOk, listStatements } from '../observation/observation.ts';
+import { hasWritten, matchStatements } from '../observation/statement.ts';
+import type { StartingState } from '../planning/starting-state.ts';
+import type { StateContext } from './submit.ts';
+import type { Survey } from './survey.ts';
+
+export interface SuccessCheckContext extends StateContext {
+  readonly state: StartingState;
+  readonly survey: Survey;
+  /** Whether this search is one of several shards, each of which gets a part of the pairs. */
+  readonly isShard: boolean;
+}
+
+export class SuccessCheck {
+  readonly #context: SuccessCheckContext;
+  /** The requests that have succeeded alone, or before or after another request. */
+  readonly #succeededRequests = new Set<string>();
+
+  constructor(context: SuccessCheckContext) {
+    this.#context = context;
+  }
+
+  /** Records a run of one request by itself, and passes it to the judge. */
+  recordAloneRun(run: Trial): void {
+    const { session, findings, tally } = this.#context;
+    const { bookkeeping } = session.profile;
+    bookkeeping.learnRefusal(run);
+    if (bookkeeping.hasEffect(run)) tally.writingRequests.add(run.requests[0]);
+    // Even a request alone can violate an invariant, or crash its instance.
+    findings.suspicions.add({ schedule: ALONE, precautions: {}, trial: run, orders: [], alone: [] });
+    this.recordSerialRun(run);
+  }
+
+  /** Records which tables the run has changed, and which of its requests have succeeded. */
+  recordSerialRun(run: Trial): void {
+    const { session, tally, state } = this.#context;
+    const changedRows = session.profile.noise.findState(run);
+    for (const { table } of changedRows) tally.changedTables.add(table);
+    const isPairWithChanges = run.requests.length > 1 && changedRows.length > 0;
+    for (const [position, name] of run.requests.entries()) {
+      const { type } = run.outcomes[position];
+      // A request that wrote from this state while it was recorded, and writes nothing here, was answered by a cache.
+      const hasStoppedWriting = name === state.recorded && changedRows.length === 0;
+      const looksSuccessful = type === 'ok' && !hasStoppedWriting;
+      if (looksSuccessful && !this.#hasOnlyRedirected(run, position)) this.#succeededRequests.add(name);
+      // If the partner's write gets this request refused, that write matters, even if it looks like bookkeeping.
+      const isRefusedByPartner = type === 'refused' && this.#succeedsAlone(name);
+      if (isPairWithChanges && isRefusedByPartner)
+        tally.writingRequests.add(run.requests[otherPosition(position)]);
+    }
+  }
+
+  /**
+   * Call this after the request's pairs have run. If the request has never succeeded, a cache may be refusing it, so it
+   * gets one more try after a restart. If that helps, this replaces the request's run in the survey, and returns
+   * `fixed by restart`. The request's pairs must then be raced again.
+   */
+  async checkRequest(name: string): Promise<'succeeded' | 'fixed by restart' | 'never succeeded'> {
+    const { session, tally, survey } = this.#context;
+    if (this.#succeededRequests.has(name) || (await this.#succeedsInOtherShard(name))) {
+      this.#noteWeakSuccess(name);
+      return 'succeeded';
+    }
+    const afterRestart = await session.run([name], ALONE, { restarts: true });
+    this.recordAloneRun(afterRestart);
+    if (this.#succeededRequests.has(name)) {
+      session.profile.data.needsRestart.add(name);
+      survey.alone.set(name, afterRestart);
+      return 'fixed by restart';
+    }
+    const reason = explainMissingSuccess(afterRestart);
+    tally.markUnknown(
+      [name],
+      `${name} never succeeded (${reason}). Give it a starting state in which it can`,
+    );
+    return 'never succeeded';
+  }
+
+  #succeedsAlone(name: string): boolean {
+    const run = this.#context.survey.alone.get(name);
+    return run !== undefined && hasSucceeded(run);
+  }
+
+  /** Whether the request at this index of the run was a form that has redirected without doing its work. */
+  #hasOnlyRedirected(run: Trial, position: number): boolean {
+    const { session, survey } = this.#context;
+    const { bookkeeping } = session.profile;
+    const alone = survey.alone.get(run.requests[position]);
+    if (run.redirects[position]?.isAfterWrite !== true || alone === undefined) return false;
+    if (run.requests.length === 1) return !bookkeeping.hasEffect(run);
+    // The data of a pair mixes both requests. So check that the request does nothing alone, and writes no more here.
+    if (bookkeeping.hasEffect(alone)) return false;
+    const writes = listStatements(run, position).filter(hasWritten);
+    const counterparts = matchStatements(writes, alone.sent.filter(hasWritten));
+    return counterparts.every((counterpart) => counterpart !== undefined);
+  }
+
+  /** Whether the request succeeds after any other request. The pair that shows this may belong to another shard. */
+  async #succeedsInOtherShard(name: string): Promise<boolean> {
+    const { session, state, isShard } = this.#context;
+    // A recorded request has succeeded from this very state, so it needs no predecessor.
+    if (!isShard || state.recorded !== undefined) return false;
+    for (const predecessor of Object.keys(state.requests)) {
+      const { outcomes } = await session.run([predecessor, name], { order: [0, 1] });
+      if (isOk(outcomes[1])) return true;
+    }
+    return false;
+  }
+
+  /** Tells the user about a request that has succeeded, but may not test what the user intended. */
+  #noteWeakSuccess(name: string): void {
+    const { tally } = this.#context;
+    if (!this.#succeedsAlone(name))
+      tally.note(`${name} succeeds only after another request, so its races with the rest were not tested.`);
+    else if (!tally.writingRequests.has(name))
+      tally.note(`${name} succeeded without changing any data. If it should write, look at its response.`);
+  }
+}
+
+/** Says why a run of one request does not count as a success. */
+function explainMissingSuccess({ outcomes, redirects }: Trial): string {
+  const { message } = outcomes[0];
+  if (message !== undefined) return message;
+  const route = redirects[0]?.route;
+  return route === undefined ? 'it no longer writes' : `it redirected to ${route}, and changed no data`;
+}
