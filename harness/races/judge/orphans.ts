@@ -61,10 +61,10 @@ function classifyNonOrphan(fallback: Cause, orphan: Cause, { trial, trialState }
 function listLinksToDeletedRows(row: Row, { trialState, aloneStates }: Evidence): Link[] {
   // One column cannot refer to a composite key.
   const deletedRows = sampleRows(trialState).filter((parent) => isDeleted(parent) && parent.key.length === 1);
-  // A request that deletes the parent itself, and still writes the row, does so on purpose.
   const writesTableOfRow = (state: State): boolean =>
     filterByTable(state, row).some((written) => !isDeleted(written));
   const statesOfWriters = aloneStates.filter(writesTableOfRow);
+  // If the writer of the row also deletes the parent when it runs alone, the link does not come from the race.
   const parents = deletedRows.filter((parent) =>
     statesOfWriters.some((state) => !hasEqualRow(state, parent)),
   );

@@ -39,7 +39,7 @@ export function rankCauses(evidence: Evidence, mismatches: readonly Mismatch[]):
 
 /**
  * A row that looks right is blamed only if the requests have done more work than in a serial order. If only calls to a
- * mock are wrong, such as a second mail, the race is named after the call, whose remedy differs from that of a row.
+ * mock are wrong, such as a second mail, the race is named after the call.
  */
 function mayBlameContestedRow(mismatches: readonly Mismatch[], { hasBypassedCheck }: RaceEvidence): boolean {
   const isWorkDoneTwice = hasBypassedCheck || mismatches.some(isExtraRow);
@@ -52,7 +52,6 @@ function sortByLikelihood(causes: readonly Cause[], { refusingChecks }: RaceEvid
   const isDecisive = ({ kind, row }: Cause): boolean => {
     // An orphan is itself the damage, whichever table the check has read.
     if (kind === 'orphaned row') return true;
-    // A Redis key that is read last may be just a cache or a rate limiter.
     return row.kind !== 'key' && refusingChecks.some((check) => reads(check, row));
   };
   // Tables that only follow from the cause, such as comments and feeds, tend to have more columns.

@@ -47,7 +47,7 @@ function isAboutMaskedColumn({ row, column }: Cause): boolean {
   return value !== undefined && hasMask(value);
 }
 
-/** Whether a query of the race has a condition on the column, such as `WHERE used_at IS NULL`. */
+/** Whether a query of the race uses the column as an operand, as in `WHERE used_at IS NULL`. */
 function isColumnChecked({ row, column }: Cause, { trial }: Evidence): boolean {
   if (column === undefined) return false;
   const queries = trial.sent.filter((statement) => isRead(statement) && reads(statement, row));

@@ -2,9 +2,14 @@
  * Runs everything that belongs to one *starting state*: the data from which each run of requests begins, and to which
  * it is reset afterwards. A target's `requests` give one such state, and a recording gives many (sources/).
  *
- * First the *survey* runs each request alone, and sorts out the requests that cannot be tested (survey.ts).
- * `StateSearch.run` lists the phases that follow. Any run may *leak*, which means that a request leaves a database
- * transaction open. The search then goes on without that request (leaks.ts).
+ * 1. The *survey* runs each request alone, and sorts out the requests that cannot be tested (survey.ts).
+ * 2. Each request races with its own background jobs (single.ts).
+ * 3. Each pair of requests races (pair.ts).
+ * 4. Each request must have succeeded by now, or the verdict is unknown (success-check.ts).
+ * 5. Each request that is selected as a *single* meets faults (single.ts).
+ *
+ * Any run may *leak*: a request leaves a database transaction open. The search goes on without that request
+ * (leaks.ts).
  */
 import type { AppSession, Trial } from '../execution/app-session.ts';
 import { ALONE, hasSucceeded } from '../observation/observation.ts';
@@ -150,25 +155,27 @@ class StateSearch {
     }
   }
 
-  /** Kills come last, because a restart is slow, and ends the login sessions that an instance keeps in memory. */
   async #injectFaults(): Promise<void> {
-    const { session, tally } = this.#context;
     const singles = this.#createSingleSearches(this.#task.singles);
     for (const single of singles) {
       await this.#guardAgainstLeaks([single.name], () => single.breakConnections());
       await this.#runStep([single.name], () => single.loseReplies());
     }
+    // Kills come last, because a restart is slow, and ends the login sessions that an instance keeps in memory.
+    for (const single of singles) await this.#injectKills(single);
+  }
+
+  async #injectKills(single: SingleSearch): Promise<void> {
+    const { session, tally } = this.#context;
     // The other starting states of a recording still need its login sessions. An application with several instances
     // cannot keep those in the memory of one instance.
     const mayKill = this.#state.recorded === undefined || session.system.entries.length > 1;
-    for (const single of singles)
-      for (const breakpoint of single.listKills()) {
-        if (mayKill) await this.#runStep([single.name], () => single.kill(breakpoint));
-        else
-          tally.note(
-            'Untested: kills, because they could end the sessions of a recording. Use two instances.',
-          );
-      }
+    const kills = single.listKills();
+    if (mayKill) {
+      for (const breakpoint of kills) await this.#runStep([single.name], () => single.kill(breakpoint));
+    } else if (kills.length > 0) {
+      tally.note('Untested: kills, because they could end the sessions of a recording. Use two instances.');
+    }
   }
 
   /** Returns undefined if one of the requests has left a transaction open, earlier or during the work. */
