@@ -84,7 +84,8 @@ export function measure({ scenario, history, faults, claims }: FinishedRun): Mea
   const family = scenario.faults.at(0)?.plan.family;
   const record = faults.find((fault) => fault.family === family);
   const clients = availabilityOf(history, concurrency, findActualPhases(history, family)).map((client) => {
-    const side = findSide(nodes[client.thread % nodes.length], record);
+    const homeNode = nodes[client.thread % nodes.length];
+    const side = findSide(homeNode, record);
     return side === undefined ? client : { ...client, side };
   });
   const skipped = family === undefined ? undefined : explainSkippedFault(history, family, record);
@@ -100,13 +101,16 @@ export function measure({ scenario, history, faults, claims }: FinishedRun): Mea
   };
 }
 
-/** The phases as they happened, in nanoseconds. A fault may begin or end late, since the nemesis also probes it. */
+/**
+ * The phases as they happened, in nanoseconds. A fault may begin or end late, since the nemesis also probes it. A
+ * control run, which has no `family`, keeps the planned times.
+ */
 function findActualPhases(history: History, family: string | undefined): Phases {
   const findTimeNs = (action: 'start' | 'stop', plannedMs: number): number => {
-    const entry = history.find(
-      ({ process, f }) => process === 'nemesis' && f === `${action}-${family ?? ''}`,
-    );
-    return entry?.time ?? plannedMs * NANOS_PER_MS;
+    const plannedNs = plannedMs * NANOS_PER_MS;
+    if (family === undefined) return plannedNs;
+    const entry = history.find(({ process, f }) => process === 'nemesis' && f === `${action}-${family}`);
+    return entry?.time ?? plannedNs;
   };
   const injectedNs = findTimeNs('start', INJECT_AT_MS);
   const healedNs = findTimeNs('stop', HEAL_AT_MS);
@@ -127,7 +131,7 @@ function findSide(node: NodeId, record: FaultRecord | undefined): Side | undefin
 
 /**
  * Why the fault had no effect: it could not begin, or it found nothing to disturb, such as a file on an empty disk.
- * Undefined if it had an effect. Also undefined if an effect was expected and no probe saw it.
+ * The record calls the second case `masked`. Undefined for any other injected fault, even if no probe confirmed it.
  */
 function explainSkippedFault(
   history: History,

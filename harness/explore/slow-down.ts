@@ -4,17 +4,18 @@
  *
  * Shrinking leaves no slack: two requests meet within a millisecond, and a fault ends as soon as it has done its harm.
  * Real timing varies far more than that. So the faults get margins, and the application's database statements are
- * delayed, which makes the requests overlap again.
+ * delayed, which makes the requests overlap again. A run that breaks database connections cannot get that delay. Its
+ * last such fault is made longer instead, so that it still hits a slow request.
  */
 import type { Runtime } from '../cluster/cluster.ts';
 import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
-import type { StoredRun } from './replay.ts';
+import type { StoredRun } from './stored-run.ts';
 import { withFaults } from './shrink/simplify/faults.ts';
 import { measureLengthMs, withShortGaps } from './shrink/simplify/times.ts';
 
-/** The fault type that disturbs database statements, and the ability that only runtimes of applications have for it. */
-const STATEMENTS = 'statements';
+/** The fault type that delays database statements (its kind `delay`), or breaks their connections (its other kinds). */
+const STATEMENTS_FAMILY = 'statements';
 /** The longest delay of a statement. Longer delays make requests overlap more surely, but slow each request down. */
 const STATEMENT_DELAY_MS = 150;
 /** The time that a new process may take for its first request on a busy machine. */
@@ -28,7 +29,8 @@ export function slowDownForRealNodes(
   stored: Pick<StoredRun, 'scenario' | 'runtime'>,
   runtime: Pick<Runtime, 'abilities'>,
 ): Scenario | undefined {
-  const wasSimulatedApplication = stored.runtime === 'sim' && runtime.abilities.has(STATEMENTS);
+  // Only the runtimes of applications are able to disturb statements.
+  const wasSimulatedApplication = stored.runtime === 'sim' && runtime.abilities.has('statements');
   if (!wasSimulatedApplication || stored.scenario.operations === undefined) return undefined;
   // This adds margins around the faults. `Infinity` keeps it from shortening the idle time between two actions.
   const scenario = withShortGaps(stored.scenario, Infinity);
@@ -43,7 +45,7 @@ export function slowDownForRealNodes(
 }
 
 function isStatementFault({ plan }: ScheduledFault): boolean {
-  return plan.family === STATEMENTS;
+  return plan.family === STATEMENTS_FAMILY;
 }
 
 /** Keeps the last fault of statements active until `endMs`, unless that would hit an operation which came after it. */
@@ -59,7 +61,12 @@ function extendLastStatementFault(scenario: Scenario, endMs: number): Scenario {
 /** Replaces the scenario's delays of statements by one fault that delays every statement until `endMs`. */
 function delayAllStatements(scenario: Scenario, endMs: number): Scenario {
   const parameters = { aim: 'all', nodes: scenario.nodes, share: 1, delayMs: STATEMENT_DELAY_MS };
-  const delay = { id: 0, start: 0, end: endMs, plan: { family: STATEMENTS, kind: 'delay', parameters } };
+  const delay = {
+    id: 0,
+    start: 0,
+    end: endMs,
+    plan: { family: STATEMENTS_FAMILY, kind: 'delay', parameters },
+  };
   const otherFaults = scenario.faults.filter((fault) => !isStatementFault(fault));
   return withFaults(scenario, [delay, ...otherFaults]);
 }

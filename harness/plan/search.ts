@@ -5,15 +5,10 @@
 import { type Ability, listAbilities } from '../cluster/abilities.ts';
 import { needsPeers, supportedKinds, requiredAbilities } from '../cluster/fault.ts';
 import { createApplicationTurns } from '../explore/strategies/application-turns.ts';
-import type { RoundRequest } from '../explore/strategies/plan-round.ts';
+import type { RoundRequest } from '../explore/strategies/recipes.ts';
 import { createRounds, drawServerLoad } from '../explore/strategies/rounds.ts';
-import {
-  type SearchSpace,
-  type Strategy,
-  listParts,
-  listRequirements,
-  mixStrategies,
-} from '../explore/strategies/strategy.ts';
+import { type SearchSpace, type Strategy, listParts, mixStrategies } from '../explore/strategies/strategy.ts';
+import { listRequirements } from '../explore/strategies/requirements.ts';
 import { createServerSwarm, createSwarm, drawProgramLoad } from '../explore/strategies/swarm.ts';
 import { listCheckers } from '../run/testbed.ts';
 import { WEIGHTS } from '../explore/strategies/weights.ts';

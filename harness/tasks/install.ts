@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { UsageError, messageOf } from '../base/errors.ts';
 import { defined } from '../base/json.ts';
 import { hidePasswords } from '../base/passwords.ts';
-import { readStoredRun } from '../explore/replay.ts';
+import { readStoredRun } from '../explore/stored-run.ts';
 import { PROTOCOLS } from '../databases/wire.ts';
 import { placeRoles } from '../external/roles.ts';
 import { findPlatformObstacle, findTurnsObstacle } from '../external/simulated/servers/library.ts';

@@ -17,12 +17,9 @@ import { findDecidingCheck } from '../../store/results.ts';
 import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
 import { judge, type Judgement, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
 import { withSimulatedStatements } from '../../explore/evaluate/witness.ts';
-import {
-  compareHistories,
-  readStoredRun,
-  assertTargetMatches,
-  type StoredRun,
-} from '../../explore/replay.ts';
+import { compareHistories } from '../../explore/compare-histories.ts';
+import { readStoredRun, type StoredRun } from '../../explore/stored-run.ts';
+import { assertTargetMatches } from '../../explore/replay.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';

@@ -5,13 +5,8 @@ import { verdictWords } from '../../../reports/words.ts';
 import { EXIT, UsageError } from '../../base/errors.ts';
 import { fromHere } from '../../base/shell.ts';
 import { plural, printable } from '../../base/words.ts';
-import {
-  type StoredRun,
-  readStoredRun,
-  assertRuntimeSupports,
-  defaultReplayRuntime,
-  selectFindings,
-} from '../../explore/replay.ts';
+import { type StoredRun, readStoredRun } from '../../explore/stored-run.ts';
+import { assertRuntimeSupports, defaultReplayRuntime, selectFindings } from '../../explore/replay.ts';
 import { slowDownForRealNodes } from '../../explore/slow-down.ts';
 import { isSameFinding } from '../../history/findings/finding.ts';
 import { formatName } from '../../history/findings/key.ts';

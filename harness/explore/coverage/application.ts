@@ -15,12 +15,13 @@ import { isSplitbrainFile } from '../../base/loading/entry-points.ts';
 import { isOfPackage } from '../../base/stack.ts';
 import type { Addresses } from '../../cluster/access.ts';
 import { launchOf, portNames } from '../../external/launch.ts';
-import { findRole, isBystander, listPeers, placeRoles } from '../../external/roles.ts';
+import { type PlacedRole, findRole, isBystander, listPeers, placeRoles } from '../../external/roles.ts';
 import { parseNodeCommand } from '../../external/simulated/command.ts';
-import type { Roles, Service } from '../../external/system.ts';
+import type { Role, Roles, Service } from '../../external/system.ts';
 import type { NodeId } from '../../node/program.ts';
 import { NODE_LIKE_OPTIONS, excludeFiles } from './bundling.ts';
-import { ParsedScript, type ProbedPoint } from './syntax.ts';
+import { ParsedScript } from './syntax.ts';
+import { type ProbedPoint, findScriptPoints } from './find-points.ts';
 
 /** Building a node's command needs addresses. The script in that command does not depend on them, so any will do. */
 const PLACEHOLDER_ADDRESS = '127.0.0.1:1';
@@ -32,27 +33,34 @@ export function findEntries(system: Service | Roles, targetModule: string): stri
   const targetFile = fileURLToPath(targetModule);
   // A role is a group of nodes that run the same program.
   const roles = placeRoles(system);
-  const createAddresses = (node: NodeId): Addresses => {
-    const names = portNames(findRole(roles, node)?.spec ?? { ports: [] });
-    return Object.fromEntries(names.map((name) => [name, PLACEHOLDER_ADDRESS]));
-  };
-  // Database servers, mocks and migrations are not the code under test.
+  // Database servers (which have `findServer`), mocks and migrations are not the code under test.
   const testedRoles = roles.filter(({ spec }) => spec.findServer === undefined && !isBystander(spec));
   const entries = testedRoles.flatMap(({ nodes, spec }) => {
     // A role with a `start` function has that function in the target's own file.
     if (spec.start !== undefined) return [targetFile];
-    return nodes.flatMap((node) => {
-      const peers = listPeers(roles, node, createAddresses);
-      const { args = [], env } = launchOf(spec, { ...peers, listen: peers.reach, data: '', config: '' });
-      const command = parseNodeCommand([spec.command ?? '', ...args], { env, cwd: dirname(targetFile) });
-      // Options such as `--require ./setup.js` load further files before the script.
-      const preloadedFiles = [...command.requires, ...command.preloads].filter((path) =>
-        FILE_PATH.test(path),
-      );
-      return [...preloadedFiles.map((path) => resolve(command.cwd, path)), command.script];
-    });
+    return nodes.flatMap((node) => listCommandFiles(node, spec, roles, dirname(targetFile)));
   });
   return [...new Set(entries)];
+}
+
+/** Builds the command that would start this node, and returns the files that it tells Node.js to load. */
+function listCommandFiles(
+  node: NodeId,
+  spec: Role,
+  roles: readonly PlacedRole<Role>[],
+  cwd: string,
+): string[] {
+  const createAddresses = (peer: NodeId): Addresses => {
+    const names = portNames(findRole(roles, peer)?.spec ?? { ports: [] });
+    return Object.fromEntries(names.map((name) => [name, PLACEHOLDER_ADDRESS]));
+  };
+  const peers = listPeers(roles, node, createAddresses);
+  // The command never runs, so the node needs no directories for its data and its configuration.
+  const { args = [], env } = launchOf(spec, { ...peers, listen: peers.reach, data: '', config: '' });
+  const command = parseNodeCommand([spec.command ?? '', ...args], { env, cwd });
+  // Options such as `--require ./setup.js` load further files before the script.
+  const preloadedFiles = [...command.requires, ...command.preloads].filter((path) => FILE_PATH.test(path));
+  return [...preloadedFiles.map((path) => resolve(command.cwd, path)), command.script];
 }
 
 /** The points of all files that the entries load. Rejects with a UsageError if that fails, or if there are none. */
@@ -71,7 +79,7 @@ function findPointsInFile(file: string): ProbedPoint[] {
   const script = new ParsedScript(compiled ?? readFileSync(file, 'utf8'), pathToFileURL(file).href, {
     hasSourceMap: compiled !== undefined,
   });
-  return script.findPoints(script.statements);
+  return findScriptPoints(script, script.statements);
 }
 
 /** The absolute paths of the user's scripts that the entries load. The bundle is only built for its list of inputs. */

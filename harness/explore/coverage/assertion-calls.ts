@@ -1,7 +1,8 @@
 /**
- * Finds the calls of splitbrain's assertions in the bundle of a node program, for program.ts. `always(condition, name)`
- * must hold whenever it is evaluated, and `sometimes(condition, name)` should be true in at least one run. An assertion
- * that no run reaches leaves no trace in the logs, so only the source can tell that it exists.
+ * Finds the calls of splitbrain's assertions in the bundle of a node program, for scan-bundle.ts.
+ * `always(condition, name)` must hold whenever it is evaluated, and `sometimes(condition, name)` should be true in at
+ * least one run. An assertion that no run reaches leaves no trace in the logs, so only the source can tell that it
+ * exists.
  */
 import type { AnyNode, CallExpression, Program } from 'acorn';
 import { fromHere } from '../../base/shell.ts';
@@ -19,8 +20,14 @@ export interface AssertionCalls {
 const ASSERTION_MENTION = /\b(sometimes|always)(\d*\(| as )/;
 /** The modules of splitbrain that export the assertions: harness/index.ts and harness/node/assertions.ts. */
 const ASSERTION_MODULE = /\/harness\/(index|node\/assertions)\.[jt]s$/;
-/** Stands for an import of the whole module, as in `import * as splitbrain from 'splitbrain'`. */
-const WHOLE_MODULE = '*';
+
+/** The names under which the bundle imports assertions from splitbrain. */
+interface AssertionImports {
+  /** By the local name of a function: `import { always as check }` maps `check` to `always`. */
+  readonly kindsByName: ReadonlyMap<string, Assertion['kind']>;
+  /** The local names of whole modules, such as `splitbrain` in `import * as splitbrain`. */
+  readonly moduleNames: ReadonlySet<string>;
+}
 
 /** A quick test that saves parsing a bundle which certainly has no assertion. */
 export function mayHaveAssertions(bundleText: string): boolean {
@@ -35,8 +42,9 @@ export function findAssertionCalls(bundle: ParsedScript, nodes: readonly AnyNode
   for (const node of nodes) {
     if (node.type !== 'CallExpression') continue;
     const kind = findAssertionKind(node, imports);
-    const position = kind && bundle.findPosition(node);
-    if (kind === undefined || position === undefined) continue;
+    if (kind === undefined) continue;
+    const position = bundle.findPosition(node);
+    if (position === undefined) continue;
     const at = `${fromHere(position.file)}:${position.line}`;
     const nameArgument = node.arguments.at(1);
     if (nameArgument?.type === 'Literal' && typeof nameArgument.value === 'string')
@@ -46,32 +54,35 @@ export function findAssertionCalls(bundle: ParsedScript, nodes: readonly AnyNode
   return { assertions, unnamed };
 }
 
-/** What the bundle imports from splitbrain: the exported name or `WHOLE_MODULE`, by the local name in the bundle. */
-function listImports(program: Program): Map<string, string> {
-  const imports = new Map<string, string>();
-  for (const node of program.body) {
-    if (node.type !== 'ImportDeclaration' || !ASSERTION_MODULE.test(String(node.source.value))) continue;
-    for (const specifier of node.specifiers) {
-      const exported =
-        specifier.type === 'ImportSpecifier' ? readIdentifier(specifier.imported) : WHOLE_MODULE;
-      imports.set(specifier.local.name, exported);
-    }
+function listImports(program: Program): AssertionImports {
+  const kindsByName = new Map<string, Assertion['kind']>();
+  const moduleNames = new Set<string>();
+  const specifiers = program.body.flatMap((node) =>
+    node.type === 'ImportDeclaration' && ASSERTION_MODULE.test(String(node.source.value))
+      ? node.specifiers
+      : [],
+  );
+  for (const specifier of specifiers) {
+    if (specifier.type === 'ImportSpecifier') {
+      const kind = readAssertionKind(specifier.imported);
+      if (kind !== undefined) kindsByName.set(specifier.local.name, kind);
+    } else moduleNames.add(specifier.local.name);
   }
-  return imports;
+  return { kindsByName, moduleNames };
 }
 
 /** The assertion that this calls, under whatever name the bundle has imported it. Undefined for any other call. */
 function findAssertionKind(
   { callee }: CallExpression,
-  imports: ReadonlyMap<string, string>,
+  { kindsByName, moduleNames }: AssertionImports,
 ): Assertion['kind'] | undefined {
-  const isModuleMember =
-    callee.type === 'MemberExpression' && imports.get(readIdentifier(callee.object)) === WHOLE_MODULE;
-  const exported = isModuleMember ? readIdentifier(callee.property) : imports.get(readIdentifier(callee));
-  return ASSERTION_KINDS.find((kind) => kind === exported);
+  if (callee.type === 'Identifier') return kindsByName.get(callee.name);
+  if (callee.type !== 'MemberExpression') return undefined;
+  const isOfModule = callee.object.type === 'Identifier' && moduleNames.has(callee.object.name);
+  return isOfModule ? readAssertionKind(callee.property) : undefined;
 }
 
-/** The empty string if the node is not an identifier. */
-function readIdentifier(node: AnyNode): string {
-  return node.type === 'Identifier' ? node.name : '';
+/** Undefined unless the node is the identifier `sometimes` or `always`. */
+function readAssertionKind(node: AnyNode): Assertion['kind'] | undefined {
+  return ASSERTION_KINDS.find((kind) => node.type === 'Identifier' && node.name === kind);
 }

@@ -1,7 +1,7 @@
 /**
- * Settings for esbuild with which program.ts and application.ts follow the imports of the code under test. They must
- * know all of its code before it runs, to report which parts a search has never reached. The bundles are only read, and
- * never run.
+ * Settings for esbuild with which bundle-program.ts and application.ts follow the imports of the code under test.
+ * They must know all of its code before it runs, to report which parts a search has never reached. The bundles are only
+ * read, and never run.
  */
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BuildOptions, OnResolveResult, Plugin } from 'esbuild';

@@ -1,38 +1,23 @@
 /**
  * Measures the code coverage of simulated runs, inside a process that makes them (evaluate/pool-worker.ts). The code
  * has *points*: lines, functions and branches (program.ts). Each point has a *probe*, which is a position in the code
- * whose execution shows that the point was reached. This file reads V8's block counters and looks up each probe.
+ * whose execution shows that the point was reached. This file reads V8's block counters, and probes.ts looks up
+ * each probe in them.
  *
  * The counters are read after each run, so a process that is killed loses only the run that had not ended. V8 still
  * optimises while it counts blocks, and optimised and inlined code keeps its counters. But code that was compiled
  * earlier, or comes from Node's compile cache, has none. So counting must start before a target is loaded.
  */
-import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
-import { getOrInsert } from '../../base/collections.ts';
 import { UsageError } from '../../base/errors.ts';
-import { getCompiledSource } from '../../base/loading/loader.ts';
 import { realPath } from '../../base/loading/parameters.ts';
 import { pathOf } from '../../base/stack.ts';
 import { hasSimulatedTwin } from '../../simulator/builtins/modules/scripts.ts';
 import { loadProgram, startsSimulations } from '../../simulator/instances.ts';
+import { packFlags } from './flags.ts';
+import { type FindProbes, createProbeFinder, markReached } from './probes.ts';
 import { type CoverageSubject, type ScannedProgram, scanApplication, scanProgram } from './program.ts';
-import { ParsedScript, type ProbedPoint } from './syntax.ts';
-import { createPointKey, packFlags } from './tally.ts';
-
-/** Everything that ends a line in JavaScript. */
-const LINE_BREAK = /\r\n|[\n\r\u2028\u2029]/g;
-
-interface ScriptProbe {
-  /** The index of the probe's character in the script as V8 runs it. */
-  readonly offset: number;
-  /** The index of the probe's point among all points of the program. */
-  readonly pointIndex: number;
-}
-
-/** Returns the probes in the script with this URL, sorted by offset. Empty for a script that is not measured. */
-type FindProbes = (url: string) => readonly ScriptProbe[];
 
 interface PreparedProgram {
   readonly findProbes: FindProbes;
@@ -71,13 +56,13 @@ export class CoverageCounters {
     return { ...result, covered: packFlags(reached) };
   }
 
-  async #prepare(program: CoverageSubject): Promise<PreparedProgram> {
-    const { noun, scan, isClientScript } = await loadAndScan(program);
+  /** Loads the program, and takes the counts of that. Throws a UsageError if its points differ from the search's. */
+  async #prepare({ nodeModule, entries, digest }: CoverageSubject): Promise<PreparedProgram> {
+    const { description, scan, isClientScript } =
+      entries === undefined ? await loadNodeProgram(nodeModule) : await loadApplication(nodeModule, entries);
     this.#loadingCounts.push(...(await this.#takeCounts()));
-    if (scan.counted.digest !== program.digest)
-      throw new UsageError(
-        `The ${noun} ${program.nodeModule} has changed during the search; restart the search`,
-      );
+    if (scan.counted.digest !== digest)
+      throw new UsageError(`The ${description} has changed during the search; restart the search`);
     const findProbes = createProbeFinder(scan.probed, isClientScript);
     const noneReached = scan.probed.map(() => false);
     return { findProbes, reachedByLoading: markReached(this.#loadingCounts, findProbes, noneReached) };
@@ -90,87 +75,31 @@ export class CoverageCounters {
 }
 
 interface LoadedProgram {
-  /** What an error message calls the program, before its URL. */
-  readonly noun: string;
+  /** What an error message calls the program. */
+  readonly description: string;
   readonly scan: ScannedProgram;
-  /** Whether only clients run the script with this URL. What clients run does not count as coverage. */
+  /**
+   * Whether only clients run the script with this URL. What clients run does not count as coverage.
+   *
+   * Simulated nodes get their own copies of the user's modules. If a module has such a *twin*, only the clients run the
+   * original. Built-in targets have no twins, so there a function that only a client has called also counts as reached.
+   */
   readonly isClientScript: (url: string) => boolean;
 }
 
-/**
- * Simulated nodes get their own copies of the user's modules. If a module has such a *twin*, only the clients run the
- * harness's copy. In built-in targets, a function that only a client has called also counts as reached.
- */
-async function loadAndScan({ nodeModule, entries }: CoverageSubject): Promise<LoadedProgram> {
-  if (entries !== undefined) {
-    const targetFile = realPath(nodeModule);
-    // A target with a `start` function has its clients in the same file, and so among its points. They must count.
-    const isClientScript = (url: string): boolean => hasSimulatedTwin(url) && pathOf(url) !== targetFile;
-    return { noun: 'application of', scan: await scanApplication(nodeModule, entries), isClientScript };
-  }
+async function loadNodeProgram(nodeModule: string): Promise<LoadedProgram> {
   await loadProgram(nodeModule);
   // A program whose files start simulations, as a test does, is not copied for each node.
   const isClientScript = startsSimulations(nodeModule) ? () => false : hasSimulatedTwin;
-  return { noun: 'node program', scan: await scanProgram(nodeModule, true), isClientScript };
+  const scan = await scanProgram(nodeModule, { withPoints: true });
+  return { description: `node program ${nodeModule}`, scan, isClientScript };
 }
 
-/** The probes of a script are located when V8 first reports it, since a program may load a script late. */
-function createProbeFinder(
-  points: readonly ProbedPoint[],
-  isClientScript: (url: string) => boolean,
-): FindProbes {
-  const pointsByFile = Map.groupBy(points.entries(), ([, { probe }]) => probe.file);
-  const probesByUrl = new Map<string, readonly ScriptProbe[]>();
-  const locateProbes: FindProbes = (url) => {
-    const filePoints = pointsByFile.get(pathOf(url));
-    if (filePoints === undefined) return [];
-    const findOffset = createOffsetFinder(url);
-    const probes = filePoints.flatMap(([pointIndex, point]) => {
-      const offset = findOffset(point);
-      return offset === undefined ? [] : [{ offset, pointIndex }];
-    });
-    return probes.sort((a, b) => a.offset - b.offset);
-  };
-  return (url) => (isClientScript(url) ? [] : getOrInsert(probesByUrl, url, () => locateProbes(url)));
-}
-
-/** Returns a function that finds a point's probe in the script as V8 runs it, or undefined if the script lacks it. */
-function createOffsetFinder(url: string): (point: ProbedPoint) => number | undefined {
-  const compiled = getCompiledSource(url);
-  if (compiled === undefined) {
-    // The lines and columns of the source apply, because Node.js moves no character when it strips types.
-    const lineBreaks = [...readFileSync(new URL(url), 'utf8').matchAll(LINE_BREAK)];
-    const lineStarts = [0, ...lineBreaks.map((match) => match.index + match[0].length)];
-    return ({ probe }) => lineStarts[probe.line - 1] + probe.column - 1;
-  }
-  // The compiled text differs from the text that was scanned, so its points are found anew and matched by position.
-  const script = new ParsedScript(compiled, url);
-  const createKey = ({ point, probe }: ProbedPoint): string => `${probe.file} ${createPointKey(point)}`;
-  const scriptPoints = Map.groupBy(script.findPoints(script.program.body), createKey);
-  return (point) => scriptPoints.get(createKey(point))?.[0].probe.offset;
-}
-
-/** A copy of `alreadyReached`, in which each point is also true whose probe has run according to these counts. */
-function markReached(
-  scripts: readonly Profiler.ScriptCoverage[],
-  findProbes: FindProbes,
-  alreadyReached: readonly boolean[],
-): boolean[] {
-  const reached = [...alreadyReached];
-  for (const { url, functions } of scripts) {
-    const probes = findProbes(url);
-    if (probes.length === 0) continue;
-    // This has a 1 for each character that has run, up to the last probe. V8 lists outer ranges before inner ranges, so
-    // the innermost range around a character writes last, and decides.
-    const hasRun = new Uint8Array(probes[probes.length - 1].offset + 1);
-    for (const { ranges } of functions) {
-      for (const [rangeIndex, { startOffset, endOffset, count }] of ranges.entries()) {
-        // The first range is the whole function. Its first character belongs to the code that defines the function.
-        const skipsFirstCharacter = rangeIndex === 0 && startOffset > 0;
-        hasRun.fill(count > 0 ? 1 : 0, skipsFirstCharacter ? startOffset + 1 : startOffset, endOffset);
-      }
-    }
-    for (const { offset, pointIndex } of probes) reached[pointIndex] ||= hasRun[offset] === 1;
-  }
-  return reached;
+/** An application is only scanned here. Its nodes load their files in each run. */
+async function loadApplication(targetModule: string, entries: readonly string[]): Promise<LoadedProgram> {
+  const targetFile = realPath(targetModule);
+  // A target with a `start` function has its clients in the same file, and so among its points. They must count.
+  const isClientScript = (url: string): boolean => hasSimulatedTwin(url) && pathOf(url) !== targetFile;
+  const scan = await scanApplication(targetModule, entries);
+  return { description: `application of ${targetModule}`, scan, isClientScript };
 }

@@ -1,22 +1,24 @@
 /**
  * Adds up what many runs have reached in the code under test. It counts two things:
  *
- * - *points*, which are the lines, functions and branches of code coverage;
- * - *assertions*, which are the program's calls of `sometimes` and `always`.
+ * - *Points* are the lines, functions and branches of code coverage. A scan lists them in a fixed order (program.ts),
+ *   and each run reports one flag for each point.
+ * - *Assertions* are the program's calls of `always(condition, name)`, which must always hold, and of
+ *   `sometimes(condition, name)`, which should be true in some run. A run reports them in the logs of its nodes. An
+ *   external system may also *declare* its assertions there, so that those which it never reaches are known too.
  *
- * Tests, searches, suites and `splitbrain merge` all add up with this code. Everything here is plain data, because the
- * journals of suites store it. All counts are numbers of runs, and not of executions, so they do not depend on how the
- * runs were spread over processes.
+ * Tests, searches, suites and `splitbrain merge` all add up with this code. The types here are plain data, because
+ * journals store them and reports show them. All counts are numbers of runs, and not of executions, so they do not
+ * depend on how the runs were spread over processes.
  */
 import { sum } from '../../base/collections.ts';
 import { assertionsIn, isDeclaration } from '../../history/assertions.ts';
 import type { CheckContext } from '../../history/checker.ts';
+import { unpackFlags } from './flags.ts';
 
 export const POINT_KINDS = ['line', 'function', 'branch'] as const;
 export type PointKind = (typeof POINT_KINDS)[number];
 export const ASSERTION_KINDS = ['sometimes', 'always'] as const;
-
-const BITS_PER_BYTE = 8;
 
 /**
  * A piece of code that a run can reach. It is a tuple because a journal holds thousands. A line has the column 0 and an
@@ -70,19 +72,11 @@ export function findReachedAssertions(logs: CheckContext['logs']): AssertionsRea
   return names.sometimes.size + names.always.size === 0 ? undefined : reached;
 }
 
-/** Encodes one flag for each point of a program as base64. The first flag is the lowest bit of the first byte. */
-export function packFlags(flags: readonly boolean[]): string {
-  const bytes = Buffer.alloc(Math.ceil(flags.length / BITS_PER_BYTE));
-  for (const [index, flag] of flags.entries())
-    if (flag) bytes[Math.floor(index / BITS_PER_BYTE)] |= 1 << (index % BITS_PER_BYTE);
-  return bytes.toString('base64');
-}
-
 /** The fields of a run's outcome, or of its line in a journal, that say what the run has reached. */
 export interface ReachedByRun {
   readonly valid: boolean | 'unknown';
   readonly asserted?: AssertionsReached | undefined;
-  /** The points that the run has reached, as `packFlags` encodes them. Undefined if coverage was not measured. */
+  /** The points that the run has reached, as flags.ts encodes them. Undefined if coverage was not measured. */
   readonly covered?: string | undefined;
 }
 
@@ -95,13 +89,10 @@ export class CoverageTally {
   /** The assertions that some run has declared and not reached. The key comes from `createAssertionKey`. */
   readonly #declared = new Map<string, Assertion>();
 
-  add({ valid, asserted, covered = '' }: ReachedByRun): this {
-    for (const [byteIndex, byte] of Buffer.from(covered, 'base64').entries()) {
-      for (let bit = 0; bit < BITS_PER_BYTE; bit++) {
-        const pointIndex = BITS_PER_BYTE * byteIndex + bit;
-        this.#runsByPoint[pointIndex] = (this.#runsByPoint.at(pointIndex) ?? 0) + ((byte >> bit) & 1);
-      }
-    }
+  add({ valid, asserted, covered }: ReachedByRun): this {
+    const reachedPoints = covered === undefined ? [] : unpackFlags(covered);
+    for (const [index, isReached] of reachedPoints.entries())
+      this.#runsByPoint[index] = (this.#runsByPoint.at(index) ?? 0) + Number(isReached);
     for (const assertion of asserted?.unreached ?? [])
       this.#declared.set(createAssertionKey(assertion), assertion);
     // A state that only runs with an unknown verdict have reached was not tested.
@@ -117,7 +108,7 @@ export class CoverageTally {
    * Every known assertion with its number of runs, the rarest first.
    *
    * @param inSource the assertions that a scan of the source has found
-   * @param requiredNames the `sometimes` assertions that the user requires. They are listed even if nothing has them.
+   * @param requiredNames the `sometimes` assertions that the user requires. Each is listed, even if it is unknown.
    */
   countAssertions(inSource: readonly Assertion[], requiredNames: readonly string[] = []): AssertionCount[] {
     // Runs end in any order, so what comes from their logs is sorted.

@@ -5,11 +5,14 @@
  * The simulator can repeat a run up to any event, and then continue in one of several *futures*, in which other
  * messages, timers and disk operations are lost or delayed (evaluate/future.ts). A future *escapes* if it does not show
  * the failure. Before the deciding event several futures escape, and after it at most one does. A binary search over
- * the *turns*, which are the events in which the code under test ran, finds that point.
+ * the events in which the code under test ran finds that point.
  *
- * The futures of an application lose nothing, and only stall its connections for a while (`hasOnlyStalls`).
+ * Two cases are special:
+ * - If the failure shows in the logs, no client has to see it, so events may be lost until the end of the run. The
+ *   search then needs only one future, which loses every event. If even that future fails, the damage is done.
+ * - The futures of an external system lose nothing, and only stall its connections for a while (`hasOnlyStalls`). That
+ *   is weaker evidence, so the event must pass two further tests (`isConfirmedUnderStalls`).
  */
-import { getOrInsert } from '../../base/collections.ts';
 import { UsageError, ignoreErrors } from '../../base/errors.ts';
 import { INVARIANTS } from '../../history/external/background.ts';
 import { problemKind } from '../../history/problem-kind.ts';
@@ -18,20 +21,22 @@ import type { Certain } from '../../store/diagnosis.ts';
 import type { Evaluator } from '../evaluate/evaluate.ts';
 import { FUTURE_COUNT, WORST_FUTURE, type FuturePlan } from '../evaluate/future.ts';
 import type { Witnessed } from '../evaluate/witness.ts';
+import { ESCAPES_MAX, Futures } from './futures.ts';
 
-/** The failure counts as certain after an event if no more than this many futures escape it. */
-const ESCAPES_MAX = 1;
-/**
- * In an application, the event must make at least this many more futures fail. Any statement uses up the stall of its
- * connection, and so may change a single future without having anything to do with the bug.
- */
+/** If futures only stall connections, the deciding event must make at least this many more of them fail. */
 const ADDED_FAILURES_MIN = 2;
+
+/** The numbers of futures that fail if they begin just before an event, and just after it. */
+interface FailureCounts {
+  readonly before: number;
+  readonly after: number;
+}
 
 /**
  * Returns the deciding event, with the number of futures that fail before and after it. Returns undefined if no single
  * event decides, or if the time is over. Rejects with the errors of the evaluator.
  *
- * @param failingRun the description of the scenario's run, with its problem and its turns
+ * @param failingRun the description of the scenario's run. Its `turns` are the events in which the code under test ran.
  */
 export async function findDecidingEvent(
   scenario: Scenario,
@@ -40,8 +45,6 @@ export async function findDecidingEvent(
   isTimeOver: () => boolean,
 ): Promise<Certain | undefined> {
   const { turns, wrongRead, hasOnlyStalls } = failingRun;
-  // The disturbances of a future normally end in time for a client to see the damage. A problem in the logs needs no
-  // client, so they can be endless. The future that disturbs everything then tells alone whether the damage is done.
   const isEndless = isProblemInLogs(failingRun) && !hasOnlyStalls;
   const createFutures = ({ isSlow }: { isSlow: boolean }): Futures =>
     new Futures(evaluator.width, (kept, number) =>
@@ -51,39 +54,62 @@ export async function findDecidingEvent(
   const isCertainAfter = (keptEvents: number): Promise<boolean> =>
     isEndless ? futures.fails(keptEvents, WORST_FUTURE) : futures.isCertainAfter(keptEvents);
 
-  let lastUncertainIndex = -1;
-  let firstCertainIndex = turns.length;
-  while (firstCertainIndex - lastUncertainIndex > 1) {
-    if (isTimeOver()) return undefined;
-    const middle = Math.floor((lastUncertainIndex + firstCertainIndex) / 2);
-    if (await isCertainAfter(turns[middle].number)) firstCertainIndex = middle;
-    else lastUncertainIndex = middle;
-  }
-  const eventNumber = turns.at(firstCertainIndex)?.number;
-  // Other events lie between two turns, such as faults and timeouts. One of them may have decided just before the turn.
-  if (eventNumber === undefined || (await isCertainAfter(eventNumber - 1))) return undefined;
+  const candidates = turns.map(({ number }) => number);
+  const eventNumber = await findFirstCertainEvent(candidates, isCertainAfter, isTimeOver);
+  if (eventNumber === undefined) return undefined;
+  // Events that are not candidates, such as faults and timeouts, may have decided just before this event.
+  if (await isCertainAfter(eventNumber - 1)) return undefined;
 
-  const [{ sighting }, failuresBefore, failuresAfter] = await Promise.all([
+  const [{ sighting: eventDescription }, before, after] = await Promise.all([
     // This rerun describes the event and the code that handled it.
     evaluator.evaluate(scenario, { witness: eventNumber }),
     futures.countFailures(eventNumber - 1),
     futures.countFailures(eventNumber),
   ]);
-  if (FUTURE_COUNT - failuresAfter > ESCAPES_MAX) return undefined;
+  // This can happen if the search has asked only the worst future.
+  if (FUTURE_COUNT - after > ESCAPES_MAX) return undefined;
   if (hasOnlyStalls) {
-    if (failuresAfter - failuresBefore < ADDED_FAILURES_MIN) return undefined;
-    // From some unrelated event on, the remaining stalls are too short to outlast a fault. Longer stalls still escape.
-    if (!(await createFutures({ isSlow: true }).isCertainAfter(eventNumber))) return undefined;
+    const slowFutures = createFutures({ isSlow: true });
+    if (!(await isConfirmedUnderStalls(eventNumber, { before, after }, slowFutures))) return undefined;
   }
-  return (
-    sighting && {
-      ...sighting,
-      futures: { drawn: FUTURE_COUNT, before: failuresBefore, after: failuresAfter },
-    }
-  );
+  return eventDescription && { ...eventDescription, futures: { drawn: FUTURE_COUNT, before, after } };
 }
 
-/** Whether the problem points to a place in the code or to no operation, so that it was not a client that saw it. */
+/** A binary search in ascending event numbers. Undefined if the failure is certain after none, or the time is over. */
+async function findFirstCertainEvent(
+  eventNumbers: readonly number[],
+  isCertainAfter: (eventNumber: number) => Promise<boolean>,
+  isTimeOver: () => boolean,
+): Promise<number | undefined> {
+  // The events before `low` are known to be uncertain, and the events after `high` to be certain.
+  let low = 0;
+  let high = eventNumbers.length - 1;
+  while (low <= high) {
+    if (isTimeOver()) return undefined;
+    const middle = Math.floor((low + high) / 2);
+    if (await isCertainAfter(eventNumbers[middle])) high = middle - 1;
+    else low = middle + 1;
+  }
+  return eventNumbers.at(low);
+}
+
+/**
+ * Rules out two ways in which an unrelated event can seem to decide if futures only stall connections:
+ *
+ * - Any statement uses up the stall of its connection, and so may turn a single future into a failure.
+ * - From some event on, the stalls are simply too short to outlast a fault. Longer stalls then still escape.
+ *
+ * @param slowFutures the same futures with longer stalls
+ */
+async function isConfirmedUnderStalls(
+  eventNumber: number,
+  { before, after }: FailureCounts,
+  slowFutures: Futures,
+): Promise<boolean> {
+  return after - before >= ADDED_FAILURES_MIN && slowFutures.isCertainAfter(eventNumber);
+}
+
+/** A problem that a client saw names an operation. A problem from the logs names a place in the code, or nothing. */
 function isProblemInLogs({ small: { problem } }: Witnessed): boolean {
   const namesOperation = (problem.culprit ?? problem.operations?.at(0)) !== undefined;
   return problem.place !== undefined || !namesOperation;
@@ -102,50 +128,4 @@ async function showsSameFailure(
   // If a future keeps the nodes from serving anything, the harness may report a UsageError. Such a future escapes.
   const outcome = await evaluator.evaluate(scenario, { future }).catch(ignoreErrors(UsageError));
   return outcome?.symptoms?.kinds.some(isSameKind) === true;
-}
-
-/** Repeats the first `keptEvents` events of the run, continues with this future, and tells whether the run fails. */
-type RunFuture = (keptEvents: number, futureNumber: number) => Promise<boolean>;
-
-/** Runs futures on demand: each at most once from each event, and no more of them than an answer needs. */
-class Futures {
-  readonly #concurrency: number;
-  readonly #runFuture: RunFuture;
-  /** The results of `#runFuture`, by its two arguments. */
-  readonly #results = new Map<string, Promise<boolean>>();
-  /** The numbers of the futures. A future that has escaped comes first, because it is likely to escape again. */
-  #order = [...Array(FUTURE_COUNT).keys()];
-
-  constructor(concurrency: number, runFuture: RunFuture) {
-    this.#concurrency = concurrency;
-    this.#runFuture = runFuture;
-  }
-
-  /** Whether nearly all futures fail. Stops as soon as too many have escaped. */
-  async isCertainAfter(keptEvents: number): Promise<boolean> {
-    const untried = [...this.#order];
-    const escaped: number[] = [];
-    const work = async (): Promise<void> => {
-      while (escaped.length <= ESCAPES_MAX) {
-        const futureNumber = untried.shift();
-        if (futureNumber === undefined) return;
-        if (!(await this.fails(keptEvents, futureNumber))) escaped.push(futureNumber);
-      }
-    };
-    await Promise.all(Array.from({ length: this.#concurrency }, work));
-    this.#order = [...new Set([...escaped, ...this.#order])];
-    return escaped.length <= ESCAPES_MAX;
-  }
-
-  async countFailures(keptEvents: number): Promise<number> {
-    const results = await Promise.all(
-      this.#order.map((futureNumber) => this.fails(keptEvents, futureNumber)),
-    );
-    return results.filter(Boolean).length;
-  }
-
-  fails(keptEvents: number, futureNumber: number): Promise<boolean> {
-    const key = `${keptEvents} ${futureNumber}`;
-    return getOrInsert(this.#results, key, () => this.#runFuture(keptEvents, futureNumber));
-  }
 }

@@ -6,6 +6,7 @@
  * 3. Find the deciding event, after which nearly all reruns fail (deciding-event.ts).
  *
  * The stages share one time budget. A stage for which no time is left is skipped, and its result is never guessed.
+ * A failure that crashes or hangs its process leaves nothing to observe, and gets only stage 1.
  */
 import { HarnessError, ignoreErrors } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
@@ -20,13 +21,19 @@ import { shrink, type Shrunk } from '../shrink/shrink.ts';
 import { listUnscheduledTroubles } from '../shrink/troubles.ts';
 import { findDecidingEvent } from './deciding-event.ts';
 
-/** The *reserve* is the time that shrinking leaves for the later stages: a share of the budget, within two bounds. */
+/**
+ * The *reserve* is the time that shrinking leaves for stages 2 and 3. It is `share` of the budget, or `minMs` if that
+ * is more, but never above `shareMax` of the budget. For example, a budget of 30 s has a reserve of 6 s.
+ */
 const RESERVE = { share: 0.2, minMs: 2000, shareMax: 0.45 };
-/** The later stages tell little about a run that still has many faults. They then get only a third of the reserve. */
+/** Stages 2 and 3 tell little about a run that still has many faults. They then get only a third of the reserve. */
 const MANY_FAULTS_RESERVE_DIVISOR = 3;
 /** If shrinking runs out of time, it may use another sixth of the reserve for the reruns without each fault. */
 const PROOF_RESERVE_DIVISOR = 6;
-/** How long a run may go on after the budget. The runs that describe the result begin late, and are worth a wait. */
+/**
+ * How long a run may go on after the budget has ended: `share` of the budget, but at least `minMs`. The runs that
+ * describe the result begin late, and are worth a wait.
+ */
 const GRACE = { share: 0.25, minMs: 15_000 };
 
 /** An evaluator rejects with a HarnessError when its time is up. The results of the earlier stages are kept then. */
@@ -49,15 +56,13 @@ export async function diagnose(
   baseEvaluator: Evaluator,
   options: DiagnoseOptions,
 ): Promise<Diagnosed> {
-  const { budgetMs, signal, now = readRealTime } = options;
-  const deadlineMs = options.isThorough === true ? Infinity : now() + budgetMs;
+  const { budgetMs, signal, now = readRealTime, isThorough = false } = options;
+  const deadlineMs = isThorough ? Infinity : now() + budgetMs;
   const graceMs = Math.max(GRACE.minMs, GRACE.share * budgetMs);
-  // A run that crashes or hangs its process is ended by the evaluator's own limit, which must not be preempted.
   const endsProcess = isFatal(failure.kind);
-  const evaluator =
-    endsProcess || deadlineMs === Infinity
-      ? baseEvaluator
-      : withDeadline(baseEvaluator, deadlineMs + graceMs, now);
+  // A hanging run shows its failure only by reaching the evaluator's own limit, so no deadline may end it earlier.
+  const limitsRuns = Number.isFinite(deadlineMs) && !endsProcess;
+  const evaluator = limitsRuns ? withDeadline(baseEvaluator, deadlineMs + graceMs, now) : baseEvaluator;
 
   const shrunk = await shrink(scenario, failure, evaluator, { ...options, ...planShrinkTimes(budgetMs) });
   if (endsProcess || signal?.aborted === true) return shrunk;
@@ -106,12 +111,16 @@ async function explainShrunkRun(
   const description = observed.witnessed;
   // Besides its scheduled faults, the run may need settings of the simulator, such as lost messages.
   const neededSettings = listUnscheduledTroubles(scenario).map(({ words }) => ({ words }));
-  const needs = [...description.faults, ...neededSettings];
+  const neededFaults = [...description.faults, ...neededSettings];
   // The database statements already explain a failed start, and reruns of it would take too long.
-  const certain =
+  const decidingEvent =
     outcome.failure?.kind === STARTUP
       ? undefined
       : await findDecidingEvent(scenario, description, evaluator, isTimeOver).catch(ignoreHarnessError);
   // The faults are called necessary only if shrinking has had time to try the run without each of them.
-  return { ...description.small, ...(isProved === true && { needs }), ...defined({ certain }) };
+  return {
+    ...description.small,
+    ...(isProved === true && { needs: neededFaults }),
+    ...defined({ certain: decidingEvent }),
+  };
 }

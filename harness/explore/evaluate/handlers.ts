@@ -15,7 +15,7 @@ import type { CodePlace } from '../../history/code-place.ts';
 import { placeAt } from '../../platform/read-place.ts';
 import { hasSimulatedTwin } from '../../simulator/builtins/modules/scripts.ts';
 import type { SimJournal } from '../../simulator/world.ts';
-import { isProgramFile } from '../coverage/program.ts';
+import { isProgramFile } from '../coverage/bundle-program.ts';
 import type { HandledEvent } from './events.ts';
 
 interface CalledFunction {

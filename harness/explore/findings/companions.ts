@@ -4,7 +4,8 @@
  *
  * A failure is a *companion* of a more frequent failure of the same check if it mostly occurs in the same runs, and is
  * not proved to need other faults. A companion gets no entry of its own. Its name goes into the field `also` of the
- * more frequent finding.
+ * more frequent finding. Violated invariants and errors with a message or a place are never companions. On real
+ * clusters, only the failures of a few checks can be (`SINGLE_RULE_CHECKS`).
  */
 import { INVARIANTS } from '../../history/external/background.ts';
 import { formatFailure } from '../../history/findings/key.ts';

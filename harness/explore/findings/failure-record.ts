@@ -4,7 +4,7 @@
  * A *witness* is a run that has shown the failure. An *investigation* repeats a witness with fewer faults (needs.ts),
  * to find a *cause*: a set of faults that the failure needs. A cause *explains* each run that had all of its faults.
  * One name can have several causes, because two bugs can break the same rule. For example, writes may be lost both
- * under `kill` and under `partition`.
+ * under `kill` and under `partition`. Runs on real clusters are never repeated, so nearly all of them stay unexplained.
  */
 import type { Finding, Sightings } from '../../history/findings/finding.ts';
 import { type Triggers, hasFaults, parseName } from '../../history/findings/key.ts';
@@ -56,6 +56,7 @@ export class FailureRecord {
   /** Counts the run, and keeps it for an investigation unless a cause explains it. */
   addWitness(witness: Witness, afterMs: number): void {
     const { seed, faults } = witness;
+    // The reruns of a run have its seed, so they can only shorten its list of faults.
     const earlier = this.#runsBySeed.get(seed);
     if (earlier === undefined || faults.length < earlier.faults.length)
       this.#runsBySeed.set(seed, { seed, faults, afterMs: earlier?.afterMs ?? afterMs });
@@ -66,10 +67,11 @@ export class FailureRecord {
 
   /** Sorts the witness first that is cheaper and simpler to repeat. */
   #compareWitnesses(a: Witness, b: Witness): number {
-    // A run whose verdict this failure decides can be stored as it is.
+    // A run can have several failures, and the first decides its verdict. If that is this failure, the run can be
+    // stored as an example of it without any change.
     const isDecidedByAnother = ({ outcome }: Witness): boolean => outcome.symptoms?.names[0] !== this.name;
     return (
-      Number(a.isCostly) - Number(b.isCostly) ||
+      Number(a.hasCrashedOrTimedOut) - Number(b.hasCrashedOrTimedOut) ||
       a.faults.length - b.faults.length ||
       Number(isDecidedByAnother(a)) - Number(isDecidedByAnother(b)) ||
       a.outcome.operations - b.outcome.operations
@@ -78,9 +80,11 @@ export class FailureRecord {
 
   /** Adds a cause, which replaces the causes that need its faults and more. Returns false if it tells nothing new. */
   addCause(cause: Cause): boolean {
-    const makesRedundant = (known: Cause): boolean =>
-      hasFaults(cause.needs, known.needs) && (known.isProved || !cause.isProved);
-    if (this.#causes.some(makesRedundant)) return false;
+    const isRedundant = this.#causes.some((known) => {
+      const isAtLeastAsCertain = known.isProved || !cause.isProved;
+      return isAtLeastAsCertain && hasFaults(cause.needs, known.needs);
+    });
+    if (isRedundant) return false;
     this.#causes = [...this.#causes.filter((known) => !hasFaults(known.needs, cause.needs)), cause];
     this.#unexplained = this.#unexplained.filter(({ faults }) => !hasFaults(faults, cause.needs));
     return true;
@@ -89,13 +93,17 @@ export class FailureRecord {
   /** The witness to investigate next. Undefined if none is worth it, or while another is being investigated. */
   findNextWitness(): Witness | undefined {
     if (this.#isBeingInvestigated || this.investigationCount >= INVESTIGATIONS_MAX) return undefined;
-    return this.#unexplained.find(({ seed, isCostly }) => !isCostly && !this.#investigatedSeeds.has(seed));
+    return this.#unexplained.find(
+      ({ seed, hasCrashedOrTimedOut }) => !hasCrashedOrTimedOut && !this.#investigatedSeeds.has(seed),
+    );
   }
 
+  /** Until `endInvestigation`, no other witness is offered: this investigation may explain the others too. */
   beginInvestigation(): void {
     this.#isBeingInvestigated = true;
   }
 
+  /** The run of this witness is not offered again, even if it is still unexplained. */
   endInvestigation({ seed }: Witness): void {
     this.#investigatedSeeds.add(seed);
     this.#isBeingInvestigated = false;
@@ -105,12 +113,13 @@ export class FailureRecord {
   listTriggersToAvoid(): Triggers {
     const knownTriggers = this.#causes.map(({ needs }) => needs);
     if (knownTriggers.some((needs) => needs.length === 0)) return [];
-    return [...knownTriggers, listCommonFaults(this.#unexplained)];
+    const suspectedTrigger = listCommonFaults(this.#unexplained);
+    return [...knownTriggers, suspectedTrigger];
   }
 
   /** One finding for each cause, and further findings for the runs that no cause explains. */
   listFindings(): FindingWithSeeds[] {
-    const runsByCause = Map.groupBy(this.#runsBySeed.values(), (run) => this.#findCause(run));
+    const runsByCause = Map.groupBy(this.#runsBySeed.values(), (run) => this.#findExplainingCause(run));
     return [...runsByCause].flatMap(([cause, runs]) => {
       // Real runs are never repeated. If they have no fault in common, they are taken to show separate bugs.
       const groups =
@@ -120,7 +129,7 @@ export class FailureRecord {
   }
 
   /** Prefers the cause that the reruns of this very run have found. */
-  #findCause({ seed, faults }: FailedRun): Cause | undefined {
+  #findExplainingCause({ seed, faults }: FailedRun): Cause | undefined {
     return (
       this.#causes.find(({ witness }) => witness.seed === seed) ??
       this.#causes.find(({ needs }) => hasFaults(faults, needs))
@@ -133,6 +142,7 @@ export class FailureRecord {
     const witness = cause?.witness ?? this.#unexplained.find(({ seed }) => seeds.has(seed));
     if (witness === undefined) return undefined;
     const { needs, isProved } = cause ?? { needs: listCommonFaults(runs), isProved: false };
+    // The runs are in the order in which they first showed the failure.
     const [{ afterMs }] = runs;
     return { key: parseName(this.name), needs, isProved, witness, runs: seeds.size, seeds, afterMs };
   }

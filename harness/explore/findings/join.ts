@@ -1,16 +1,21 @@
 /**
  * Decides which failures with the same name are one *finding*, which is one entry in the list of bugs that a search
- * reports. triage.ts and `splitbrain merge` use the same rules, which do not depend on the order of the runs.
+ * reports. triage.ts and `splitbrain merge` both use these rules, which do not depend on the order of the runs.
  *
- * Each input has a *trigger*: the set of faults that it `needs` together, such as `kill` and `pause`. The trigger is
- * *proved* if reruns have confirmed it. Different triggers may mean different bugs. But nobody reads a list in which
- * one bug has ten entries, so in case of doubt the failures are joined:
+ * A *trigger* is a set of faults that together cause a failure, such as `kill` and `pause`. It is *proved* if reruns
+ * have confirmed it. Different triggers may mean different bugs. But nobody reads a list in which one bug has ten
+ * entries, so in case of doubt the failures are joined. The rules, in the order in which they apply:
  *
- * - A failure that needs `kill` explains the same failure under `kill` and `pause`.
- * - An error at one place in the code is one bug, whichever faults lead there.
- * - A failure under two faults that can have the same effect, such as losing the reply to a commit, is one bug.
- * - A failure with three unrelated triggers, at least one of them proved, is one bug that is specific to none of them.
- * - Failures without proof are one finding if they have a fault in common.
+ * 1. A proved trigger absorbs the triggers that contain it: `kill` explains the same failure under `kill` and `pause`.
+ * 2. Failures without proof are one finding if they have a fault in common.
+ * 3. The findings that remain become one finding with several alternative triggers, if any of this is true:
+ *    - the failure is an error at one place in the code, which is one bug whichever faults lead there;
+ *    - it has three or more triggers, at least one of them proved, and so is specific to none of them;
+ *    - every trigger has a fault with the same effect, such as killing a process;
+ *    - a finding would have no faults in its name, so that a user could not tell it from the other findings.
+ *
+ * A finding with one trigger stores it in `needs`. A finding with several stores them in `triggers`, and its `needs` is
+ * then only the union of their faults. `listTriggers` reads both forms.
  */
 import { sum } from '../../base/collections.ts';
 import type { Finding, Sightings } from '../../history/findings/finding.ts';
@@ -22,15 +27,15 @@ type SightedFinding = Finding & Sightings;
 
 /** A failure with more unrelated triggers than this is specific to none of them. */
 const SPECIFIC_TRIGGERS_MAX = 2;
-/** Groups of faults that can have the same effect. The name of a family stands for all of its kinds. */
+/** Groups of different faults that can have the same effect. */
 const SIMILAR_FAULTS = [
   // A lost reply may be the reply to a commit, or to a statement inside a transaction.
   ['statements:reply', 'statements:commit'],
   ['statements:reply', 'statements:transaction'],
   ['kill', 'terminate', 'crash-point'],
-  ['outage'],
-  ['offline'],
 ];
+/** The fault types whose kinds (`type:kind`) all have the same effect: a server cannot be reached for a while. */
+const FAMILIES_WITH_SIMILAR_KINDS = ['outage', 'offline'];
 /** The most faults in the name of a finding. A longer list would say little, and make the name hard to read. */
 const NAMED_FAULTS_MAX = 4;
 
@@ -42,16 +47,19 @@ export function joinFindings<T extends SightedFinding>(findings: readonly T[]): 
   const byName = Map.groupBy(findings, ({ key }) => formatFailure(key));
   return [...byName.values()]
     .flatMap(joinSameName)
-    .map((finding) => ({ ...finding, key: { ...finding.key, triggers: findKeyTriggers(finding) } }))
+    .map((finding) => ({ ...finding, key: { ...finding.key, triggers: findTriggersForName(finding) } }))
     .sort((a, b) => a.afterMs - b.afterMs);
 }
 
-/** Whether the key has an error message or a place in the code. The origin of `recovery` only names an operation. */
+/**
+ * Whether the failure is identified by an error message or a place in the code, which the key has as its `origin`. The
+ * check `recovery` is the exception: it uses that field for the name of an operation.
+ */
 export function hasErrorOrigin({ check, origin }: FindingKey): boolean {
   return origin !== undefined && check !== RECOVERY;
 }
 
-/** The sets of faults that each cause the finding. The field `triggers` is present only if there are several sets. */
+/** The alternative sets of faults that each cause the finding. */
 export function listTriggers({ triggers, needs }: Pick<Sightings, 'triggers' | 'needs'>): Triggers {
   return triggers ?? [needs];
 }
@@ -74,49 +82,68 @@ export function groupByCommonFault<T>(
   return [[...largest], ...groupByCommonFault(remaining, listFaults)];
 }
 
-/** Applies the rules at the top of this file to findings that all have the same name. */
+/** Applies the three rules to findings that all have the same name. */
 function joinSameName<T extends SightedFinding>(findings: readonly T[]): T[] {
+  const { proved, unproved } = absorbExplained(findings);
+  const remaining = [...proved, ...groupByCommonFault(unproved, ({ needs }) => needs).map(joinUnproved)];
+  if (remaining.length === 1) return remaining;
+  const triggers = keepMinimalSets(remaining.flatMap(listTriggers));
+  return areOneBug(remaining, triggers) ? [joinAlternatives(remaining, triggers)] : remaining;
+}
+
+/** Rule 1. Returns the findings that no simpler proved finding explains, with the runs of those that they absorb. */
+function absorbExplained<T extends SightedFinding>(findings: readonly T[]): { proved: T[]; unproved: T[] } {
   const proved: T[] = [];
   const unproved: T[] = [];
-  const simplestProvedFirst = findings.filter(({ isProved }) => isProved).sort(compareSimplicity);
-  for (const finding of [...simplestProvedFirst, ...findings.filter(({ isProved }) => !isProved)]) {
+  // In this order, a finding comes after every finding that could absorb it.
+  const ordered = [
+    ...findings.filter(({ isProved }) => isProved).sort(compareSimplicity),
+    ...findings.filter(({ isProved }) => !isProved),
+  ];
+  for (const finding of ordered) {
     const simplerIndex = proved.findIndex((simpler) => explains(simpler, finding));
     if (simplerIndex >= 0) proved[simplerIndex] = mergeRuns([proved[simplerIndex], finding]);
     else if (finding.isProved) proved.push(finding);
     else unproved.push(finding);
   }
-  const distinct = [...proved, ...groupByCommonFault(unproved, ({ needs }) => needs).map(joinUnproved)];
-  if (distinct.length === 1) return distinct;
-
-  const triggers = keepMinimalSets(distinct.flatMap(listTriggers));
-  if (!areOneBug(distinct, triggers)) return distinct;
-  return [
-    {
-      ...mergeRuns(distinct),
-      needs: [...new Set(triggers.flat())].sort(),
-      triggers: triggers.length > 1 ? triggers : undefined,
-      isProved: unproved.length === 0,
-    },
-  ];
+  return { proved, unproved };
 }
 
-/** Joins unproved findings that share a fault. The result needs only the faults that all of them have. */
+/** Rule 2. The trigger of the result has only the faults that all findings of the group have. */
 function joinUnproved<T extends SightedFinding>(group: readonly T[]): T {
   const [first] = group;
-  const needs = first.needs.filter((need) => group.every((finding) => hasFaults(finding.needs, [need])));
+  const needs = first.needs.filter((fault) => group.every((finding) => hasFaults(finding.needs, [fault])));
+  // A finding that is alone in its group keeps the alternatives that an earlier join gave it.
   return { ...mergeRuns(group), needs, triggers: group.length === 1 ? first.triggers : undefined };
 }
 
-/** Whether findings with the same name should be reported as one, although their triggers differ. */
+/** The condition of rule 3. `triggers` are the triggers of all these findings. */
 function areOneBug(findings: readonly SightedFinding[], triggers: Triggers): boolean {
-  if (hasErrorOrigin(findings[0].key)) return true;
-  const isUnspecific = findings.some(({ isProved }) => isProved) && triggers.length > SPECIFIC_TRIGGERS_MAX;
-  if (isUnspecific) return true;
-  const isInEveryTrigger = (similar: readonly string[]): boolean =>
-    triggers.every((trigger) => similar.some((fault) => hasFaults(trigger, [fault])));
-  if (SIMILAR_FAULTS.some(isInEveryTrigger)) return true;
-  // Only the faults in their names tell the findings apart, so each finding must have faults in its name.
-  return findings.some((finding) => findKeyTriggers(finding) === undefined);
+  const isOneError = hasErrorOrigin(findings[0].key);
+  const isUnspecific = triggers.length > SPECIFIC_TRIGGERS_MAX && findings.some(({ isProved }) => isProved);
+  const lacksDistinctName = findings.some((finding) => findTriggersForName(finding) === undefined);
+  return isOneError || isUnspecific || haveSimilarFaults(triggers) || lacksDistinctName;
+}
+
+/** Whether one effect is in every trigger. `hasFaults` lets the name of a fault type match each of its kinds. */
+function haveSimilarFaults(triggers: Triggers): boolean {
+  const everyTriggerHasOneOf = (faults: readonly string[]): boolean =>
+    triggers.every((trigger) => faults.some((fault) => hasFaults(trigger, [fault])));
+  return (
+    SIMILAR_FAULTS.some(everyTriggerHasOneOf) ||
+    FAMILIES_WITH_SIMILAR_KINDS.some((family) => everyTriggerHasOneOf([family]))
+  );
+}
+
+/** The result of rule 3: one finding that each of the triggers causes. */
+function joinAlternatives<T extends SightedFinding>(findings: readonly T[], triggers: Triggers): T {
+  const faultsOfAllTriggers = [...new Set(triggers.flat())].sort();
+  return {
+    ...mergeRuns(findings),
+    needs: faultsOfAllTriggers,
+    triggers: triggers.length > 1 ? triggers : undefined,
+    isProved: findings.every(({ isProved }) => isProved),
+  };
 }
 
 /** Sorts the finding with the smallest trigger first, and among equals the finding with more triggers. */
@@ -144,7 +171,7 @@ function keepMinimalSets(triggers: Triggers): Triggers {
 /** A copy of the first finding that has the runs of all findings. A run counts only once if the seeds are known. */
 function mergeRuns<T extends SightedFinding>(findings: readonly T[]): T {
   const [first] = findings;
-  const also = [...new Set(findings.flatMap((finding) => finding.also ?? []))];
+  const companionNames = [...new Set(findings.flatMap(({ also }) => also ?? []))];
   const areSeedsKnown = findings.every(({ seeds }) => seeds !== undefined);
   const seeds = areSeedsKnown ? [...new Set(findings.flatMap((finding) => finding.seeds ?? []))] : undefined;
   return {
@@ -152,13 +179,18 @@ function mergeRuns<T extends SightedFinding>(findings: readonly T[]): T {
     runs: seeds?.length ?? sum(findings.map(({ runs }) => runs)),
     ...(first.seeds && { seeds }),
     afterMs: Math.min(...findings.map(({ afterMs }) => afterMs)),
-    ...(also.length > 0 && { also }),
+    ...(companionNames.length > 0 && { also: companionNames }),
   };
 }
 
-/** The triggers for the finding's name. Undefined if they are too long, or if "without faults" would be unproved. */
-function findKeyTriggers(finding: Sightings): Triggers | undefined {
-  const { needs, isProved } = finding;
-  const isUnprovedFaultless = needs.length === 0 && !isProved;
-  return needs.length > NAMED_FAULTS_MAX || isUnprovedFaultless ? undefined : listTriggers(finding);
+/**
+ * The triggers that the finding's name lists, as in `… under kill or pause` and `… without faults`. Undefined if the
+ * name says nothing about faults: there are too many to list, or "without faults" would be a claim without proof.
+ */
+export function findTriggersForName(
+  finding: Pick<Sightings, 'triggers' | 'needs' | 'isProved'>,
+): Triggers | undefined {
+  const faultCount = finding.needs.length;
+  const isUnprovedFaultless = faultCount === 0 && !finding.isProved;
+  return faultCount > NAMED_FAULTS_MAX || isUnprovedFaultless ? undefined : listTriggers(finding);
 }

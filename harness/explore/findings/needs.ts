@@ -1,7 +1,10 @@
 /**
- * Finds the faults that a simulated failure needs, for triage.ts. It repeats the failing scenario with fewer and fewer
- * kinds of faults, and keeps each removal after which the failure still shows. For example, a run with `kill`, `pause`
- * and `partition` that also fails with `kill` alone, but not without it, needs `kill`.
+ * Finds the faults that a simulated failure needs, for triage.ts. For example, a run with `kill`, `pause` and
+ * `partition` that also fails with `kill` alone, but not without it, needs `kill`. There are three phases:
+ *
+ * 1. Repeat the failing scenario without its scheduled faults, since many races need none.
+ * 2. Remove more and more of the suspected faults, and keep each removal after which the failure still shows.
+ * 3. If no rerun has shown the failure, confirm the remaining faults under other seeds.
  *
  * Removing a fault shifts the timing of the rest of a run, and that alone can hide a rare failure. So one passing rerun
  * says little. Faults count as needed only if the failure stays away without each of them under two seeds, and if it
@@ -10,7 +13,7 @@
 import { hasFaults } from '../../history/findings/key.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Failure, Outcome } from '../evaluate/evaluate.ts';
-import { withoutAnyFault, keepFaults } from './scenarios.ts';
+import { hasNoFaultAtAll, hasScheduledFaults, keepFaults, withoutAnyFault } from './scenarios.ts';
 
 /** A run that has shown a certain failure: a run of the search, or a rerun of such a run. */
 export interface Witness {
@@ -22,10 +25,11 @@ export interface Witness {
   readonly seed: string;
   /** The number of runs that the search had made up to and including the original run. */
   readonly after: number;
-  /** True if the run crashed its process or ran out of time, so that reruns would cost too much. */
-  readonly isCostly: boolean;
+  /** Such a run is not repeated, because its reruns would cost too much. */
+  readonly hasCrashedOrTimedOut: boolean;
 }
 
+/** The result of a successful investigation of a failure. */
 export interface Cause {
   /** The faults that the failure needs together. Empty if it needs no scheduled fault. */
   readonly needs: readonly string[];
@@ -35,11 +39,22 @@ export interface Cause {
   readonly witness: Witness;
 }
 
-/**
- * Runs a scenario and looks for the failure under investigation. Resolves with the run if the failure shows, with
- * `gone` if it does not, and with `unknown` if the run could not be made to its end.
- */
-export type Retry = (scenario: Scenario) => Promise<Witness | 'gone' | 'unknown'>;
+/** Whether a rerun has shown the failure under investigation. `unknown` means that it could not be made to its end. */
+export type RetryResult =
+  | { readonly failure: 'shown'; readonly witness: Witness }
+  | { readonly failure: 'gone' }
+  | { readonly failure: 'unknown' };
+
+/** Runs a scenario, and looks for the failure under investigation. */
+export type Retry = (scenario: Scenario) => Promise<RetryResult>;
+
+/** What an investigation has learned so far. */
+interface Progress {
+  /** The latest run that has shown the failure, which is also the simplest. */
+  readonly witness: Witness;
+  /** The faults that were in every run which has shown the failure. */
+  readonly suspects: readonly string[];
+}
 
 /** A failure that seems to need more kinds of faults than this is probably just sensitive to timing. */
 const NEEDS_MAX = 3;
@@ -61,52 +76,56 @@ export async function findCause(
   retry: Retry,
   earlierAttempts: number,
 ): Promise<Cause | undefined> {
-  let witness = original;
-  let needs = original.faults;
-  /** Reruns the candidates in order. The first that shows the failure becomes the witness, and narrows `needs`. */
-  const tryCandidates = async (candidates: readonly Scenario[]): Promise<'shown' | 'gone' | 'unknown'> => {
-    for (const candidate of candidates) {
-      const result = await retry(candidate);
-      if (result === 'gone') continue;
-      if (result === 'unknown') return result;
-      witness = result;
-      needs = needs.filter((need) => hasFaults(result.faults, [need]));
-      return 'shown';
-    }
-    return 'gone';
-  };
+  const faultless = await retryUntilShown(listFaultlessScenarios(original.scenario, earlierAttempts), retry);
+  if (faultless.failure === 'unknown') return undefined;
+  const initial = { witness: original, suspects: original.faults };
+  const start = faultless.failure === 'shown' ? narrow(initial, faultless.witness) : initial;
 
-  if (hasScheduledFaults(original.scenario)) {
-    const faultless = keepFaults(original.scenario, []);
-    const otherSeeds = listReseeded(faultless, FAULTLESS_SEEDS * (earlierAttempts + 1));
-    if ((await tryCandidates([faultless, ...otherSeeds])) === 'unknown') return undefined;
+  const simplest = await removeFaults(start, retry);
+  if (simplest === undefined) return undefined;
+  const { witness, suspects } = simplest;
+  if (hasNoFaultAtAll(witness.scenario)) return { needs: [], isProved: true, witness };
+  // Without scheduled faults, what remains are settings of the simulator, such as lost messages.
+  if (!hasScheduledFaults(witness.scenario)) return { needs: [], isProved: false, witness };
+  if (suspects.length === 0 || suspects.length > NEEDS_MAX) return undefined;
+
+  // If a rerun has shown the failure, the failure has survived a change of timing already.
+  if (witness === original) {
+    const otherSeeds = listReseeded(keepFaults(original.scenario, suspects), CONFIRMING_SEEDS);
+    const confirmation = await retryUntilShown(otherSeeds, retry);
+    if (confirmation.failure !== 'shown') return undefined;
   }
-
-  for (;;) {
-    const { scenario } = witness;
-    const hasNoFaultAtAll = withoutAnyFault(scenario) === scenario;
-    if (hasNoFaultAtAll) return { needs: [], isProved: true, witness };
-    const result = await tryCandidates(listSimplerScenarios(scenario, needs));
-    if (result === 'unknown') return undefined;
-    if (result === 'shown') continue;
-    // Without scheduled faults, what remains are settings of the simulator, such as lost messages.
-    if (!hasScheduledFaults(scenario)) return { needs: [], isProved: false, witness };
-    break;
-  }
-
-  if (needs.length === 0 || needs.length > NEEDS_MAX) return undefined;
-  const cause = { needs, isProved: true, witness };
-  // A rerun that has shown the failure had other timing already. Otherwise, another seed must show it.
-  if (witness !== original) return cause;
-  const confirmation = await tryCandidates(
-    listReseeded(keepFaults(original.scenario, needs), CONFIRMING_SEEDS),
-  );
-  return confirmation === 'shown' ? cause : undefined;
+  return { needs: suspects, isProved: true, witness };
 }
 
-/** Whether the schedule has a fault that could be a cause. Mild delays are not such faults. */
-function hasScheduledFaults(scenario: Scenario): boolean {
-  return keepFaults(scenario, []) !== scenario;
+/** Simplifies the witness until no simpler scenario shows the failure. Undefined if a rerun's result is unknown. */
+async function removeFaults(progress: Progress, retry: Retry): Promise<Progress | undefined> {
+  const { witness, suspects } = progress;
+  if (hasNoFaultAtAll(witness.scenario)) return progress;
+  const result = await retryUntilShown(listSimplerScenarios(witness.scenario, suspects), retry);
+  if (result.failure === 'unknown') return undefined;
+  return result.failure === 'gone' ? progress : removeFaults(narrow(progress, result.witness), retry);
+}
+
+/** Runs the scenarios in order, up to the first that shows the failure or whose result is unknown. */
+async function retryUntilShown(scenarios: readonly Scenario[], retry: Retry): Promise<RetryResult> {
+  for (const scenario of scenarios) {
+    const result = await retry(scenario);
+    if (result.failure !== 'gone') return result;
+  }
+  return { failure: 'gone' };
+}
+
+/** Takes a new witness into account: a fault that it did not have is no longer a suspect. */
+function narrow({ suspects }: Progress, witness: Witness): Progress {
+  return { witness, suspects: suspects.filter((suspect) => hasFaults(witness.faults, [suspect])) };
+}
+
+/** The scenario without its scheduled faults, under its own seed and under others. Empty if it has no such faults. */
+function listFaultlessScenarios(scenario: Scenario, earlierAttempts: number): Scenario[] {
+  if (!hasScheduledFaults(scenario)) return [];
+  const faultless = keepFaults(scenario, []);
+  return [faultless, ...listReseeded(faultless, FAULTLESS_SEEDS * (earlierAttempts + 1))];
 }
 
 /** Scenarios with fewer of the suspected faults, in the order in which to try them. */

@@ -2,10 +2,11 @@
  * Sorts the failures of a search into *findings*, which are the distinct bugs in its report. `explore --keep-going` and
  * suites pass it every run. Every failure of a run counts, and not only the failure that decides its verdict.
  *
- * Failures are first told apart by name (failure-record.ts), and then by the faults that they need. In the simulator,
- * *reruns* with fewer faults find those (needs.ts). Until they have, a finding is taken to need the faults that all its
- * runs had. A real run is too slow to repeat. But it has few faults, and those that began after a failure are not its
- * cause. Finally, companions.ts and join.ts join the findings that are probably one bug.
+ * 1. Failures are told apart by name. Each name has a record of its runs (failure-record.ts).
+ * 2. They are then told apart by the faults that they need. In the simulator, an *investigation* finds these faults by
+ *    *reruns* with fewer faults (needs.ts). Until then, a finding is taken to need the faults that all its runs had. A
+ *    real run is too slow to repeat. But it has few faults, and a fault that began after a failure is not its cause.
+ * 3. companions.ts and join.ts join the findings that are probably one bug.
  *
  * A *witness* is a run or a rerun that has shown a certain failure.
  */
@@ -18,9 +19,10 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Outcome } from '../evaluate/evaluate.ts';
 import { foldCompanions } from './companions.ts';
 import { FailureRecord } from './failure-record.ts';
-import { joinFindings } from './join.ts';
+import { findTriggersForName, joinFindings } from './join.ts';
 import { type Cause, type Retry, type Witness, findCause } from './needs.ts';
-import { avoidFaults, withoutAnyFault, listPlannedKinds, listSuspectedFaults } from './scenarios.ts';
+import { type Rerun, Reruns } from './reruns.ts';
+import { avoidFaults, hasNoFaultAtAll, listPlannedKinds, listSuspectedFaults } from './scenarios.ts';
 
 export interface TriagedFinding extends Finding, Sightings {
   /** The simplest run that has shown the finding. */
@@ -38,14 +40,6 @@ export interface TriageOptions {
   readonly announce?: (line: string) => void;
 }
 
-/** Runs and checks a scenario. Resolves with undefined if there is no time left. */
-export type Rerun = (scenario: Scenario) => Promise<Outcome | undefined>;
-
-/** Reruns may take this share of the budget. The remainder is for finding new failures. */
-const RERUN_BUDGET_SHARE = 1 / 3;
-/** Without a budget, there may be one rerun for every two runs, and `RERUNS_MIN` even in a short search. */
-const RERUNS_PER_RUN = 1 / 2;
-const RERUNS_MIN = 40;
 const MS_PER_SECOND = 1000;
 
 export class Triage {
@@ -53,14 +47,13 @@ export class Triage {
   readonly #isReal: boolean;
   readonly #startedAtMs = performance.now();
   readonly #recordsByName = new Map<string, FailureRecord>();
-  /** The outcomes of reruns, by the scenario as JSON. Several failures of one run ask for the same reruns. */
-  readonly #reruns = new Map<string, Promise<Outcome | undefined>>();
-  #totalRerunMs = 0;
+  readonly #reruns: Reruns;
   #runCount = 0;
 
   constructor(options: TriageOptions) {
     this.#options = options;
     this.#isReal = options.isReal ?? false;
+    this.#reruns = new Reruns(options.budgetMs);
   }
 
   /** The findings so far. The earliest comes first. */
@@ -88,14 +81,16 @@ export class Triage {
    */
   async investigate(rerun: Rerun): Promise<boolean> {
     const next = this.#pickNextInvestigation();
-    if (next === undefined || !this.#mayRerun()) return false;
+    if (next === undefined || !this.#reruns.hasShareLeft(this.#runCount)) return false;
     const { record, witness } = next;
     const retry: Retry = async (scenario) => {
-      const outcome = await this.#rerunOnce(scenario, rerun);
-      if (outcome === undefined) return 'unknown';
+      const outcome = await this.#reruns.run(scenario, rerun, this.#runCount);
+      if (outcome === undefined) return { failure: 'unknown' };
       // A rerun often shows further failures that the original run had hidden, so all of them are recorded.
       const witnessesByName = this.#recordFailures(scenario, outcome, witness);
-      return witnessesByName.get(record.name) ?? (wasFullyChecked(outcome) ? 'gone' : 'unknown');
+      const newWitness = witnessesByName.get(record.name);
+      if (newWitness !== undefined) return { failure: 'shown', witness: newWitness };
+      return { failure: wasFullyChecked(outcome) ? 'gone' : 'unknown' };
     };
     record.beginInvestigation();
     const cause = await findCause(witness, retry, record.investigationCount);
@@ -113,25 +108,6 @@ export class Triage {
     return waiting.sort((a, b) => a.record.investigationCount - b.record.investigationCount).at(0);
   }
 
-  #mayRerun(): boolean {
-    const { budgetMs } = this.#options;
-    return budgetMs === undefined
-      ? this.#reruns.size < Math.max(RERUNS_MIN, RERUNS_PER_RUN * this.#runCount)
-      : this.#totalRerunMs < RERUN_BUDGET_SHARE * budgetMs;
-  }
-
-  /** Reuses the outcome of an equal scenario. Resolves with undefined if a new rerun is needed and not allowed. */
-  async #rerunOnce(scenario: Scenario, rerun: Rerun): Promise<Outcome | undefined> {
-    const key = JSON.stringify(scenario);
-    if (!this.#reruns.has(key) && !this.#mayRerun()) return undefined;
-    return getOrInsert(this.#reruns, key, async () => {
-      const startMs = performance.now();
-      const outcome = await rerun(scenario);
-      this.#totalRerunMs += performance.now() - startMs;
-      return outcome;
-    });
-  }
-
   /**
    * Records the failures of a run or a rerun, except for the failures that the user has listed as known. Returns their
    * witnesses by name. A rerun counts as the search's run from which it was derived, which is `origin`.
@@ -147,12 +123,13 @@ export class Triage {
     const faults = outcome.faultKinds ?? listPlannedKinds(scenario);
     const names = symptoms?.names ?? [fatalName(failure.kind, failure.summary)];
     const createWitness = (name: string): Witness => ({
+      // If the run timed out, `cut` is a shorter scenario that still reaches the failure.
       scenario: outcome.cut ?? scenario,
       outcome: { failure, operations, ...(symptoms && { symptoms }) },
       faults: listSuspectedFaults(outcome.faultsBefore?.[name] ?? faults, this.#options.families),
       seed: origin.seed,
       after: origin.after,
-      isCostly: wasCutShort || symptoms === undefined,
+      hasCrashedOrTimedOut: wasCutShort || symptoms === undefined,
     });
     const newNames = names.filter((name) => !isKnownFailure(scenario.known ?? [], name, faults));
     const witnessesByName = new Map(newNames.map((name) => [name, createWitness(name)]));
@@ -168,22 +145,21 @@ export class Triage {
       return new FailureRecord(name, { isReal: this.#isReal });
     });
     // A run without any fault proves by itself that the failure needs none.
-    const hasNoFaultAtAll = withoutAnyFault(witness.scenario) === witness.scenario;
-    if (hasNoFaultAtAll) this.#addCause(record, { needs: [], isProved: true, witness });
+    if (hasNoFaultAtAll(witness.scenario)) this.#addCause(record, { needs: [], isProved: true, witness });
     record.addWitness(witness, afterMs);
   }
 
   #addCause(record: FailureRecord, cause: Cause): void {
     const isNew = record.addCause(cause);
     if (!isNew || !cause.isProved) return;
-    // Joining a single finding puts its faults into its key, so that the announced name is the name in the report.
-    const [{ key }] = joinFindings([{ ...cause, key: parseName(record.name), runs: 1, afterMs: 0 }]);
+    const key = { ...parseName(record.name), triggers: findTriggersForName(cause) };
     this.#options.announce?.(`finding: ${formatName(key)}`);
   }
 }
 
 /** Whether the run went as planned and was checked, so that the absence of a failure means something. */
 function wasFullyChecked({ shown, wasCutShort, harnessFailed }: Outcome): boolean {
+  const wasChecked = shown !== undefined;
   const wasDisrupted = wasCutShort === true || harnessFailed === true;
-  return shown !== undefined && !wasDisrupted;
+  return wasChecked && !wasDisrupted;
 }

@@ -8,6 +8,9 @@
  *
  * - `retime` keeps the operations and faults, and stretches and shifts their times.
  * - `repeatUnderLoad` repeats the faults while the workload generates operations, so that some are always in flight.
+ *
+ * Every neighbour also has a new seed, and may have other delays in the simulator. Some have further variations of
+ * their faults (`EVERY_NTH`). A run in steps chooses its own times, so its neighbours are neither retimed nor repeated.
  */
 import { isJsonObject } from '../../base/json.ts';
 import { type Random, createRandom, logBetween } from '../../base/random.ts';
@@ -19,11 +22,12 @@ import { mapTimes } from '../shrink/simplify/times.ts';
 
 /** The number of neighbours aims at this much simulated time in total, which takes a few real seconds. */
 const TOTAL_SIMULATED_MS = 120_000;
-/** With the least number, each variation in `EVERY_NTH` occurs at least once. */
+/** With `min` neighbours, each variation in `EVERY_NTH` occurs at least once. */
 const NEIGHBOUR_COUNT = { min: 6, max: 24 };
 
 /** Every n-th neighbour has this variation. */
 const EVERY_NTH = {
+  /** `repeatUnderLoad` takes the place of `retime`. */
   underLoad: 2,
   /** A plain power loss replaces each fault that may never occur once the bug is fixed. */
   plainPowerLoss: 3,
@@ -31,8 +35,10 @@ const EVERY_NTH = {
   separatedFaults: 6,
 };
 
+/** Separated faults are short and close together, so that the run does not grow much. */
 const SEPARATED_FAULTS = { gapMs: 100, durationMsMax: 1000 };
 
+/** The runs of `repeatUnderLoad`. */
 const LOAD = {
   /** The faults are repeated until the run is at least this long. */
   durationMs: 5000,
@@ -59,7 +65,10 @@ const RETIMING = {
 /** A constant delay is replaced by a uniform delay between these multiples of it. */
 const DELAY_SPREAD = { low: 1 / 4, high: 2 };
 
-/** Whether a fix may remove the moment for which the fault waits, so that the fault never occurs again. */
+/**
+ * Whether a fix may remove the moment for which the fault waits, so that the fault never occurs again. `before-sync`
+ * waits for a message that is sent before a write is synced, and the usual fix is to sync first.
+ */
 export function mayVanishWithFix({ family, kind }: ScheduledFault['plan']): boolean {
   return family === 'power' && kind === 'before-sync';
 }
@@ -86,7 +95,7 @@ export function makeNeighbour(scenario: Scenario, number: number): Scenario {
   // A run in steps chooses its own times. Its planned times only give the order of the faults.
   if (scenario.steps !== undefined) return base;
   const arranged = hasVariation('separatedFaults') ? separateFaults(base) : base;
-  // A failure that needs no operation at all gains nothing from load.
+  // If shrinking has left an empty list, the failure needs no operation, and gains nothing from load.
   const needsOperations = scenario.operations?.length !== 0;
   return needsOperations && hasVariation('underLoad')
     ? repeatUnderLoad(arranged, random)
@@ -94,9 +103,9 @@ export function makeNeighbour(scenario: Scenario, number: number): Scenario {
 }
 
 /**
- * Lets a fault that loses the replies to commits also hit statements that only may have written (`doubtful`), as newly
- * planned faults do. Older repros lack that flag. If their write has since moved into a CTE or a function, the fault
- * would hit only other writes, and the bug would not get its chance.
+ * The fault `statements:commit` loses the replies to statements that commit a write. With the parameter `doubtful`, it
+ * also hits statements that only may write, such as the call of a function. Older repros lack that parameter. If the
+ * user has since moved the write into a function, their fault would miss it, so the neighbours get the parameter.
  */
 function widenCommitFault(fault: ScheduledFault): ScheduledFault {
   const { family, kind, parameters } = fault.plan;
@@ -135,6 +144,7 @@ function varySettings(settings: SimSettings, random: Random): SimSettings {
   return { ...settings, ...random.pick([{}, spreadDelays, defaultDelays]) };
 }
 
+/** Stretches and postpones all times, and postpones the faults a little more. Each change is left out by chance. */
 function retime(scenario: Scenario, random: Random): Scenario {
   const { slightStretch, largestStretch } = RETIMING;
   const stretchMax = Math.max(
@@ -169,7 +179,7 @@ function repeatUnderLoad({ operations: _operations, ...scenario }: Scenario, ran
   } while (timeLimitMs < LOAD.durationMs);
   const lastRepetition = repetitions[repetitions.length - 1];
   return {
-    // This is only a default. If the scenario has its own limit, the next line replaces it.
+    // The scenario's own limit, if it has one, replaces this default through the spread below.
     recoveryLimitMs: defaultRecoveryMs(scenario.operationTimeoutMs),
     ...lastRepetition,
     ...(scenario.habits && { habits: { ...scenario.habits, untilMs: timeLimitMs } }),

@@ -47,16 +47,18 @@ export function listRegressionRequirements(regression: Regression): Requirement[
   const { scenario, failure, kept } = regression;
   const operations = (scenario.operations ?? []).map(({ f }) => `operation ${f}`);
   const planned = new Set([...listFaultRequirements(regression), ...operations]);
-  // If the file records what the failing run itself met, nothing more is required.
-  const actions = [...planned].filter((requirement) => kept?.met?.includes(requirement) ?? true);
+  // Some files record which requirements the failing run itself met. What that run did not meet, the bug cannot need.
+  const metByFailingRun = kept?.met;
+  const actions = [...planned].filter((requirement) => metByFailingRun?.includes(requirement) ?? true);
   return [...listCheckRequirements(failure), ...actions];
 }
 
+/** One requirement for each planned fault, except for the fault types that are known not to have occurred. */
 function listFaultRequirements({ scenario, shrunk, kept }: Regression): Requirement[] {
   // Finished shrinking proves each fault necessary, and `kept.met` tells which faults occurred. Without either, some
   // planned faults may never have occurred, so any fault of the same type will do.
   const areFaultsExact = shrunk?.finished === true || kept?.met !== undefined;
-  // `shrunk.faults` describes the faults that occurred, each beginning with its type and a colon.
+  // Each of `shrunk.faults` describes a fault that occurred, as `type: details`. Undefined if the run was not shrunk.
   const occurredTypes = shrunk?.faults.map((description) => description.split(':', 1)[0]);
   return scenario.faults
     .filter(({ plan }) => occurredTypes?.includes(plan.family) ?? true)

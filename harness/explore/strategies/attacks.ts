@@ -4,15 +4,13 @@
  * shrinking treat it like any other fault. The clock of the schedule stops during that wait, which is why the planned
  * times here can be so short.
  *
- * Tests (plan/test.ts) and simulated searches (swarm.ts) begin with the *first attacks* of this file, which meet the
- * requirement `FAILOVER` for a pass. A search on real clusters attacks in steps instead (draw-real-steps.ts).
+ * Tests (plan/test.ts) and simulated searches (failovers.ts) begin with the *first attacks* of this file, because they
+ * need a failover to pass (requirements.ts). A search on real clusters attacks in steps instead (draw-real-steps.ts).
  */
 import type { Random } from '../../base/random.ts';
 import type { NodeId } from '../../node/program.ts';
-import { FAILOVER, type Requirement } from '../../run/checks/requirements.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
 
 /** The kinds of a fault that hit the leader, and any one node. */
 const LEADER_KIND = 'leader';
@@ -94,31 +92,8 @@ export function appendAfterAttacks(
 /** Whether the schedule has an attack like those of `planFirstAttacks`. */
 export function hasFirstAttacks(faults: readonly ScheduledFault[]): boolean {
   return faults.some(({ until, plan }) => {
-    // A fault with `unitMs` is one link in a chain of failovers, and not a single attack.
+    // `until` holds a fault until an event. With `unitMs`, it is one link in a chain of failovers, not an attack.
     const isHeldAlone = until !== undefined && until.unitMs === undefined;
     return isHeldAlone && plan.kind === LEADER_KIND;
   });
-}
-
-/** Whether the run can meet the requirement `FAILOVER`. */
-export function attacksLeader({ faults, steps }: Pick<Scenario, 'faults' | 'steps'>): boolean {
-  // Only steps on real nodes have `stepsMin`. They hold each fault without a fixed length until a failover.
-  const hasRealSteps = steps?.stepsMin !== undefined;
-  return hasRealSteps ? faults.some(({ keepsLength }) => !keepsLength) : hasFirstAttacks(faults);
-}
-
-/**
- * Removes the requirement `FAILOVER` if none of the runs attacks the leader. A user who names the seeds has thereby
- * chosen the faults, and can pass without an attack.
- *
- * @param draw returns the scenario of the run with this index, from 0
- */
-export function dropUnplannedAttack(
-  requirements: readonly Requirement[],
-  draw: (runIndex: number) => Pick<Scenario, 'faults' | 'steps'>,
-  runCount: number,
-): readonly Requirement[] {
-  if (!requirements.includes(FAILOVER)) return requirements;
-  for (let index = 0; index < runCount; index++) if (attacksLeader(draw(index))) return requirements;
-  return requirements.filter((requirement) => requirement !== FAILOVER);
 }

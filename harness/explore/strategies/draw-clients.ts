@@ -1,18 +1,16 @@
 /**
  * Picks the clients of one run of a search, for all strategies (strategy.ts): their number, their rate in operations
- * per second, and their *habits*. A habit is an unusual behaviour, such as working in bursts (history/habits.ts). Many
- * runs lack any given habit, so that it hides no bug that needs the opposite. A number or a rate that the user has
- * given always takes precedence.
+ * per second, and their *habits*. A habit is an unusual behaviour, such as working in bursts (draw-habits.ts).
+ * A number or a rate that the user has given always takes precedence.
  *
  * In the simulator the mean rate stays low, because every operation costs CPU time. Bursts move the same operations
  * closer together. A real server costs time whether it works or not, so its clients mostly run at full speed.
  */
 import { defined } from '../../base/json.ts';
 import { type Random, type LogRange, logBetween } from '../../base/random.ts';
-import type { Habits } from '../../history/habits.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { roundShare } from './draw-settings.ts';
+import { drawHabits } from './draw-habits.ts';
 import type { Stretch } from './schedule-stretches.ts';
 import type { Conditions, SearchSpace } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
@@ -33,11 +31,6 @@ interface ServerRun extends WorkloadAndNodes {
   readonly stretches: readonly Stretch[];
 }
 
-/** The fault type that loses the requests and responses of clients. */
-const REQUEST_LOSS_FAMILY = 'clients';
-/** With the habit `mix`, even a short run has this many periods, each with its own mix of operations. */
-const MIX_PERIODS_MIN = 4;
-
 /** Clients with a limited rate. Their number and their rate are picked so that no client is idle for long. */
 export function drawClients(
   space: SearchSpace,
@@ -46,9 +39,12 @@ export function drawClients(
   weights: ClientWeights = WEIGHTS.clients.standard,
 ): Clients {
   const { rateEachMin } = WEIGHTS.clients;
-  const countMax = Math.max(weights.counts[0], (space.rate ?? Infinity) / rateEachMin);
+  // The user's rate must keep each client busy, but the lowest number of clients is always allowed.
+  const countMax =
+    space.rate === undefined ? Infinity : Math.max(weights.counts[0], space.rate / rateEachMin);
   const counts = weights.counts.filter((count) => count <= countMax);
   const concurrency = space.concurrency?.(nodes.length) ?? random.fork('concurrency').pick(counts);
+  // In the same way, a picked rate must suit the number of clients, as far as its range allows.
   const { high } = weights.rate;
   const low = Math.min(high, Math.max(weights.rate.low, rateEachMin * concurrency));
   const rate = space.rate ?? Math.round(logBetween(random.fork('rate'), { low, high }));
@@ -67,37 +63,15 @@ export function drawFailoverClients(space: SearchSpace, nodes: readonly NodeId[]
   return { ...clients, habits: { untilMs: space.fixed.timeLimitMs, ...harmlessHabits } };
 }
 
-/** Clients for a real server whose faults follow a schedule. They usually work at full speed, and then never rest. */
-export function drawServerClients(
-  space: SearchSpace,
-  { workload, nodes, stretches }: ServerRun,
-  random: Random,
-): Clients {
-  const { fullSpeedChance, counts, countMinInLongFault, rateFactor } = WEIGHTS.clients.server;
+/** Clients for a real server whose faults follow a schedule. They usually work at full speed. */
+export function drawServerClients(space: SearchSpace, run: ServerRun, random: Random): Clients {
+  const { nodes, stretches } = run;
   const hasLongFault = nodes.length > 1 && stretches.some(({ isLong }) => isLong);
   // Without load, a run with no faults tests little, and no node falls far behind in a long fault.
   const needsLoad = hasLongFault || stretches.length === 0;
-  const isFullSpeed = needsLoad || random.fork('speed').chance(fullSpeedChance);
+  const isFullSpeed = needsLoad || random.fork('speed').chance(WEIGHTS.clients.server.fullSpeedChance);
   if (space.rate !== undefined || !isFullSpeed) return drawClients(space, nodes, random);
-  const { bursts: _bursts, mixMs, ...habits } = drawHabits(space, nodes, random.fork('habits'));
-  const allowedCounts = hasLongFault ? counts.filter((count) => count >= countMinInLongFault) : counts;
-  const workloadRate = space.rates?.[workload];
-  return {
-    concurrency: space.concurrency?.(nodes.length) ?? random.fork('concurrency').pick(allowedCounts),
-    ...(workloadRate !== undefined && { rate: rateFactor * workloadRate }),
-    habits: { untilMs: space.fixed.timeLimitMs, ...habits, ...(!hasLongFault && defined({ mixMs })) },
-  };
-}
-
-/** Clients for a run in steps on real nodes, where each node has its own clients (run/drive/steps/real/bursts.ts). */
-export function planRealStepClients(space: SearchSpace, { workload, nodes }: WorkloadAndNodes): Clients {
-  const { perNode, countMax } = WEIGHTS.realSteps.clients;
-  const workloadRate = space.rates?.[workload];
-  const rate = space.rate ?? (workloadRate && WEIGHTS.clients.server.rateFactor * workloadRate);
-  return {
-    concurrency: space.concurrency?.(nodes.length) ?? Math.min(countMax, perNode * nodes.length),
-    ...defined({ rate }),
-  };
+  return drawUnlimitedClients(space, { ...run, hasLongFault }, random);
 }
 
 /**
@@ -106,44 +80,38 @@ export function planRealStepClients(space: SearchSpace, { workload, nodes }: Wor
  */
 export function drawFullSpeedClients(space: SearchSpace, run: WorkloadAndNodes, random: Random): Clients {
   const concurrency = space.concurrency ?? (() => WEIGHTS.clients.application.countAtFullSpeed);
-  // A run without stretches always gets full speed.
-  return drawServerClients({ ...space, concurrency }, { ...run, stretches: [] }, random);
+  const crowdedSpace = { ...space, concurrency };
+  if (space.rate !== undefined) return drawClients(crowdedSpace, run.nodes, random);
+  return drawUnlimitedClients(crowdedSpace, { ...run, hasLongFault: false }, random);
 }
 
-function drawHabits(space: SearchSpace, nodes: readonly NodeId[], random: Random): Omit<Habits, 'untilMs'> {
-  const { contention, keyLife, mix, bursts, crowd, patience, impatience } = WEIGHTS.habits;
-  const isPicked = (habit: keyof typeof WEIGHTS.habits): boolean =>
-    random.fork(habit).chance(WEIGHTS.habits[habit].chance);
-  const drawMs = (range: LogRange): number => Math.round(logBetween(random, range));
-  const mayDisturb = mayDisturbRequests(space);
-  const mixMsMax = Math.ceil(space.fixed.timeLimitMs / MIX_PERIODS_MIN);
-  const restMs = drawMs(bursts.restMs);
+/** Clients for a run in steps on real nodes, where each node has its own clients (run/drive/steps/real/bursts.ts). */
+export function planRealStepClients(space: SearchSpace, { workload, nodes }: WorkloadAndNodes): Clients {
+  const { perNode, countMax } = WEIGHTS.clients.realSteps;
   return {
-    ...(isPicked('contention') && { contention: random.pick(contention.factors) }),
-    ...(isPicked('keyLife') && { keyLife: random.pick(keyLife.factors) }),
-    ...(isPicked('mix') && { mixMs: Math.min(drawMs(mix.everyMs), mixMsMax) }),
-    ...(isPicked('bursts') && {
-      bursts: { workMs: Math.round(restMs * logBetween(random, bursts.workPerRest)), restMs },
-    }),
-    ...(isPicked('crowd') && {
-      crowd: {
-        node: random.pick(nodes),
-        slowMs: mayDisturb && random.chance(crowd.slowChance) ? drawMs(crowd.slowMs) : 0,
-      },
-    }),
-    ...(space.allowsPatience === true && isPicked('patience') && { patienceMs: patience.timeoutMs }),
-    ...(mayDisturb &&
-      isPicked('impatience') && {
-        impatience: {
-          share: roundShare(logBetween(random, impatience.abandonedShare)),
-          lateMs: drawMs(impatience.lateMs),
-        },
-      }),
+    concurrency: space.concurrency?.(nodes.length) ?? Math.min(countMax, perNode * nodes.length),
+    ...defined({ rate: space.rate ?? findFullSpeedRate(space, workload) }),
   };
 }
 
-/** Lost and slow requests are faults. So the search must allow such faults, and all claims must hold under them. */
-function mayDisturbRequests({ parts, isPartlyClaimed, isTimely }: SearchSpace): boolean {
-  if (isTimely === true || isPartlyClaimed === true) return false;
-  return parts.some(({ family }) => family.name === REQUEST_LOSS_FAMILY);
+/** Clients that never rest. With a long fault, they are many, and keep the workload's own mix of operations. */
+function drawUnlimitedClients(
+  space: SearchSpace,
+  { workload, nodes, hasLongFault }: WorkloadAndNodes & { readonly hasLongFault: boolean },
+  random: Random,
+): Clients {
+  const { counts, countMinInLongFault } = WEIGHTS.clients.server;
+  const { bursts: _bursts, mixMs, ...habits } = drawHabits(space, nodes, random.fork('habits'));
+  const allowedCounts = hasLongFault ? counts.filter((count) => count >= countMinInLongFault) : counts;
+  return {
+    concurrency: space.concurrency?.(nodes.length) ?? random.fork('concurrency').pick(allowedCounts),
+    ...defined({ rate: findFullSpeedRate(space, workload) }),
+    habits: { untilMs: space.fixed.timeLimitMs, ...habits, ...(!hasLongFault && defined({ mixMs })) },
+  };
+}
+
+/** Undefined for no limit. A workload that limits its own rate keeps a limit even at full speed, but a higher one. */
+function findFullSpeedRate({ rates }: SearchSpace, workload: string): number | undefined {
+  const workloadRate = rates?.[workload];
+  return workloadRate === undefined ? undefined : WEIGHTS.clients.server.rateFactor * workloadRate;
 }

@@ -4,7 +4,8 @@
  *
  * Most schedules mix a random subset of the families. But some bugs need one fault that nothing else disturbs, so there
  * are also schedules with only a sequence of faults, or only long crashes. For example, such a sequence alone
- * reproduces figure 8 of the Raft paper in one run of two. Mixed with all families, a hundred runs do not.
+ * reproduces figure 8 of the Raft paper in one run of two. Mixed with all families, a hundred runs do not. Finally,
+ * every few seeds are *focus runs*, whose main family is not left to chance.
  */
 import { type Random, logBetween } from '../../base/random.ts';
 import { type FaultFamily, requiredAbilities } from '../../cluster/fault.ts';
@@ -18,8 +19,10 @@ import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
 /** A fault that lasts for the whole run gets the time limit divided by this as its interval, so it begins early. */
 const EARLY_START_DIVISOR = 10;
-/** In a generated schedule, the interval is on average this multiple of the duration of a fault. */
+/** The *interval* of a schedule is the mean time between two faults of a family. A fault lasts about half of it. */
 export const INTERVAL_PER_FAULT_DURATION = 2;
+/** A partition that is given by its sides, and not by the name of a kind. */
+const EXAMPLE_SIDES = 'n1/n2';
 
 /** The workload and the families of a focus run. */
 interface Focus {
@@ -50,6 +53,7 @@ export function drawFocus(
   return { workload: workloads[focusNumber % workloads.length], parts: [focused, ...extras] };
 }
 
+/** Whether weights.ts or the family itself gives it a least share of the runs. Other families are *unweighted*. */
 function hasSearchShare({ family }: NemesisPart): boolean {
   return getFamilyWeights(family).searchShare !== undefined;
 }
@@ -72,8 +76,10 @@ export function drawSequence(
   if (sequences.length === 0 || !random.chance(WEIGHTS.faults.sequenceChance)) return undefined;
   const { part, takesMs } = random.pick(sequences);
   // A family that cannot be aimed at nodes picks its own victims: one leader after another.
-  if (hasNoElections === true && part.family.aimed === undefined) return undefined;
-  if (takesMs === Infinity) {
+  const waitsForElections = part.family.aimed === undefined;
+  if (waitsForElections && hasNoElections === true) return undefined;
+  const lastsForWholeRun = takesMs === Infinity;
+  if (lastsForWholeRun) {
     const intervalMs = limitMs / EARLY_START_DIVISOR;
     const [firstFault] = generateSchedule([part], nodes, random, { limitMs, intervalMs });
     return [{ ...firstFault, end: limitMs }];
@@ -109,6 +115,7 @@ export function drawFamilies({ parts, rareParts = [] }: SearchSpace, random: Ran
     unweightedCount <= unweighted.fewMax
       ? unweighted.chanceMax
       : Math.min(unweighted.chanceMax, random.pick(unweighted.meanCounts) / unweightedCount);
+  // A rare family keeps some of the target's claims from being tested, so few runs get any.
   const rareChance = Math.min(rare.chanceEach, rare.chanceSumMax / rareParts.length);
   const isPicked = (family: FaultFamily, chance: number): boolean => random.fork(family.name).chance(chance);
   return [
@@ -144,8 +151,9 @@ export function drawSchedule(
 
 /** Whether the family cuts links along any sides that it is given, and the search may use all of its kinds. */
 function allowsAnyPartition({ family, kinds }: NemesisPart): boolean {
-  // An unknown kind, such as the empty string, stands for a partition with explicit sides.
-  const acceptsSides = family.explicit !== undefined && requiredAbilities(family, '').includes('cut');
+  // `explicit` lets a family take a text in place of a kind. For a family that cuts links, the text names the sides.
+  const acceptsSides =
+    family.explicit !== undefined && requiredAbilities(family, EXAMPLE_SIDES).includes('cut');
   return acceptsSides && kinds.length === Object.keys(family.kinds).length;
 }
 

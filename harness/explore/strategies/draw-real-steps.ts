@@ -3,7 +3,7 @@
  * and operations that would show damage. run/drive/steps/real/loop.ts takes the steps.
  *
  * A minute holds about twenty real steps, which is too few to leave their faults to chance. So each step has a single
- * fault, which a *card* names. The run plays the cards of a *deck* (see weights.ts) in order, and then shuffles the
+ * fault, which a *card* names. The run plays the cards of a *deck* (decks.ts) in order, and then shuffles the
  * deck until the time limit is filled. Most cards are *attacks*, which take the leader away until another node has
  * taken over. In the planned faults, the cluster's first node is a placeholder for the leader.
  */
@@ -14,21 +14,22 @@ import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, createDealer } from '../../run/faults/schedule.ts';
 import type { StepSettings } from '../../store/step-settings.ts';
-import { INTERVAL_PER_FAULT_DURATION } from './draw-faults.ts';
 import {
-  type FaultDuration,
-  type FaultRequest,
-  type StepFault,
-  drawStepSettings,
-  planIfAllowed,
-} from './draw-steps.ts';
+  type AttackCard,
+  type Card,
+  DECKS,
+  DECK_DEFAULTS,
+  type Deck,
+  type DeckName,
+  isAttackCard,
+} from './decks.ts';
+import { INTERVAL_PER_FAULT_DURATION } from './draw-faults.ts';
+import { drawStepSettings } from './draw-steps.ts';
+import { type PlanningContext, type StepFault, planIfAllowed } from './fault-requests.ts';
 import { WEIGHTS, getFamilyWeights } from './weights.ts';
 
-export type Deck = keyof typeof WEIGHTS.realSteps.decks;
-type Card = (typeof WEIGHTS.realSteps.decks)[Deck][number];
-
 export interface StepsRequest {
-  readonly deck: Deck;
+  readonly deck: DeckName;
   /** The fault types that can take the leader away, each with its allowed kinds. */
   readonly attacks: readonly NemesisPart[];
   /** The fault types that the card `any` goes through. */
@@ -42,62 +43,69 @@ interface RunShape {
   readonly isSteady: boolean;
 }
 
-/** A run takes this many steps even if its failovers are so slow that they outlast its time limit. */
-const STEPS_MIN = 3;
-/** The same for the deck `damaging`. Each step damages another file, and only a few files hold the clients' data. */
-const DAMAGING_STEPS_MIN = 8;
-
 export function drawRealSteps(
   request: StepsRequest,
   run: RunShape,
   random: Random,
 ): { faults: ScheduledFault[]; steps: StepSettings } {
-  const { stepMs } = WEIGHTS.steps;
-  const { decks, burstShare, bulkShare } = WEIGHTS.realSteps;
-  const { deck } = request;
+  const deck = DECKS[request.deck];
   const planner = createCardPlanner(request, run.nodes, random);
+  const firstPass = playFirstPass(deck, request.parts, planner);
 
-  const planned = decks[deck].flatMap(planner.play);
-  // The first run of a search tries every fault type, even if that takes longer than its time limit.
-  if (deck === 'opening')
-    for (const part of request.parts)
-      if (!planned.some(({ plan }) => plan.family === part.family.name)) planned.push(planner.planNext(part));
-  const stepsMin = countRequiredSteps(deck, planned);
-
-  const dealCard = createDealer<Card>(decks[deck], random);
-  // If no leader is known, a pass needs an attack on each node. Attacks are the faults without a fixed duration.
-  const lacksAttacks = (): boolean =>
-    deck !== 'damaging' && planned.filter(({ lastsMs }) => lastsMs === undefined).length < run.nodes.length;
-  while (planned.length * stepMs < run.limitMs || lacksAttacks()) planned.push(...planner.play(dealCard()));
+  const faults = [...firstPass];
+  const dealCard = createDealer(deck.cards, random);
+  while (needsMoreSteps(faults, deck, run)) faults.push(...planner.play(dealCard()));
 
   return {
-    faults: planned.map(({ plan, lastsMs, keepsNodes }, id) => ({
-      id,
-      start: id * stepMs,
-      end: id * stepMs + (lastsMs ?? stepMs),
-      ...(lastsMs !== undefined && { keepsLength: true }),
-      ...defined({ keepsNodes }),
-      plan,
-    })),
-    // store/step-settings.ts explains these fields.
+    faults: faults.map(scheduleStep),
     steps: {
-      ...drawStepSettings({ isSteady: run.isSteady || deck === 'lagging' }, random),
-      burstShare,
-      bulkShare: deck === 'damaging' ? 1 : bulkShare,
-      stepsMin,
-      // The victim of the step that starts at time 0 stays away until it needs a snapshot.
-      ...(deck === 'lagging' && { longStep: 0 }),
+      ...drawStepSettings(run, random),
+      ...DECK_DEFAULTS.settings,
+      stepsMin: countRequiredSteps(deck, firstPass),
+      ...deck.settings,
     },
   };
 }
 
-/** The number of steps that the run takes even after its time limit. `planned` has the first pass through the deck. */
-function countRequiredSteps(deck: Deck, planned: readonly StepFault[]): number {
-  if (deck === 'damaging') return DAMAGING_STEPS_MIN;
-  if (deck !== 'opening') return STEPS_MIN;
-  const families = planned.map(({ plan }) => plan.family);
+/** The cards in their listed order and, if the deck asks for it, one fault of each type that the cards have missed. */
+function playFirstPass(deck: Deck, parts: readonly NemesisPart[], planner: CardPlanner): StepFault[] {
+  const faults = deck.cards.flatMap(planner.play);
+  if (deck.triesEveryFamily !== true) return faults;
+  for (const part of parts) {
+    const isTried = faults.some(({ plan }) => plan.family === part.family.name);
+    if (!isTried) faults.push(planner.planNext(part));
+  }
+  return faults;
+}
+
+function needsMoreSteps(faults: readonly StepFault[], deck: Deck, { nodes, limitMs }: RunShape): boolean {
+  if (faults.length * WEIGHTS.steps.stepMs < limitMs) return true;
+  // If no leader is known, a pass needs an attack on each node. Attacks are the faults without a fixed duration.
+  const attackCount = faults.filter(({ lastsMs }) => lastsMs === undefined).length;
+  return deck.cards.some(isAttackCard) && attackCount < nodes.length;
+}
+
+/** The number of steps that the run takes even after its time limit. */
+function countRequiredSteps(deck: Deck, firstPass: readonly StepFault[]): number {
+  const { stepsMin = DECK_DEFAULTS.stepsMin } = deck;
+  if (deck.triesEveryFamily !== true) return stepsMin;
+  const families = firstPass.map(({ plan }) => plan.family);
   const lastNewFamilyIndex = families.findLastIndex((family, index) => families.indexOf(family) === index);
-  return Math.max(STEPS_MIN, lastNewFamilyIndex + 1);
+  return Math.max(stepsMin, lastNewFamilyIndex + 1);
+}
+
+/** The planned start only gives the order of the steps. The run chooses the real times. */
+function scheduleStep({ plan, lastsMs, keepsNodes }: StepFault, index: number): ScheduledFault {
+  const { stepMs } = WEIGHTS.steps;
+  const start = index * stepMs;
+  return {
+    id: index,
+    start,
+    end: start + (lastsMs ?? stepMs),
+    ...(lastsMs !== undefined && { keepsLength: true }),
+    ...defined({ keepsNodes }),
+    plan,
+  };
 }
 
 interface CardPlanner {
@@ -118,47 +126,57 @@ function createCardPlanner(
     const { family } = part;
     const dealKind = kindDealers[parts.indexOf(part)];
     const { kind, aim } = splitKind(dealKind());
+    // A fault type that needs time to have an effect lasts as long as it would in a schedule.
     const { intervalMsMin = 0 } = getFamilyWeights(family);
-    const lastsMs = Math.max(WEIGHTS.realSteps.faultMs, intervalMsMin / INTERVAL_PER_FAULT_DURATION);
+    const lastsMs = Math.max(DECK_DEFAULTS.faultMs, intervalMsMin / INTERVAL_PER_FAULT_DURATION);
     return { plan: family.plan(kind, nodes, random, aim), lastsMs, keepsNodes: true };
   };
-  const play = (card: Card): StepFault[] => {
-    if (card !== 'any') return planNamedCard(card, attacks, nodes, random);
+  const planAny = (): StepFault[] => {
     if (parts.length === 0) return [];
-    const fault = planNext(dealPart());
-    return [deck === 'damaging' ? { ...fault, lastsMs: 0 } : fault];
+    return [{ ...planNext(dealPart()), ...defined({ lastsMs: DECKS[deck].anyFaultMs }) }];
+  };
+  const context = { parts: attacks, nodes, random };
+  const play = (card: Card): StepFault[] => {
+    if (isAttackCard(card)) return planAttack(card, context);
+    switch (card) {
+      case 'any':
+        return planAny();
+      case 'pause-majority':
+        return planMajorityPause(context);
+      case 'power-all':
+        return planRestartOfAll(['power', 'kill'], context);
+      case 'kill-all':
+        return planRestartOfAll(['kill', 'power'], context);
+    }
   };
   return { play, planNext };
 }
 
-/** An attack that the search does not allow is replaced by another attack. Any other such card gives an empty list. */
-function planNamedCard(
-  card: Exclude<Card, 'any'>,
-  attacks: readonly NemesisPart[],
-  nodes: readonly NodeId[],
-  random: Random,
-): StepFault[] {
-  const [leader, ...followers] = nodes;
-  const planFirstAllowed = (choices: readonly FaultRequest[], duration?: FaultDuration): StepFault[] =>
-    choices
-      .flatMap((choice) => planIfAllowed({ parts: attacks, nodes, random }, choice, duration))
-      .slice(0, 1);
-  if (card === 'pause-majority') {
-    const majority = random.shuffle(followers).slice(0, Math.floor(nodes.length / 2) + 1);
-    const pause = { family: 'pause', kind: 'majority', exactKind: majority.join('-') };
-    return planFirstAllowed([pause], { lastsMs: WEIGHTS.realSteps.faultMs });
-  }
-  if (card === 'power-all' || card === 'kill-all') {
-    const families = card === 'power-all' ? ['power', 'kill'] : ['kill', 'power'];
-    const restarts = families.map((family) => ({ family, kind: 'all' }));
-    return planFirstAllowed(restarts, { lastsMs: 0 });
-  }
-  const families = [card, ...random.shuffle(attacks).map(({ family }) => family.name)];
-  return planFirstAllowed(
-    families.flatMap((family) => [
-      { family, kind: 'one', exactKind: leader },
-      // The user may have allowed only the kind `leader`.
-      { family, kind: 'leader' },
-    ]),
+/** If the search does not allow the card's fault type, another type of attack takes its place. */
+function planAttack(card: AttackCard, context: PlanningContext): StepFault[] {
+  const { parts, nodes, random } = context;
+  const [leader] = nodes;
+  const families = [card, ...random.shuffle(parts).map(({ family }) => family.name)];
+  const requests = families.flatMap((family) => [
+    { family, kind: 'one', exactKind: leader },
+    // The user may have allowed only the kind `leader`.
+    { family, kind: 'leader' },
+  ]);
+  return requests.flatMap((request) => planIfAllowed(context, request)).slice(0, 1);
+}
+
+function planMajorityPause(context: PlanningContext): StepFault[] {
+  const { nodes, random } = context;
+  const followers = nodes.slice(1);
+  const majority = random.shuffle(followers).slice(0, Math.floor(nodes.length / 2) + 1);
+  const request = { family: 'pause', kind: 'majority', exactKind: majority.join('-') };
+  return planIfAllowed(context, request, { lastsMs: DECK_DEFAULTS.faultMs });
+}
+
+/** Restarts all nodes at once, by the first of these fault types that the search allows. */
+function planRestartOfAll(families: readonly string[], context: PlanningContext): StepFault[] {
+  const allowed = families.flatMap((family) =>
+    planIfAllowed(context, { family, kind: 'all' }, { lastsMs: 0 }),
   );
+  return allowed.slice(0, 1);
 }

@@ -59,6 +59,7 @@ export function drawTcpSegments(searchRandom: Random, chance: number): Partial<S
   };
 }
 
+/** For example, 0.012345 becomes 0.012. */
 export function roundShare(share: number): number {
   return Number(share.toPrecision(SHARE_DIGITS));
 }

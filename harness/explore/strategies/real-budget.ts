@@ -12,9 +12,11 @@ import type { Scenario } from '../../run/repro/scenario.ts';
 
 /** The allowance for slow failovers, the recovery and the audit of one run. */
 const OVERHEAD_MS = 120_000;
-/** A run's work is stopped after this multiple of its time limit plus the overhead, since it probably hangs. */
+/**
+ * A run's work counts as hung once it has taken both this multiple of its time limit (plus the overhead), and this
+ * share of the budget.
+ */
 const HUNG_TIME_LIMIT_FACTOR = 2;
-/** If this share of the budget is longer than that, the work is stopped after this share. */
 const HUNG_BUDGET_SHARE = 1 / 3;
 /** The least work for which a run in steps is worth its start. */
 const STEPS_WORK_MS_MIN = 8000;
@@ -57,37 +59,49 @@ export class RealBudget {
     return this.#deadlineMs - this.#closingMs - this.#now() > findLeastWorkMs(scenario);
   }
 
-  /** Call once for each run, when its nodes are ready. The first run gets its work, however slow its start was. */
-  limitRun(scenario: Run): RunLimits {
-    const { steps, timeLimitMs, recoveryLimitMs = 0 } = scenario;
-    const isInSteps = steps !== undefined;
-    const isFirst = this.#startedRuns === 0;
+  /** Call once for each run, when its nodes are ready. */
+  limitRun(run: Run): RunLimits {
     const remainingMs = this.#deadlineMs - this.#now();
-
-    // A pass needs a run of each workload, so a run in steps leaves time for the workloads that have had none.
-    const runsToFit = isInSteps ? Math.max(1, this.#workloadCount - this.#startedRuns) : 1;
-    const availableWorkMs = remainingMs / runsToFit - this.#closingMs;
-    const workMsMax = Math.max(
-      HUNG_BUDGET_SHARE * this.#budgetMs,
-      HUNG_TIME_LIMIT_FACTOR * timeLimitMs + OVERHEAD_MS,
-    );
-    const workMsMin = isFirst && !isInSteps ? workMsMax : findLeastWorkMs(scenario);
-    const workMs = Math.min(workMsMax, Math.max(availableWorkMs, workMsMin));
-
-    // A run in steps ends its work in time. It is late only if the system is slow to recover, which may be a bug.
-    const mayOutlastBudget = isFirst || isInSteps;
-    const budgetLimitMs = mayOutlastBudget
-      ? Infinity
-      : Math.max(workMs + this.#closingMs, remainingMs) + GRACE_MS;
-    const allMs = Math.min(workMs + OVERHEAD_MS + recoveryLimitMs, budgetLimitMs);
+    const limits =
+      run.steps === undefined
+        ? this.#limitScheduledRun(run, remainingMs)
+        : this.#limitRunInSteps(run, remainingMs);
     this.#startedRuns++;
-    return { workMs, allMs };
+    return limits;
+  }
+
+  #limitScheduledRun(run: Run, remainingMs: number): RunLimits {
+    const hungMs = this.#findHungMs(run);
+    // The first run is completed however small the budget is, and however slow its start was.
+    if (this.#startedRuns === 0) return { workMs: hungMs, allMs: findAbortMs(run, hungMs) };
+    const workMs = Math.min(hungMs, Math.max(remainingMs - this.#closingMs, findLeastWorkMs(run)));
+    const budgetLimitMs = Math.max(workMs + this.#closingMs, remainingMs) + GRACE_MS;
+    return { workMs, allMs: Math.min(findAbortMs(run, workMs), budgetLimitMs) };
+  }
+
+  #limitRunInSteps(run: Run, remainingMs: number): RunLimits {
+    // A pass needs a run of each workload, so this run leaves time for the workloads that have had none.
+    const runsToFit = Math.max(1, this.#workloadCount - this.#startedRuns);
+    const availableMs = remainingMs / runsToFit - this.#closingMs;
+    const workMs = Math.min(this.#findHungMs(run), Math.max(availableMs, findLeastWorkMs(run)));
+    // The budget's end does not abort the run. It is late only if the system is slow to recover, which may be a bug.
+    return { workMs, allMs: findAbortMs(run, workMs) };
+  }
+
+  /** The time after which the work of a run is stopped even if the budget has time left, since it probably hangs. */
+  #findHungMs({ timeLimitMs }: Run): number {
+    return Math.max(HUNG_BUDGET_SHARE * this.#budgetMs, HUNG_TIME_LIMIT_FACTOR * timeLimitMs + OVERHEAD_MS);
   }
 
   /** Call after each run, with the time from the end of its work to its verdict. */
   recordClosingTime(closingMs: number): void {
     this.#closingMs = Math.max(this.#closingMs, Math.min(closingMs, CLOSING_SHARE_MAX * this.#budgetMs));
   }
+}
+
+/** The time after which a run is aborted because its closing probably hangs. */
+function findAbortMs({ recoveryLimitMs = 0 }: Run, workMs: number): number {
+  return workMs + OVERHEAD_MS + recoveryLimitMs;
 }
 
 function findLeastWorkMs({ steps, timeLimitMs }: Run): number {

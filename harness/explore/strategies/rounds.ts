@@ -13,13 +13,15 @@ import type { Random } from '../../base/random.ts';
 import { LATEST_RULES } from '../../cluster/rules.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { parseSettings } from '../../simulator/options.ts';
+import { DECKS } from './decks.ts';
 import { drawServerClients, planRealStepClients } from './draw-clients.ts';
-import { drawRealSteps } from './draw-real-steps.ts';
-import { type PlannedRun, type RoundRequest, planRound } from './plan-round.ts';
+import { withReliableRequests } from './draw-habits.ts';
+import { type StepsRequest, drawRealSteps } from './draw-real-steps.ts';
+import { type PlannedRun, planRound } from './plan-round.ts';
+import type { RoundRequest } from './recipes.ts';
 import { createSearchRandom, mergeFaults, planStalls, withTimeLimit } from './scenario-helpers.ts';
 import { scheduleStretches } from './schedule-stretches.ts';
 import type { Conditions, Load, SearchSpace, Strategy } from './strategy.ts';
-import { WEIGHTS } from './weights.ts';
 
 /** Picks the clients of a run whose faults are known, and whatever else differs between node programs and servers. */
 type DrawLoad = (space: SearchSpace, run: Conditions & PlannedRun, random: Random) => Load;
@@ -35,42 +37,60 @@ export function createRounds(space: SearchSpace, request: RoundRequest, drawLoad
     draw(seed) {
       const run = round.at((Number(seed) - 1) % round.length);
       assert(run !== undefined, 'a round has a run for each workload');
-      return drawRun(space, run, seed, drawLoad);
+      const context = { space, run, seed, drawLoad };
+      return run.inSteps === undefined ? drawScheduledRun(context) : drawRunInSteps(run.inSteps, context);
     },
   };
 }
 
-/** The load of a server. `isTimely` keeps the habits of clients from losing requests, so only faults lose them. */
 export const drawServerLoad: DrawLoad = (space, run, random) => ({
-  ...drawServerClients({ ...space, isTimely: true }, run, random.fork('clients')),
+  ...drawServerClients(withReliableRequests(space), run, random.fork('clients')),
   ...planStalls(run.faults, space),
 });
 
-function drawRun(space: SearchSpace, run: PlannedRun, seed: string, drawLoad: DrawLoad): Scenario {
+/** What a seed has selected, and the means to pick the details. */
+interface RunContext {
+  readonly space: SearchSpace;
+  readonly run: PlannedRun;
+  readonly seed: string;
+  readonly drawLoad: DrawLoad;
+}
+
+function drawScheduledRun(context: RunContext): Scenario {
+  const { space, run, seed, drawLoad } = context;
   const random = createSearchRandom(seed);
-  const { workload, nodes, inSteps } = run;
-  const base = { ...space.fixed, seed, workload, nodes, settings: parseSettings({}), failFast: true };
-  const searchLimitMs = space.fixed.timeLimitMs;
+  const { faults, timeLimitMs } = scheduleStretches(run, space.fixed.timeLimitMs, random.fork('turn'));
+  const scenario = {
+    ...createCommonFields(context),
+    timeLimitMs,
+    faults: mergeFaults(faults),
+    awaitsInjections: true,
+  };
+  const load = drawLoad(withTimeLimit(space, timeLimitMs), { ...run, ...scenario }, random);
+  return { ...scenario, ...load };
+}
 
-  if (inSteps === undefined) {
-    const { faults, timeLimitMs } = scheduleStretches(run, searchLimitMs, random.fork('turn'));
-    const scheduled = { ...base, timeLimitMs, faults: mergeFaults(faults), awaitsInjections: true };
-    const load = drawLoad(withTimeLimit(space, timeLimitMs), { ...run, ...scheduled }, random);
-    return { ...scheduled, ...load };
-  }
-
-  const isLong = inSteps.deck === 'long' && space.allowsLongRuns === true;
-  const timeLimitMs = isLong ? WEIGHTS.realSteps.longFactor * searchLimitMs : searchLimitMs;
+function drawRunInSteps(request: StepsRequest, context: RunContext): Scenario {
+  const { space, run, seed, drawLoad } = context;
+  const random = createSearchRandom(seed);
+  const { timeLimitFactor = 1 } = DECKS[request.deck];
+  const timeLimitMs = (space.allowsLongRuns === true ? timeLimitFactor : 1) * space.fixed.timeLimitMs;
   // A user who names a rate wants the workload's own operations, and not those that the steps would choose.
-  const isSteady = space.rate !== undefined;
-  const steps = drawRealSteps(inSteps, { nodes, limitMs: timeLimitMs, isSteady }, random.fork('steps'));
-  const stepped = { ...base, ...steps, timeLimitMs };
+  const shape = { nodes: run.nodes, limitMs: timeLimitMs, isSteady: space.rate !== undefined };
+  const { faults, steps } = drawRealSteps(request, shape, random.fork('steps'));
+  const scenario = { ...createCommonFields(context), faults, steps, timeLimitMs };
   // Steps have their own clients, so only the options of a node program are taken from the load.
-  const { options, rarePaths } = drawLoad(space, { ...run, ...stepped }, random);
+  const { options, rarePaths } = drawLoad(space, { ...run, ...scenario }, random);
   return {
-    ...stepped,
+    ...scenario,
     ...defined({ options, rarePaths }),
     ...planRealStepClients(space, run),
     rules: LATEST_RULES,
   };
+}
+
+/** The simulator's settings have no effect on a real cluster, so they keep their defaults. */
+function createCommonFields({ space, run, seed }: RunContext): Omit<Scenario, 'faults' | 'concurrency'> {
+  const { workload, nodes } = run;
+  return { ...space.fixed, seed, workload, nodes, settings: parseSettings({}), failFast: true };
 }

@@ -4,6 +4,7 @@
  */
 import { type Random, createRandom } from '../../base/random.ts';
 import { stallThresholdMs } from '../../history/stalls.ts';
+import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import { findLongestFaultMs } from '../../run/faults/stretches.ts';
 import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
@@ -23,6 +24,16 @@ export function withTimeLimit<Space extends HasFixedFields>(space: Space, timeLi
   return { ...space, fixed: { ...space.fixed, timeLimitMs } };
 }
 
+/** Each *part* is a fault type with its allowed kinds. Keeps only the wanted kinds, and drops parts that have none. */
+export function filterKinds(
+  parts: readonly NemesisPart[],
+  isWanted: (part: NemesisPart, kind: string, kindIndex: number) => boolean,
+): NemesisPart[] {
+  return parts
+    .map((part) => ({ ...part, kinds: part.kinds.filter((kind, index) => isWanted(part, kind, index)) }))
+    .filter(({ kinds }) => kinds.length > 0);
+}
+
 /**
  * Pairs each workload with each *partner*, such as a fault type. Run number `n` has the workload `n % workloadCount`,
  * and this function returns the index of its partner. The runs from 1 to `workloadCount * partnerCount` have each pair
@@ -33,6 +44,7 @@ export function withTimeLimit<Space extends HasFixedFields>(space: Space, timeLi
  */
 export function pickPartnerIndex(runNumber: number, workloadCount: number, partnerCount: number): number {
   const pairCount = workloadCount * partnerCount;
+  // Without the shift, the pairs would repeat after this many runs.
   let leastCommonMultiple = partnerCount;
   while (leastCommonMultiple % workloadCount !== 0) leastCommonMultiple += partnerCount;
   // Adding `pairCount` keeps the remainder from being negative for run number 0.

@@ -13,12 +13,13 @@ import { splitKind } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, generateSchedule } from '../../run/faults/schedule.ts';
-import { WEIGHTS, getFamilyWeights } from './weights.ts';
+import { ROUND_WEIGHTS } from './round-weights.ts';
+import { getFamilyWeights } from './weights.ts';
 
 export interface Stretch {
   /** The family of the stretch, with the kinds to pick from. */
   readonly part: NemesisPart;
-  /** The length as a share of the time limit. Default: `defaultLength` in weights.ts. */
+  /** The length as a share of the time limit. Default: `defaultLength` in round-weights.ts. */
   readonly length?: number | undefined;
   /** Whether a single fault fills the stretch. Otherwise the stretch has several short faults. */
   readonly isLong?: boolean | undefined;
@@ -45,36 +46,45 @@ export function scheduleStretches(
   limitMs: number,
   random: Random,
 ): { faults: ScheduledFault[]; timeLimitMs: number } {
-  const { defaultLength, margin, runMsMin, backgroundChance } = WEIGHTS.round;
-  const totalLength = stretches.reduce(
-    (sum, { length = defaultLength }) => sum + length,
-    margin.before + margin.after,
-  );
-  const timeLimitMs = Math.round(Math.min(limitMs, Math.max(runMsMin, totalLength * limitMs)));
-  const msPerLength = timeLimitMs / totalLength;
+  const { spans, endMs, timeLimitMs } = layOutStretches(stretches, limitMs);
   const hasNoStretch = ({ family }: NemesisPart): boolean =>
     stretches.every(({ part }) => part.family !== family);
+  // Each stretch gets another family to nest, for as long as there are any.
   const nestedByStretch = random.shuffle(nested.filter(hasNoStretch));
 
-  const stretchFaults: ScheduledFault[] = [];
-  let endMs = margin.before * msPerLength;
-  for (const [index, { part, length = defaultLength, isLong }] of stretches.entries()) {
-    const span = { start: endMs, end: endMs + length * msPerLength };
-    endMs = span.end;
+  const stretchFaults = stretches.flatMap(({ part, isLong }, index) => {
     const stretchRandom = random.fork(`stretch ${index}`);
     const outerFaults =
       isLong === true
-        ? [planSingleFault(part, span, nodes, stretchRandom)]
-        : planRepeatedFaults(part, span, nodes, stretchRandom);
+        ? [planSingleFault(part, spans[index], nodes, stretchRandom)]
+        : planRepeatedFaults(part, spans[index], nodes, stretchRandom);
     const outer = stretchRandom.pick(outerFaults);
-    const nestedFaults = drawNestedFault(nestedByStretch.at(index), outer, nodes, stretchRandom);
-    stretchFaults.push(...outerFaults, ...nestedFaults);
-  }
-
+    return [...outerFaults, ...drawNestedFault(nestedByStretch.at(index), outer, nodes, stretchRandom)];
+  });
   const backgroundFaults = background
-    .filter((part) => hasNoStretch(part) && random.chance(backgroundChance))
+    .filter((part) => hasNoStretch(part) && random.chance(ROUND_WEIGHTS.backgroundChance))
     .flatMap((part) => planRepeatedFaults(part, { start: 0, end: endMs }, nodes, random));
   return { faults: [...backgroundFaults, ...stretchFaults], timeLimitMs };
+}
+
+/** The span of each stretch, the time at which the last stretch ends, and the length of the run with its margins. */
+function layOutStretches(
+  stretches: readonly Stretch[],
+  limitMs: number,
+): { spans: Span[]; endMs: number; timeLimitMs: number } {
+  const { defaultLength, margin, runMsMin } = ROUND_WEIGHTS;
+  const lengths = stretches.map(({ length = defaultLength }) => length);
+  const totalLength = lengths.reduce((sum, length) => sum + length, margin.before + margin.after);
+  const timeLimitMs = Math.round(Math.min(limitMs, Math.max(runMsMin, totalLength * limitMs)));
+  const msPerLength = timeLimitMs / totalLength;
+  const spans: Span[] = [];
+  let endMs = margin.before * msPerLength;
+  for (const length of lengths) {
+    const start = endMs;
+    endMs = start + length * msPerLength;
+    spans.push({ start, end: endMs });
+  }
+  return { spans, endMs, timeLimitMs };
 }
 
 /** One fault that lasts for the whole span. */
@@ -99,7 +109,7 @@ function planRepeatedFaults(
   const offsetMs = Math.round(span.start);
   const limitMs = span.end - span.start;
   const { intervalMsMin = 0 } = getFamilyWeights(part.family);
-  const intervalMs = Math.min(limitMs, Math.max(logBetween(random, WEIGHTS.round.intervalMs), intervalMsMin));
+  const intervalMs = Math.min(limitMs, Math.max(logBetween(random, ROUND_WEIGHTS.intervalMs), intervalMsMin));
   return generateSchedule([part], nodes, random, { limitMs, intervalMs }).map((fault) => ({
     ...fault,
     start: fault.start + offsetMs,
@@ -117,7 +127,7 @@ function drawNestedFault(
   nodes: readonly NodeId[],
   random: Random,
 ): ScheduledFault[] {
-  const { chance, startBetween, end } = WEIGHTS.round.nested;
+  const { chance, startBetween, end } = ROUND_WEIGHTS.nested;
   if (part === undefined || !random.chance(chance)) return [];
   const timeAt = (share: number): number => outer.start + share * (outer.end - outer.start);
   const span = { start: timeAt(random.between(...startBetween)), end: timeAt(end) };

@@ -2,23 +2,17 @@
  * The contract between the planning of a search (plan/search.ts) and its strategies. The *search space* is everything
  * that the user's options leave open. A *strategy* picks a scenario from that space for each seed, and a *scenario*
  * describes one run completely. The strategies are swarm.ts for the simulator, rounds.ts for real clusters, and
- * application-turns.ts for applications.
+ * application-turns.ts for applications. `mixStrategies` combines several strategies into one.
  *
  * The faults of a space are called `parts`, as in the parts of `--nemesis`. Each part is a fault type (`family`) with
  * the kinds of it that the search may use.
  */
 import { sum } from '../../base/collections.ts';
 import type { JsonObject } from '../../base/json.ts';
-import {
-  FAILOVER,
-  type Requirement,
-  listRequiredFaults,
-  underFaultRequirement,
-} from '../../run/checks/requirements.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
 import type { FixedFields, Scenario } from '../../run/repro/scenario.ts';
 import type { RangesByWorkload } from '../../run/target/search-options.ts';
-import { type AttackRequest, attacksLeader } from './attacks.ts';
+import type { AttackRequest } from './attacks.ts';
 import { createSearchRandom } from './scenario-helpers.ts';
 
 export interface SearchSpace {
@@ -98,39 +92,11 @@ export function mixStrategies(
 ): Strategy {
   const strategies = spaces.map(create);
   return {
+    // `create` makes the same sort of strategy for each space, so their other fields are equal.
     ...strategies[0],
     cycleLength: sum(strategies.map((strategy) => strategy.cycleLength)),
     draw: (seed) => createSearchRandom(seed).fork('claims').pick(strategies).draw(seed),
     listPlanned: (workload) =>
       spaces.flatMap(({ workloads, parts }) => (workloads.includes(workload) ? parts : [])),
   };
-}
-
-/**
- * What the runs of a search must show together before the search can pass (run/checks/requirements.ts).
- *
- * @param nemesis the value of `--nemesis`, or undefined if the search uses its default faults
- * @param faultlessWorkloads the workloads whose claims hold only without faults
- */
-export function listRequirements(
-  space: SearchSpace,
-  strategy: Strategy,
-  nemesis: string | undefined,
-  faultlessWorkloads: readonly string[] = [],
-): Requirement[] {
-  // `leftOut` lists the faults that the claims exclude. A search that has left out every fault must not pass.
-  const couldHaveFaults = listParts(space).length > 0 || space.fixed.leftOut !== undefined;
-  const needsFaults = couldHaveFaults && faultlessWorkloads.length < space.workloads.length;
-  const faults = needsFaults ? listRequiredFaults(nemesis) : [];
-  const requireWorkload = (name: string): Requirement =>
-    faults.length === 0 || faultlessWorkloads.includes(name)
-      ? `workload ${name}`
-      : underFaultRequirement(`workload ${name}`);
-  const workloads = strategy.hasFewRuns ? space.workloads.map(requireWorkload) : [];
-  // Brief runs alone say nothing about devices that come back after a long time.
-  const longParts = space.hasDevices ? space.parts.filter(({ family }) => family.lastsMs !== undefined) : [];
-  const longFaults = longParts.flatMap(({ family }) => listRequiredFaults(family.name));
-  // A strategy that attacks the leader does so in its first run.
-  const needsFailover = nemesis === undefined && attacksLeader(strategy.draw('1'));
-  return [...new Set([...faults, ...longFaults]), ...(needsFailover ? [FAILOVER] : []), ...workloads];
 }

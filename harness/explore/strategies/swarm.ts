@@ -3,48 +3,43 @@
  * which describes one run. Every run leaves out many features, such as fault types or a bad network. A feature that is
  * always there hides the bugs that show only without it (Groce and others, "Swarm testing", ISSTA 2012).
  *
- * Each seed first gets a run whose faults follow a schedule (draw-faults.ts). Random faults rarely cause failovers, so
- * some seeds then have their faults replaced:
- * - by an *attack*, which takes the leader away until another node has taken over (attacks.ts), or
- * - by *steps*, each of which is a fault, a wait until some node serves, and a few operations (draw-steps.ts).
+ * Each seed first gets a run whose faults follow a schedule (draw-faults.ts). Random faults rarely make another node
+ * take over from the leader, so failovers.ts then replaces the faults of some seeds by faults that do.
  *
  * Earlier runs do not guide later runs. Scenarios near a run that showed new behaviour or reached rare code fail no
  * more often than fresh scenarios, and a seed alone would not repeat them.
  */
 import type { Random } from '../../base/random.ts';
-import { LATEST_RULES } from '../../cluster/rules.ts';
 import type { NodeId } from '../../node/program.ts';
 import { nodeNames } from '../../run/cluster-nodes.ts';
-import { countSpareNodes } from '../../run/faults/nemesis-spec.ts';
+import { type NemesisPart, countSpareNodes } from '../../run/faults/nemesis-spec.ts';
 import { type ScheduledFault, listScheduledFamilies } from '../../run/faults/schedule.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type OptionRanges, drawOptions } from '../../run/target/search-options.ts';
-import { parseSettings } from '../../simulator/options.ts';
-import { planFirstAttacks } from './attacks.ts';
-import { drawClients, drawFailoverClients } from './draw-clients.ts';
-import {
-  drawFamilies,
-  drawFocus,
-  drawOutages,
-  drawSchedule,
-  drawSequence,
-  isFocusSeed,
-} from './draw-faults.ts';
+import { type SimSettings, parseSettings } from '../../simulator/options.ts';
+import { drawClients } from './draw-clients.ts';
+import { drawFamilies, drawFocus, drawOutages, drawSchedule, drawSequence } from './draw-faults.ts';
+import { withReliableRequests } from './draw-habits.ts';
 import { drawClusterSettings, drawTcpSegments } from './draw-settings.ts';
-import { drawStepFaults, drawStepSettings } from './draw-steps.ts';
+import { ATTACK_EVERY_RUNS, withFailovers } from './failovers.ts';
 import { createSearchRandom, planStalls, withTimeLimit } from './scenario-helpers.ts';
 import { type Conditions, type Load, type SearchSpace, type Strategy, listParts } from './strategy.ts';
 import { WEIGHTS } from './weights.ts';
 
-/** One run in this many attacks the leader, beginning with seed 1. A search needs one such run to pass. */
-const ATTACK_EVERY_RUNS = 32;
-/** A server goes in steps whenever the seed is not reserved for an attack or a focus run (draw-faults.ts). */
+/** A server's run goes in steps (failovers.ts) whenever its seed is not reserved for another sort of run. */
 const SERVER_STEPS_CHANCE = 1;
+
+/** What goes wrong in a run: its scheduled faults, and how the simulated network and disks differ from the defaults. */
+interface Disturbances {
+  readonly faults: ScheduledFault[];
+  readonly settings: Partial<SimSettings>;
+}
 
 /** The swarm for node programs. */
 export function createSwarm(space: SearchSpace): Strategy {
   const draw = (seed: string): Scenario => {
     const scenario = withFailovers(drawScenario(space, seed), space, WEIGHTS.steps.programChance);
+    // Steps may need other spare nodes than the faults that they have replaced.
     return { ...scenario, ...planSpares(space, scenario) };
   };
   return { cycleLength: ATTACK_EVERY_RUNS, draw, hasFewRuns: false };
@@ -57,7 +52,7 @@ export function drawScenario(space: SearchSpace, seed: string): Scenario {
   return { ...space.fixed, seed, ...conditions, ...drawProgramLoad(space, conditions, random) };
 }
 
-/** The fields of a node program's run that follow from its conditions: spare nodes, clients, stalls and options. */
+/** The spare nodes, clients and options that suit a node program's run. Runs on real clusters use this too. */
 export function drawProgramLoad(
   space: SearchSpace,
   { workload, nodes, faults }: Conditions,
@@ -104,13 +99,12 @@ function drawServerScenario(
     settings: parseSettings({ ...settings, ...segments, ...space.settings }),
     faults,
     failFast: true,
-    // `isTimely` keeps the habits of clients from losing requests. Only faults lose them.
-    ...drawClients({ ...space, isTimely: true }, conditions.nodes, random.fork('clients')),
+    ...drawClients(withReliableRequests(space), conditions.nodes, random.fork('clients')),
     ...planStalls(faults, space),
   };
 }
 
-/** Many short runs try more combinations of faults than a few long runs. A short run still spans two intervals. */
+/** Many short runs try more combinations of faults than a few long runs. Its faults come faster, to fit into it. */
 function shortenRuns(space: SearchSpace): SearchSpace {
   const timeLimitMs = Math.min(space.fixed.timeLimitMs, WEIGHTS.faults.shortServerRun.timeLimitMs);
   return { ...withTimeLimit(space, timeLimitMs), intervalMsMax: timeLimitMs / 2 };
@@ -135,21 +129,43 @@ function drawConditions(
   fixedNodes?: readonly NodeId[],
 ): Conditions {
   const nodes = fixedNodes ?? nodeNames(drawNodeCount(space.nodeCounts, random.fork('nodes')));
+  // For some seeds, a *focus* prescribes the workload and the fault types.
   const focus = drawFocus(space, seed, random.fork('focus'));
-  // These schedules must run undisturbed: they get no other faults, and the default network and disks.
-  const soloFaults = focus
-    ? undefined
-    : (drawSequence(space, nodes, random.fork('story')) ?? drawOutages(space, nodes, random.fork('outages')));
-  const settings = soloFaults === undefined ? drawClusterSettings(space, random.fork('settings')) : {};
-  const drawMixedFaults = (faultRandom: Random): ScheduledFault[] =>
-    drawSchedule(focus?.parts ?? drawFamilies(space, faultRandom), space, nodes, faultRandom);
+  const { faults, settings } =
+    focus === undefined
+      ? (drawSoloFault(space, nodes, random) ?? drawMixedFaults(space, nodes, random))
+      : drawMixedFaults(space, nodes, random, focus.parts);
   return {
     workload: focus?.workload ?? random.fork('workload').pick(space.workloads),
     nodes,
     settings: parseSettings({ ...settings, ...space.settings }),
-    faults: soloFaults ?? drawMixedFaults(random.fork('faults')),
+    faults,
     probesAside: true,
   };
+}
+
+/** One kind of fault that nothing else disturbs, not even a bad network. Undefined for most runs. */
+function drawSoloFault(
+  space: SearchSpace,
+  nodes: readonly NodeId[],
+  random: Random,
+): Disturbances | undefined {
+  const faults =
+    drawSequence(space, nodes, random.fork('story')) ?? drawOutages(space, nodes, random.fork('outages'));
+  return faults === undefined ? undefined : { faults, settings: {} };
+}
+
+/** Faults of the given types, or else of a random subset of the search's types, with a random network and disks. */
+function drawMixedFaults(
+  space: SearchSpace,
+  nodes: readonly NodeId[],
+  random: Random,
+  givenParts?: readonly NemesisPart[],
+): Disturbances {
+  const settings = drawClusterSettings(space, random.fork('settings'));
+  const faultRandom = random.fork('faults');
+  const parts = givenParts ?? drawFamilies(space, faultRandom);
+  return { faults: drawSchedule(parts, space, nodes, faultRandom), settings };
 }
 
 function drawNodeCount([defaultCount, ...smallerCounts]: readonly number[], random: Random): number {
@@ -173,49 +189,4 @@ function planSpares(
   const families = listParts(space).map(({ family }) => family);
   const spareCount = countSpareNodes(listScheduledFamilies(faults, families));
   return spareCount > 0 ? { spares: nodeNames(spareCount, nodes.length) } : {};
-}
-
-/** Replaces the scenario's schedule by an attack if the seed is due for one, or else by steps with this chance. */
-function withFailovers(scenario: Scenario, space: SearchSpace, stepsChance: number): Scenario {
-  const seed = Number(scenario.seed);
-  const random = createSearchRandom(scenario.seed).fork('attacks');
-  const wantsSteps = random.chance(stepsChance) && !isFocusSeed(seed);
-  if (seed % ATTACK_EVERY_RUNS === 1) return withAttack(scenario, space, random);
-  return wantsSteps && scenario.nodes.length > 1 ? withSteps(scenario, space, random) : scenario;
-}
-
-/** Returns the scenario unchanged if the search cannot attack the leader. */
-function withAttack(scenario: Scenario, space: SearchSpace, random: Random): Scenario {
-  const { spares: _spares, nodes, ...keptFields } = scenario;
-  const request = { parts: [], ...space.attacks, nodes };
-  const { faults, endMs: timeLimitMs } = planFirstAttacks(request, space.fixed.timeLimitMs, random);
-  if (faults.length === 0) return scenario;
-  const attackSpace = withTimeLimit(space, timeLimitMs);
-  const clients = drawFailoverClients(attackSpace, nodes, random.fork('clients'));
-  return { ...keptFields, nodes, timeLimitMs, faults, ...clients, ...planStalls(faults, attackSpace) };
-}
-
-/** Returns the scenario unchanged if the search has no fault that a step could use. */
-function withSteps(scenario: Scenario, space: SearchSpace, random: Random): Scenario {
-  // The fields about stalls are dropped, because the loop that takes the steps heals a stalled cluster by itself.
-  const {
-    spares: _spares,
-    stallMs: _stallMs,
-    toleratedMs: _toleratedMs,
-    overtimes: _overtimes,
-    ...keptFields
-  } = scenario;
-  const { nodes } = scenario;
-  const { timeLimitMs } = space.fixed;
-  const faults = drawStepFaults(space.parts, nodes, timeLimitMs, random.fork('faults'));
-  if (faults.length === 0) return scenario;
-  return {
-    ...keptFields,
-    ...drawFailoverClients(space, nodes, random.fork('clients')),
-    timeLimitMs,
-    faults,
-    // A user who names a rate wants the workload's own operations, and not the few that the steps would choose.
-    steps: drawStepSettings({ isSteady: space.rate !== undefined }, random.fork('settings')),
-    rules: LATEST_RULES,
-  };
 }

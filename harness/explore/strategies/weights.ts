@@ -5,10 +5,12 @@
  * How to read the values:
  * - A *chance* is a probability, and a *share* is a fraction of a whole. Both are between 0 and 1.
  * - From a list of alternatives, a run picks one entry at random. So `[0, 0, 0.4]` means 0 in two runs of three.
+ * - A pair such as `uniform: [2, 50]` in the simulator's settings is a range, from which a run picks uniformly.
  * - From `{ low, high }`, a run picks a number so that each order of magnitude is equally likely.
  *
  * A *family* is a fault type such as `partition`, and a *kind* is a variation of a family, such as `partition:bridge`.
- * The runs of applications are listed in application-turn-lists.ts.
+ * Real clusters and applications follow fixed lists of runs: see round-weights.ts, decks.ts and
+ * application-turn-lists.ts.
  */
 import type { FaultFamily } from '../../cluster/fault.ts';
 
@@ -71,7 +73,7 @@ const STEPS = {
   programChance: 0.1,
   /** The planned length of a step. A run has one step for each `stepMs` of its time limit. */
   stepMs: 400,
-  /** A run takes the main faults of all its steps from one of these lists. draw-steps.ts explains the names. */
+  /** A run takes the main faults of all its steps from one of these lists. step-faults.ts explains the names. */
   mainFaults: [
     ['isolate'],
     ['isolate'],
@@ -105,7 +107,7 @@ const STEPS = {
     { family: 'crash-point', kind: 'then-recovery' },
     { family: 'power', kind: 'then-others' },
   ],
-  /** The delay of a link under the faults `slow` and `delay`. */
+  /** The delay of a link under the faults `slow` and `delay`. A run picks one of these ranges. */
   delayMs: [
     { low: 10, high: 100 },
     { low: 10, high: 500 },
@@ -128,91 +130,11 @@ const STEPS = {
   },
 } as const;
 
-/** Faults for steps. The first list restarts no node, because a restart would clear a wrong state in its memory. */
-const NO_RESTART_CARDS = ['partition', 'pause', 'partition', 'pause', 'pause', 'pause-majority'] as const;
-const CRASH_CARDS = ['kill', 'kill-all', 'power', 'power-all', 'pause'] as const;
-const MIXED_CARDS = ['pause', 'any', 'partition', 'kill', 'any', 'pause', 'kill-all'] as const;
-
-/** Runs in steps on real clusters (draw-real-steps.ts). */
-const REAL_STEPS = {
-  /**
-   * A deck lists the faults of a run, one card for each step. The run plays the cards in this order, and then shuffles
-   * them. A card with the name of a family attacks the leader. `pause-majority` pauses a majority without the leader,
-   * `power-all` and `kill-all` restart all nodes at once, and `any` is the next of all families of the search.
-   */
-  decks: {
-    // A pause comes first, because it shows how long a failover takes even if no leader is known.
-    opening: ['pause', 'partition', 'power-all', 'pause-majority', 'kill'],
-    long: [...NO_RESTART_CARDS, ...CRASH_CARDS, ...MIXED_CARDS],
-    mixed: MIXED_CARDS,
-    // The first victim falls far behind under the workload's own load, and the later steps make it the leader.
-    lagging: ['partition', 'pause', 'partition'],
-    // All keys are read back after each damage to files, because the next damage may make the node repair them.
-    damaging: ['any'],
-  },
-  /** The deck `long` gets this multiple of the time limit, because the end of each run costs seconds without faults. */
-  longFactor: 5,
-  /** The least duration of the faults for the cards `any` and `pause-majority`. */
-  faultMs: 1000,
-  /** The values for these two fields of `StepSettings` (store/step-settings.ts). */
-  burstShare: 0.7,
-  bulkShare: 0.3,
-  clients: { perNode: 16, countMax: 64 },
-} as const;
-
-/**
- * Runs with a schedule on real clusters (plan-round.ts, schedule-stretches.ts). Such a run is a list of *stretches*,
- * which are periods with faults of one family. `length` is a share of the time limit, and `isLong` asks for a single
- * fault that fills the stretch.
- */
-const ROUND = {
-  /** Replicas hide what a crash has lost. So this run has the smallest cluster, and all of its nodes lose power. */
-  crashRun: [
-    { family: 'crash-point', kind: 'at-sync', length: 0.3, isLong: true },
-    { family: 'power', kind: 'all' },
-    { family: 'kill' },
-  ],
-  /** The runs that follow `crashRun` at the start of a round. */
-  earlyRuns: [
-    [{ family: 'disk', kind: 'stuck-sync@leader', length: 0.45, isLong: true }, { family: 'pause' }],
-    [{ family: 'bit-flip', kind: 'restart', length: 0.8 }],
-    [{ family: 'scenario', kind: 'rolling-upgrade', length: 0.6, isLong: true }],
-  ],
-  /** Only for a system that gets no runs in steps. The first run follows `crashRun`, and the others end the round. */
-  longFaultRuns: [
-    [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
-    [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],
-    [{ family: 'pause', kind: 'leader', length: 0.6, isLong: true }],
-  ],
-  /** Each of these families destroys a replica's data, and gets its own run. Two could destroy a majority's data. */
-  soloFamilies: ['bit-flip', 'membership', 'files'],
-  /** The length of the stretch of a solo family, and that of a stretch which states no length. */
-  soloLength: 0.5,
-  defaultLength: 0.2,
-  /** These families get no nested faults: the recovery from a crash often repairs damaged files, and hides the bug. */
-  fileDamageFamilies: ['bit-flip', 'files'],
-  /** The families whose faults may occur inside a fault of a stretch. */
-  nestedFamilies: ['kill', 'pause', 'partition', 'crash-point', 'clients', 'slow-link'],
-  /** The chance that a stretch has a nested fault, and when that begins and ends, as shares of the outer fault. */
-  nested: { chance: 0.4, startBetween: [0.6, 0.85], end: 0.95 },
-  /** The families that go on during all stretches of a run, each with the chance `backgroundChance`. */
-  backgroundFamilies: ['maintenance'],
-  backgroundChance: 0.6,
-  /** The most stretches in a run of the families that the lists above leave out. */
-  stretchesMax: 4,
-  /** The mean time between two faults of a stretch. */
-  intervalMs: { low: 800, high: 2500 },
-  /** Lengths without faults. Before the first fault, clients connect and write. After the last, nodes catch up. */
-  margin: { before: 0.08, after: 0.1 },
-  /** A shorter run is not worth the start of a cluster. */
-  runMsMin: 10_000,
-} as const;
-
 /** The simulated network and disks (draw-settings.ts). simulator/options.ts explains the settings. */
 const SIMULATOR = {
   /** The chance that a run replaces a default, separately for latency, loss, duplicates and syncs. */
   degradeChance: 0.5,
-  /** The least latency, and for each distribution the range of its value, its upper bound or its mean. */
+  /** The latency has one of three distributions. Each pair is the range of its value, its upper bound or its mean. */
   latencyMs: { least: 0.2, constant: [0.2, 10], uniform: [2, 50], exponential: [1, 20] },
   /** An application is close to its database, and each of its requests has many round trips. */
   applicationLatencyMs: { least: 0.05, mean: { low: 0.1, high: 3 } },
@@ -223,17 +145,20 @@ const SIMULATOR = {
    * writes. Applications rarely get this, because their database drivers handle it correctly.
    */
   segments: { serverChance: 0.25, applicationChance: 0.05, share: { low: 0.01, high: 0.5 } },
+  /** The time that a slow disk takes to sync: the least time, and the range of the mean. */
   syncMs: { least: 0.1, mean: [1, 30] },
   /** The shares of the messages that are lost, and that arrive twice. */
   loss: { low: 0.001, high: 0.1 },
   duplicates: { low: 0.001, high: 0.2 },
   /** The rules for messages that arrive seconds late. Each rule is a `LateRule` of simulator/options.ts. */
   late: {
+    /** The number of rules in a run. */
     ruleCounts: [0, 0, 1, 1, 2],
     /** The chance that a rule delivers messages in time and adds late copies, instead of holding them back. */
     copiesChance: 0.5,
     /** The share of the message types to which a rule applies. */
     typeShares: [0.2, 0.5, 1],
+    /** The chance that a rule hits a message of those types. */
     messageChance: { low: 0.05, high: 1 },
     /** The least mean time between two late messages of a type. A late copy stalls nothing, so there can be more. */
     everyMs: { held: { low: 100, high: 3000 }, copies: { low: 20, high: 1000 } },
@@ -251,10 +176,13 @@ const CLIENTS = {
   failover: { counts: [8, 8, 12, 16, 24], rate: { low: 40, high: 90 } },
   /** A fault of connections lasts about a second and holds up some clients. It needs other requests in that time. */
   application: { counts: [5, 10, 10, 20], rate: { low: 80, high: 160 }, countAtFullSpeed: 40 },
+  /** For runs in steps on real clusters, where each node has its own clients. */
+  realSteps: { perNode: 16, countMax: 64 },
   /** For real servers. Most of their races need load, but many servers refuse a hundredth connection. */
   server: {
     fullSpeedChance: 0.85,
     counts: [10, 20, 30, 30, 50, 64],
+    /** A long fault needs enough load to leave a node far behind. */
     countMinInLongFault: 30,
     /** At full speed, a workload that limits its rate gets this multiple. Its final operations grow with the work. */
     rateFactor: 10,
@@ -263,15 +191,19 @@ const CLIENTS = {
 
 /** The unusual behaviours of clients, which history/habits.ts explains. A run has each habit with its `chance`. */
 const HABITS = {
+  /** The factors multiply the number of clients that share a key. */
   contention: { chance: 0.5, factors: [0.2, 0.5, 2, 2, 4] },
+  /** The factors multiply the number of operations after which a key is replaced. */
   keyLife: { chance: 0.4, factors: [0.1, 0.3, 3] },
   /** The mix of operations changes within a run, so that no operation is rare all the time and goes untested. */
   mix: { chance: 0.35, everyMs: { low: 500, high: 5000 } },
   /** A rest can outlast a lease or a session. It is too short to look like a stall (history/stalls.ts). */
   bursts: { chance: 0.35, restMs: { low: 50, high: 3000 }, workPerRest: { low: 0.1, high: 2 } },
+  /** Most clients crowd at one node, which by `slowChance` they reach only with a delay. */
   crowd: { chance: 0.25, slowChance: 0.5, slowMs: { low: 5, high: 200 } },
   /** Drivers retry after many seconds, when a client with the default timeout has closed its connection. */
   patience: { chance: 0.5, timeoutMs: 30_000 },
+  /** Clients give up a share of their requests, which may still arrive up to `lateMs` later. */
   impatience: { chance: 0.4, abandonedShare: { low: 0.01, high: 0.2 }, lateMs: { low: 50, high: 10_000 } },
 } as const;
 
@@ -281,8 +213,6 @@ export const WEIGHTS = {
   families: FAMILIES,
   faults: FAULTS,
   steps: STEPS,
-  realSteps: REAL_STEPS,
-  round: ROUND,
   /**
    * The share of the time limit for which clients may stall before a run is extended, and how often a run with too few
    * successes gets more time. Both limit extensions, because a new run is worth more than a long run.

@@ -4,12 +4,8 @@ import { dirname } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
 import { poolEvaluator } from '../../explore/evaluate/pool.ts';
-import {
-  type StoredRun,
-  readStoredRun,
-  assertRuntimeSupports,
-  defaultReplayRuntime,
-} from '../../explore/replay.ts';
+import { type StoredRun, readStoredRun } from '../../explore/stored-run.ts';
+import { assertRuntimeSupports, defaultReplayRuntime } from '../../explore/replay.ts';
 import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
 import { countPerformed } from '../../explore/shrink/size.ts';
 import { slowDownForRealNodes } from '../../explore/slow-down.ts';

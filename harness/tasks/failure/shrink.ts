@@ -7,7 +7,7 @@ import { formatDuration } from '../../base/time.ts';
 import { type DiagnoseOptions, type Diagnosed, diagnose } from '../../explore/diagnose/diagnose.ts';
 import type { Outcome } from '../../explore/evaluate/evaluate.ts';
 import { isFatal } from '../../explore/evaluate/pool.ts';
-import type { StoredRun } from '../../explore/replay.ts';
+import type { StoredRun } from '../../explore/stored-run.ts';
 import { pickTimedProblem } from '../../explore/shrink/clues.ts';
 import { listGuesses } from '../../explore/shrink/guesses.ts';
 import { shrinkReal } from '../../explore/shrink/real.ts';

@@ -4,7 +4,8 @@
  */
 import { plural, printable } from '../../base/words.ts';
 import type { Failure } from '../../explore/evaluate/evaluate.ts';
-import type { HistoryComparison, StoredRun } from '../../explore/replay.ts';
+import type { HistoryComparison } from '../../explore/compare-histories.ts';
+import type { StoredRun } from '../../explore/stored-run.ts';
 import type { Validity } from '../../history/checker.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
 import { equal, type Json } from '../../base/json.ts';

@@ -12,12 +12,9 @@ import { judge, simulate } from '../../explore/evaluate/simulate.ts';
 import type { WrittenRun } from '../../run/write-run.ts';
 import { findKind } from '../../run/kind.ts';
 import { hasOperationsWithNodes } from '../../run/repro/scenario.ts';
-import {
-  type HistoryComparison,
-  type StoredRun,
-  compareHistories,
-  defaultReplayRuntime,
-} from '../../explore/replay.ts';
+import { type HistoryComparison, compareHistories } from '../../explore/compare-histories.ts';
+import type { StoredRun } from '../../explore/stored-run.ts';
+import { defaultReplayRuntime } from '../../explore/replay.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { formatLine } from '../../history/formats/jsonl.ts';
 import { loadRun } from '../../store/load.ts';

@@ -5,7 +5,7 @@ import { type ExplorationReport, type SearchFinding, writeFindingsPage } from '.
 import { messageOf } from '../../base/errors.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
-import type { Exploration } from '../../explore/explore.ts';
+import type { Exploration } from '../../explore/exploration.ts';
 import type { Triage } from '../../explore/findings/triage.ts';
 import type { Watch } from '../common/cluster-steps.ts';
 import { followUp } from '../failure/follow-up.ts';

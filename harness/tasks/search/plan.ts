@@ -2,8 +2,9 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { UsageError } from '../../base/errors.ts';
-import { type ScannedProgram, listRequiredAssertions, scanTarget } from '../../explore/coverage/program.ts';
-import { dropUnplannedAttack } from '../../explore/strategies/attacks.ts';
+import { type ScannedProgram, scanTarget } from '../../explore/coverage/program.ts';
+import { listRequiredAssertions } from '../../explore/coverage/required-assertions.ts';
+import { dropUnplannedAttack } from '../../explore/strategies/requirements.ts';
 import { withKeepGoing, withKnownFailures } from '../../explore/findings/scenarios.ts';
 import type { RunOptions } from '../../plan/options.ts';
 import { type Subject, loadSubject } from '../../plan/plan.ts';

@@ -1,5 +1,5 @@
 /** Turns the result of a search into the data that reports show. */
-import type { Exploration } from '../../explore/explore.ts';
+import type { Exploration } from '../../explore/exploration.ts';
 import type { Validity } from '../../history/checker.ts';
 import { defined } from '../../base/json.ts';
 import type { ExplorationReport, ExplorationState } from '../../../reports/index.ts';

@@ -4,7 +4,7 @@ import { describeExample } from '../../../reports/findings/finding.ts';
 import type { SearchFinding } from '../../../reports/index.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
-import type { FailureGroup } from '../../explore/explore.ts';
+import type { FailureGroup } from '../../explore/exploration.ts';
 import type { Triage } from '../../explore/findings/triage.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import type { NewRun } from '../../run/new-run.ts';

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { sum } from '../../../../harness/base/collections.ts';
 import { poolEvaluator } from '../../../../harness/explore/evaluate/pool.ts';
 import { runRegression } from '../../../../harness/explore/regression/regression.ts';
-import { readStoredRun } from '../../../../harness/explore/replay.ts';
+import { readStoredRun } from '../../../../harness/explore/stored-run.ts';
 import { type Shrunk, buildShrunkRepro, shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { listProcesses, processorMsOf } from '../../../../harness/platform/process-table.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';

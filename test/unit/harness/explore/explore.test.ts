@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { HarnessError, UsageError } from '../../../../harness/base/errors.ts';
 import type { Evaluator, Outcome } from '../../../../harness/explore/evaluate/evaluate.ts';
-import { Explorer, type Exploration, type ExploreRequest } from '../../../../harness/explore/explore.ts';
+import { Explorer, type ExploreRequest } from '../../../../harness/explore/explore.ts';
+import type { Exploration } from '../../../../harness/explore/exploration.ts';
 import { drawScenario } from '../../../../harness/explore/strategies/swarm.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { didHarnessFail, judgeSearch } from '../../../../harness/tasks/search/search.ts';

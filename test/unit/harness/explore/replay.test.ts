@@ -6,12 +6,9 @@ import { join } from 'node:path';
 import { DEFAULT_SETTINGS } from '../../../../harness/simulator/options.ts';
 import { UsageError } from '../../../../harness/base/errors.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
-import {
-  compareHistories,
-  readStoredRun,
-  assertTargetMatches,
-  type StoredRun,
-} from '../../../../harness/explore/replay.ts';
+import { compareHistories } from '../../../../harness/explore/compare-histories.ts';
+import { readStoredRun, type StoredRun } from '../../../../harness/explore/stored-run.ts';
+import { assertTargetMatches } from '../../../../harness/explore/replay.ts';
 import { formatLine } from '../../../../harness/history/formats/jsonl.ts';
 import type { Operation } from '../../../../harness/history/operation.ts';
 import type { JsonObject } from '../../../../harness/base/json.ts';

@@ -1,6 +1,6 @@
 /** How assertions and coverage add up in a suite. */
 import assert from 'node:assert/strict';
-import { packFlags } from '../../../../harness/explore/coverage/tally.ts';
+import { packFlags } from '../../../../harness/explore/coverage/flags.ts';
 import { entriesOf } from '../../../../harness/suite/entries.ts';
 import { assertionsOf, coverageOf } from '../../../../harness/suite/reach.ts';
 import { lcovText } from '../../../../reports/coverage.ts';

@@ -1,9 +1,10 @@
 /** What a node program has, found without running it. */
 import assert from 'node:assert/strict';
-import { listRequiredAssertions, scanProgram } from '../../../../../harness/explore/coverage/program.ts';
+import { listRequiredAssertions } from '../../../../../harness/explore/coverage/required-assertions.ts';
+import { scanProgram } from '../../../../../harness/explore/coverage/program.ts';
 
-const scan = (path, withPoints?) =>
-  scanProgram(new URL(`../../../../${path}`, import.meta.url).href, withPoints);
+const scan = (path, withPoints = false) =>
+  scanProgram(new URL(`../../../../${path}`, import.meta.url).href, { withPoints });
 
 describe('the scan of a node program', () => {
   it('should find its assertions under any imported name, and not those of its client', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { dropUnplannedAttack, planFirstAttacks } from '../../../../../harness/explore/strategies/attacks.ts';
+import { dropUnplannedAttack } from '../../../../../harness/explore/strategies/requirements.ts';
+import { planFirstAttacks } from '../../../../../harness/explore/strategies/attacks.ts';
 import { faults as families } from '../../../../../nemesis/index.ts';
 
 const nodes = ['n1', 'n2', 'n3'];

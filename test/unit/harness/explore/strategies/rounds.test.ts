@@ -5,7 +5,7 @@ import { drawRealSteps } from '../../../../../harness/explore/strategies/draw-re
 import { PairTally } from '../../../../../harness/explore/pairs.ts';
 import { planRound } from '../../../../../harness/explore/strategies/plan-round.ts';
 import { scheduleStretches } from '../../../../../harness/explore/strategies/schedule-stretches.ts';
-import { WEIGHTS } from '../../../../../harness/explore/strategies/weights.ts';
+import { ROUND_WEIGHTS } from '../../../../../harness/explore/strategies/round-weights.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
@@ -27,7 +27,7 @@ const schedule = (turn, limitMs = 25_000) =>
 describe('the round of a search on real clusters', () => {
   it('should name only families and kinds that exist', () => {
     const { crashRun, earlyRuns, longFaultRuns, soloFamilies, nestedFamilies, backgroundFamilies } =
-      WEIGHTS.round;
+      ROUND_WEIGHTS;
     for (const name of [...soloFamilies, ...nestedFamilies, ...backgroundFamilies])
       assert.equal(named(name).length, 1, name);
     for (const { family, kind = 'one' } of [crashRun, ...earlyRuns, ...longFaultRuns].flat())

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { explainLeftOut } from '../../../../../harness/plan/search.ts';
 import { prepareExploration } from '../../../../../harness/tasks/search/plan.ts';
 import { requiredAbilities } from '../../../../../harness/cluster/fault.ts';
-import { listRequirements } from '../../../../../harness/explore/strategies/strategy.ts';
+import { listRequirements } from '../../../../../harness/explore/strategies/requirements.ts';
 import { ROOT, temporaryDirectory } from '../../../../support/e2e/cli.ts';
 import { Checklist } from '../../../../../harness/run/checks/checklist.ts';
 import { listMissing } from '../../../../../harness/tasks/search/real.ts';

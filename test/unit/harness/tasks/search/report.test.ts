@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { prepareExploration, type ExploreOptions } from '../../../../../harness/tasks/search/plan.ts';
 import { buildReport } from '../../../../../harness/tasks/search/report.ts';
-import type { Exploration } from '../../../../../harness/explore/explore.ts';
+import type { Exploration } from '../../../../../harness/explore/exploration.ts';
 import { temporaryDirectory } from '../../../../support/e2e/cli.ts';
 
 const CALM: Exploration = {

@@ -1,0 +1,42 @@
+/**
+ * Compares the history of a replay with the history that the original run has stored. A simulated run must repeat byte
+ * for byte, so the comparison is of the lines of the history file. A difference means that the code has changed, or
+ * that it is not deterministic.
+ */
+import { formatLine } from '../history/formats/jsonl.ts';
+import type { History } from '../history/operation.ts';
+import type { StoredRun } from './stored-run.ts';
+
+/** The result of comparing the history of a repetition with the recorded history. */
+export type HistoryComparison =
+  | {
+      readonly same: true;
+      /** The number of entries, all of which are equal byte for byte. */
+      readonly entries: number;
+    }
+  | {
+      readonly same: false;
+      /** The index of the first entry that differs. */
+      readonly entry: number;
+      /** The recorded line of that entry. Undefined if the recorded history has ended. */
+      readonly before: string | undefined;
+      /** The new line of that entry. Undefined if the new history has ended. */
+      readonly now: string | undefined;
+    };
+
+/** If the recorded run was interrupted, its history only has to be a prefix of the repeated history. */
+export function compareHistories(
+  { history = '', complete }: Pick<StoredRun, 'history' | 'complete'>,
+  repeated: History,
+): HistoryComparison {
+  const recordedLines = history.split('\n');
+  // After the last line break there is nothing, or a partial line from a run that was killed.
+  recordedLines.pop();
+  const repeatedLines = repeated.map((entry) => formatLine(entry).trimEnd());
+  const length = complete ? Math.max(recordedLines.length, repeatedLines.length) : recordedLines.length;
+  for (let entry = 0; entry < length; entry++) {
+    if (recordedLines[entry] !== repeatedLines[entry])
+      return { same: false, entry, before: recordedLines[entry], now: repeatedLines[entry] };
+  }
+  return { same: true, entries: length };
+}

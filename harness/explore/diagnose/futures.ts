@@ -1,0 +1,57 @@
+/**
+ * Runs the futures of a failing simulated run, for deciding-event.ts. A *future* repeats the first events of the run,
+ * and then continues in another way (evaluate/future.ts). It *escapes* if it does not show the failure.
+ *
+ * Each future costs a whole run. So a future is run at most once from each event, and only if an answer needs it.
+ */
+import { getOrInsert } from '../../base/collections.ts';
+import { FUTURE_COUNT } from '../evaluate/future.ts';
+
+/** The failure counts as certain after an event if no more than this many futures escape it. */
+export const ESCAPES_MAX = 1;
+
+/** Repeats the first `keptEvents` events of the run, continues with this future, and tells whether the run fails. */
+type RunFuture = (keptEvents: number, futureNumber: number) => Promise<boolean>;
+
+export class Futures {
+  readonly #concurrency: number;
+  readonly #runFuture: RunFuture;
+  /** The results of `#runFuture`, by its two arguments. */
+  readonly #results = new Map<string, Promise<boolean>>();
+  /** The numbers of the futures. A future that has escaped comes first, because it is likely to escape again. */
+  #order = [...Array(FUTURE_COUNT).keys()];
+
+  constructor(concurrency: number, runFuture: RunFuture) {
+    this.#concurrency = concurrency;
+    this.#runFuture = runFuture;
+  }
+
+  /** Whether nearly all futures fail. Stops as soon as too many have escaped. */
+  async isCertainAfter(keptEvents: number): Promise<boolean> {
+    const untried = [...this.#order];
+    const escaped: number[] = [];
+    const work = async (): Promise<void> => {
+      while (escaped.length <= ESCAPES_MAX) {
+        const futureNumber = untried.shift();
+        if (futureNumber === undefined) return;
+        if (!(await this.fails(keptEvents, futureNumber))) escaped.push(futureNumber);
+      }
+    };
+    await Promise.all(Array.from({ length: this.#concurrency }, work));
+    this.#order = [...new Set([...escaped, ...this.#order])];
+    return escaped.length <= ESCAPES_MAX;
+  }
+
+  /** The number of futures that fail. Runs all of them. */
+  async countFailures(keptEvents: number): Promise<number> {
+    const results = await Promise.all(
+      this.#order.map((futureNumber) => this.fails(keptEvents, futureNumber)),
+    );
+    return results.filter(Boolean).length;
+  }
+
+  fails(keptEvents: number, futureNumber: number): Promise<boolean> {
+    const key = `${keptEvents} ${futureNumber}`;
+    return getOrInsert(this.#results, key, () => this.#runFuture(keptEvents, futureNumber));
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Adds up the runs of a search (explore.ts) to an `Exploration`, from which the progress line and the report are made.
+ *
+ * Failing runs are grouped by their kind of failure, and each group keeps one run as its example. A failure that the
+ * user has listed as *known* is only counted, and forms no group.
+ */
+import { fatalName } from '../history/failure-name.ts';
+import { isKnownFailure } from '../history/findings/finding.ts';
+import type { Scenario } from '../run/repro/scenario.ts';
+import type { Failure, Outcome } from './evaluate/evaluate.ts';
+import { listPlannedKinds } from './findings/scenarios.ts';
+import { UnknownRunTally, type UnknownRunSummary } from './unknown-runs.ts';
+
+/** The runs that have failed with one kind of failure (`Failure.kind`), represented by one example run. */
+export interface FailureGroup {
+  readonly scenario: Scenario;
+  readonly failure: Failure;
+  /** The names of all failures of the example run. The failure that decided the verdict comes first. */
+  readonly names?: readonly string[];
+  /** The number of runs that had ended when the example run did, including that run. */
+  readonly after: number;
+  /** The number of runs with this kind of failure. */
+  readonly count: number;
+  /** Whether the expected checker (`FailurePolicy.caughtBy`) failed in the example run. */
+  readonly isCaught?: boolean;
+}
+
+/** The progress of a search, and in the end its result. Totals are over all counted runs. */
+export interface Exploration {
+  readonly runs: number;
+  /** The lowest seed whose run has not been counted. A later search can continue there. */
+  readonly next: number;
+  /** The number of client operations. */
+  readonly operations: number;
+  /** Undefined if no node was seen to lead. */
+  readonly leaderChanges?: number | undefined;
+  readonly simulatedMs: number;
+  readonly elapsedMs: number;
+  /** The number of distinct behaviours (evaluate/behaviours.ts) in a sample of the runs. */
+  readonly behaviours: number;
+  /** One entry for each kind of failure, in the order of discovery. Entries with `isCaught` come first. */
+  readonly found: readonly FailureGroup[];
+  /** For each claim, the number of runs in which it held or was violated. */
+  readonly tested?: ReadonlyMap<string, number>;
+  /** For each name of a known failure, the number of runs that had it. Known failures do not end the search. */
+  readonly known?: ReadonlyMap<string, number>;
+  /** The runs whose verdict is unknown. */
+  readonly unjudged: UnknownRunSummary;
+  /** Whether a run took more than its share of the budget, and was cut short. */
+  readonly hasCutRuns?: boolean;
+  readonly interrupted: boolean;
+}
+
+/** What a search is looking for. */
+export interface FailurePolicy {
+  /** Whether the search continues after a failure. */
+  readonly keepGoing: boolean;
+  /**
+   * For a variant with a deliberate bug: the checker that is expected to catch the bug. Failures of other checkers are
+   * counted, but do not end the search.
+   */
+  readonly caughtBy?: string | undefined;
+}
+
+type Example = Omit<FailureGroup, 'count'>;
+
+export class ExplorationTally {
+  readonly #policy: FailurePolicy;
+  readonly #groupsByKind = new Map<string, FailureGroup>();
+  readonly #unknownRuns = new UnknownRunTally();
+  readonly #runsByClaim = new Map<string, number>();
+  readonly #runsByKnownFailure = new Map<string, number>();
+  readonly #behaviourHashes = new Set<number>();
+  #runs = 0;
+  #operations = 0;
+  #leaderChanges: number | undefined;
+  #simulatedMs = 0;
+  #hasCutRuns = false;
+
+  constructor(policy: FailurePolicy) {
+    this.#policy = policy;
+  }
+
+  get runs(): number {
+    return this.#runs;
+  }
+
+  /** The number of runs that the harness could not perform. */
+  get harnessFailures(): number {
+    return this.#unknownRuns.state.harnessFailures;
+  }
+
+  /** The groups in the order of their discovery. */
+  get failureGroups(): FailureGroup[] {
+    return [...this.#groupsByKind.values()];
+  }
+
+  /** Whether the checker `caughtBy` has failed in some run, or any checker if the policy names none. */
+  get hasAwaitedFailure(): boolean {
+    return this.failureGroups.some(({ isCaught = false }) => isCaught || this.#policy.caughtBy === undefined);
+  }
+
+  add(scenario: Scenario, outcome: Outcome): void {
+    this.#runs++;
+    this.#hasCutRuns ||= outcome.wasCutShort === true;
+    this.#operations += outcome.operations;
+    if (outcome.leaderChanges !== undefined)
+      this.#leaderChanges = (this.#leaderChanges ?? 0) + outcome.leaderChanges;
+    this.#simulatedMs += outcome.simulatedMs;
+    for (const hash of outcome.features) this.#behaviourHashes.add(hash);
+    if (hasKnownFailure(scenario, outcome))
+      incrementEach(this.#runsByKnownFailure, listFailureNames(outcome));
+    else if (outcome.failure !== undefined) this.#addFailure(scenario, outcome.failure, outcome);
+    incrementEach(this.#runsByClaim, outcome.tested ?? []);
+    this.#unknownRuns.add(scenario, outcome);
+  }
+
+  /** The totals so far, together with the fields that only the loop of the search knows. */
+  summarize(loop: Pick<Exploration, 'next' | 'elapsedMs' | 'interrupted'>): Exploration {
+    const caughtFirst = (a: FailureGroup, b: FailureGroup): number =>
+      Number(b.isCaught === true) - Number(a.isCaught === true);
+    return {
+      runs: this.#runs,
+      next: loop.next,
+      operations: this.#operations,
+      leaderChanges: this.#leaderChanges,
+      simulatedMs: this.#simulatedMs,
+      elapsedMs: loop.elapsedMs,
+      behaviours: this.#behaviourHashes.size,
+      found: this.failureGroups.sort(caughtFirst),
+      tested: new Map(this.#runsByClaim),
+      known: new Map(this.#runsByKnownFailure),
+      unjudged: this.#unknownRuns.state,
+      hasCutRuns: this.#hasCutRuns,
+      interrupted: loop.interrupted,
+    };
+  }
+
+  #addFailure(scenario: Scenario, failure: Failure, { symptoms }: Outcome): void {
+    const { caughtBy } = this.#policy;
+    // Each of `kinds` has the form `checker: kind of problem`.
+    const isCaught =
+      caughtBy !== undefined && symptoms?.kinds.some((kind) => kind.startsWith(`${caughtBy}: `)) === true;
+    const latest: Example = {
+      scenario,
+      failure,
+      after: this.#runs,
+      ...(symptoms && { names: symptoms.names }),
+      ...(isCaught && { isCaught }),
+    };
+    const group = this.#groupsByKind.get(failure.kind);
+    const example = group === undefined || this.#isBetterExample(latest, group) ? latest : group;
+    this.#groupsByKind.set(failure.kind, { ...example, count: (group?.count ?? 0) + 1 });
+  }
+
+  /** The best example is the first run that the expected checker has caught. */
+  #isBetterExample(latest: Example, current: Example): boolean {
+    if (current.isCaught === true) return false;
+    if (latest.isCaught === true) return true;
+    // Concurrent runs end in any order, and a shorter run is easier to read and to shrink.
+    return !this.#policy.keepGoing && latest.scenario.timeLimitMs < current.scenario.timeLimitMs;
+  }
+}
+
+/** The names of a run's failures. A run that crashed or hung its process has no symptoms, only a summary. */
+function listFailureNames({ failure, symptoms }: Outcome): readonly string[] {
+  return symptoms?.names ?? (failure ? [fatalName(failure.kind, failure.summary)] : []);
+}
+
+/** Whether the scenario lists the failure of its run as known. */
+function hasKnownFailure(scenario: Scenario, outcome: Outcome): boolean {
+  if (outcome.isKnown === true) return true;
+  // A run that ended its process was never checked, so nothing has set `isKnown`.
+  const hasEndedProcess = outcome.failure !== undefined && outcome.symptoms === undefined;
+  if (!hasEndedProcess) return false;
+  const [name] = listFailureNames(outcome);
+  return isKnownFailure(scenario.known ?? [], name, listPlannedKinds(scenario));
+}
+
+function incrementEach(counts: Map<string, number>, keys: readonly string[]): void {
+  for (const key of keys) counts.set(key, (counts.get(key) ?? 0) + 1);
+}

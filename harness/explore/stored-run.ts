@@ -1,0 +1,140 @@
+/**
+ * Reads an earlier run so that it can be repeated, for `splitbrain replay`, `splitbrain shrink` and the regressions of
+ * a suite. The main result is its *scenario*, which is the complete description of a run.
+ *
+ * A run is stored as a run directory, or as a *repro*: the file `repro.json`, which describes one failing run.
+ * A simulated run is repeated byte for byte. For a run on a real runtime, its operations and faults are repeated at
+ * their recorded times, but its messages and delays were not recorded.
+ */
+import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { UsageError } from '../base/errors.ts';
+import { defined } from '../base/json.ts';
+import { findRunTraits } from '../history/external/run-traits.ts';
+import { locateTarget } from '../run/checkout.ts';
+import { asksForFaults } from '../run/checks/requirements.ts';
+import { readRepro, type Repro } from '../run/repro/repro.ts';
+import { readStoredRepro } from '../run/repro/run-repro.ts';
+import { toScenario, type RequestedFaults, type Scenario } from '../run/repro/scenario.ts';
+import { simRuntime } from '../simulator/runtime.ts';
+import { RUN_FILES } from '../store/directory.ts';
+import { loadRun } from '../store/load.ts';
+import { type RunResults, type TestPlan, findDecidingCheck } from '../store/results.ts';
+import type { Failure } from './evaluate/evaluate.ts';
+
+/** The parts of an earlier run that a repetition needs. */
+export interface StoredRun {
+  /** The run's directory or the `repro.json`. Symbolic links are resolved, since each run changes `store/latest`. */
+  readonly path: string;
+  /** The file that the scenario was read from, for error messages. It equals `path` for a `repro.json`. */
+  readonly file: string;
+  readonly scenario: Scenario;
+  /** The versions of splitbrain and Node that made the run. */
+  readonly versions: TestPlan['versions'];
+  /** The recorded failure, if any. */
+  readonly failure?: Failure | undefined;
+  /** The `repro.json` itself, or the one in the run's directory. */
+  readonly repro?: Repro | undefined;
+  /** For a run of `splitbrain races`: the findings that made it fail. */
+  readonly findings?: Repro['findings'];
+  /** The recorded results. Absent for a `repro.json`. */
+  readonly results?: RunResults;
+  /** The `test` or `explore` command that made the run, if it was simulated. */
+  readonly madeBy?: Pick<TestPlan, 'command' | 'invocation'> | undefined;
+  /** The faults that the user asked for. Undefined if a repetition may pass although no fault took effect. */
+  readonly requested?: RequestedFaults | undefined;
+  /** The text of a simulated run's history file, which a repetition must reproduce. Undefined for other runs. */
+  readonly history?: string | undefined;
+  /** False if the run was interrupted. A repetition then continues beyond the end of the recorded history. */
+  readonly complete: boolean;
+  /** The runtime on which the run was recorded. Undefined for the repro of a simulated node program. */
+  readonly runtime?: string | undefined;
+  /** Remarks for the user, one sentence each. */
+  readonly notes: readonly string[];
+}
+
+/**
+ * Reads a run directory (or the `test.json` in one), or a `repro.json`. Throws a UsageError that names the file and the
+ * field when the path is neither, or when something is missing or malformed.
+ */
+export async function readStoredRun(path: string): Promise<StoredRun> {
+  if (!existsSync(path)) {
+    throw new UsageError(
+      `${path} does not exist; pass a run directory, such as store/latest, or a repro.json`,
+    );
+  }
+  const realPath = realpathSync(path);
+  if (statSync(realPath).isDirectory()) return readRunDirectory(realPath);
+  if (basename(realPath) === RUN_FILES.plan) return readRunDirectory(dirname(realPath));
+  return readReproFile(realPath, path);
+}
+
+/** `givenPath` is the path as the user wrote it, for messages. */
+function readReproFile(realPath: string, givenPath: string): StoredRun {
+  const repro = readRepro(realPath);
+  // The fields that only a repro has stay available through `StoredRun.repro`.
+  const { shrunk: _shrunk, fails: _fails, certain: _certain, kept: _kept, ...commonFields } = repro;
+  const requested = requestFaultsOfRepro(repro, givenPath);
+  return { ...commonFields, requested, path: realPath, file: realPath, repro, complete: true, notes: [] };
+}
+
+/**
+ * On real nodes a fault can fail to take effect, and such a run does not show that the bug is fixed. So a repro from
+ * real nodes requests its faults, as if the user had given the file as a schedule. Undefined for other repros.
+ */
+function requestFaultsOfRepro({ scenario, runtime }: Repro, path: string): RequestedFaults | undefined {
+  const families = new Set(scenario.faults.map(({ plan }) => plan.family));
+  const wasSimulated = (runtime ?? simRuntime.name) === simRuntime.name;
+  if (families.size === 0 || wasSimulated) return undefined;
+  // The schedule has the times of the faults, so the interval between them is not used.
+  return { nemesis: [...families].join(','), intervalMs: 0, scheduleFile: path };
+}
+
+async function readRunDirectory(directory: string): Promise<StoredRun> {
+  const { plan, history, results, complete, notes } = await loadRun(directory);
+  const file = join(directory, RUN_FILES.plan);
+  const wasSimulated = plan.runtime === simRuntime.name;
+  // A run of `splitbrain races` has no clients. Its `search` can list the races that the history shows.
+  const { hasClients, search } = findRunTraits(plan);
+  const hadRealClients = !wasSimulated && hasClients;
+  const needsTimingNote = hadRealClients && plan.steps === undefined;
+  return {
+    path: directory,
+    file,
+    scenario: { ...toScenario(plan, file, history), target: locateTarget(plan, directory) },
+    versions: plan.versions,
+    runtime: plan.runtime,
+    results,
+    // The second argument is the verdict to look for.
+    failure: findDecidingCheck(results, false),
+    findings: search?.listFindings(history),
+    requested: asksForFaults(plan) || !hasClients ? pickRequestedFaults(plan) : undefined,
+    history: wasSimulated ? readHistoryText(directory) : undefined,
+    madeBy: wasSimulated ? findOriginalCommand(plan) : undefined,
+    repro: readStoredRepro(directory),
+    complete: complete && results.gaps?.includes('history') !== true,
+    notes: needsTimingNote ? [...notes, explainRealTiming(plan.runtime)] : notes,
+  };
+}
+
+/** Undefined if the run was itself a replay, whose command would not make the run anew. */
+function findOriginalCommand({ command, invocation }: TestPlan): StoredRun['madeBy'] {
+  return invocation?.name === 'replay' ? undefined : { command, ...defined({ invocation }) };
+}
+
+function pickRequestedFaults({ nemesis, intervalMs, scheduleFile, requires }: TestPlan): RequestedFaults {
+  return { nemesis, intervalMs, ...defined({ scheduleFile, requires }) };
+}
+
+function explainRealTiming(runtime: string): string {
+  return (
+    `the run was recorded on ${runtime}: its operations and faults are repeated, but its messages and delays ` +
+    'were not recorded and may differ'
+  );
+}
+
+/** A missing file counts as an empty history. */
+function readHistoryText(directory: string): string {
+  const path = join(directory, RUN_FILES.history);
+  return existsSync(path) ? readFileSync(path, 'utf8') : '';
+}

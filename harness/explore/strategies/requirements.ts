@@ -1,0 +1,78 @@
+/**
+ * Decides what the runs of a search must show together before the search can pass. A run that tests nothing does not
+ * fail either, so the absence of failures is not enough. A *requirement* is a string such as `workload kv`, and
+ * run/checks/requirements.ts tells which requirements a run has met.
+ *
+ * One requirement is `FAILOVER`: the leader was taken away, to let another node take over. Only a run with an *attack*
+ * on the leader (attacks.ts) can meet it, so it applies only if such a run is planned.
+ */
+import {
+  FAILOVER,
+  type Requirement,
+  listRequiredFaults,
+  underFaultRequirement,
+} from '../../run/checks/requirements.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { hasFirstAttacks } from './attacks.ts';
+import { type SearchSpace, type Strategy, listParts } from './strategy.ts';
+
+/**
+ * @param nemesis the value of `--nemesis`, or undefined if the search uses its default faults
+ * @param faultlessWorkloads the workloads whose claims hold only without faults
+ */
+export function listRequirements(
+  space: SearchSpace,
+  strategy: Strategy,
+  nemesis: string | undefined,
+  faultlessWorkloads: readonly string[] = [],
+): Requirement[] {
+  // `leftOut` lists the faults that the claims exclude. A search that has left out every fault must not pass.
+  const couldHaveFaults = listParts(space).length > 0 || space.fixed.leftOut !== undefined;
+  const needsFaults = couldHaveFaults && faultlessWorkloads.length < space.workloads.length;
+  const faults = needsFaults ? listRequiredFaults(nemesis) : [];
+
+  const requireWorkload = (name: string): Requirement => {
+    const needsFault = faults.length > 0 && !faultlessWorkloads.includes(name);
+    return needsFault ? underFaultRequirement(`workload ${name}`) : `workload ${name}`;
+  };
+  const workloads = strategy.hasFewRuns ? space.workloads.map(requireWorkload) : [];
+
+  // A strategy that attacks the leader does so in its first run.
+  const needsFailover = nemesis === undefined && attacksLeader(strategy.draw('1'));
+  return [
+    ...new Set([...faults, ...listLongFaults(space)]),
+    ...(needsFailover ? [FAILOVER] : []),
+    ...workloads,
+  ];
+}
+
+/** Brief faults say nothing about devices that come back after a long time. So devices need each type of long fault. */
+function listLongFaults({ hasDevices, parts }: SearchSpace): Requirement[] {
+  if (hasDevices !== true) return [];
+  const longParts = parts.filter(({ family }) => family.lastsMs !== undefined);
+  return longParts.flatMap(({ family }) => listRequiredFaults(family.name));
+}
+
+/**
+ * Removes the requirement `FAILOVER` if none of the runs attacks the leader. A user who names the seeds has thereby
+ * chosen the faults, and can pass without an attack.
+ *
+ * @param draw returns the scenario of the run with this index, from 0
+ */
+export function dropUnplannedAttack(
+  requirements: readonly Requirement[],
+  draw: (runIndex: number) => Pick<Scenario, 'faults' | 'steps'>,
+  runCount: number,
+): readonly Requirement[] {
+  if (!requirements.includes(FAILOVER)) return requirements;
+  for (let index = 0; index < runCount; index++) if (attacksLeader(draw(index))) return requirements;
+  return requirements.filter((requirement) => requirement !== FAILOVER);
+}
+
+/** Whether the run can meet the requirement `FAILOVER`. */
+function attacksLeader({ faults, steps }: Pick<Scenario, 'faults' | 'steps'>): boolean {
+  // A run in steps on real nodes (draw-real-steps.ts) is the only sort of run that has `stepsMin`. It holds each fault
+  // until a failover, unless the fault is marked to keep its planned length.
+  const hasRealSteps = steps?.stepsMin !== undefined;
+  return hasRealSteps ? faults.some(({ keepsLength }) => !keepsLength) : hasFirstAttacks(faults);
+}

@@ -1,0 +1,50 @@
+/**
+ * The tuning of the runs on real clusters whose faults follow a schedule. plan-round.ts and recipes.ts put these runs
+ * into the *round*, which is the fixed list of runs of a search, and schedule-stretches.ts gives their faults times.
+ *
+ * Such a run is a list of *stretches*, which are periods with faults of one *family* (fault type). A `length` is a
+ * share of the time limit, and `isLong` asks for a single fault that fills the stretch. A listed family or kind that
+ * the search does not allow is left out. weights.ts explains how to read chances and ranges.
+ */
+export const ROUND_WEIGHTS = {
+  /** Replicas hide what a crash has lost. So this run has the smallest cluster, and all of its nodes lose power. */
+  crashRun: [
+    { family: 'crash-point', kind: 'at-sync', length: 0.3, isLong: true },
+    { family: 'power', kind: 'all' },
+    { family: 'kill' },
+  ],
+  /** The runs that follow `crashRun` at the start of a round. */
+  earlyRuns: [
+    [{ family: 'disk', kind: 'stuck-sync@leader', length: 0.45, isLong: true }, { family: 'pause' }],
+    [{ family: 'bit-flip', kind: 'restart', length: 0.8 }],
+    [{ family: 'scenario', kind: 'rolling-upgrade', length: 0.6, isLong: true }],
+  ],
+  /** Only for a system that gets no runs in steps. The first run follows `crashRun`, and the others end the round. */
+  longFaultRuns: [
+    [{ family: 'partition', kind: 'one', length: 0.8, isLong: true }],
+    [{ family: 'kill', kind: 'one', length: 0.8, isLong: true }],
+    [{ family: 'pause', kind: 'leader', length: 0.6, isLong: true }],
+  ],
+  /** Each of these families destroys a replica's data, and gets its own run. Two could destroy a majority's data. */
+  soloFamilies: ['bit-flip', 'membership', 'files'],
+  /** The length of the stretch of a solo family, and that of a stretch which states no length. */
+  soloLength: 0.5,
+  defaultLength: 0.2,
+  /** These families get no nested faults: the recovery from a crash often repairs damaged files, and hides the bug. */
+  fileDamageFamilies: ['bit-flip', 'files'],
+  /** The families whose faults may occur inside a fault of a stretch. */
+  nestedFamilies: ['kill', 'pause', 'partition', 'crash-point', 'clients', 'slow-link'],
+  /** The chance that a stretch has a nested fault, and when that begins and ends, as shares of the outer fault. */
+  nested: { chance: 0.4, startBetween: [0.6, 0.85], end: 0.95 },
+  /** The families that go on during all stretches of a run, each with the chance `backgroundChance`. */
+  backgroundFamilies: ['maintenance'],
+  backgroundChance: 0.6,
+  /** The most stretches in a run of the families that the lists above leave out. */
+  stretchesMax: 4,
+  /** The mean time between two faults of a stretch. */
+  intervalMs: { low: 800, high: 2500 },
+  /** Lengths without faults. Before the first fault, clients connect and write. After the last, nodes catch up. */
+  margin: { before: 0.08, after: 0.1 },
+  /** A shorter run is not worth the start of a cluster. */
+  runMsMin: 10_000,
+} as const;
