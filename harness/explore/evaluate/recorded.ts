@@ -7,7 +7,8 @@ import { type Json, defined, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { type History, type Operation, pairCalls } from '../../history/operation.ts';
 import { listRecordedOperations } from '../../run/operations.ts';
-import { withRecordedOperations, hasOperationsWithNodes, type Scenario } from '../../run/repro/scenario.ts';
+import { hasOperationsWithNodes, type Scenario } from '../../run/repro/scenario.ts';
+import { withRecordedOperations } from '../../run/repro/recorded-scenario.ts';
 import type { SimulatedRun } from './simulate.ts';
 
 type FinishedRun = Pick<SimulatedRun, 'scenario' | 'history'>;

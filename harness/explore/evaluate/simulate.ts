@@ -28,7 +28,8 @@ import {
 import { collectAbilities } from '../../run/faults/nemesis-spec.ts';
 import { listScheduledFamilies } from '../../run/faults/schedule.ts';
 import { findKind } from '../../run/kind.ts';
-import { toTestPlan, type Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { toTestPlan } from '../../run/repro/stored-plan.ts';
 import { startCluster } from '../../run/start.ts';
 import { findWorkload } from '../../run/target/load-target.ts';
 import { checkInThisThread } from '../../run/checks/check-in-thread.ts';

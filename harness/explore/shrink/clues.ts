@@ -17,7 +17,8 @@ import type { Access } from '../../run/checks/evidence/accesses.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Kind } from '../../run/kind.ts';
 import type { ScheduledOperation } from '../../run/operations.ts';
-import { type Scenario, withRecordedOperations } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { withRecordedOperations } from '../../run/repro/recorded-scenario.ts';
 import { listSetupOperations } from './simplify/operations.ts';
 
 /** The cause of a violation is looked for this far beyond its evidence. A wider margin makes larger guesses. */

@@ -95,22 +95,20 @@ export class WrittenSearch {
   /** Tries to reproduce the unconfirmed anomalies after a fresh start. The parameters belong to the first cluster. */
   async #reproduce(session: AppSession, state: StartingState): Promise<void> {
     const begunMs = performance.now();
-    if (this.#canStartSecondCluster) await this.#reproduceOnSecondCluster();
-    // The attempt above may just have cleared the flag.
-    if (!this.#canStartSecondCluster) {
+    const hasUsedSecondCluster = this.#canStartSecondCluster && (await this.#tryOnSecondCluster());
+    if (!hasUsedSecondCluster) {
       await session.restart();
       await this.#search.findings.confirm(session, state);
     }
     this.#nextConfirmationMs = begunMs + CONFIRMATION_INTERVAL_FACTOR * (performance.now() - begunMs);
   }
 
-  /** Clears `#canStartSecondCluster` if the cluster does not start, as when the application has a fixed port. */
-  async #reproduceOnSecondCluster(): Promise<void> {
+  /** Returns false if the cluster does not start, as when the application has a fixed port. Other errors are thrown. */
+  async #tryOnSecondCluster(): Promise<boolean> {
     const { options, findings, tally } = this.#search;
-    // The flag is set again as soon as the cluster is up, which tells a failed start from any later error.
-    this.#canStartSecondCluster = false;
+    let hasStarted = false;
     const confirmOn = (cluster: Cluster): Promise<void> => {
-      this.#canStartSecondCluster = true;
+      hasStarted = true;
       // Findings show this cluster's data, so the reports must hide its users' tokens and passwords too.
       cluster.system?.listen?.(({ f: eventName, value }) => {
         if (eventName === CREDENTIALS) options.onCredentials((value as { secret: string[] }).secret);
@@ -118,10 +116,12 @@ export class WrittenSearch {
       return this.#withStartingState(cluster, (session, state) => findings.confirm(session, state));
     };
     await options.withFreshCluster(confirmOn).catch((error: unknown) => {
-      const isFailedStart = !this.#canStartSecondCluster && error instanceof HarnessError;
+      if (!hasStarted) this.#canStartSecondCluster = false;
+      const isFailedStart = !hasStarted && error instanceof HarnessError;
       if (!isFailedStart || options.signal.aborted) throw error;
       tally.note(`Findings were repeated after a restart of the instances, because ${error.message}`);
     });
+    return hasStarted;
   }
 }
 

@@ -4,19 +4,18 @@
  *
  * - It writes the nodes' own events into the history, such as a job that ran, a held lock, or a crash.
  * - It checks the invariants on the data (invariants.ts).
- * - After the faults, it waits for the workload's *backlog*: the background work that is still to be done, such as
- *   queued jobs. Otherwise the checkers would take a late job for a lost job.
+ * - After the faults, it waits for background work that is still to be done, such as queued jobs (backlog.ts).
+ *
+ * At the end, it also records which services the application has used, so that a checker can tell what was tested.
  */
 import { attempt } from '../../base/attempt.ts';
 import type { UsageError } from '../../base/errors.ts';
 import { defined, isJsonObject } from '../../base/json.ts';
-import { NANOS_PER_MS, type Time, formatDuration } from '../../base/time.ts';
-import { formatCount } from '../../base/words.ts';
+import type { Time } from '../../base/time.ts';
 import type { SystemAccess } from '../../cluster/access.ts';
 import type { Application } from '../../cluster/application.ts';
 import {
   type BackgroundEvent,
-  DRAINED,
   HOLDING,
   type Holding,
   INVARIANTS,
@@ -29,27 +28,17 @@ import {
 import { findCrashChecker, isCrash } from '../../history/external/crashes.ts';
 import type { Operation } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
-import { waitsIn } from '../../history/recovery.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { EarlyStop, TestPlan } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 import { stopsAtFailure } from '../checks/stop-rules.ts';
 import { type Target, listDataInvariants } from '../target/target.ts';
-import type { Background, Workload } from '../target/workload.ts';
+import type { Workload } from '../target/workload.ts';
+import { awaitBacklog } from './backlog.ts';
 import { InvariantWatch } from './invariants.ts';
 
-/** The time between two counts of the backlog. Each count reads the history. */
-const BACKLOG_POLL_MS = 250;
-/** The time between two checks whether finished work may still run again. */
-const REPEATS_POLL_MS = 1000;
-/** The time between two lines that tell the user about a long wait. */
-const PROGRESS_INTERVAL_MS = 10_000;
-/** A job that was delivered twice runs again soon after the backlog is empty, so the wait goes on for this long. */
-const AFTERMATH_MS = 500;
 /** The last check of an invariant may take the recovery limit, but at least this long. */
 const LAST_CHECK_MS = 10_000;
-
-type Backlog = NonNullable<Background['backlog']>;
 
 export interface BackgroundOptions {
   readonly system: SystemAccess;
@@ -111,62 +100,9 @@ export class BackgroundWork {
     for (const invariant of this.#invariants) await invariant.start();
   }
 
-  /**
-   * Waits until the backlog is empty or has stopped shrinking, and records the wait. Call when all faults are healed.
-   */
-  async drain(signal: AbortSignal): Promise<void> {
-    const { workload, recorder, time, record, progress } = this.#options;
-    const { backlog } = workload.background ?? {};
-    if (backlog === undefined) return;
-    const history = recorder.operations;
-    // If the system has not recovered, the run has failed already, and another wait would only cost time.
-    if (waitsIn(history).some(({ value }) => value.stuck !== undefined)) return;
-    let smallestCount = Infinity;
-    let advancedNs = time.now();
-    let reportedNs = time.now();
-    for (let left = backlog.count(history); left > 0; left = backlog.count(history)) {
-      if (left < smallestCount) {
-        smallestCount = left;
-        advancedNs = time.now();
-      }
-      const patienceMs = backlog.patienceMs - (time.now() - advancedNs) / NANOS_PER_MS;
-      if (patienceMs <= 0) break;
-      if (time.now() - reportedNs >= PROGRESS_INTERVAL_MS * NANOS_PER_MS) {
-        reportedNs = time.now();
-        progress(
-          `waiting for background work: ${formatCount(left)} left, ${formatDuration(patienceMs)} to advance`,
-        );
-      }
-      await time.sleep(BACKLOG_POLL_MS, signal);
-      if (signal.aborted) return;
-    }
-    await time.sleep(AFTERMATH_MS, signal);
-    const idleMs = Math.round((time.now() - advancedNs) / NANOS_PER_MS);
-    const watchedMs = backlog.count(history) === 0 ? await this.#watchForRepeats(backlog, signal) : undefined;
-    if (signal.aborted) return;
-    record({ f: DRAINED, value: { idleMs, ...defined({ watchedMs }) } });
-  }
-
-  /**
-   * Keeps the run going while finished work might still run a second time, so that the checkers would see the repeat.
-   * Returns how long it has waited, or undefined if the workload does not look for repeats.
-   */
-  async #watchForRepeats(backlog: Backlog, signal: AbortSignal): Promise<number | undefined> {
-    const { recorder, time, progress } = this.#options;
-    if (backlog.mayRecur === undefined) return undefined;
-    const begunNs = time.now();
-    const elapsedMs = (): number => Math.round((time.now() - begunNs) / NANOS_PER_MS);
-    let reportedMs = -Infinity;
-    while (elapsedMs() < backlog.patienceMs && !signal.aborted) {
-      if (!backlog.mayRecur(recorder.operations)) break;
-      const leftMs = backlog.patienceMs - elapsedMs();
-      if (elapsedMs() - reportedMs >= PROGRESS_INTERVAL_MS) {
-        reportedMs = elapsedMs();
-        progress(`waiting ${formatDuration(leftMs)} for background work that comes again`);
-      }
-      await time.sleep(Math.min(REPEATS_POLL_MS, leftMs), signal);
-    }
-    return elapsedMs();
+  /** Waits for the background work that is still to be done. Call when all faults are healed. */
+  drain(signal: AbortSignal): Promise<void> {
+    return awaitBacklog(this.#options, signal);
   }
 
   /** Checks the invariants for the last time, and records which services an application has used. */
@@ -189,21 +125,28 @@ export class BackgroundWork {
 
   /** Adds a node's event to the history, and stops the run if the event is a crash. */
   #recordEvent(event: BackgroundEvent): void {
-    const { record, findCutOff, workload } = this.#options;
-    const { f, node, value: given } = event;
-    // Only the checker of devices needs to know about new processes.
-    if (f === NEW_PROCESS && workload.background?.devices === undefined) return;
-    const isHolding = f === HOLDING && node !== undefined && isJsonObject(given);
-    const isLostLock = isHolding && given['isLost'] === true;
-    // A lost lock is recorded only if no fault can explain it, because only then is the loss evidence of a bug.
-    if (isLostLock && findCutOff(node) !== undefined) return;
-    const value = isHolding ? { ...given, ...defined({ cutOff: findCutOff(node) }) } : given;
+    const completed = this.#prepareEvent(event);
+    if (completed === undefined) return;
     // If the history cannot be written, the entry waits in memory, and the next operation ends the run.
-    const entry = attempt(() => record({ ...event, value }));
-    if (entry === undefined) return;
-    const who = node ?? "a client's driver";
-    const what = f === UNCAUGHT ? 'threw an error that nothing caught' : 'exited';
-    if (isCrash(entry)) this.#stopAt(entry, findCrashChecker(f), `${who} ${what}`);
+    const entry = attempt(() => this.#options.record(completed));
+    if (entry === undefined || !isCrash(entry)) return;
+    const who = event.node ?? "a client's driver";
+    const what = event.f === UNCAUGHT ? 'threw an error that nothing caught' : 'exited';
+    this.#stopAt(entry, findCrashChecker(event.f), `${who} ${what}`);
+  }
+
+  /** Returns the event as the history should have it, or undefined if the history does not need it. */
+  #prepareEvent(event: BackgroundEvent): BackgroundEvent | undefined {
+    const { findCutOff, workload } = this.#options;
+    const { f, node, value } = event;
+    // Only the checker of devices needs to know about new processes.
+    if (f === NEW_PROCESS && workload.background?.devices === undefined) return undefined;
+    const isAboutLock = f === HOLDING && node !== undefined && isJsonObject(value);
+    if (!isAboutLock) return event;
+    const cutOff = findCutOff(node);
+    // A lost lock is recorded only if no fault can explain it, because only then is the loss evidence of a bug.
+    if (value['isLost'] === true && cutOff !== undefined) return undefined;
+    return { ...event, value: { ...value, ...defined({ cutOff }) } };
   }
 
   /**

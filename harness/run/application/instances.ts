@@ -7,6 +7,9 @@
  * An *activity* is one kind of operation, such as `checkout`, or one recurring background event, such as "a job ran",
  * on one instance. A *lag* is an activity that has not recovered. One success is not enough, because a pool with a
  * single live connection has some successes. So the rate of errors must also be low again.
+ *
+ * A *refusal* is a response that rejects an operation. A *normal* refusal, such as "sold out", shows that the instance
+ * works, and counts as a success. A *mild* fault only slows instances down, and so cannot break anything.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
@@ -28,50 +31,26 @@ import { MAY_FAIL } from '../../history/stalls.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { FaultRecord } from '../../store/results.ts';
 import type { Workload } from '../target/workload.ts';
+import { Activity } from './activity.ts';
 
 /** An instance need not recover an operation that it has not been sent for this long, plus one operation timeout. */
 const RECENT_NS = 10_000 * NANOS_PER_MS;
 
-/** The rate of errors covers this many latest attempts. Fewer errors than `errorsMin` may just be stale connections. */
-const ERROR_RATE = { attempts: 30, errorsMin: 3 };
 /** This many attempts in a row without an error show that an instance is healthy. Pools often have ten connections. */
 const CLEAN_ATTEMPTS_MIN = 15;
 
 /** The disturbance with which `delayOtherInstances` slows down the statements of healthy instances, and its length. */
 const HANDICAP = { ms: 2000, trouble: { kind: 'delay', share: 0.5, delayMs: 150 } } as const;
 
-/** One operation or event on one instance. Times are in nanoseconds since the start of the test. */
-interface Activity {
-  /** When the latest success began. -Infinity if there was no success. */
-  servedNs: number;
-  /** When the latest attempt ended. Infinity for an event, which needs no attempt. */
-  triedNs: number;
-  /**
-   * The latest attempts. Refusals that are not known to be normal are left out: they are neither errors nor successes.
-   */
-  readonly attempts: Attempt[];
-}
-
-interface Attempt {
-  readonly invokedNs: number;
-  readonly endedNs: number;
-  /** Whether the attempt has succeeded, or was refused in a normal way. Otherwise it has ended in an error. */
-  readonly isServed: boolean;
-  /** The activity's `servedNs` when the attempt ended. */
-  readonly lastServedNs: number;
-}
-
 export class Instances {
   readonly #application: Pick<Application, 'instances' | 'databases' | 'disturb'>;
-  /**
-   * The background events that each instance must show again, each with the words for its absence, such as "ran no
-   * job".
-   */
+  /** Maps each background event that an instance must show again to the words for its absence: "ran no job". */
   readonly #recurring: Readonly<Record<string, string>>;
   /** The operations that even a healthy instance may refuse. */
   readonly #mayFail: readonly string[];
   readonly #allowedErrors: AllowedErrors | undefined;
   readonly #normalRefusals = new Answers();
+  /** How long an attempt counts as recent. */
   readonly #recentNs: number;
   /** When each process has invoked its latest operation. */
   readonly #invokedNs = new Map<number, number>();
@@ -104,21 +83,19 @@ export class Instances {
     if (node === undefined || !this.#isRecurring(f)) return;
     // The instances of a role run the same code, so an event at one instance is expected of all.
     const peers = this.#application.instances.filter((instance) => roleOf(instance) === roleOf(node));
-    for (const peer of peers) this.#getActivity(peer, f).triedNs = Infinity;
-    this.#getActivity(node, f).servedNs = time;
+    for (const peer of peers) this.#getActivity(peer, f).expectEvent();
+    this.#getActivity(node, f).addEvent(time);
   }
 
   #addCompletion(entry: Operation, invokedNs: number): void {
     const { f, time, node } = entry;
     if (node === undefined) return;
     const activity = this.#getActivity(node, f);
-    activity.triedNs = time;
     const isAllowedFailure = !isError(entry) && this.#mayFail.includes(f);
     const isServed = entry.type === 'ok' || isAllowedFailure || this.#normalRefusals.has(entry);
-    if (isServed) activity.servedNs = Math.max(activity.servedNs, invokedNs);
-    if (isServed || !isRefusal(entry))
-      activity.attempts.push({ invokedNs, endedNs: time, isServed, lastServedNs: activity.servedNs });
-    if (activity.attempts.length > ERROR_RATE.attempts) activity.attempts.shift();
+    // A refusal that is not known to be normal may or may not show a problem.
+    if (!isServed && isRefusal(entry)) activity.addUnclearAttempt(time);
+    else activity.addAttempt({ invokedNs, endedNs: time, isServed });
   }
 
   /**
@@ -137,11 +114,11 @@ export class Instances {
     return [...this.#activities.values()].some((activities) => {
       const attempts = [...activities.values()].flatMap((activity) => activity.attempts);
       const errors = attempts.filter(({ isServed }) => !isServed);
-      if (errors.length === 0 && faults.every(isMild)) return false;
-      if (!attempts.some(({ endedNs }) => nowNs - endedNs < this.#recentNs)) return false;
-      const lastErrorNs = Math.max(...errors.map(({ invokedNs }) => invokedNs));
+      const isBeyondSuspicion = errors.length === 0 && faults.every(isMild);
+      const isInUse = attempts.some(({ endedNs }) => nowNs - endedNs < this.#recentNs);
+      if (isBeyondSuspicion || !isInUse) return false;
       const cleanAttempts = attempts.filter(
-        ({ invokedNs }) => invokedNs >= sinceNs && invokedNs > lastErrorNs,
+        ({ invokedNs }) => invokedNs >= sinceNs && errors.every((error) => error.invokedNs < invokedNs),
       );
       return cleanAttempts.length < CLEAN_ATTEMPTS_MIN;
     });
@@ -149,44 +126,31 @@ export class Instances {
 
   /** The activities that have not succeeded since `sinceNs`, or that still have too many errors. */
   findLags(sinceNs: number, nowNs: number): Lag[] {
+    const recentAfterNs = nowNs - this.#recentNs;
     const lags: Lag[] = [];
     for (const [node, activities] of this.#activities) {
-      for (const [f, { servedNs, triedNs, attempts }] of activities) {
-        if (!this.#hasWorkedAnywhere(f) || nowNs - triedNs >= this.#recentNs) continue;
-        if (servedNs < sinceNs) {
+      for (const [f, activity] of activities) {
+        if (!this.#hasWorkedAnywhere(f) || !activity.wasWantedAfter(recentAfterNs)) continue;
+        if (!activity.wasServedSince(sinceNs)) {
           lags.push({ node, f, symptom: this.#isRecurring(f) ? this.#recurring[f] : `completed no ${f}` });
           continue;
         }
-        const rate = this.#findHighRate(f, attempts, sinceNs, nowNs);
+        // The target may raise the default share of errors with `allowedErrors`.
+        const allowedShare = Math.max(USUAL_ERRORS.own, findAllowedShare(this.#allowedErrors, f) ?? 0);
+        const rate = activity.findHighErrorRate({ sinceNs, recentAfterNs, allowedShare });
         if (rate !== undefined) lags.push({ node, f, symptom: `kept failing ${f}`, rate });
       }
     }
     return lags;
   }
 
+  /** An operation that has never worked at any instance cannot be expected to recover. */
   #hasWorkedAnywhere(f: string): boolean {
-    return this.#activities.values().some((activities) => (activities.get(f)?.servedNs ?? -Infinity) >= 0);
+    return this.#activities.values().some((activities) => activities.get(f)?.wasServedSince(0) === true);
   }
 
   #isRecurring(f: string): boolean {
     return Object.hasOwn(this.#recurring, f);
-  }
-
-  /**
-   * The errors among the attempts since `sinceNs`, if there are too many. Errors before the first success do not count,
-   * because drivers need time to reconnect after a fault.
-   */
-  #findHighRate(f: string, latestAttempts: readonly Attempt[], sinceNs: number, nowNs: number): Lag['rate'] {
-    const attemptsSince = latestAttempts.filter(({ invokedNs }) => invokedNs >= sinceNs);
-    const attempts = attemptsSince.filter(
-      ({ lastServedNs, isServed }) => isServed || lastServedNs >= sinceNs,
-    );
-    const errors = attempts.filter(({ isServed }) => !isServed);
-    // The target may raise the default share of errors with `allowedErrors`.
-    const allowedShare = Math.max(USUAL_ERRORS.own, findAllowedShare(this.#allowedErrors, f) ?? 0);
-    const isHigh = errors.length >= ERROR_RATE.errorsMin && errors.length > allowedShare * attempts.length;
-    const isRecent = errors.some(({ endedNs }) => nowNs - endedNs < this.#recentNs);
-    return isHigh && isRecent ? { errors: errors.length, attempts: attempts.length } : undefined;
   }
 
   /**
@@ -215,20 +179,19 @@ export class Instances {
     restarts: (fault: FaultRecord) => boolean,
     nowNs: number,
   ): string | undefined {
-    const { instances } = this.#application;
-    const getEndNs = ({ start, end = start }: FaultRecord): number => end;
-    const waiting = nodes.filter((node) => {
-      if (!instances.includes(node)) return false;
+    const mustStillRecover = (node: NodeId): boolean => {
       const faultsByEnd = this.#listFaultsOf(node, faults).toSorted((a, b) => getEndNs(a) - getEndNs(b));
       const latest = faultsByEnd.at(-1);
       if (latest === undefined) return false;
       // If the latest fault has restarted the instance, the new process has nothing to recover from.
       if (restarts(latest) && latest.nodes.includes(node)) return false;
       return this.findLags(getEndNs(latest), nowNs).some((lag) => lag.node === node);
-    });
-    return waiting.length === 0
-      ? undefined
-      : `${waiting.join(' ')} has not recovered yet, and a restart would hide that`;
+    };
+    const recovering = nodes.filter(
+      (node) => this.#application.instances.includes(node) && mustStillRecover(node),
+    );
+    if (recovering.length === 0) return undefined;
+    return `${recovering.join(' ')} has not recovered yet, and a restart would hide that`;
   }
 
   /**
@@ -238,8 +201,8 @@ export class Instances {
   findCutOff(node: NodeId, faults: readonly FaultRecord[]): Holding['cutOff'] {
     const severeFaults = this.#listFaultsOf(node, faults).filter((fault) => !isMild(fault));
     if (severeFaults.length === 0) return undefined;
-    const endNs = severeFaults.reduce((latest, { end = Infinity }) => Math.max(latest, end), 0);
-    return endNs === Infinity ? 'active' : endNs;
+    if (severeFaults.some(({ end }) => end === undefined)) return 'active';
+    return severeFaults.reduce((latestNs, fault) => Math.max(latestNs, getEndNs(fault)), 0);
   }
 
   /** The faults of this instance or of a database. */
@@ -251,11 +214,13 @@ export class Instances {
 
   #getActivity(node: NodeId, f: string): Activity {
     const activities = getOrInsert(this.#activities, node, () => new Map<string, Activity>());
-    return getOrInsert(activities, f, () => ({ servedNs: -Infinity, triedNs: -Infinity, attempts: [] }));
+    return getOrInsert(activities, f, () => new Activity());
   }
 }
 
-/** Whether the fault only slows instances down, and so cannot break anything. */
+/** For a fault that is still active, this is its start. */
+const getEndNs = ({ start, end }: FaultRecord): number => end ?? start;
+
 export function isMild({ family, kind }: FaultRecord): boolean {
   return MILD_FAULTS.includes(`${family}:${kind}`);
 }

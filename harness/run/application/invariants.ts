@@ -5,15 +5,14 @@
  *
  * A *look* reads the data once (external/invariants/invariant.ts). The invariant then `held` or was `violated`, or the
  * look has no result, because a database was `unreachable` or the data was `unclear`. Such a look is tolerated during
- * the run, but the last check must have a result. The history gets one entry for each invariant, which
- * checkers/standard/invariants.ts judges.
+ * the run, but the last check must have a result. The history gets one entry for each invariant
+ * (invariant-tally.ts), which checkers/standard/invariants.ts judges.
  */
 import { HarnessError, UsageError, messageOf } from '../../base/errors.ts';
-import { type Json, defined } from '../../base/json.ts';
-import { hidePasswords, hideSecrets } from '../../base/passwords.ts';
+import { hidePasswords } from '../../base/passwords.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { DatabaseAddress } from '../../cluster/application.ts';
-import type { InvariantOutcome, SomeChecks } from '../../history/external/background.ts';
+import type { InvariantOutcome } from '../../history/external/background.ts';
 import { isClient } from '../../history/operation.ts';
 import type { Recorder } from '../../history/recorder.ts';
 import type { RunFacts } from '../../store/running.ts';
@@ -23,6 +22,7 @@ import {
   type Look,
   type LookOptions,
 } from '../../external/invariants/invariant.ts';
+import { InvariantTally, hasResult, toReportedRow } from './invariant-tally.ts';
 
 /**
  * The pause between two checks is at least `minMs`. It is also at least `factor` times the duration of the last check,
@@ -34,9 +34,6 @@ const PAUSE = { minMs: 200, factor: 4 };
  * longer.
  */
 const TIMEOUT_MS = { during: 3000, atEnds: 30_000 };
-/** The history keeps this many offending rows, and this many characters of each text, to keep reports short. */
-const ROWS_MAX = 5;
-const TEXT_MAX = 200;
 
 export interface InvariantOptions {
   readonly databases: readonly DatabaseAddress[];
@@ -63,26 +60,9 @@ export class InvariantWatch {
   readonly #reader: InvariantReader;
   readonly #options: InvariantOptions;
   readonly #stop = new Bell();
+  readonly #tally: InvariantTally;
+  /** Resolves when the repeated checks have ended. Undefined before `start`. */
   #watching: Promise<void> | undefined;
-  /** A digest of the data that the first look has read. */
-  #initialDigest = '';
-  /** Whether the data has ever differed from the first look. An invariant on unchanged data has tested nothing. */
-  #hasChanged = false;
-  /** The number of checks in which the invariant has held. */
-  #checks = 0;
-  /** The checks that had no result because a database was unreachable. */
-  #skipped: SomeChecks | undefined;
-  /** The checks in which the invariant seemed violated at first, and then held. */
-  #refuted: SomeChecks | undefined;
-  /** The reason why the first unclear check neither held nor proved a violation. */
-  #unclear: string | undefined;
-  /**
-   * True from a look that found a database unreachable until the next result. Unclear looks in that time also count as
-   * skipped, because a driver that the invariant has opened itself may reconnect later than the harness's driver.
-   */
-  #wasUnreachable = false;
-  /** When the latest check began in which the invariant held. */
-  #heldNs = 0;
   /** Whether the outcome is recorded, or the invariant has turned out to be wrong. */
   #isOver = false;
 
@@ -92,6 +72,7 @@ export class InvariantWatch {
     this.isEventual = typeof invariant === 'object';
     this.#isQuery = typeof check === 'string';
     this.#reader = new InvariantReader(check, options.databases);
+    this.#tally = new InvariantTally({ isEventual: this.isEventual });
     this.#options = options;
   }
 
@@ -104,13 +85,13 @@ export class InvariantWatch {
       throw this.#toUsageError(error);
     });
     if (look.outcome === 'unreachable') throw new HarnessError(this.#toUsageError(look.why).message);
-    if ('why' in look) throw this.#toUsageError(look.why);
+    if (!hasResult(look)) throw this.#toUsageError(look.why);
     const mustHoldInitially = !this.isEventual && this.#options.wasStartDisturbed !== true;
     if (look.outcome === 'violated' && mustHoldInitially)
       throw this.#toUsageError(
-        `it is violated before any operation, by ${JSON.stringify(toRow(look.violations[0]))}`,
+        `it is violated before any operation, by ${JSON.stringify(toReportedRow(look.violations[0]))}`,
       );
-    this.#initialDigest = look.digest;
+    this.#tally.addFirstLook(look);
     this.#watching = this.#watch();
   }
 
@@ -133,21 +114,25 @@ export class InvariantWatch {
     await this.#stopWatching();
     const deadlineNs = time.now() + limitMs * NANOS_PER_MS;
     while (!this.#isOver && !signal.aborted) {
-      const isLast = time.now() >= deadlineNs;
-      const look = await this.#check('last', { mustHold: isLast || !this.isEventual });
+      const isLastTry = time.now() >= deadlineNs;
+      const look = await this.#check('last', { mustHold: isLastTry || !this.isEventual });
+      // `#check` has already recorded a violation that counts. Any other look that has not held is tried again.
       if (look?.outcome === 'held') {
         const { isSilent, emptyTables } = look;
         this.#conclude({ ...(isSilent && { isSilent }), ...(emptyTables.length > 0 && { emptyTables }) });
-      } else if (isLast && look !== undefined && 'why' in look) this.#conclude({ error: look.why });
-      else if (!isLast) await time.sleep(PAUSE.minMs, signal);
+      } else if (!isLastTry) {
+        await time.sleep(PAUSE.minMs, signal);
+      } else if (look !== undefined && !hasResult(look)) {
+        this.#conclude({ error: look.why });
+      }
     }
   }
 
   async #watch(): Promise<void> {
     const { time } = this.#options;
-    // An `eventually` is watched only until its data changes. Both ends of a run may look alike, as with an empty
-    // queue.
-    const needsWatching = (): boolean => !this.isEventual || !this.#hasChanged;
+    // An `eventually` invariant is checked during the run only to see whether its data ever changes. The first and the
+    // last look cannot show that, because both may find the same data, such as an empty queue.
+    const needsWatching = (): boolean => !this.isEventual || !this.#tally.hasChanged;
     let tookMs = 0;
     while (!this.#isOver && needsWatching()) {
       await time.sleep(Math.max(PAUSE.minMs, PAUSE.factor * tookMs), this.#stop);
@@ -172,25 +157,12 @@ export class InvariantWatch {
       this.#options.onTargetBug(this.#toUsageError(error));
       return undefined;
     }
-    // Only a look without a result has a `why`.
-    if ('why' in look) {
-      this.#wasUnreachable ||= look.outcome === 'unreachable';
-      if (this.#wasUnreachable && mustHold) this.#skipped = addCheck(this.#skipped, look.why);
-      else if (mustHold) this.#unclear ??= look.why;
-      return look;
-    }
-    const { outcome, violations, digest, doubt } = look;
-    this.#wasUnreachable = false;
-    this.#hasChanged ||= digest !== this.#initialDigest;
-    if (outcome === 'held') {
-      this.#checks++;
-      if (!this.isEventual) this.#heldNs = begunNs;
-      if (!this.isEventual && doubt !== undefined)
-        this.#refuted = addCheck(this.#refuted, hidePasswords(doubt));
-    } else if (mustHold) {
-      const rows = violations.slice(0, ROWS_MAX).map(toRow);
+    if (hasResult(look)) this.#tally.addResult(look, begunNs);
+    else this.#tally.addMissingResult(look, { mustHold });
+    if (look.outcome === 'violated' && mustHold) {
+      const broken = this.#tally.describeViolation(look);
       this.#options.note?.({ violated: { name: this.#name, reads: look.reads } });
-      this.#conclude({ broken: { rows, count: violations.length, heldNs: this.#heldNs } });
+      this.#conclude({ broken });
     }
     return look;
   }
@@ -201,21 +173,20 @@ export class InvariantWatch {
       ? []
       : operations.filter((entry) => entry.type === 'ok' && isClient(entry));
     const timeoutMs = phase === 'during' ? TIMEOUT_MS.during : TIMEOUT_MS.atEnds;
-    const look = await this.#reader.look({ succeeded, wantsDigest: !this.#hasChanged, phase, timeoutMs });
-    return 'why' in look ? { ...look, why: hidePasswords(look.why) } : look;
+    const look = await this.#reader.look({
+      succeeded,
+      wantsDigest: !this.#tally.hasChanged,
+      phase,
+      timeoutMs,
+    });
+    return hasResult(look) ? look : { ...look, why: hidePasswords(look.why) };
   }
 
   /** Records the invariant's outcome, unless that has been done. */
   #conclude(details: Partial<InvariantOutcome>): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#options.record({
-      name: this.#name,
-      checks: this.#checks,
-      hasChanged: this.#hasChanged,
-      ...defined({ skipped: this.#skipped, refuted: this.#refuted, unclear: this.#unclear }),
-      ...details,
-    });
+    this.#options.record({ ...this.#tally.toOutcome(this.#name), ...details });
   }
 
   #toUsageError(error: unknown): UsageError {
@@ -223,16 +194,4 @@ export class InvariantWatch {
       cause: error,
     });
   }
-}
-
-/** Counts one more check, and keeps the reason of the first. */
-function addCheck(earlier: SomeChecks | undefined, why: string): SomeChecks {
-  return { count: (earlier?.count ?? 0) + 1, why: earlier?.why ?? why.slice(0, TEXT_MAX) };
-}
-
-/** Prepares an offending row for the report: hides its secrets, and shortens its texts. */
-function toRow(row: Json): Json {
-  const shorten = (_: string, value: unknown): unknown =>
-    typeof value === 'string' ? value.slice(0, TEXT_MAX) : value;
-  return JSON.parse(JSON.stringify(hideSecrets(row), shorten)) as Json;
 }

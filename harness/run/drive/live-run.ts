@@ -31,7 +31,7 @@ import { Failovers } from './failovers.ts';
 import type { DriveRequest, LiveCounts } from './request.ts';
 import { Nemesis } from '../faults/nemesis.ts';
 import { createRemovalFamily } from '../phases/removal.ts';
-import { Triggers } from '../faults/triggers.ts';
+import { Triggers } from '../faults/trigger-watch.ts';
 import { type OperationSink, UNRECORDED_INDEX, interpret } from './interpreter.ts';
 import { type Kind, findKind } from '../kind.ts';
 import { FinalPhase } from '../phases/final.ts';

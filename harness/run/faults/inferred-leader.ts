@@ -40,6 +40,7 @@ export class InferredLeader {
   readonly #listener: Listener;
   /** The outcomes of each function, by its name. */
   readonly #outcomes = new Map<string, Outcomes>();
+  /** Whether some function has shown that the system has a leader. */
   #hasLeader = false;
 
   /**
@@ -75,21 +76,25 @@ export class InferredLeader {
 
   #addSuccess(node: NodeId, outcomes: Outcomes): void {
     const { acknowledgers, refusals } = outcomes;
-    // If the system is known to have a leader, and a function moves to a node that has refused it, that is a failover.
     const isSecondAcknowledger = acknowledgers.size === 1 && !acknowledgers.has(node);
-    if (this.#hasLeader && isSecondAcknowledger) outcomes.needsLeader ||= refusals.has(node);
+    // If the system is known to have a leader, and a function moves to a node that has refused it, that is a failover.
+    const hasFailedOver = this.#hasLeader && isSecondAcknowledger && refusals.has(node);
     acknowledgers.add(node);
     refusals.delete(node);
-    if (acknowledgers.size === 1) outcomes.needsLeader ||= this.#doAllOthersRefuse(node, outcomes);
-    else if (outcomes.needsLeader && !this.#listener.hasHadFault()) {
+    const isOnlyAcknowledger = acknowledgers.size === 1;
+    if (hasFailedOver || (isOnlyAcknowledger && this.#doAllOthersRefuse(node, outcomes)))
+      outcomes.needsLeader = true;
+    if (!outcomes.needsLeader) return;
+
+    if (isOnlyAcknowledger || this.#listener.hasHadFault()) {
+      this.#hasLeader = true;
+      this.#listener.onRole(node, true);
+    } else {
       // A second node accepts the function although no fault has caused a failover, so the inference was wrong.
       outcomes.needsLeader = false;
       this.#hasLeader = false;
       this.#listener.onRetract();
     }
-    if (!outcomes.needsLeader) return;
-    this.#hasLeader = true;
-    this.#listener.onRole(node, true);
   }
 
   #doAllOthersRefuse(acknowledger: NodeId, { refusals }: Outcomes): boolean {

@@ -5,7 +5,8 @@
  *
  * A deposed leader may believe for a long time that it still leads. So a node counts as a new leader only at the moment
  * when it begins to lead, and not each time it says that it leads. An *epoch* is a leader's term number, or 0 if the
- * system has no such number.
+ * system has no such number. Some systems have several leaders at once: either the nodes name the *shards* that they
+ * lead, or several nodes simply say that they lead, each for its own *group*.
  *
  * Entries of the history prompt the surveys, and no timer does. A simulated node program is read without a request
  * (`Cluster.peek`), so its runs are the same with and without this watch.
@@ -24,6 +25,9 @@ import { InferredLeader } from './inferred-leader.ts';
 const SURVEY_MS = { peek: 100, request: 250 };
 /** Once a node has said that it leads, slower nodes get this long to claim the leadership with a higher epoch. */
 const SLOW_RESPONSE_MS = 500;
+/** A leader that has taken nothing over counts as leading since this time, so that it is not taken for a successor. */
+const START_OF_TEST_NS = 0;
+const NO_EPOCH = 0;
 
 export interface LeaderWatchOptions {
   readonly ledger: Pick<FaultLedger, 'cluster' | 'healthy' | 'members'>;
@@ -61,11 +65,13 @@ export class LeaderWatch {
   readonly #shardLeaders = new Map<string, NodeId>();
   /** Each node's latest response. */
   readonly #roles = new Map<NodeId, RoleProbe>();
+  /** The request for its role that each node has not responded to yet. */
   readonly #openRequests = new Map<NodeId, Promise<void>>();
   /** Present if the source is `outcomes`. */
   readonly #inferred: InferredLeader | undefined;
   readonly #surveyIntervalNs: number;
-  #surveyedNs = -Infinity;
+  /** When the latest survey began. Undefined before the first survey. */
+  #surveyedNs: number | undefined;
   #isOver = false;
   /** For `asksOncePerFault`: whether the nemesis has acted since the last survey. */
   #mayHaveChanged = true;
@@ -79,7 +85,7 @@ export class LeaderWatch {
     this.#inferred = new InferredLeader(ledger.cluster.system?.entries ?? [], mayFail, {
       hasHadFault,
       isFaultFree,
-      onRole: (node, leads) => this.#addRole(node, { leads, epoch: 0 }),
+      onRole: (node, leads) => this.#addRole(node, { leads, epoch: NO_EPOCH }),
       onRetract: () => {
         this.hasManyLeaders = false;
         this.#leading.clear();
@@ -115,7 +121,11 @@ export class LeaderWatch {
     if (this.#isOver) return;
     this.#inferred?.add(entry);
     if (this.#options.asksOncePerFault === true) this.#surveyOncePerFault(entry);
-    else if (entry.time - this.#surveyedNs >= this.#surveyIntervalNs) this.survey();
+    else if (this.#isSurveyDue(entry.time)) this.survey();
+  }
+
+  #isSurveyDue(nowNs: number): boolean {
+    return this.#surveyedNs === undefined || nowNs - this.#surveyedNs >= this.#surveyIntervalNs;
   }
 
   #surveyOncePerFault({ process, type, node }: Operation): void {
@@ -124,6 +134,7 @@ export class LeaderWatch {
       return;
     }
     if (!this.#mayHaveChanged || type !== 'ok') return;
+    // A success at the known leader suggests that this node still leads.
     if (node === this.listLeading().at(0)) return;
     this.#mayHaveChanged = false;
     this.survey();
@@ -148,7 +159,8 @@ export class LeaderWatch {
   /** Finds the leader among the nodes that no fault has stopped. The highest epoch wins, and then the newest leader. */
   async find(): Promise<Leader | undefined> {
     const healthy = this.#options.ledger.healthy();
-    // If no leader was inferred, the nodes are asked anyway, so that the cluster notes that `leads` is missing.
+    // If no leader was inferred, the nodes are asked anyway. The cluster then notes that the target has no `leads`
+    // function, with which nodes report their roles.
     const isInferred = this.#inferred !== undefined && this.hasSeenLeader;
     const candidates = isInferred ? healthy : await this.#askForLeaders(healthy);
     return [...this.#leading]
@@ -198,40 +210,49 @@ export class LeaderWatch {
 
   /** Takes a node's latest role, and records a change of leadership if the role shows one. */
   #addRole(node: NodeId, role: RoleProbe): void {
-    const { time, hasHadFault, countsRestarts } = this.#options;
-    const { leads, epoch, shards } = role;
     const previous = this.#roles.get(node);
     this.#roles.set(node, role);
-    if (leads && shards !== undefined) {
-      this.#addShards(node, shards, previous?.shards ?? []);
-      return;
-    }
-    if (leads && this.#leading.get(node)?.epoch === epoch) return;
-    const wasLeading = this.#leading.delete(node);
-    if (!leads) return;
+    if (!role.leads) this.#leading.delete(node);
+    else if (role.shards !== undefined) this.#addShardLeader(node, role.shards, previous?.shards ?? []);
+    else if (this.#leading.get(node)?.epoch !== role.epoch) this.#addElection(node, role.epoch, previous);
+  }
+
+  /** Records that a node has begun to lead, or leads in a new epoch. `previous` is the node's response before that. */
+  #addElection(node: NodeId, epoch: number, previous: RoleProbe | undefined): void {
+    const { time, hasHadFault, countsRestarts } = this.#options;
     const nowNs = time.now();
-    const hasOtherLeaders = this.#leading.size > 0;
-    // A system with several groups elects a leader for each group, and may elect the same node again. Neither is a
-    // takeover.
-    const leadsAnotherGroup = hasOtherLeaders && (wasLeading || !hasHadFault());
-    this.hasManyLeaders ||= hasOtherLeaders && !hasHadFault();
-    // One of several leaders that also led at its previous response, as before a restart, has taken nothing over.
+    const isReelected = this.#leading.has(node);
+    const hasOtherLeaders = this.#leading.keys().some((leader) => leader !== node);
+    // No leader was deposed before the first fault, so a second leader at that time must lead another group.
+    const leadsAnotherGroup = hasOtherLeaders && !hasHadFault();
+    if (leadsAnotherGroup) this.hasManyLeaders = true;
+    // One of several leaders that also led at its previous response, as before a restart, has only resumed its work.
     const hasResumed = this.hasManyLeaders && previous?.leads === true && countsRestarts !== true;
-    this.#leading.set(node, { epoch, sinceNs: hasResumed ? 0 : nowNs });
-    if (leadsAnotherGroup || hasResumed) return;
+    this.#setNewestLeader(node, epoch, hasResumed ? START_OF_TEST_NS : nowNs);
+
+    const keepsItsGroup = hasOtherLeaders && isReelected;
+    if (leadsAnotherGroup || keepsItsGroup || hasResumed) return;
     if (this.leaderships.at(-1)?.node !== node) this.leaderships.push({ node, time: nowNs });
   }
 
   /** A deposed leader may go on claiming a shard, so a shard moves only to a node that did not claim it before. */
-  #addShards(node: NodeId, shards: readonly string[], previous: readonly string[]): void {
-    const time = this.#options.time.now();
-    const gained = [...new Set(shards).difference(new Set(previous))];
-    const hasTakenOver = gained.some((shard) => (this.#shardLeaders.get(shard) ?? node) !== node);
+  #addShardLeader(node: NodeId, shards: readonly string[], previousShards: readonly string[]): void {
+    const nowNs = this.#options.time.now();
+    const gained = [...new Set(shards).difference(new Set(previousShards))];
+    const hasTakenOver = gained.some((shard) => {
+      const formerLeader = this.#shardLeaders.get(shard);
+      return formerLeader !== undefined && formerLeader !== node;
+    });
     for (const shard of gained) this.#shardLeaders.set(shard, node);
     this.hasManyLeaders = true;
-    if (hasTakenOver || !this.hasSeenLeader) this.leaderships.push({ node, time });
-    if (hasTakenOver) this.#leading.delete(node);
-    // A node that has taken nothing over counts as a leader since time 0, so that it is not taken for a successor.
-    if (!this.#leading.has(node)) this.#leading.set(node, { epoch: 0, sinceNs: hasTakenOver ? time : 0 });
+    if (hasTakenOver || !this.hasSeenLeader) this.leaderships.push({ node, time: nowNs });
+    if (hasTakenOver) this.#setNewestLeader(node, NO_EPOCH, nowNs);
+    else if (!this.#leading.has(node)) this.#setNewestLeader(node, NO_EPOCH, START_OF_TEST_NS);
+  }
+
+  #setNewestLeader(node: NodeId, epoch: number, sinceNs: number): void {
+    // A Map keeps the position of an existing key, so the key is deleted first.
+    this.#leading.delete(node);
+    this.#leading.set(node, { epoch, sinceNs });
   }
 }

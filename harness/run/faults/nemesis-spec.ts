@@ -6,6 +6,8 @@
  * Each kind needs certain *abilities* of the runtime, such as cutting links. A family that does not exist, that the
  * runtime does not support, or that the target does not allow is refused with a UsageError before anything starts. The
  * parameter `where` of the functions is the start of that error's message, such as `--nemesis kill`.
+ *
+ * The last two functions tell the planner what the runtime must prepare for the parsed faults.
  */
 import type { Ability } from '../../cluster/abilities.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -63,6 +65,7 @@ export function requireKind(
 ): void {
   const { kind, aim } = splitKind(text);
   if (!Object.hasOwn(family.kinds, kind)) {
+    // Some families also accept an *explicit* kind, which spells out the fault, such as the sides of a partition.
     const problem =
       family.explicit === undefined
         ? `${family.name} has no kind "${kind}"`
@@ -103,19 +106,29 @@ export function listUsableFamilies(
  * nothing prevents them.
  */
 function findTargetObstacle(
-  { asks, kinds }: FaultFamily,
+  family: FaultFamily,
   { membership, system }: Pick<Target, 'membership' | 'system'>,
   kind?: string,
 ): string | undefined {
-  if (system === undefined)
-    return asks === 'membership' && membership === undefined
-      ? 'does not define how to add and remove nodes (`membership` in its defineTarget)'
-      : undefined;
+  if (system !== undefined) return findSystemObstacle(family, system, kind);
+  // A target without a `system` is a node program.
+  if (family.asks === 'membership' && membership === undefined)
+    return 'does not define how to add and remove nodes (`membership` in its defineTarget)';
+  return undefined;
+}
+
+/** Like `findTargetObstacle`, for an external system. `asks` names what the family needs the target to provide. */
+function findSystemObstacle(
+  { asks, kinds }: FaultFamily,
+  system: NonNullable<Target['system']>,
+  kind: string | undefined,
+): string | undefined {
   if (asks === 'membership' && !listSettings(system).some(({ members }) => members))
     return 'does not define how to add and remove nodes (`members` in its service)';
   if (asks === 'maintenance') {
     const actions = listMaintenance(system);
     if (actions.length === 0) return 'has no maintenance actions (`maintenance` in its system)';
+    // A kind is either one of the family's own kinds, or the name of one of the system's actions.
     const isUnknownAction = kind !== undefined && !Object.hasOwn(kinds, kind) && !actions.includes(kind);
     if (isUnknownAction)
       return `has no maintenance action "${kind}"${didYouMean(kind, actions)}; it has ${actions.join(', ')}`;
@@ -190,25 +203,33 @@ export function needsLeader({ name }: FaultFamily, kind: string): boolean {
 function parsePart(partText: string, environment: FaultEnvironment): NemesisPart {
   const [name, kindsText] = partText.split(':', 2) as [string, string?];
   const family = findFamily('--nemesis', name, environment);
-  if (kindsText === undefined) {
-    const kinds = supportedKinds(family, environment.runtime.abilities);
-    // If no kind is supported, the family's first kind gives the error message.
-    requireSupported(`--nemesis ${name}`, family, kinds.at(0) ?? Object.keys(family.kinds)[0], environment);
-    const { nodes, runtime, hasLeader = true } = environment;
-    // The simulator keeps even useless kinds, because dropping them would change the faults of every seed.
-    if (runtime.simulates === true) return { family, kinds };
-    const useful = kinds
-      .filter((kind) => nodes.length > 1 || !needsPeers(family, kind))
-      .filter((kind) => hasLeader || !needsLeader(family, kind));
-    // If no kind is useful, all kinds stay, so that the nemesis skips each fault and says why.
-    return { family, kinds: useful.length > 0 ? useful : kinds };
-  }
+  if (kindsText === undefined) return { family, kinds: listDefaultKinds(family, environment) };
   const kinds = kindsText.split('+');
   for (const kind of kinds) {
     requireKind(`--nemesis ${name}:${kind}`, family, kind, environment);
     requireSupported(`--nemesis ${name}:${kind}`, family, kind, environment);
   }
   return { family, kinds };
+}
+
+/** The kinds of a family that the user has named without kinds. Throws a UsageError if none is supported. */
+function listDefaultKinds(family: FaultFamily, environment: FaultEnvironment): readonly string[] {
+  const { nodes, runtime, hasLeader = true } = environment;
+  const kinds = supportedKinds(family, runtime.abilities);
+  // If no kind is supported, the family's first kind gives the error message.
+  requireSupported(
+    `--nemesis ${family.name}`,
+    family,
+    kinds.at(0) ?? Object.keys(family.kinds)[0],
+    environment,
+  );
+  // The simulator keeps even useless kinds, because dropping them would change the faults of every seed.
+  if (runtime.simulates === true) return kinds;
+  const useful = kinds
+    .filter((kind) => nodes.length > 1 || !needsPeers(family, kind))
+    .filter((kind) => hasLeader || !needsLeader(family, kind));
+  // If no kind is useful, all kinds stay, so that the nemesis skips each fault and says why.
+  return useful.length > 0 ? useful : kinds;
 }
 
 /** The abilities that the runtime must prepare for these faults, including the optional abilities. */

@@ -1,16 +1,17 @@
 /**
- * The nemesis injects and heals the faults of the schedule, and keeps a record of each fault. The interpreter calls
- * `perform` for each `start-<family>` and `stop-<family>` that is due. A *family* is a fault type, such as `partition`.
- * The family's own code (in the folder nemesis/) picks the nodes and does the damage.
+ * The nemesis injects and heals the faults of the schedule, one at a time. The interpreter calls `perform` for each
+ * `start-<family>` and `stop-<family>` that is due. A *family* is a fault type, such as `partition`, whose code is in
+ * the folder nemesis/. Each fault goes through these phases, and fault-log.ts records their results:
  *
- * A fault counts only once a *probe* from the nodes' side has confirmed its effect, and is over only once a probe has
- * seen its end. A fault without that confirmation makes the verdict `unknown`. A fault that no node could notice, such
- * as a cut between two dead nodes, is *masked*, and counts neither way. An *armed* fault, such as a crash point, takes
- * effect at a time that the nodes choose, so it is confirmed only before it is healed.
+ * 1. Aim: the family picks the nodes. A fault that cannot apply now is *skipped*, and gets no record.
+ * 2. Inject: the family does the damage.
+ * 3. Confirm: a *probe* checks from the nodes' side that the fault has its effect. The nemesis waits for the probe, or
+ *    with `probesAside` lets it run in the background. An *armed* fault, such as a crash point, takes effect at a time
+ *    that the nodes choose, so it is confirmed only before it is healed.
+ * 4. Heal: the family ends the fault, and a probe checks that the effect is gone.
  *
- * The nemesis injects or heals one fault at a time. With `probesAside`, it goes on while a probe confirms a fault.
+ * In the simulator, each `await` here affects the order of events, and so the replay of stored runs.
  */
-import assert from 'node:assert/strict';
 import { defined, type Json } from '../../base/json.ts';
 import { type Abilities, listAbilities } from '../../cluster/abilities.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
@@ -32,7 +33,9 @@ import { PROGRESS } from '../../history/progress.ts';
 import { SKIPPED } from '../../history/faults.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
 import type { FaultRecord, Hold } from '../../store/results.ts';
+import { FaultLog, type LoggedFault } from './fault-log.ts';
 import type { Pace, PlannedWait } from './pace.ts';
+import { confirmWithRetry, healWithRetry } from './retries.ts';
 import type { GivenFault, ScheduledFault } from './schedule.ts';
 import { describeTrigger } from './triggers.ts';
 
@@ -56,26 +59,15 @@ export type PlannedFault = Pick<ScheduledFault, 'id' | 'plan'> &
   PlannedWait;
 
 type KnownFamily = NemesisFamily & Pick<FaultFamily, 'needs'>;
-type MutableRecord = { -readonly [Field in keyof FaultRecord]: FaultRecord[Field] };
 
+/** A fault whose injection has begun, and that is not healed yet. */
 interface ActiveFault {
   readonly fault: Fault;
-  readonly record: MutableRecord;
-  /**
-   * Resolves when the background probe has ended, and never rejects. Absent if the nemesis has waited for the probe.
-   */
+  readonly logged: LoggedFault;
+  /** Resolves when the background probe has ended, and never rejects. Absent if the fault has no such probe. */
   backgroundProbe?: Promise<void>;
-  isProbing?: boolean;
   /** Whether the fault's end has come, but its healing must wait until no other fault is active (`Fault.needsCalm`). */
-  isOverdue?: boolean;
-}
-
-/** What may have disturbed the probe of a fault. */
-interface Interference {
-  /** How often faults had taken a node down or brought it back before this fault began (`FaultLedger.upheavals`). */
-  readonly upheavalsBefore: number;
-  /** Whether the nemesis has injected or healed other faults during the probe. */
-  readonly hadOtherOperations: boolean;
+  isOverdue: boolean;
 }
 
 export interface NemesisOptions {
@@ -100,6 +92,7 @@ export interface NemesisOptions {
     nodes: readonly string[],
     restarts: (fault: FaultRecord) => boolean,
   ) => string | undefined;
+  /** Moves the planned times while faults wait for failovers. If absent, the planned times hold. */
   readonly pace?: Pick<Pace, 'whySkip' | 'toLatestNs'>;
   /** Whether no node has been seen to lead. A fault of the leader then hits the node that its `standIn` names. */
   readonly isLeaderless?: () => boolean;
@@ -120,37 +113,28 @@ export class Nemesis {
   readonly #options: NemesisOptions;
   /** The faults that have begun and are not healed yet, by their id. */
   readonly #active = new Map<number, ActiveFault>();
-  readonly #records: MutableRecord[] = [];
-  /** The plan of each record, at the same index, with the nodes that the fault really affected. */
-  readonly #plans: FaultPlan[] = [];
+  readonly #log: FaultLog;
   readonly #failures: string[] = [];
-  #probing: readonly string[] = [];
-  #wake: (() => void) | undefined;
-  /**
-   * Grows by 1 when a call of `perform` begins, and again when it ends. It shows whether other faults have interfered.
-   */
-  #activityCount = 0;
+  /** The probes that are running in the background, by their fault's id. */
+  readonly #runningProbes = new Map<number, { hadOtherOperations: boolean }>();
+  #probingFamilies: readonly string[] = [];
+  #onProbeEnded: (() => void) | undefined;
 
   constructor(options: NemesisOptions) {
     this.#families = new Map(options.families.map((family) => [family.name, { needs: [], ...family }]));
     this.#schedule = new Map(options.schedule.map((fault) => [fault.id, fault]));
     this.#options = options;
+    this.#log = new FaultLog(options.onRecordChanged);
   }
 
   /** Every fault that was injected, in order. */
   get records(): readonly FaultRecord[] {
-    return this.#records;
+    return this.#log.records;
   }
 
   /** The injected faults as a schedule, with the nodes that they affected and the times at which they happened. */
   get happened(): readonly GivenFault[] {
-    return this.#records.flatMap(({ start, end }, index) => {
-      const plan = this.#plans.at(index);
-      assert(plan !== undefined, 'each record has its plan');
-      // The fault of the progress phase does not belong to the schedule.
-      if (plan.family === PROGRESS) return [];
-      return [{ ...plan, start: toMs(start), ...(end !== undefined && { end: toMs(end) }) }];
-    });
+    return this.#log.toSchedule();
   }
 
   /** One sentence for each fault that could not be injected or healed. */
@@ -165,26 +149,26 @@ export class Nemesis {
 
   /** The families whose latest fault is being confirmed in the background. Each change gives a new array. */
   get probing(): readonly string[] {
-    return this.#probing;
+    return this.#probingFamilies;
   }
 
   isProbing(id: number): boolean {
-    return this.#active.get(id)?.isProbing === true;
+    return this.#runningProbes.has(id);
   }
 
   /** Calls `wake` whenever a family leaves `probing`, until the next call of this method. */
   listen(wake: () => void): void {
-    this.#wake = wake;
+    this.#onProbeEnded = wake;
   }
 
   /** Whether the fault with this id is active, confirmed by a probe. */
   isConfirmed(id: number): boolean {
-    return this.#active.get(id)?.record.confirmed === true;
+    return this.#active.get(id)?.logged.record.confirmed === true;
   }
 
   /** The operations that heal the active faults, the newest first. */
   get healingOperations(): { readonly f: string; readonly id: number }[] {
-    return [...this.#active].map(([id, { record }]) => ({ f: `stop-${record.family}`, id })).reverse();
+    return [...this.#active].map(([id, { logged }]) => ({ f: `stop-${logged.record.family}`, id })).reverse();
   }
 
   /**
@@ -198,122 +182,82 @@ export class Nemesis {
   }
 
   #findUnusedId(): number {
-    const highestId = this.#schedule.keys().reduce((highest, id) => Math.max(highest, id), -1);
-    return highestId + 1;
+    return this.#schedule.keys().reduce((unusedId, id) => Math.max(unusedId, id + 1), 0);
   }
 
   /** Performs `start-…` or `stop-…` of the scheduled fault with this id. Never rejects. */
   async perform(f: string, id: number): Promise<NemesisOutcome> {
     const backgroundProbe = this.#active.get(id)?.backgroundProbe;
     if (backgroundProbe !== undefined) await backgroundProbe;
-    this.#activityCount++;
+    this.#disturbOtherProbes(id);
     const activeBefore = [...this.#active.values()];
-    this.#recordLostBytes(activeBefore);
+    this.#attributeLostBytes(activeBefore);
     try {
       if (f.startsWith('start-')) return await this.#start(id);
       const outcome = await this.#stop(id);
-      for (const [otherId, { isOverdue }] of this.#active) if (isOverdue === true) await this.#stop(otherId);
+      for (const [otherId, { isOverdue }] of this.#active) if (isOverdue) await this.#stop(otherId);
       return outcome;
     } catch (error) {
       this.#failures.push(`${f} failed: ${messageOf(error)}`);
       return { value: null, error: messageOf(error) };
     } finally {
-      this.#activityCount++;
-      this.#recordLostBytes([...activeBefore, ...this.#active.values()]);
-    }
-  }
-
-  /**
-   * Adds the unsynced bytes that nodes have lost to the record of the responsible fault. Some faults kill in the
-   * background, so a loss goes to the latest fault that can kill its node, or else to the node's latest fault.
-   */
-  #recordLostBytes(faults: readonly ActiveFault[]): void {
-    for (const lost of this.#options.ledger.cluster.takeLostBytes?.() ?? []) {
-      const recordsOfNode = faults
-        .filter(({ fault, record }) => [...fault.nodes, ...record.nodes].includes(lost.node))
-        .map(({ record }) => record);
-      const record =
-        recordsOfNode.findLast((candidate) => this.#killsNodes(candidate)) ?? recordsOfNode.at(-1);
-      if (record === undefined) continue;
-      record.lostBytes = [...(record.lostBytes ?? []), lost];
-      this.#notifyChanged(record);
+      this.#disturbOtherProbes(id);
+      this.#attributeLostBytes([...activeBefore, ...this.#active.values()]);
     }
   }
 
   /** Call when the cluster is healthy. Confirms the end of every healed fault, even if no probe saw it at the time. */
   confirmAllHealed(): void {
-    for (const record of this.#records) {
-      if (record.healed || record.end === undefined) continue;
-      record.healed = true;
-      record.healEvidence += '; at the end of the test every node answered and every link carried';
-      this.#notifyChanged(record);
-    }
+    for (const logged of this.#log.faults) logged.confirmEnd();
   }
 
-  /** Call at the end of the run. Masks the faults that need an ability which the cluster later turned out to lack. */
+  /** Call at the end of the run. Makes the verdict ignore the faults that need an ability which the cluster lacks. */
   maskLacking(): void {
-    for (const record of this.#records) {
-      const family = this.#families.get(record.family) ?? { needs: [] };
-      const evidence = findLack(family, record.kind, this.#options.lacks?.());
-      if (evidence === undefined) continue;
-      Object.assign(record, { confirmed: false, masked: true, evidence });
-      this.#notifyChanged(record);
+    for (const logged of this.#log.faults) {
+      const { family, kind } = logged.record;
+      const lack = findLack(this.#findRequirements(family), kind, this.#options.lacks?.());
+      if (lack !== undefined) logged.mask(lack);
     }
   }
 
-  /** Aims the fault at the cluster, injects it, and confirms it. Skips the fault if it cannot apply now. */
   async #start(id: number): Promise<NemesisOutcome> {
+    const { ledger, time, probesAside, onInjected } = this.#options;
+
+    // Aim.
     const scheduled = this.#applyStandIn(this.#schedule.get(id));
-    const family = this.#families.get(scheduled?.plan.family ?? '');
+    const family = scheduled && this.#families.get(scheduled.plan.family);
     if (scheduled === undefined || family === undefined) return skip(`no fault ${id} in the schedule`);
-    const { ledger, time, probesAside, pace } = this.#options;
-    const reason = this.#whySkip(scheduled, family);
-    if (reason !== undefined) return skip(reason);
-    const fault = await family.aim(scheduled.plan, ledger);
-    if (typeof fault === 'string') return skip(fault);
-    const objection = this.#killsNodes(scheduled.plan)
-      ? this.#options.whyNotKill?.(fault.nodes, (earlier) => this.#killsNodes(earlier))
-      : undefined;
-    if (objection !== undefined) return skip(objection);
-    const record = this.#createRecord(scheduled, family, fault);
-    // The fault is recorded before its injection, because a failed injection may be partly active and must be healed.
-    const active: ActiveFault = { fault, record };
-    this.#active.set(id, active);
-    this.#records.push(record);
-    this.#plans.push(fault.named ?? scheduled.plan);
-    this.#notifyChanged(record);
-    const upheavalsBefore = ledger.upheavals();
+    const reasonNotToAim = this.#whyNotAim(scheduled, family);
+    if (reasonNotToAim !== undefined) return skip(reasonNotToAim);
+    const aimResult = await family.aim(scheduled.plan, ledger);
+    if (isSkipReason(aimResult)) return skip(aimResult);
+    const fault = aimResult;
+    const reasonNotToInject = this.#whyNotInject(scheduled.plan, fault);
+    if (reasonNotToInject !== undefined) return skip(reasonNotToInject);
+
+    // Inject. The fault counts as active first, because a failed injection may be partly done and must be healed.
+    const active = this.#activate(scheduled, family, fault);
+    const { logged } = active;
+    const hadOtherCrashes = this.#watchForOtherCrashes(fault);
     // The injection may report the moment from which the fault has its effect. The default is the injection's end.
-    let heldFrom: number | undefined;
-    await fault.inject(() => (heldFrom = time.now()));
-    heldFrom ??= time.now();
-    if (heldFrom > record.start) record.heldFrom = heldFrom;
-    this.#options.onInjected?.(scheduled, record, (hold) => {
-      record.hold = hold;
-      this.#notifyChanged(record);
-    });
-    if (fault.conclude !== undefined) {
-      Object.assign(record, { masked: true, evidence: 'it has not struck yet' });
-      this.#notifyChanged(record);
+    let effectiveSinceNs: number | undefined;
+    await fault.inject(() => (effectiveSinceNs = time.now()));
+    logged.markInjected(effectiveSinceNs ?? time.now());
+    onInjected?.(scheduled, logged.record, (hold) => logged.addHold(hold));
+
+    // Confirm.
+    if (isArmed(fault)) {
+      logged.markArmed();
       return { value: `${fault.description} (armed)` };
     }
-    // A fault with a trigger keeps its length, whenever it begins.
-    const { start = 0, end = Infinity, trigger } = scheduled;
-    const endNs = trigger === undefined ? end * NANOS_PER_MS : record.start + (end - start) * NANOS_PER_MS;
-    const probe = confirmWithRetry(fault, () => time.now() < (pace?.toLatestNs(endNs) ?? endNs));
+    const probing = confirmWithRetry(fault, () => this.#isBeforeEnd(scheduled, logged.record));
     if (probesAside === true && family.name !== PROGRESS) {
-      active.backgroundProbe = this.#confirmInBackground(active, probe, upheavalsBefore);
+      active.backgroundProbe = this.#confirmInBackground(id, logged, probing, hadOtherCrashes);
       return { value: `${fault.description} (injected)` };
     }
-    this.#recordProbe(active, await probe, { upheavalsBefore, hadOtherOperations: false });
-    return { value: `${fault.description} (${describeConfirmation(record)})` };
-  }
-
-  #whySkip(scheduled: PlannedFault, family: KnownFamily): string | undefined {
-    const { isSingleNode, lacks, pace } = this.#options;
-    const { kind } = scheduled.plan;
-    if (isSingleNode?.() === true && needsPeers(family, kind)) return 'this fault needs at least two nodes';
-    return findLack(family, kind, lacks?.()) ?? pace?.whySkip(scheduled);
+    const probe = await probing;
+    logged.addFirstProbe(probe, { hadOtherCrashes: hadOtherCrashes(), hadOtherOperations: false });
+    return { value: `${fault.description} (${describeConfirmation(logged.record)})` };
   }
 
   /** If a fault of the leader has no leader to hit, returns a plan for the node that its `standIn` names. */
@@ -326,158 +270,158 @@ export class Nemesis {
     return { ...scheduled, plan: plan ?? scheduled.plan };
   }
 
-  #killsNodes({ family, kind }: Pick<FaultPlan, 'family' | 'kind'>): boolean {
-    const needed = requiredAbilities(this.#families.get(family) ?? { needs: [] }, kind);
-    return needed.some((ability) => FATAL_ABILITIES.includes(ability));
+  /** Returns a reason to skip the fault whichever nodes it would hit, or undefined if there is none. */
+  #whyNotAim(scheduled: PlannedFault, family: KnownFamily): string | undefined {
+    const { isSingleNode, lacks, pace } = this.#options;
+    const { kind } = scheduled.plan;
+    if (isSingleNode?.() === true && needsPeers(family, kind)) return 'this fault needs at least two nodes';
+    return findLack(family, kind, lacks?.()) ?? pace?.whySkip(scheduled);
   }
 
-  async #confirmInBackground(
-    active: ActiveFault,
-    probe: Promise<Confirmation>,
-    upheavalsBefore: number,
-  ): Promise<void> {
-    const { family } = active.record;
-    // The call of `perform` that has started this fault is still to end, which adds 1.
-    const expectedCount = this.#activityCount + 1;
-    this.#probing = [...this.#probing, family];
-    active.isProbing = true;
-    try {
-      const result = await probe;
-      this.#recordProbe(active, result, {
-        upheavalsBefore,
-        hadOtherOperations: this.#activityCount > expectedCount,
-      });
-    } catch (error) {
-      this.#failures.push(`start-${family} failed: ${messageOf(error)}`);
-    }
-    active.isProbing = false;
-    this.#probing = this.#probing.filter((name) => name !== family);
-    this.#wake?.();
+  /** Returns a reason to spare the nodes at which the fault is aimed, or undefined if there is none. */
+  #whyNotInject(plan: FaultPlan, fault: Fault): string | undefined {
+    if (!this.#killsNodes(plan)) return undefined;
+    return this.#options.whyNotKill?.(fault.nodes, (earlier) => this.#killsNodes(earlier));
+  }
+
+  /** Adds the fault to the log and to the active faults. */
+  #activate({ id, plan, trigger }: PlannedFault, family: KnownFamily, fault: Fault): ActiveFault {
+    const { description, nodes, effect, errors, sides } = fault;
+    const optionalFields = defined({
+      aim: plannedAim(plan),
+      effect,
+      way: findInjectionMethod(family, plan.kind, this.#options.abilities),
+      trigger: trigger && describeTrigger(trigger),
+      errors,
+      sides,
+    });
+    const start = this.#options.time.now();
+    const fields = { family: family.name, kind: plan.kind, description, nodes, ...optionalFields, start };
+    const active = { fault, logged: this.#log.add(fields, fault.named ?? plan), isOverdue: false };
+    this.#active.set(id, active);
+    active.logged.publish();
+    return active;
   }
 
   /**
-   * Records the result of a fault's first probe. If other faults have disturbed it, a failed probe only masks the
-   * fault.
+   * Some faults crash nodes in the background, which can make a probe fail. Returns a function that tells whether that
+   * has happened since this call. If the given fault stops nodes itself, the crashes may be its own, and do not count.
    */
-  #recordProbe(
-    { fault, record }: ActiveFault,
-    result: Confirmation,
-    { upheavalsBefore, hadOtherOperations }: Interference,
-  ): void {
-    // Some faults crash nodes in the background. If this fault stops nodes itself, the crashes may be its own.
-    const hadOtherCrashes =
-      fault.effect?.stops !== true && this.#options.ledger.upheavals() > upheavalsBefore;
-    const hasProbeFailed = !result.confirmed && result.masked !== true;
-    const isInconclusive = hasProbeFailed && (hadOtherCrashes || hadOtherOperations);
-    const interference = hadOtherCrashes ? 'crashed nodes' : 'began or ended';
-    const { confirmed, masked, evidence } = isInconclusive
-      ? { ...result, masked: true, evidence: `${result.evidence}, while another fault ${interference}` }
-      : result;
-    Object.assign(record, { confirmed, evidence }, masked === true && { masked });
-    this.#notifyChanged(record);
+  #watchForOtherCrashes(fault: Fault): () => boolean {
+    const { ledger } = this.#options;
+    const upheavalsBefore = ledger.upheavals();
+    return () => fault.effect?.stops !== true && ledger.upheavals() > upheavalsBefore;
   }
 
-  #notifyChanged(record: MutableRecord): void {
-    this.#options.onRecordChanged?.(this.#records.lastIndexOf(record), record);
+  /** Whether the fault's healing is not due yet. A fault without a planned end lasts until someone heals it. */
+  #isBeforeEnd({ start = 0, end = Infinity, trigger }: PlannedFault, record: FaultRecord): boolean {
+    const { time, pace } = this.#options;
+    // A fault with a trigger keeps its length, whenever it begins.
+    const endNs = trigger === undefined ? end * NANOS_PER_MS : record.start + (end - start) * NANOS_PER_MS;
+    return time.now() < (pace?.toLatestNs(endNs) ?? endNs);
   }
 
-  #createRecord({ plan, trigger }: PlannedFault, family: KnownFamily, fault: Fault): MutableRecord {
-    const { description, nodes, effect, errors, sides } = fault;
-    const way = findInjectionMethod(family, plan.kind, this.#options.abilities);
-    return {
-      family: family.name,
-      kind: plan.kind,
-      description,
-      nodes,
-      ...defined({
-        aim: plannedAim(plan),
-        effect,
-        way,
-        trigger: trigger && describeTrigger(trigger),
-        errors,
-        sides,
-      }),
-      start: this.#options.time.now(),
-      confirmed: false,
-      evidence: 'not probed',
-      healed: false,
-      healEvidence: 'never healed',
-    };
+  async #confirmInBackground(
+    id: number,
+    logged: LoggedFault,
+    probing: Promise<Confirmation>,
+    hadOtherCrashes: () => boolean,
+  ): Promise<void> {
+    const { family } = logged.record;
+    const running = { hadOtherOperations: false };
+    this.#runningProbes.set(id, running);
+    this.#probingFamilies = [...this.#probingFamilies, family];
+    try {
+      const probe = await probing;
+      logged.addFirstProbe(probe, { ...running, hadOtherCrashes: hadOtherCrashes() });
+    } catch (error) {
+      this.#failures.push(`start-${family} failed: ${messageOf(error)}`);
+    }
+    this.#runningProbes.delete(id);
+    this.#probingFamilies = this.#probingFamilies.filter((name) => name !== family);
+    this.#onProbeEnded?.();
   }
 
-  /** Heals the fault, and confirms its end. If the fault is still unconfirmed, it first gets a last probe. */
+  /** The nemesis is acting on the fault with this id, which excuses a failure of any other fault's running probe. */
+  #disturbOtherProbes(id: number): void {
+    for (const [probedId, running] of this.#runningProbes)
+      if (probedId !== id) running.hadOtherOperations = true;
+  }
+
+  /** Heals the fault, and confirms its end. A fault that is still unconfirmed first gets a last chance to show. */
   async #stop(id: number): Promise<NemesisOutcome> {
+    const { time, onHealing } = this.#options;
     const active = this.#active.get(id);
     if (active === undefined) return { value: 'nothing to heal' };
-    active.isOverdue = this.#active.size > 1 && active.fault.needsCalm?.() === true;
-    if (active.isOverdue) return { value: `${active.fault.description}: ends after the other faults` };
-    const wasArmed = active.fault.conclude !== undefined;
-    if (!active.record.confirmed) await (wasArmed ? conclude(active) : this.#probeBeforeHealing(active));
-    const heldUntil = this.#options.time.now();
-    this.#options.onHealing?.(active.record);
-    const { confirmed, evidence } = await healWithRetry(active.fault);
-    const end = this.#options.time.now();
-    Object.assign(active.record, { end, healed: confirmed, healEvidence: evidence });
-    if (heldUntil < end) active.record.heldUntil = heldUntil;
+    const { fault, logged } = active;
+    active.isOverdue = this.#active.size > 1 && fault.needsCalm?.() === true;
+    if (active.isOverdue) return { value: `${fault.description}: ends after the other faults` };
+
+    if (!logged.record.confirmed) await (isArmed(fault) ? concludeArmed(active) : probeAgain(active));
+    const begunNs = time.now();
+    onHealing?.(logged.record);
+    const probe = await healWithRetry(fault);
     this.#active.delete(id);
-    this.#notifyChanged(active.record);
-    // If the entry that started the fault could not show its confirmation, this entry does.
-    const wasConfirmedLater = wasArmed || active.backgroundProbe !== undefined;
-    const earlierEvidence = wasConfirmedLater ? `; before that, ${active.record.evidence}` : '';
-    const confirmation = describeConfirmation({ confirmed, evidence });
-    return { value: `healed: ${active.fault.description} (${confirmation}${earlierEvidence})` };
+    logged.markHealed(probe, { begunNs, endedNs: time.now() });
+    return { value: describeHealing(active, probe) };
   }
 
-  /** Probes once more before healing: some faults take time to show, and an unresponsive node may respond now. */
-  async #probeBeforeHealing({ fault, record }: ActiveFault): Promise<void> {
-    const { confirmed, evidence } = await fault
-      .confirm()
-      .catch((error: unknown): Confirmation => ({ confirmed: false, evidence: messageOf(error) }));
-    if (!confirmed) return;
-    delete record.masked;
-    Object.assign(record, {
-      confirmed,
-      evidence: `${evidence}, before it was healed; at first: ${record.evidence}`,
-    });
+  /**
+   * Adds the unsynced bytes that nodes have lost to the record of the responsible fault. Some faults kill in the
+   * background, so a loss goes to the latest fault that can kill its node, or else to the node's latest fault.
+   */
+  #attributeLostBytes(faults: readonly ActiveFault[]): void {
+    for (const lost of this.#options.ledger.cluster.takeLostBytes?.() ?? []) {
+      const suspects = faults
+        .filter(({ fault, logged }) => [...fault.nodes, ...logged.record.nodes].includes(lost.node))
+        .map(({ logged }) => logged);
+      const responsible = suspects.findLast(({ record }) => this.#killsNodes(record)) ?? suspects.at(-1);
+      responsible?.addLostBytes(lost);
+    }
   }
-}
 
-/** Records what an armed fault has done. Never rejects, because the fault must still be healed. */
-async function conclude({ fault, record }: ActiveFault): Promise<void> {
-  try {
-    const { confirmed, masked, evidence, nodes = [], errors } = (await fault.conclude?.()) ?? record;
-    if (masked !== true) delete record.masked;
-    Object.assign(record, { confirmed, evidence }, nodes.length > 0 && { nodes }, defined({ errors }));
-  } catch (error) {
-    delete record.masked;
-    record.evidence = messageOf(error);
+  #killsNodes({ family, kind }: Pick<FaultPlan, 'family' | 'kind'>): boolean {
+    const abilities = requiredAbilities(this.#findRequirements(family), kind);
+    return abilities.some((ability) => FATAL_ABILITIES.includes(ability));
+  }
+
+  /** The abilities that a family needs of the runtime. An unknown family needs none. */
+  #findRequirements(familyName: string): Pick<FaultFamily, 'needs' | 'explicit'> {
+    return this.#families.get(familyName) ?? { needs: [] };
   }
 }
 
-/** Heals the fault, and tries once more if that fails or no probe saw its end: a fault must never outlive its test. */
-export async function healWithRetry(fault: Fault): Promise<Confirmation> {
-  let firstEvidence: string;
-  try {
-    const healed = await fault.heal();
-    if (healed.confirmed || healed.masked === true) return healed;
-    firstEvidence = healed.evidence;
-  } catch (error) {
-    firstEvidence = messageOf(error);
-  }
-  const second = await fault.heal();
-  return { ...second, evidence: `${second.evidence}, at the second try, after: ${firstEvidence}` };
-}
+/** If a family cannot aim a fault, as when no node leads, it returns the reason in place of the fault. */
+const isSkipReason = (aimResult: Fault | string): aimResult is string => typeof aimResult === 'string';
 
-/** Probes whether the fault holds. Tries a second time if the fault still lasts: a busy machine may miss a probe. */
-export async function confirmWithRetry(fault: Fault, isStillActive: () => boolean): Promise<Confirmation> {
-  const first = await fault.confirm();
-  if (first.confirmed || first.masked === true || !isStillActive()) return first;
-  const second = await fault.confirm();
-  return { ...second, evidence: `${second.evidence}, at the second look, after: ${first.evidence}` };
-}
+/** Only an armed fault has the method `conclude`, which tells afterwards what the fault has done. */
+const isArmed = (fault: Fault): boolean => fault.conclude !== undefined;
 
 const skip = (reason: string): NemesisOutcome => ({ value: SKIPPED + reason });
-const toMs = (ns: number): number => Math.round(ns / NANOS_PER_MS);
+
+/** Records what an armed fault has done. Never rejects, because the fault must still be healed. */
+async function concludeArmed({ fault, logged }: ActiveFault): Promise<void> {
+  try {
+    const conclusion = await fault.conclude?.();
+    if (conclusion !== undefined) logged.addConclusion(conclusion);
+  } catch (error) {
+    logged.failConclusion(messageOf(error));
+  }
+}
+
+/** Some faults take time to show, and a node that did not respond to the first probe may respond now. */
+async function probeAgain({ fault, logged }: ActiveFault): Promise<void> {
+  const probe = await fault.confirm().catch(() => undefined);
+  if (probe?.confirmed === true) logged.confirmLate(probe.evidence);
+}
+
+function describeHealing({ fault, logged, backgroundProbe }: ActiveFault, probe: Confirmation): string {
+  // If the history's entry for the start could not show the fault's confirmation, the entry for the end does.
+  const wasConfirmedLater = isArmed(fault) || backgroundProbe !== undefined;
+  const earlierEvidence = wasConfirmedLater ? `; before that, ${logged.record.evidence}` : '';
+  const confirmation = describeConfirmation({ confirmed: probe.confirmed, evidence: probe.evidence });
+  return `healed: ${fault.description} (${confirmation}${earlierEvidence})`;
+}
 
 function describeConfirmation({ confirmed, masked, evidence }: Confirmation): string {
   if (confirmed) return `confirmed: ${evidence}`;

@@ -5,28 +5,31 @@
  *
  * 1. Before the fault begins, until the system works and has a leader to attack.
  * 2. While the fault is *held*: from its injection until other nodes have taken over from the *victims*, which are the
- *    nodes that the fault has stopped or cut off.
+ *    nodes that the fault has stopped or cut off. held-fault.ts decides when that has happened.
  *
  * For example, a kill is planned from 1 s to 3 s, and the failover takes 10 s. The kill then ends at 13 s, and all
  * later faults come 10 s late. A schedule without `until` keeps its planned times.
  *
- * A *function* is the `f` of an operation, such as `read`. A *chain* is a series of held faults with `until.unitMs`.
- * Searches do not generate chains, but stored repros contain them.
+ * A *chain* is a series of held faults with `until.unitMs`. If failovers are slower than that unit, the rest of the
+ * chain is *stretched* in proportion. Searches do not generate chains, but stored repros contain them.
  */
 import { z } from 'zod';
-import { getOrInsert } from '../../base/collections.ts';
 import { Bell, NANOS_PER_MS, type Time } from '../../base/time.ts';
 import { type Operation, isClient } from '../../history/operation.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { Hold } from '../../store/results.ts';
-import { type KeyService, RecentKeys } from './key-service.ts';
+import { ClientActivity } from './client-activity.ts';
+import { FailoverTimes } from './failover-times.ts';
+import { HeldFault } from './held-fault.ts';
+import { RecentKeys } from './key-watch.ts';
 import type { LeaderWatch } from './leader-watch.ts';
+import { ScheduleClock } from './schedule-clock.ts';
 
 export const untilEventShape = z.enum(['failover', 'new-leader']);
 
 export const untilShape = z.strictObject({
   /**
-   * `failover`: each common function has succeeded at the nodes that the fault spares, and if the fault has hit the
+   * `failover`: each common operation has succeeded at the nodes that the fault spares, and if the fault has hit the
    * leader, another node leads. `new-leader`: another node leads, but may not have served yet.
    */
   event: untilEventShape,
@@ -43,8 +46,6 @@ export type Until = z.infer<typeof untilShape>;
 
 /** The longest time for which a fault is held. It is generous, because some systems need half a minute to fail over. */
 export const FAILOVER_LIMIT_MS = 60_000;
-/** Where a failover is in doubt, a hold lasts only `factor` times the slowest failover so far, and at least `minMs`. */
-const LEARNED_LIMIT = { factor: 5, minMs: 3000 };
 /** Once waits have prolonged a run by this time, the remaining faults of a chain are skipped. */
 const PROLONGED_MS_MAX = 45_000;
 /**
@@ -52,12 +53,10 @@ const PROLONGED_MS_MAX = 45_000;
  * `leaderlessMs` after the first success, the fault begins without one. After `limitMs`, it begins in any case.
  */
 const WARM_UP = { successes: 10, leaderlessMs: 1000, limitMs: 10_000 };
+/** Replaces `WARM_UP.limitMs` after a hold has timed out. The system may then never have a leader again. */
+const WARM_UP_LIMIT_AFTER_TIMEOUT_MS = 3000;
 /** The longest wait for all nodes to be ready before a fault. */
 export const ALL_READY_LIMIT_MS = 30_000;
-/** The longest wait for some keys while other keys are served. Their shard may have no replica that could take over. */
-const KEYS_LIMIT_MS = 30_000;
-/** A function is *common* if it has at least this share of all successes. A hold does not wait for rarer functions. */
-const COMMON_SHARE = 0.05;
 /** The gap between two polls grows to the time waited so far divided by this number, so a long wait has few polls. */
 const POLL_GAP_DIVISOR = 20;
 
@@ -84,13 +83,13 @@ export interface PaceOptions {
   /** The test's clock. */
   readonly time: Time;
   readonly leaders: LeaderWatch;
-  /** The functions that even a healthy node may refuse, such as `cas`. A hold does not wait for them. */
+  /** The operations, by their `f`, that even a healthy node may refuse, such as `cas`. A hold ignores them. */
   readonly mayFail: readonly string[];
   /** Whether a failover must also serve the recent keys. False in the simulator, where it would change stored runs. */
   readonly watchesKeys?: boolean;
   /** The shortest time between two polls of the leader. */
   readonly pollMs: number;
-  /** A function that no client has invoked for this long has gone out of use. */
+  /** A hold does not wait for a type of operation that no client has invoked for this long. */
   readonly idleMs: number;
   /** Resolves when all nodes are ready, or when the signal aborts. Never rejects. */
   readonly awaitReady?: ((signal: AbortSignal) => Promise<unknown>) | undefined;
@@ -98,16 +97,26 @@ export interface PaceOptions {
   readonly recovery: () => { readonly isWaiting: boolean; readonly delayNs: number };
 }
 
-/** One stop of the schedule's clock: before a fault begins, or while the fault is held. */
-interface Wait {
+/** One stop of the schedule's clock. */
+type Wait = WaitToBegin | WaitForFailover;
+
+interface WaitBase {
   readonly fault: PacedFault;
   readonly sinceNs: number;
   readonly limitMs: number;
   readonly ended: Bell;
+}
+
+interface WaitToBegin extends WaitBase {
+  readonly phase: 'before fault';
   /** Present if the fault begins only when all nodes are ready. Aborts when they are ready. */
-  readonly readiness?: AbortSignal;
-  /** Present while the fault is held. Absent while the fault waits to begin. */
-  readonly held?: HeldFault;
+  readonly allReady?: AbortSignal;
+}
+
+interface WaitForFailover extends WaitBase {
+  readonly phase: 'hold';
+  readonly held: HeldFault;
+  readonly report: (outcome: Hold) => void;
 }
 
 /**
@@ -119,94 +128,65 @@ export interface Injection {
   readonly leading: readonly NodeId[];
 }
 
-/** The state of a fault that is being held. */
-interface HeldFault {
-  readonly begunNs: number;
-  readonly victims: readonly NodeId[];
-  /** The victim that was leading. Undefined if the fault has hit no known leader. */
-  readonly leader: NodeId | undefined;
-  /** The common functions that have not yet succeeded at a node that the fault spares. */
-  readonly unserved: Set<string>;
-  /** Whether any operation that began during the hold has succeeded at a node that the fault spares. */
-  hasServed: boolean;
-  /** Undefined if keys are not watched, or if the system has a single leader, whose successor serves all keys. */
-  readonly keys: KeyService | undefined;
-  readonly report: (hold: Hold) => void;
-}
-
 export class Pace {
   /** Grows whenever the result of `toActualNs` may have changed, so that callers can cache that result. */
   version = 0;
   readonly #options: PaceOptions;
-  /** For each function, its number of successes and the time of its latest invocation. */
-  readonly #functions = new Map<string, { successes: number; invokedNs: number }>();
-  /** When each process has invoked its latest operation. */
-  readonly #invokedNs = new Map<number, number>();
+  readonly #clock: ScheduleClock;
+  readonly #activity = new ClientActivity();
   readonly #recentKeys = new RecentKeys();
-  /** The durations of the slowest and of the fastest failover so far. */
-  #slowestMs = 0;
-  #fastestMs = Infinity;
-  /** The planned time `plannedNs` came at `actualNs`. Later planned times pass `stretch` times as slowly. */
-  #clock = { plannedNs: 0, actualNs: 0, stretch: 1 };
+  readonly #failoverTimes = new FailoverTimes(FAILOVER_LIMIT_MS);
   #wait: Wait | undefined;
   /** The fault whose wait to begin has ended. */
   #readyFault: PacedFault | undefined;
-  #successes = 0;
-  #firstSuccessNs = Infinity;
-  /** Whether any hold has reached its limit. */
-  #hasTimedOut = false;
   /** When a fault was last healed, if nothing has succeeded since. A leader from before that time may be deposed. */
   #healedNs: number | undefined;
-  /** When the running injection began. Undefined unless `noteInjection` has stopped the clock. */
-  #injectingSinceNs: number | undefined;
-  #wake: (() => void) | undefined;
+  #onWaitEnded: (() => void) | undefined;
 
   constructor(options: PaceOptions) {
     this.#options = options;
+    this.#clock = new ScheduleClock(options.time);
   }
 
   /** The victims of the held fault. Undefined if no fault is held. */
   get victims(): readonly NodeId[] | undefined {
-    return this.#wait?.held?.victims;
+    return this.#wait?.phase === 'hold' ? this.#wait.held.victims : undefined;
   }
 
   /** Whether a fault is held, and an operation has succeeded at a node that the fault spares. */
   get hasServed(): boolean {
-    return this.#wait?.held?.hasServed === true;
+    return this.#wait?.phase === 'hold' && this.#wait.held.hasServed;
   }
 
   /** How many times slower than planned a chain runs. During a wait, the time waited so far is a lower bound. */
   get stretch(): number {
-    const { fault, sinceNs = 0 } = this.#wait ?? {};
-    const waitedMs = (this.#options.time.now() - sinceNs) / NANOS_PER_MS;
-    return Math.max(this.#clock.stretch, waitedMs / (fault?.until?.unitMs ?? Infinity));
+    const wait = this.#wait;
+    if (wait?.fault.until?.unitMs === undefined) return this.#clock.stretch;
+    return Math.max(this.#clock.stretch, this.#measureWaitedMs(wait) / wait.fault.until.unitMs);
   }
 
-  /**
-   * The time of the test's clock at which a planned time comes. Undefined while the schedule stands before that time.
-   */
+  /** The time of the test's clock at which a planned time comes. Undefined if that depends on the current wait. */
   toActualNs(plannedNs: number): number | undefined {
-    if (this.#wait !== undefined && plannedNs > toNs(this.#wait.fault.start ?? 0)) return undefined;
-    const { plannedNs: fromNs, actualNs, stretch } = this.#clock;
-    const factor = plannedNs > fromNs ? stretch : 1;
-    return actualNs + this.#injectingNs + Math.round((plannedNs - fromNs) * factor);
+    return this.#findWaitBefore(plannedNs) === undefined ? this.#clock.toActualNs(plannedNs) : undefined;
   }
 
-  /** Like `toActualNs`, but assumes that the current wait lasts until its limit. */
+  /** Like `toActualNs`, but returns an upper bound if the time depends on the current wait. */
   toLatestNs(plannedNs: number): number {
-    const { sinceNs = 0, limitMs = 0 } = this.#wait ?? {};
-    return this.toActualNs(plannedNs) ?? sinceNs + toNs(limitMs) + plannedNs;
+    const wait = this.#findWaitBefore(plannedNs);
+    if (wait === undefined) return this.#clock.toActualNs(plannedNs);
+    return wait.sinceNs + toNs(wait.limitMs) + plannedNs;
   }
 
   /** Calls `wake` whenever a wait ends, until the next call of this method. */
   listen(wake: () => void): void {
-    this.#wake = wake;
+    this.#onWaitEnded = wake;
   }
 
   /** Call when a fault with `until` is due. If the fault may not begin yet, the clock stops until it may. */
   mayBegin(fault: PacedFault): boolean {
     if (this.#readyFault === fault) return true;
-    if (this.#wait === undefined) this.#awaitBegin(fault);
+    // The new wait ends at once if the system is ready, and the fault is then the ready fault.
+    if (this.#wait === undefined) this.#waitToBegin(fault);
     return this.#readyFault === fault;
   }
 
@@ -219,48 +199,47 @@ export class Pace {
   hold(
     fault: PacedFault,
     victims: readonly NodeId[],
-    report: HeldFault['report'],
+    report: (outcome: Hold) => void,
     injection?: Injection,
   ): void {
-    const { leaders, mayFail, watchesKeys, time } = this.#options;
-    const { leading = [], begunNs = time.now() } = injection ?? {};
-    const knownLeaders = [...leaders.listLeading(), ...leading];
-    // A fault of a follower may hit a deposed leader that still claims to lead, so only the newest leader counts.
-    const candidates = fault.plan?.kind === 'follower' ? knownLeaders.slice(0, 1) : knownLeaders;
-    const leader = candidates.find((node) => victims.includes(node));
-    const common = [...this.#functions]
-      .filter(([f, { successes }]) => successes >= COMMON_SHARE * this.#successes && !mayFail.includes(f))
-      .map(([f]) => f);
+    const { leaders, mayFail, watchesKeys, time, idleMs } = this.#options;
+    const injectionBegunNs = injection?.begunNs ?? time.now();
+    const leader = this.#findHitLeader(fault, victims, injection);
+    const limitMs =
+      fault.limitMs ??
+      this.#failoverTimes.chooseLimitMs({
+        // If no leader is known, the victim may still be a leader.
+        mayHitLeader: leader !== undefined || !leaders.hasSeenLeader,
+        isInChain: isInChain(fault),
+      });
+    // The successor of a single leader serves all keys, so the keys would show nothing more.
     const hasOneLeader = leaders.hasSeenLeader && !leaders.hasManyLeaders;
     const keys = watchesKeys && !hasOneLeader ? this.#recentKeys.watch(victims, time.now()) : undefined;
-    const held = { victims, leader, begunNs, unserved: new Set(common), hasServed: false, keys, report };
-    this.#beginWait({ fault, limitMs: fault.limitMs ?? this.#chooseLimitMs(fault, held), held });
+    const held = new HeldFault(
+      {
+        event: fault.until?.event ?? 'failover',
+        victims,
+        leader,
+        injectionBegunNs,
+        keys,
+        isPartition: fault.plan?.family === 'partition',
+        limitMs,
+        patienceMs: fault.patienceMs ?? 0,
+      },
+      { time, leaders, activity: this.#activity, mayFail, idleNs: toNs(idleMs) },
+    );
+    this.#beginWait({ ...this.#createWait(fault, limitMs), phase: 'hold', held, report });
   }
 
   /** Takes each entry of the history. */
   add(entry: Operation): void {
     if (!isClient(entry)) return;
-    const { process, type, f, time, node } = entry;
-    const usage = getOrInsert(this.#functions, f, () => ({ successes: 0, invokedNs: time }));
-    if (type === 'invoke') {
-      usage.invokedNs = time;
-      this.#invokedNs.set(process, time);
-    }
-    if (!this.#options.mayFail.includes(f)) this.#wait?.held?.keys?.add(entry);
-    if (type !== 'ok') return;
+    this.#activity.add(entry);
+    if (this.#wait?.phase === 'hold') this.#wait.held.add(entry, this.#wait.sinceNs);
+    if (entry.type !== 'ok') return;
     if (this.#options.watchesKeys) this.#recentKeys.addSuccess(entry);
-    usage.successes++;
     this.#healedNs = undefined;
-    this.#successes++;
-    this.#firstSuccessNs = Math.min(this.#firstSuccessNs, time);
-    const { held, sinceNs = 0 } = this.#wait ?? {};
-    const beganInWait = (this.#invokedNs.get(process) ?? 0) > sinceNs;
-    const isAtVictim = node !== undefined && held?.victims.includes(node) === true;
-    if (held !== undefined && beganInWait && !isAtVictim) {
-      held.hasServed = true;
-      held.unserved.delete(f);
-    }
-    this.#update();
+    this.#endWaitIfOver();
   }
 
   /** Resolves when the current wait has ended, or at once if there is no wait. */
@@ -271,13 +250,8 @@ export class Pace {
 
   /** Call when an injection is requested, and again when it has ended. The clock stops between the two calls. */
   noteInjection(): void {
-    this.#clock = { ...this.#clock, actualNs: this.#clock.actualNs + this.#injectingNs };
-    this.#injectingSinceNs = this.#injectingSinceNs === undefined ? this.#options.time.now() : undefined;
+    this.#clock.togglePause();
     this.version++;
-  }
-
-  get #injectingNs(): number {
-    return this.#injectingSinceNs === undefined ? 0 : this.#options.time.now() - this.#injectingSinceNs;
   }
 
   /** Call when the healing of a fault begins. */
@@ -290,137 +264,112 @@ export class Pace {
     if (this.#wait !== undefined) this.#endWait(this.#wait);
   }
 
+  /** Returns the current wait, if the schedule's clock has stopped before this planned time. */
+  #findWaitBefore(plannedNs: number): Wait | undefined {
+    const wait = this.#wait;
+    return wait !== undefined && plannedNs > toPlannedStartNs(wait.fault) ? wait : undefined;
+  }
+
+  /** Returns the victim that was leading, or undefined if the fault has hit no known leader. */
+  #findHitLeader(
+    { plan }: PacedFault,
+    victims: readonly NodeId[],
+    injection?: Injection,
+  ): NodeId | undefined {
+    const newestFirst = [...this.#options.leaders.listLeading(), ...(injection?.leading ?? [])];
+    // A fault of a follower may hit a deposed leader that still claims to lead, so only the newest leader counts.
+    const candidates = plan?.kind === 'follower' ? newestFirst.slice(0, 1) : newestFirst;
+    return candidates.find((node) => victims.includes(node));
+  }
+
   /** Stops the clock until the fault may begin. */
-  #awaitBegin(fault: PacedFault): void {
+  #waitToBegin(fault: PacedFault): void {
     const { awaitReady } = this.#options;
     if (fault.until?.needsAllReady !== true || awaitReady === undefined) {
-      // After a hold has timed out, the system may have no leader, so a long wait would be wasted.
-      this.#beginWait({ fault, limitMs: this.#hasTimedOut ? LEARNED_LIMIT.minMs : WARM_UP.limitMs });
+      const limitMs = this.#failoverTimes.hasTimedOut ? WARM_UP_LIMIT_AFTER_TIMEOUT_MS : WARM_UP.limitMs;
+      this.#beginWait({ ...this.#createWait(fault, limitMs), phase: 'before fault' });
       return;
     }
     const readiness = new AbortController();
-    this.#beginWait({ fault, limitMs: ALL_READY_LIMIT_MS, readiness: readiness.signal });
-    this.#wait?.ended.addEventListener('abort', () => readiness.abort());
-    // `#beginWait` may have ended the wait at once.
-    if (this.#wait !== undefined) void awaitReady(readiness.signal).finally(() => readiness.abort());
+    const allReady = readiness.signal;
+    this.#beginWait({ ...this.#createWait(fault, ALL_READY_LIMIT_MS), phase: 'before fault', allReady });
+    // The wait may have ended at once.
+    if (this.#wait === undefined) return;
+    this.#wait.ended.addEventListener('abort', () => readiness.abort());
+    void awaitReady(allReady).finally(() => readiness.abort());
   }
 
-  /** A hold gets the full limit if it is likely to end in a failover, and otherwise a shorter, learned limit. */
-  #chooseLimitMs({ until }: PacedFault, { leader }: HeldFault): number {
-    // If no leader is known, the victim may still be a leader.
-    const mayNeedFailover = leader !== undefined || !this.#options.leaders.hasSeenLeader;
-    // In a chain, the other faults may prevent a failover. Outside a chain, earlier failovers say little, because the
-    // failover after a partition may take much longer than the failover after a kill.
-    const hasLearned = this.#slowestMs > 0 && until?.unitMs !== undefined;
-    if (mayNeedFailover && !this.#hasTimedOut && !hasLearned) return FAILOVER_LIMIT_MS;
-    const learnedMs = LEARNED_LIMIT.factor * this.#slowestMs;
-    return Math.min(FAILOVER_LIMIT_MS, Math.max(LEARNED_LIMIT.minMs, learnedMs));
+  #createWait(fault: PacedFault, limitMs: number): WaitBase {
+    return { fault, limitMs, sinceNs: this.#options.time.now(), ended: new Bell() };
   }
 
-  #beginWait(wanted: Omit<Wait, 'sinceNs' | 'ended'>): void {
-    const wait = { ...wanted, sinceNs: this.#options.time.now(), ended: new Bell() };
+  #beginWait(wait: Wait): void {
     this.#wait = wait;
     this.version++;
-    this.#update();
+    this.#endWaitIfOver();
     void this.#poll(wait);
   }
 
-  async #poll({ fault, held, sinceNs, ended }: Wait): Promise<void> {
+  /** Asks the nodes who leads, until the wait has ended. */
+  async #poll(wait: Wait): Promise<void> {
     const { time, leaders, pollMs } = this.#options;
-    const needsSuccess = held !== undefined && fault.until?.event === 'failover';
-    while (!ended.aborted) {
-      // Asking the nodes costs as much as an operation, and cannot end this wait before some node has served.
-      if (!needsSuccess || held.hasServed) leaders.survey();
-      this.#update();
-      const waitedMs = (time.now() - sinceNs) / NANOS_PER_MS;
-      await time.sleep(Math.max(pollMs, waitedMs / POLL_GAP_DIVISOR), ended);
+    while (!wait.ended.aborted) {
+      // Asking the nodes costs as much as an operation, and cannot end a wait that still lacks its first success.
+      if (!awaitsFirstSuccess(wait)) leaders.survey();
+      this.#endWaitIfOver();
+      await time.sleep(Math.max(pollMs, this.#measureWaitedMs(wait) / POLL_GAP_DIVISOR), wait.ended);
     }
   }
 
-  /** Ends the current wait if its event has happened, or if its limit is reached. */
-  #update(): void {
+  #measureWaitedMs({ sinceNs }: Wait): number {
+    return (this.#options.time.now() - sinceNs) / NANOS_PER_MS;
+  }
+
+  #endWaitIfOver(): void {
     const wait = this.#wait;
     if (wait === undefined || this.#options.recovery().isWaiting) return;
-    const waitedMs = (this.#options.time.now() - wait.sinceNs) / NANOS_PER_MS;
-    if (wait.held !== undefined) this.#updateHold(wait, wait.held, waitedMs);
-    else if (this.#isOutOfTime(wait.fault)) this.#endWait(wait);
-    else if (this.#isReady(wait) || waitedMs >= wait.limitMs) this.#endWait(wait, this.#clock.stretch);
+    if (wait.phase === 'hold') this.#endHoldIfOver(wait);
+    else this.#endWaitToBeginIfOver(wait);
+  }
+
+  #endWaitToBeginIfOver(wait: WaitToBegin): void {
+    const isAtLimit = this.#measureWaitedMs(wait) >= wait.limitMs;
+    // The nemesis will skip a fault that is out of time, so the rest of its chain needs no stretching.
+    if (this.#isOutOfTime(wait.fault)) this.#endWait(wait);
+    else if (this.#isSystemReady(wait) || isAtLimit) this.#endWait(wait, this.#clock.stretch);
   }
 
   /** Whether the fault belongs to a chain that has fallen too far behind its planned times. */
-  #isOutOfTime({ start = 0, until }: PacedFault): boolean {
-    return until?.unitMs !== undefined && this.#options.time.now() - toNs(start) > toNs(PROLONGED_MS_MAX);
+  #isOutOfTime(fault: PacedFault): boolean {
+    return isInChain(fault) && this.#options.time.now() - toPlannedStartNs(fault) > toNs(PROLONGED_MS_MAX);
   }
 
-  /** Whether the fault may begin: the system has data, and it either has a leader or seems to have none. */
-  #isReady({ fault: { plan, standIn }, readiness }: Wait): boolean {
+  /** Whether the system has data, and either has a leader or seems to work without one. */
+  #isSystemReady({ fault, allReady }: WaitToBegin): boolean {
+    if (allReady !== undefined && !allReady.aborted) return false;
+    if (this.#activity.successes < WARM_UP.successes) return false;
+    const hasLeader = this.#options.leaders.listLeading(this.#healedNs).length > 0;
+    const needsLeader = fault.plan?.kind === 'leader' && fault.standIn === undefined;
+    return hasLeader || (!needsLeader && this.#worksWithoutLeader());
+  }
+
+  #worksWithoutLeader(): boolean {
     const { leaders, time } = this.#options;
-    if (readiness?.aborted === false) return false;
-    if (this.#successes < WARM_UP.successes) return false;
-    if (leaders.listLeading(this.#healedNs).length > 0) return true;
-    const needsLeader = plan?.kind === 'leader' && standIn === undefined;
     const hasServedSinceHealing = this.#healedNs === undefined;
-    const canBegin = !needsLeader && leaders.seemsLeaderless && hasServedSinceHealing;
-    return canBegin && time.now() - this.#firstSuccessNs >= toNs(WARM_UP.leaderlessMs);
+    const hadTimeToShowLeader = this.#activity.hadSuccessBy(time.now() - toNs(WARM_UP.leaderlessMs));
+    return leaders.seemsLeaderless && hasServedSinceHealing && hadTimeToShowLeader;
   }
 
-  /** Ends the hold if its event has happened or its limit is reached, and reports the outcome. */
-  #updateHold(wait: Wait, held: HeldFault, waitedMs: number): void {
-    const { leaders, time, watchesKeys } = this.#options;
-    const { victims, leader, keys } = held;
-    const { event = 'failover', unitMs } = wait.fault.until ?? {};
-    const successor = leaders.findSuccessor(victims, held.begunNs);
-    const servesFunctions = this.#servesCommonFunctions(held);
-    const serves = servesFunctions && keys?.isServed(time.now()) !== false;
-    const hasNewLeader = leader !== undefined && successor !== undefined;
-    // If a node that already leads one shard takes over another shard, only the keys show the failover.
-    const hasFailedOver = hasNewLeader || keys?.hasFailedOver === true;
-    const isServiceSufficient = serves || event === 'new-leader';
-    const isReached = leader === undefined ? serves : hasFailedOver && isServiceSufficient;
-    const awaitsOnlyKeys = servesFunctions && leader === undefined;
-    const limitMs = awaitsOnlyKeys ? Math.min(wait.limitMs, KEYS_LIMIT_MS) : wait.limitMs;
-    if (!isReached && waitedMs < limitMs) return;
-    if (isReached && this.#mayBeFailingOverUnseen(wait, waitedMs)) return;
-
-    const isFailover = isReached && hasFailedOver;
-    if (isFailover) {
-      this.#slowestMs = Math.max(waitedMs, this.#slowestMs);
-      this.#fastestMs = Math.min(waitedMs, this.#fastestMs);
-    }
-    this.#hasTimedOut ||= !isReached;
-    held.report({
-      event,
-      isReached,
-      waitedMs: Math.round(waitedMs),
-      leader,
-      successor,
-      ...(watchesKeys && { victims, isObserved: isFailover }),
-    });
-    this.#endWait(wait, this.#chooseStretch(unitMs));
-  }
-
-  /** Whether each common function has succeeded without the victims, or is no longer invoked by any client. */
-  #servesCommonFunctions({ hasServed, unserved }: HeldFault): boolean {
-    const { time, idleMs } = this.#options;
-    const isIdle = (f: string): boolean =>
-      time.now() - (this.#functions.get(f)?.invokedNs ?? 0) > toNs(idleMs);
-    return hasServed && [...unserved].every(isIdle);
-  }
-
-  /** A chain follows the fastest failover, so that one failover that other faults delayed does not slow it down. */
-  #chooseStretch(unitMs: number | undefined): number {
-    if (unitMs === undefined || this.#fastestMs === Infinity) return 1;
-    return Math.max(1, this.#fastestMs / unitMs);
-  }
-
-  /** Whether to keep holding although the system serves; see `PlannedWait.patienceMs`. */
-  #mayBeFailingOverUnseen({ fault: { plan, patienceMs = 0 }, held }: Wait, waitedMs: number): boolean {
-    const { leaders, time } = this.#options;
-    if (held?.keys === undefined) return false;
-    if (leaders.hasSeenLeader || waitedMs >= patienceMs) return false;
-    if (held.keys.hasFailingKey) return true;
-    // Only a partition can leave its victim serving. A success "at" a dead node means that the client routes by key.
-    return plan?.family === 'partition' && !held.keys.haveVictimsStopped(time.now());
+  #endHoldIfOver(wait: WaitForFailover): void {
+    const { fault, held, report } = wait;
+    const waitedMs = this.#measureWaitedMs(wait);
+    const end = held.findEnd(waitedMs);
+    if (end === undefined) return;
+    this.#failoverTimes.add(end, waitedMs);
+    const realNodeFields = this.#options.watchesKeys && { victims: held.victims, isObserved: end.isFailover };
+    report({ ...end.outcome, ...realNodeFields });
+    const unitMs = fault.until?.unitMs;
+    this.#endWait(wait, unitMs === undefined ? 1 : this.#failoverTimes.chooseStretch(unitMs));
   }
 
   /**
@@ -428,17 +377,23 @@ export class Pace {
    *
    * @param stretch how many times as slowly as planned the clock runs from now on
    */
-  #endWait({ fault, held, ended }: Wait, stretch = 1): void {
+  #endWait({ fault, phase, ended }: Wait, stretch = 1): void {
     const { time, recovery } = this.#options;
-    this.#clock = { plannedNs: toNs(fault.start ?? 0), actualNs: time.now() - recovery().delayNs, stretch };
-    this.#readyFault = held === undefined ? fault : undefined;
+    // The schedule's generator adds the delay of the waits for recovery to each time, so it is taken out here.
+    const actualNs = time.now() - recovery().delayNs;
+    this.#clock.restart({ plannedNs: toPlannedStartNs(fault), actualNs }, stretch);
+    this.#readyFault = phase === 'before fault' ? fault : undefined;
     this.#wait = undefined;
     this.version++;
     ended.ring();
-    this.#wake?.();
+    this.#onWaitEnded?.();
   }
 }
 
-function toNs(ms: number): number {
-  return Math.round(ms * NANOS_PER_MS);
+function awaitsFirstSuccess(wait: Wait): boolean {
+  return wait.phase === 'hold' && wait.fault.until?.event === 'failover' && !wait.held.hasServed;
 }
+
+const isInChain = ({ until }: PacedFault): boolean => until?.unitMs !== undefined;
+const toPlannedStartNs = ({ start = 0 }: PacedFault): number => toNs(start);
+const toNs = (ms: number): number => Math.round(ms * NANOS_PER_MS);

@@ -16,7 +16,7 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Generator, GeneratorContext, OperationStep, Step } from '../../generator/generator.ts';
 import type { Pace } from './pace.ts';
 import type { ScheduledFault } from './schedule.ts';
-import type { Triggers } from './triggers.ts';
+import type { Triggers } from './trigger-watch.ts';
 
 /** The parts of a run that move faults away from their planned times. */
 interface TimingSources {
@@ -58,32 +58,31 @@ interface FaultQueue {
   readonly fault: ScheduledFault;
   /** The fault's position in the schedule, which breaks ties. */
   readonly position: number;
-  /** The planned start. Undefined if the fault waits for a trigger. */
-  readonly startNs: number | undefined;
-  readonly family: string;
   readonly rest: FaultQueue | undefined;
 }
 
+const hasTrigger = ({ trigger }: ScheduledFault): boolean => trigger !== undefined;
+const toPlannedStartNs = ({ start }: ScheduledFault): number => Math.round(start * NANOS_PER_MS);
+
 /**
  * Sorts the faults into queues, so that finding the next fault looks at a few heads instead of hundreds of faults. The
- * faults of a family move together, so they share a queue as long as their starts ascend. A fault with a trigger has a
- * queue of its own.
+ * lists are built from their ends, so the schedule is read backwards.
  */
 function buildQueues(schedule: readonly ScheduledFault[]): FaultQueue[] {
   const queues: FaultQueue[] = [];
   for (let position = schedule.length - 1; position >= 0; position--) {
     const fault = schedule[position];
-    const { family } = fault.plan;
-    const startNs = fault.trigger === undefined ? Math.round(fault.start * NANOS_PER_MS) : undefined;
-    const canPrecede = (queue: FaultQueue): boolean => {
-      if (startNs === undefined || queue.startNs === undefined) return false;
-      return queue.family === family && startNs <= queue.startNs;
-    };
-    const index = queues.findIndex(canPrecede);
-    if (index === -1) queues.push({ fault, position, startNs, family, rest: undefined });
-    else queues[index] = { fault, position, startNs, family, rest: queues[index] };
+    const index = queues.findIndex((queue) => alwaysPrecedes(fault, queue.fault));
+    if (index === -1) queues.push({ fault, position, rest: undefined });
+    else queues[index] = { fault, position, rest: queues[index] };
   }
   return queues;
+}
+
+/** The faults of a family move together, so they keep their order, unless a trigger decides when a fault begins. */
+function alwaysPrecedes(earlier: ScheduledFault, later: ScheduledFault): boolean {
+  if (hasTrigger(earlier) || hasTrigger(later)) return false;
+  return earlier.plan.family === later.plan.family && toPlannedStartNs(earlier) <= toPlannedStartNs(later);
 }
 
 /** A fault that has begun. */
@@ -99,18 +98,21 @@ interface DueOperation extends ActiveFault {
   readonly isStart: boolean;
 }
 
+/** The next step, with the inputs that it was computed from. */
+interface CachedStep {
+  readonly step: Step;
+  readonly recoveryDelayNs: number;
+  readonly probing: readonly string[] | undefined;
+  readonly paceVersion: number;
+}
+
 /** The generator is immutable apart from its cache: each step names the generator that follows it. */
 class ScheduleGenerator implements Generator {
   readonly #waiting: readonly FaultQueue[];
   readonly #active: readonly ActiveFault[];
   readonly #timing: Timing;
-  /**
-   * The next step, with the inputs that it was computed from. The interpreter asks for the same step thousands of times
-   * before the step is due.
-   */
-  #cached:
-    | { step: Step; delayNs: number; probing: readonly string[] | undefined; version: number }
-    | undefined;
+  /** The interpreter asks for the same step thousands of times before the step is due. */
+  #cached: CachedStep | undefined;
 
   constructor(waiting: readonly FaultQueue[], active: readonly ActiveFault[], timing: Timing) {
     this.#waiting = waiting;
@@ -121,32 +123,41 @@ class ScheduleGenerator implements Generator {
   next(context: GeneratorContext): Step {
     if (this.#waiting.length === 0 && this.#active.length === 0) return undefined;
     if (!context.free.includes('nemesis')) return 'pending';
-    const { isWaiting, delayNs } = this.#timing.recovery;
-    if (isWaiting) {
-      // During a wait for recovery, no fault begins, and the active faults are healed at once.
-      const newest = this.#active.at(-1);
-      if (newest === undefined) return 'pending';
-      return this.#stepTo({ ...newest, dueNs: context.time, isStart: false }, context.time);
-    }
+    return this.#timing.recovery.isWaiting
+      ? this.#healNewest(context.time)
+      : this.#followSchedule(context.time);
+  }
+
+  /** During a wait for recovery, no fault begins, and the active faults are healed at once. */
+  #healNewest(nowNs: number): Step {
+    const newest = this.#active.at(-1);
+    return newest === undefined
+      ? 'pending'
+      : this.#stepTo({ ...newest, dueNs: nowNs, isStart: false }, nowNs);
+  }
+
+  #followSchedule(nowNs: number): Step {
+    const recoveryDelayNs = this.#timing.recovery.delayNs;
     const probing = this.#timing.nemesis?.probing;
-    const { version } = this.#timing.pace;
+    const paceVersion = this.#timing.pace.version;
     const cached = this.#cached;
     const isCacheValid =
-      cached?.delayNs === delayNs && cached.probing === probing && cached.version === version;
+      cached?.recoveryDelayNs === recoveryDelayNs &&
+      cached.probing === probing &&
+      cached.paceVersion === paceVersion;
     if (isCacheValid) return cached.step;
-    const next = this.#findNextDue(context.time);
-    const step = next === undefined ? 'pending' : this.#stepTo(next, context.time);
+    const due = this.#findNextDue(nowNs);
+    const step = due === undefined ? 'pending' : this.#stepTo(due, nowNs);
     // A fault that waits for an event can become due although none of the cached inputs has changed.
-    const awaitsEvent = this.#waiting.some(
-      ({ startNs, fault }) => startNs === undefined || fault.until !== undefined,
-    );
-    if (!awaitsEvent) this.#cached = { step, delayNs, probing, version };
+    const awaitsEvent = this.#waiting.some(({ fault }) => hasTrigger(fault) || fault.until !== undefined);
+    if (!awaitsEvent) this.#cached = { step, recoveryDelayNs, probing, paceVersion };
     return step;
   }
 
   #stepTo(due: DueOperation, nowNs: number): OperationStep {
     const { dueNs, isStart, fault } = due;
     const { id, plan, trigger } = fault;
+    // A trigger is JSON. The cast is needed only because its type lets optional fields be undefined.
     const triggerField = trigger === undefined ? {} : { trigger: trigger as unknown as JsonObject };
     const value = isStart ? { id, kind: plan.kind, parameters: plan.parameters, ...triggerField } : { id };
     const f = `${isStart ? 'start' : 'stop'}-${plan.family}`;
@@ -163,11 +174,11 @@ class ScheduleGenerator implements Generator {
     const waiting = this.#waiting
       .map((queue) => (queue.fault === fault ? queue.rest : queue))
       .filter((queue) => queue !== undefined);
-    if (fault.keepsLength !== true || fault.trigger !== undefined)
+    if (fault.keepsLength !== true || hasTrigger(fault))
       return new ScheduleGenerator(waiting, [...this.#active, { fault, shiftNs }], this.#timing);
     // The fault keeps its length, so its end and its family's later faults move by as much as it has begun late.
     const { recovery, lagsNs, pace } = this.#timing;
-    const startNs = pace.toActualNs(Math.round(fault.start * NANOS_PER_MS)) ?? nowNs;
+    const startNs = pace.toActualNs(toPlannedStartNs(fault)) ?? nowNs;
     const lagNs = Math.max(dueNs, nowNs) - startNs - recovery.delayNs;
     const timing = { ...this.#timing, lagsNs: new Map(lagsNs).set(fault.plan.family, lagNs) };
     return new ScheduleGenerator(waiting, [...this.#active, { fault, shiftNs: shiftNs + lagNs }], timing);
@@ -175,41 +186,52 @@ class ScheduleGenerator implements Generator {
 
   /** The earliest operation. On a tie, a start comes before an end, so that no gap lies between the two faults. */
   #findNextDue(nowNs: number): DueOperation | undefined {
-    const { pace } = this.#timing;
     let first = this.#findNextStart();
-    // A fault that is held until a failover must first wait for a leader to attack.
-    if (first?.fault.until !== undefined && first.dueNs <= nowNs) {
-      if (!pace.mayBegin(first.fault)) first = undefined;
-    }
-    for (const { fault, shiftNs } of this.#active) {
-      const plannedNs = fault.end * NANOS_PER_MS;
-      const endNs = fault.trigger === undefined ? pace.toActualNs(Math.round(plannedNs)) : plannedNs;
-      if (endNs === undefined || this.#waitsForProbe(fault)) continue;
-      const dueNs = Math.round(endNs + shiftNs);
-      if (first === undefined || dueNs < first.dueNs) first = { dueNs, isStart: false, fault, shiftNs };
+    if (first !== undefined && this.#mustAwaitPace(first, nowNs)) first = undefined;
+    for (const active of this.#active) {
+      const end = this.#findEnd(active);
+      if (end === undefined) continue;
+      if (first === undefined || end.dueNs < first.dueNs) first = end;
     }
     return first;
   }
 
+  /** A fault that is held until a failover needs a leader to attack. If it is due, this makes the pace wait for one. */
+  #mustAwaitPace({ fault, dueNs }: DueOperation, nowNs: number): boolean {
+    if (fault.until === undefined || dueNs > nowNs) return false;
+    return !this.#timing.pace.mayBegin(fault);
+  }
+
   /** The earliest start whose time is known. On a tie, the order of the schedule decides. */
   #findNextStart(): DueOperation | undefined {
+    let first: { start: DueOperation; position: number } | undefined;
+    for (const { fault, position } of this.#waiting) {
+      const start = this.#findStart(fault);
+      if (start === undefined) continue;
+      const winsTie = start.dueNs === first?.start.dueNs && position < first.position;
+      if (first === undefined || start.dueNs < first.start.dueNs || winsTie) first = { start, position };
+    }
+    return first?.start;
+  }
+
+  /** Undefined while the fault waits for its trigger, for the pace, or for a probe. */
+  #findStart(fault: ScheduledFault): DueOperation | undefined {
     const { triggers, recovery, pace, lagsNs } = this.#timing;
     const { delayNs, quietUntilNs } = recovery;
-    let first: DueOperation | undefined;
-    let firstPosition = 0;
-    for (const { fault, position, startNs, family } of this.#waiting) {
-      const hasTrigger = startNs === undefined;
-      const actualNs = hasTrigger ? triggers?.due(fault.id) : pace.toActualNs(startNs);
-      if (actualNs === undefined || this.#waitsForProbe(fault)) continue;
-      const lagNs = hasTrigger ? 0 : (lagsNs.get(family) ?? 0);
-      const dueNs = Math.max(actualNs + delayNs + lagNs, quietUntilNs);
-      const losesTie = dueNs === first?.dueNs && position > firstPosition;
-      if (first !== undefined && (dueNs > first.dueNs || losesTie)) continue;
-      const waitedNs = hasTrigger ? actualNs - fault.start * NANOS_PER_MS : 0;
-      first = { dueNs, isStart: true, fault, shiftNs: waitedNs + delayNs };
-      firstPosition = position;
-    }
-    return first;
+    const startNs = hasTrigger(fault) ? triggers?.due(fault.id) : pace.toActualNs(toPlannedStartNs(fault));
+    if (startNs === undefined || this.#waitsForProbe(fault)) return undefined;
+    const lagNs = hasTrigger(fault) ? 0 : (lagsNs.get(fault.plan.family) ?? 0);
+    const dueNs = Math.max(startNs + delayNs + lagNs, quietUntilNs);
+    const triggerWaitNs = hasTrigger(fault) ? startNs - fault.start * NANOS_PER_MS : 0;
+    return { dueNs, isStart: true, fault, shiftNs: triggerWaitNs + delayNs };
+  }
+
+  /** Undefined while the fault is held by the pace, or waits for a probe. */
+  #findEnd({ fault, shiftNs }: ActiveFault): DueOperation | undefined {
+    const plannedNs = fault.end * NANOS_PER_MS;
+    const endNs = hasTrigger(fault) ? plannedNs : this.#timing.pace.toActualNs(Math.round(plannedNs));
+    if (endNs === undefined || this.#waitsForProbe(fault)) return undefined;
+    return { dueNs: Math.round(endNs + shiftNs), isStart: false, fault, shiftNs };
   }
 
   #waitsForProbe({ id, plan }: ScheduledFault): boolean {

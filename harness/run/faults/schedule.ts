@@ -2,7 +2,7 @@
  * Makes the fault *schedule* of a run: which fault begins and ends when. The planner (harness/plan) and the strategies
  * of searches call this file before the run, and schedule-generator.ts plays the result. So the same seed gives the
  * same faults at the same offsets on a machine of any speed. A user may give the faults instead, and the seed then
- * decides only what the user has left open.
+ * decides only what the user has left open. The last two functions list the steps and the families of a schedule.
  *
  * A *family* is a fault type, such as `kill`, and a *kind* is one of its variants, such as `kill:leader`. Each family
  * has its own random stream. Faults of different families overlap, and faults of one family do not. Kinds are dealt
@@ -170,26 +170,35 @@ export function generateSchedule(
   times: ScheduleTimes,
 ): ScheduledFault[] {
   assertFaultCountWithinLimit(parts, times);
-  const generated: Omit<ScheduledFault, 'id'>[] = [];
-  for (const { family, kinds } of parts) {
-    const stream = random.fork(family.name);
-    const favourites = kinds.filter((kind) => family.favourites?.includes(kind));
-    const nextKind = createDealer([...kinds, ...favourites], stream.fork('kinds'));
-    let startMs = stream.between(GAP.min, GAP.max) * times.intervalMs;
-    while (startMs < times.limitMs) {
-      const { kind, aim } = splitKind(nextKind());
-      const plan = family.plan(kind, nodes, stream, aim);
-      const end = Math.min(
-        times.limitMs,
-        startMs + stream.between(LENGTH.min, LENGTH.max) * times.intervalMs,
-      );
-      generated.push({ start: Math.round(startMs), end: Math.round(end), plan });
-      const gap = stream.between(GAP.min, GAP.max) * times.intervalMs;
-      startMs = stream.chance(NO_GAP_SHARE) ? end : end + gap;
-    }
-  }
+  const generated = parts.flatMap((part) =>
+    generateFamilyFaults(part, nodes, random.fork(part.family.name), times),
+  );
   generated.sort((a, b) => a.start - b.start);
   return generated.map((fault, id) => ({ id, ...fault }));
+}
+
+/** Generates one fault of the family after another. */
+function generateFamilyFaults(
+  { family, kinds }: NemesisPart,
+  nodes: readonly NodeId[],
+  random: Random,
+  { limitMs, intervalMs }: ScheduleTimes,
+): Omit<ScheduledFault, 'id'>[] {
+  const pickMs = ({ min, max }: typeof GAP): number => random.between(min, max) * intervalMs;
+  // The family's favourite kinds are in the deck twice, so they come twice as often.
+  const favourites = kinds.filter((kind) => family.favourites?.includes(kind));
+  const dealKind = createDealer([...kinds, ...favourites], random.fork('kinds'));
+  const faults: Omit<ScheduledFault, 'id'>[] = [];
+  let startMs = pickMs(GAP);
+  while (startMs < limitMs) {
+    const { kind, aim } = splitKind(dealKind());
+    const plan = family.plan(kind, nodes, random, aim);
+    const endMs = Math.min(limitMs, startMs + pickMs(LENGTH));
+    faults.push({ start: Math.round(startMs), end: Math.round(endMs), plan });
+    const gapMs = pickMs(GAP);
+    startMs = random.chance(NO_GAP_SHARE) ? endMs : endMs + gapMs;
+  }
+  return faults;
 }
 
 /** Returns a function that deals cards in random order. Each card comes once before any card comes again. */
@@ -202,7 +211,8 @@ export function createDealer<Card>(deck: readonly Card[], random: Random): () =>
 }
 
 /**
- * Groups the faults of a run in steps by step, in order. The faults of a step share a `start` (drive/steps/faults.ts).
+ * A *run in steps* injects a few faults, waits until some node serves, and repeats that (drive/steps/). Returns the
+ * faults of each step, in order. The faults of one step have the same `start`.
  */
 export function groupSteps(schedule: readonly ScheduledFault[]): ScheduledFault[][] {
   return [...Map.groupBy(schedule, ({ start }) => start).values()].sort(([a], [b]) => a.start - b.start);

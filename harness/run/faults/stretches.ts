@@ -9,8 +9,8 @@
  * 3. After a quiet time, one long fault, such as an outage of a database.
  *
  * Connections come first, because slow restarts would use up their time. The wait for recovery follows the last
- * stretch, so no kill can hide the consequences of an outage. All times are in milliseconds since the start of the
- * test.
+ * stretch, so no kill can hide the consequences of an outage. Applications whose instances are *devices*, such as
+ * phones that sync, have longer rounds in another order. All times are in milliseconds since the start of the test.
  */
 import type { Random } from '../../base/random.ts';
 import { requiredAbilities, splitKind } from '../../cluster/fault.ts';
@@ -33,8 +33,10 @@ const OFFLINE_SHARE = 0.8;
 const REST_OF_ROUND_MS_MIN = 5000;
 /** The time before a long fault in which instances restart and workers catch up, so that it meets a system at rest. */
 const QUIET_MS = 2500;
-/** A run begins without faults, so that pools can connect: for `ms`, but at most for the first stretch by `divisor`. */
-const WARM_UP = { ms: 1000, divisor: 5 };
+/** A run begins without faults for this long, so that pools can connect. */
+const WARM_UP_MS = 1000;
+/** In a short run, the warm-up is at most the length of the first stretch divided by this number. */
+const WARM_UP_DIVISOR = 5;
 /** Faults of connections take no time to inject, so `perInterval` of them fit. Each fills `share` of its time slot. */
 const CONNECTION_FAULT = { perInterval: 2, share: 0.85 };
 /** The length of a fault of nodes, and the pause before it, as shares of the interval between faults. */
@@ -53,6 +55,12 @@ interface Span {
   readonly to: number;
 }
 
+/** A family of connection faults. These families overlap in time, so each has its own deck. */
+interface ConnectionFamily {
+  readonly kindCount: number;
+  readonly planFault: Planner;
+}
+
 export function generateStretches(
   parts: readonly NemesisPart[],
   nodes: readonly NodeId[],
@@ -64,52 +72,40 @@ export function generateStretches(
   const { long = [], ofNodes = [], ofConnections = [] } = groupCards(parts);
   const planLongFault = createPlanner(long, nodes, random.fork('long'));
   const planNodeFault = createPlanner(ofNodes, nodes, random.fork('nodes'));
-  // The families of connection faults overlap, so each has its own deck.
-  const cardsByFamily = Map.groupBy(ofConnections, ([{ family }]) => family.name);
-  const connectionFamilies = [...cardsByFamily].map(([name, cards]) => ({
-    kindCount: cards.length,
-    planFault: createPlanner(cards, nodes, random.fork(name)),
-  }));
+  const connectionFamilies = listConnectionFamilies(ofConnections, nodes, random);
+  // The faults of connections and the faults of nodes each get half of a span, or all of it if only they occur.
   const findConnectionsEnd = ({ from, to }: Span): number => {
     if (ofNodes.length === 0) return to;
     return ofConnections.length === 0 ? from : Math.round((from + to) / 2);
   };
 
   const faults: TimedFault[] = [];
-  const rounds = Math.max(1, Math.round(limitMs / ROUND_MS));
-  for (let round = 0; round < rounds; round++) {
-    const roundRandom = random.fork(round);
-    const from = Math.round((round * limitMs) / rounds);
-    const to = Math.round(((round + 1) * limitMs) / rounds);
-    const longFault =
-      long.length === 0 ? undefined : placeLongFault(planLongFault, { from, to }, roundRandom);
-    const nodesEnd = longFault === undefined ? to : longFault.start - QUIET_MS;
-    const connectionsEnd = findConnectionsEnd({ from, to: nodesEnd });
-    const connectionsStart = round === 0 ? Math.min(WARM_UP.ms, connectionsEnd / WARM_UP.divisor) : from;
-    // A fault of commits can outlast its slot, and the next faults would then be healed at once. In the last round they
-    // keep their length instead. In an earlier round, that would delay all later rounds.
-    const lengthOption = round === rounds - 1 && { keepsLength: true };
-    const slots = Math.round(
-      ((connectionsEnd - connectionsStart) * CONNECTION_FAULT.perInterval) / intervalMs,
-    );
-    for (const { kindCount, planFault } of connectionFamilies) {
-      const spread = spreadEvenly(planFault, Math.max(kindCount, slots), {
-        from: connectionsStart,
-        to: connectionsEnd,
-      });
-      faults.push(...spread.map((fault) => ({ ...fault, ...lengthOption })));
-    }
-    faults.push(
-      ...placeNodeFaults(planNodeFault, { from: connectionsEnd, to: nodesEnd }, intervalMs, roundRandom),
-    );
+  const rounds = divideIntoRounds(limitMs);
+  for (const [index, round] of rounds.entries()) {
+    const roundRandom = random.fork(index);
+    const longFault = long.length === 0 ? undefined : placeLongFault(planLongFault, round, roundRandom);
+    const nodesEnd = longFault === undefined ? round.to : longFault.start - QUIET_MS;
+    const connectionsEnd = findConnectionsEnd({ from: round.from, to: nodesEnd });
+    const connectionsStart =
+      index === 0 ? Math.min(WARM_UP_MS, connectionsEnd / WARM_UP_DIVISOR) : round.from;
+    const connectionsSpan = { from: connectionsStart, to: connectionsEnd };
+    const nodesSpan = { from: connectionsEnd, to: nodesEnd };
+
+    // A fault that waits for a commit can outlast its slot, and the next faults would then be healed at once. In the
+    // last round they keep their length instead. In an earlier round, that would delay all later rounds.
+    const isLastRound = index === rounds.length - 1;
+    for (const fault of placeConnectionFaults(connectionFamilies, connectionsSpan, intervalMs))
+      faults.push(isLastRound ? { ...fault, keepsLength: true } : fault);
+    faults.push(...placeNodeFaults(planNodeFault, nodesSpan, intervalMs, roundRandom));
     if (longFault !== undefined) faults.push(longFault);
   }
   return faults.sort((a, b) => a.start - b.start).map((fault, id) => ({ id, ...fault }));
 }
 
 /**
- * The schedule for an application whose instances are devices, such as phones that sync. Here the faults of nodes come
- * first: a later restart could excuse the loss of earlier edits, and would reconnect a device that has given up.
+ * The schedule for devices. A round has faults of nodes, then faults of connections, and then a long time offline. The
+ * nodes come first: a later restart could excuse the loss of earlier edits, and would reconnect a device that has given
+ * up. `generateStretches` fills each of the first two stretches, from the faults of that class alone.
  */
 export function generateDeviceStretches(
   parts: readonly NemesisPart[],
@@ -127,6 +123,7 @@ export function generateDeviceStretches(
   for (let from = 0; from < rounds * roundMs; from += roundMs) {
     const roundRandom = random.fork(from);
     const longFault = long.length === 0 ? undefined : planLongFault();
+    // Without a long fault, the device is offline for 0 ms.
     const [minMs, maxMs] = longFault?.lastsMs ?? [0, 0];
     const offlineMs = Math.round(Math.min(roundRandom.between(minMs, maxMs), OFFLINE_SHARE * roundMs));
     const onlineMs = roundMs - offlineMs;
@@ -145,6 +142,24 @@ export function generateDeviceStretches(
   return faults.map((fault, id) => ({ ...fault, id }));
 }
 
+function divideIntoRounds(limitMs: number): Span[] {
+  const count = Math.max(1, Math.round(limitMs / ROUND_MS));
+  const findStart = (index: number): number => Math.round((index * limitMs) / count);
+  return Array.from({ length: count }, (_, index) => ({ from: findStart(index), to: findStart(index + 1) }));
+}
+
+function listConnectionFamilies(
+  cards: readonly Card[],
+  nodes: readonly NodeId[],
+  random: Random,
+): ConnectionFamily[] {
+  const cardsByFamily = Map.groupBy(cards, ([{ family }]) => family.name);
+  return [...cardsByFamily].map(([name, familyCards]) => ({
+    kindCount: familyCards.length,
+    planFault: createPlanner(familyCards, nodes, random.fork(name)),
+  }));
+}
+
 function groupCards(parts: readonly NemesisPart[]): Partial<Record<FaultClass, Card[]>> {
   const cards = parts.flatMap((part) => part.kinds.map((kind): Card => [part, kind]));
   return Object.groupBy(cards, classifyFault);
@@ -154,12 +169,12 @@ export function findLongestFaultMs(faults: readonly TimedFault[]): number {
   return faults.reduce((longest, { start, end }) => Math.max(longest, end - start), 0);
 }
 
-/** The stretch to which a kind of fault belongs. */
+/** The stretch to which a kind of fault belongs. A family with its own range of lengths (`lastsMs`) is long. */
 export function classifyFault([{ family }, kind]: Card): FaultClass {
   if (family.lastsMs !== undefined) return 'long';
-  const needs = requiredAbilities(family, kind);
+  const abilities = requiredAbilities(family, kind);
   const isOfConnections =
-    needs.length > 0 && needs.every((ability) => ability === 'statements' || ability === 'steps');
+    abilities.length > 0 && abilities.every((ability) => ability === 'statements' || ability === 'steps');
   return isOfConnections ? 'ofConnections' : 'ofNodes';
 }
 
@@ -189,6 +204,18 @@ function placeNodeFaults(
     start = end + pickMs(NODE_FAULT.gap);
   }
   return faults;
+}
+
+/** Fills the span with the faults of each family. Even a short span gets as many faults as the family has kinds. */
+function placeConnectionFaults(
+  families: readonly ConnectionFamily[],
+  span: Span,
+  intervalMs: number,
+): TimedFault[] {
+  const slots = Math.round(((span.to - span.from) * CONNECTION_FAULT.perInterval) / intervalMs);
+  return families.flatMap(({ kindCount, planFault }) =>
+    spreadEvenly(planFault, Math.max(kindCount, slots), span),
+  );
 }
 
 /** Divides the span into `count` equal slots, and puts a fault at the end of each slot. */

@@ -5,6 +5,7 @@
  *
  * A fault has a family and a kind, written `kill:leader` or `statements:delay`.
  */
+import { isJsonObject } from '../../base/json.ts';
 import { type FaultPlan, plannedAim } from '../../cluster/fault.ts';
 import type { ScheduledFault } from '../faults/schedule.ts';
 
@@ -38,13 +39,17 @@ function isSimplerForm(shrunk: FaultPlan, original: FaultPlan): boolean {
  * of an application have delays of their own, which shrinking only makes milder. So a stronger delay was added.
  */
 function isStrongerDelay(shrunk: FaultPlan, original: FaultPlan): boolean {
-  const after = readDelay(shrunk);
-  const before = readDelay(original);
-  return after.delayMs > 0 && (after.delayMs > before.delayMs || after.share > before.share);
+  const hasGrown = (name: 'delayMs' | 'share'): boolean => {
+    const after = readParameter(shrunk, name);
+    const before = readParameter(original, name);
+    return after !== undefined && before !== undefined && after > before;
+  };
+  const isDelay = (readParameter(shrunk, 'delayMs') ?? 0) > 0;
+  return isDelay && (hasGrown('delayMs') || hasGrown('share'));
 }
 
-/** A parameter that the fault lacks is NaN, so every comparison with it is false. */
-function readDelay({ parameters }: FaultPlan): { delayMs: number; share: number } {
-  const { delayMs = NaN, share = NaN } = Object(parameters) as { delayMs?: number; share?: number };
-  return { delayMs, share };
+/** A parameter is undefined if the fault does not have it. */
+function readParameter({ parameters }: FaultPlan, name: 'delayMs' | 'share'): number | undefined {
+  const value = isJsonObject(parameters) ? parameters[name] : undefined;
+  return typeof value === 'number' ? value : undefined;
 }

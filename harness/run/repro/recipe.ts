@@ -8,7 +8,8 @@
 import type { History } from '../../history/operation.ts';
 import type { Recipe } from '../../store/reporter.ts';
 import type { MeasuredFailureRate } from './repro.ts';
-import { type Scenario, toRealReplay } from './scenario.ts';
+import type { Scenario } from './scenario.ts';
+import { toRealReplay } from './recorded-scenario.ts';
 
 /** A run with more operations than this is stored as a recipe. */
 export const LISTED_OPERATIONS_MAX = 1000;

@@ -149,19 +149,23 @@ export function writeRepro(directory: string, draft: ReproDraft): string {
   const repro = prepareRepro(absoluteDirectory, draft);
   writeRunFile(absoluteDirectory, RUN_FILES.repro, formatRepro(repro));
   const { scenario, failure, versions, runtime } = repro;
-  if (runtime === undefined || runtime === 'sim')
+  // A simulated node program needs no `runtime`; see `runtimeFieldForSimulation`.
+  const isNodeProgram = runtime === undefined;
+  if (isNodeProgram || runtime === 'sim')
     writeMochaFile(absoluteDirectory, {
       scenario,
       failure,
       splitbrainVersion: versions.splitbrain,
       replayCommand: REPLAY_COMMAND,
-      isNodeProgram: runtime === undefined,
+      isNodeProgram,
     });
   return join(absoluteDirectory, RUN_FILES.repro);
 }
 
-/** Reads the file, and makes the target's path absolute. Throws a UsageError that names the file and the field. */
-export function readRepro(file: string): Repro {
+type FileContent = z.infer<typeof fileShape>;
+
+/** Validates the file apart from its scenario. Throws a UsageError if it is malformed or has another format version. */
+function readFileContent(file: string): FileContent {
   const { data, error } = fileShape.safeParse(readJson(file));
   if (data === undefined) {
     const [issue] = error.issues;
@@ -176,15 +180,24 @@ export function readRepro(file: string): Repro {
         `${data.splitbrainRepro}; use splitbrain ${data.versions.splitbrain}, which wrote it`,
     );
   }
+  return data;
+}
+
+function decodeFindings({ findings, details }: FileContent): KeptFinding[] | undefined {
+  if (findings === undefined) return undefined;
+  return Object.entries(findings).map(([name, requests]) => ({
+    ...decodeFinding(name, details?.[name]),
+    requests,
+    tables: details?.[name]?.tables,
+  }));
+}
+
+/** Reads the file, and makes the target's path absolute. Throws a UsageError that names the file and the field. */
+export function readRepro(file: string): Repro {
+  const data = readFileContent(file);
   const { target, ...scenario } = parseScenario(data.scenario, `${file}: scenario`);
-  const { runtime, fails, certain, details, kept, shrunk } = data;
-  const findings =
-    data.findings &&
-    Object.entries(data.findings).map(([name, requests]) => ({
-      ...decodeFinding(name, details?.[name]),
-      requests,
-      tables: details?.[name]?.tables,
-    }));
+  const { runtime, fails, certain, kept, shrunk } = data;
+  const findings = decodeFindings(data);
   // A regression is committed beside its target, so a file of the same name elsewhere must not take the target's place.
   const locateTargetFile = (): string =>
     kept === undefined ? locateReproTarget(target, dirname(file)) : resolve(dirname(file), target);

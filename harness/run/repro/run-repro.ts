@@ -2,6 +2,9 @@
  * Gives the reports of a failing run a repro to embed: the text of a `repro.json` (repro.ts), so that the report's page
  * alone is enough to repeat the failure. If shrinking has left a `repro.json` in the run's directory, that file is
  * used. Otherwise the repro describes the complete run.
+ *
+ * The *progress check* (`PROGRESS`) is a last phase of a run, which takes a minority of the nodes away and requires the
+ * other nodes to serve. It is in no schedule, but the summary of a shrunk repro lists it like a fault.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +20,7 @@ import { RUN_FILES } from '../../store/directory.ts';
 import { familyInLabel } from '../../store/fault-record.ts';
 import { listAddedFaults } from './added-faults.ts';
 import { type Repro, readRepro, formatReplayCommand, formatRepro } from './repro.ts';
-import { toScenario } from './scenario.ts';
+import { toScenario } from './stored-plan.ts';
 
 /** The repro of a longer history omits the operations, which would fill the page. The seed generates them again. */
 const HISTORY_ENTRIES_MAX = 10_000;
@@ -51,10 +54,7 @@ export function loadRunRepro(
   return { repro: { text, command, ...defined({ shrunk, fails: stored?.fails }) } };
 }
 
-/**
- * Returns the repro's summary of its shrinking, with the faults that shrinking has added. Undefined if the repro was
- * not shrunk. The summary lists the progress check (`PROGRESS`) as a fault, because that check takes nodes away.
- */
+/** Returns the repro's summary of its shrinking, with the faults that it has added. Undefined if it was not shrunk. */
 function summarizeShrinking(repro: Repro, run: JudgedRun): RunRepro['shrunk'] {
   const { shrunk } = repro;
   if (shrunk === undefined) return undefined;

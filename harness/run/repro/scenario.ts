@@ -1,35 +1,22 @@
 /**
  * A scenario holds everything that a run depends on, as plain data. In the simulator, the same scenario gives the same
- * run, byte for byte. A search generates scenarios, shrinking simplifies one, and `repro.json` stores one. This file
- * defines and validates scenarios, converts between them and stored plans, and derives them from recorded runs.
+ * run, byte for byte. A search generates scenarios, shrinking simplifies one, and `repro.json` stores one.
  *
- * Operations and faults are not always fixed in advance:
- *
- * - Without `operations`, the workload's generator produces the operations.
- * - With `steps`, the run injects a fault, waits until some node serves, sends a few operations, and repeats that. It
- *   chooses the times and nodes of its faults as it goes.
- * - A run may pause its faults to wait for a failover or for the system's recovery, which moves all later faults.
- *
- * `withRecordedOperations` replaces all these choices with what a run has really done.
+ * This file defines and validates scenarios, and removes their optional parts. stored-plan.ts converts between
+ * scenarios and the plans of stored runs, and recorded-scenario.ts derives a scenario from the history of a run.
  */
 import { z } from 'zod';
 import { UsageError } from '../../base/errors.ts';
 import { LIMITS, atMost } from '../../base/limits.ts';
-import type { History } from '../../history/operation.ts';
-import { findAudit, waitsIn } from '../../history/recovery.ts';
-import { faultSpans, listRequestedFaults } from '../../history/faults.ts';
-import { findFailedStart } from '../../history/external/startup.ts';
-import { type JsonObject, defined } from '../../base/json.ts';
-import { findRunTraits } from '../../history/external/run-traits.ts';
+import type { JsonObject } from '../../base/json.ts';
 import { parseSettings, type SimSettings } from '../../simulator/options.ts';
 import type { FieldShapes } from '../../store/field-shapes.ts';
 import type { RunFields, TestPlan } from '../../store/results.ts';
 import { runFieldShapes } from '../../store/shapes.ts';
-import { type ScheduledFault, groupSteps } from '../faults/schedule.ts';
-import { listRecordedOperations, type ScheduledOperation } from '../operations.ts';
+import type { ScheduledFault } from '../faults/schedule.ts';
+import type { ScheduledOperation } from '../operations.ts';
 import { untilShape } from '../faults/pace.ts';
 import { triggerShape } from '../faults/triggers.ts';
-import { NANOS_PER_MS } from '../../base/time.ts';
 import { runnableRulesShape } from '../../cluster/rules.ts';
 
 /** A complete description of a run, from which the simulator can repeat it. */
@@ -131,70 +118,9 @@ export function isScenario(value: unknown): boolean {
   return scenarioShape.safeParse(value).success;
 }
 
-/** Converts a scenario to a test plan, which reports and runtimes read. `identity` has what a scenario lacks. */
-export function toTestPlan(
-  scenario: Scenario,
-  identity: Pick<TestPlan, 'runId' | 'targetName' | 'runtime' | 'started' | 'command' | 'versions'> &
-    Partial<Pick<TestPlan, 'mistake' | 'invocation'>>,
-): TestPlan {
-  const { faults, settings, operations: _operations, final: _final, ...sharedFields } = scenario;
-  const families = [...new Set(faults.map(({ plan }) => plan.family))];
-  return {
-    ...sharedFields,
-    ...identity,
-    nemesis: families.length === 0 ? 'none' : families.join(','),
-    // The faults are given one by one, so there is no mean interval.
-    intervalMs: 0,
-    settings,
-  };
-}
-
-/** The content of `test.json`. */
-type StoredPlan = Omit<TestPlan, 'runId' | 'started' | 'command'> &
-  Partial<Pick<Scenario, 'operations' | 'final'> & { schedule: Scenario['faults'] }>;
-
-/**
- * Converts a stored plan to the scenario that repeats its run. A simulated run generates the same operations again.
- * A real run does not, so its operations are taken from `history`, if that is given. Throws like `parseScenario`.
- */
-export function toScenario(plan: StoredPlan, file: string, history?: History): Scenario {
-  const isSimulated = plan.runtime === 'sim';
-  const { schedule, final = true, progressLimitMs = 0, operations } = plan;
-  if (schedule === undefined)
-    throw new UsageError(
-      `${file}: schedule: is missing, so the run's faults cannot be repeated; run the test again`,
-    );
-  const scenarioFields = Object.entries<unknown>({
-    ...plan,
-    rate: operations === undefined ? plan.rate : undefined,
-    settings: isSimulated ? (plan.settings ?? {}) : {},
-    faults: schedule,
-    final,
-    progressLimitMs,
-  }).filter(([field, value]) => Object.hasOwn(scenarioShape.shape, field) && value !== undefined);
-  const scenario = parseScenario(Object.fromEntries(scenarioFields), file, { faults: 'schedule' });
-  return isSimulated || history === undefined ? scenario : toRealReplay(scenario, history);
-}
-
-/** Returns the scenario that best repeats a run on real nodes, given the history of that run. */
-export function toRealReplay(scenario: Scenario, history: History): Scenario {
-  if (!findRunTraits(scenario).hasClients) return scenario;
-  // Listed operations and faults would name the leaders of this run, but steps follow any leader.
-  if (scenario.steps !== undefined) return withoutFaultsAfter(Infinity, scenario, history);
-  // A run that never recovered keeps its generator, because a list would end before the wait for recovery does.
-  const hasNeverRecovered = waitsIn(history).some(({ value }) => value.stuck !== undefined);
-  return hasNeverRecovered ? scenario : withRecordedOperations(scenario, history);
-}
-
-/**
- * Returns the scenario with only the faults that had begun by `timeNs` in the history. With `Infinity`, it drops only
- * the faults that never began. A scenario in steps is made to take every step that remains.
- */
-export function withoutFaultsAfter(timeNs: number, scenario: Scenario, history: History): Scenario {
-  const begunIds = new Set(faultSpans(history).flatMap(({ id, start }) => (start <= timeNs ? id : [])));
-  const faults = scenario.faults.filter(({ id }) => begunIds.has(id));
-  const { steps } = scenario;
-  return { ...scenario, faults, ...(steps && { steps: { ...steps, stepsMin: groupSteps(faults).length } }) };
+/** Whether a scenario has a field of this name. */
+export function isScenarioField(name: string): boolean {
+  return Object.hasOwn(scenarioShape.shape, name);
 }
 
 /**
@@ -215,7 +141,7 @@ export function withoutGenerator({ rate: _rate, habits, ...scenario }: Scenario)
   return hasRequestHabits ? { ...scenario, habits: requestHabits } : scenario;
 }
 
-/** Whether the scenario's operations say which node they go to. That is so if it was recorded from a run in steps. */
+/** Whether the scenario's operations say which node they go to. Operations recorded from a run in steps do. */
 export function hasOperationsWithNodes({ operations = [] }: Scenario): boolean {
   return operations.some(({ node }) => node !== undefined);
 }
@@ -223,102 +149,4 @@ export function hasOperationsWithNodes({ operations = [] }: Scenario): boolean {
 /** Removes the recovery audit, which tests at the end of a run that all that worked before the faults works again. */
 export function withoutAudit({ audit: _audit, ...scenario }: Scenario): Scenario {
   return scenario;
-}
-
-/**
- * The seed decides whether the audit takes a minority of the nodes away. Returns a scenario in which the audit does
- * what it did in the history, under any seed.
- */
-function withRecordedAudit(scenario: Scenario, history: History): Scenario {
-  const { audit } = scenario;
-  const auditResult = findAudit(history)?.value;
-  if (audit === undefined || auditResult === undefined) return withoutAudit(scenario);
-  return { ...scenario, audit: { ...audit, removalShare: auditResult.hadRemoval ? 1 : 0 } };
-}
-
-/**
- * Returns the scenario with the recorded operations of its run in place of the workload's generator. If waits have
- * moved the faults and the time limit, both get their actual times, so that the operations meet the same faults again.
- */
-export function withRecordedOperations(scenario: Scenario, history: History): Scenario {
-  // These fields let a run wait or choose, and the recorded times replace them.
-  const {
-    stallMs: _stallMs,
-    toleratedMs: _toleratedMs,
-    overtimes: _overtimes,
-    recoveryLimitMs: _recoveryLimitMs,
-    awaitsInjections: _awaitsInjections,
-    steps: _steps,
-    ...fixed
-  } = withoutGenerator(withRecordedAudit(scenario, history));
-  // No fault and no operation has had a part in a failed start.
-  if (findFailedStart(history) !== undefined)
-    return { ...fixed, faults: [], operations: [], timeLimitMs: 1, progressLimitMs: 0 };
-
-  const { endNs, hasMoved } = findEndOfWorkload(scenario, history);
-  // Listed operations may end before the time limit. The final operations that follow must not join the list: shrinking
-  // would move them into a fault, or ahead of the time that the system gets to settle.
-  const operations = listRecordedOperations(history, scenario.concurrency, endNs).slice(
-    0,
-    scenario.operations?.length,
-  );
-  if (!hasMoved) return { ...fixed, operations };
-  const timeLimitMs = Math.ceil(endNs / NANOS_PER_MS);
-  return { ...fixed, timeLimitMs, faults: listRecordedFaults(scenario, history, timeLimitMs), operations };
-}
-
-/**
- * Finds the time at which the workload's ordinary operations ended in the history. `hasMoved` is true if a wait may
- * have moved that time, and the faults, away from what the scenario says.
- */
-function findEndOfWorkload(scenario: Scenario, history: History): { endNs: number; hasMoved: boolean } {
-  const lastRecoveryWait = waitsIn(history).at(-1);
-  if (lastRecoveryWait !== undefined)
-    return { endNs: Math.max(lastRecoveryWait.time, lastRecoveryWait.value.limit), hasMoved: true };
-
-  const delayNs = findFirstFaultDelayNs(scenario, history);
-  // A run in steps has no planned end.
-  const plannedEndNs = scenario.steps === undefined ? scenario.timeLimitMs * NANOS_PER_MS + delayNs : 0;
-  if (!hasFaultsThatWait(scenario)) return { endNs: plannedEndNs, hasMoved: delayNs !== 0 };
-
-  // A run with a recovery limit but no wait for recovery was stopped early, so it has no final operations. In any other
-  // run, the final operations follow the last healing of a fault.
-  const wasStoppedEarly = (scenario.recoveryLimitMs ?? 0) > 0;
-  const lastEntry = wasStoppedEarly ? history.at(-1) : history.findLast(({ f }) => f.startsWith('stop-'));
-  const justAfterNs = (lastEntry?.time ?? 0) + 1;
-  return { endNs: Math.max(plannedEndNs, justAfterNs), hasMoved: true };
-}
-
-/** Whether the times of the faults depend on events in the run, such as a failover or the end of an injection. */
-function hasFaultsThatWait({ steps, awaitsInjections, faults }: Scenario): boolean {
-  return steps !== undefined || awaitsInjections === true || faults.some(({ until }) => until !== undefined);
-}
-
-/** On real nodes, a fault can begin this late without having waited for anything. */
-const FAULT_JITTER_NS = 100 * NANOS_PER_MS;
-
-/**
- * With `stallMs`, the faults wait until the system has responded for the first time. Returns how long they waited. In a
- * run that stopped early, the only trace of that wait is that the first fault began late.
- */
-function findFirstFaultDelayNs({ faults, stallMs }: Scenario, history: History): number {
-  const recorded = listRequestedFaults(history).at(0);
-  if (stallMs === undefined || recorded === undefined) return 0;
-  const planned = faults.find(({ id, trigger }) => id === recorded.id && trigger === undefined);
-  if (planned === undefined) return 0;
-  const delayNs = recorded.start - planned.start * NANOS_PER_MS;
-  return delayNs > FAULT_JITTER_NS ? delayNs : 0;
-}
-
-/** Returns the scenario's faults that began in the history, with their actual times. None ends after `timeLimitMs`. */
-function listRecordedFaults(scenario: Scenario, history: History, timeLimitMs: number): ScheduledFault[] {
-  const spansById = new Map(faultSpans(history).map((span) => [span.id, span]));
-  return scenario.faults.flatMap(({ id, plan, standIn }) => {
-    const { start: startNs, stop: stopNs = Infinity, parameters = null } = spansById.get(id) ?? {};
-    if (startNs === undefined) return [];
-    const end = Math.min(stopNs / NANOS_PER_MS, timeLimitMs);
-    // A run in steps has chosen the fault's nodes itself, and the history has that choice.
-    const recordedPlan = scenario.steps === undefined ? plan : { ...plan, parameters };
-    return [{ id, start: startNs / NANOS_PER_MS, end, ...defined({ standIn }), plan: recordedPlan }];
-  });
 }

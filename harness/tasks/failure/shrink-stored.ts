@@ -12,7 +12,7 @@ import { slowDownForRealNodes } from '../../explore/slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';
 import { writeRepro } from '../../run/repro/repro.ts';
-import { toScenario } from '../../run/repro/scenario.ts';
+import { toScenario } from '../../run/repro/stored-plan.ts';
 import { simRuntime } from '../../simulator/runtime.ts';
 import { canSimulate, resolveRuntime } from '../../stock/registry.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';

@@ -23,7 +23,7 @@ import { findKind } from '../../run/kind.ts';
 import { listAddedFaults } from '../../run/repro/added-faults.ts';
 import { countRepeats, summarizeRecipe } from '../../run/repro/recipe.ts';
 import { type ReproDraft, type Repro, runtimeFieldForSimulation } from '../../run/repro/repro.ts';
-import { withoutFaultsAfter } from '../../run/repro/scenario.ts';
+import { withoutFaultsAfter } from '../../run/repro/recorded-scenario.ts';
 import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
 import { resolveRuntime } from '../../stock/registry.ts';
 import { loadRun } from '../../store/load.ts';

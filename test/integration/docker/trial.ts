@@ -1,7 +1,7 @@
 /** Injects one kind of fault, confirms it and heals it, as the nemesis of a test does. */
 import type { Confirmation, FaultFamily, FaultLedger } from '../../../harness/cluster/fault.ts';
 import { createRandom } from '../../../harness/base/random.ts';
-import { confirmWithRetry, healWithRetry } from '../../../harness/run/faults/nemesis.ts';
+import { confirmWithRetry, healWithRetry } from '../../../harness/run/faults/retries.ts';
 import { DEADLINE_MS } from '../../support/until.ts';
 
 /** The result of one kind. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { listAddedFaults } from '../../../harness/run/repro/added-faults.ts';
 import { writeRepro } from '../../../harness/run/repro/repro.ts';
 import { loadRunRepro } from '../../../harness/run/repro/run-repro.ts';
-import { toScenario } from '../../../harness/run/repro/scenario.ts';
+import { toScenario } from '../../../harness/run/repro/stored-plan.ts';
 import { failureName } from '../../../harness/history/failure-name.ts';
 import { joinAttempts } from '../../../harness/suite/attempts.ts';
 import { judgeSuite } from '../../../harness/suite/judge.ts';

@@ -13,7 +13,7 @@ import type { StartingState } from '../../planning/starting-state.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { type SelectionContext, catchLeak, mayTry } from '../../search/leaks.ts';
 import { Tally } from '../../search/tally.ts';
-import { toRaceRequest } from '../record/states.ts';
+import { toRaceRequest } from '../record/copies.ts';
 import { canUndoTo } from './derived/sample.ts';
 import type { EndedTest, Race } from './run-plan.ts';
 

@@ -3,35 +3,30 @@
  * inside the user's tests use it. A recording comes in *segments* (recorder.ts). Each segment has *starting states*:
  * the data just before a request that has written, with the pairs to race from that data (states.ts).
  *
- * Tests send the same requests again and again. So a pair is raced once for each kind of change that it makes, and
- * again only where its *score*, the estimated chance of a race, is higher. A pair that could not be raced stays *open*,
- * and gets another chance in a later test or in a rerun. Only the pairs that are open at the end make the verdict
- * unknown.
+ * Tests send the same requests again and again, so a pair is raced once for each kind of change that it makes. A pair
+ * that could not be raced stays *open*, and gets another chance in a later test or in a rerun (pair-progress.ts). Only
+ * the pairs that are open at the end make the verdict unknown. The *tally* holds the results that the report shows.
  */
 import { getOrInsert } from '../../../base/collections.ts';
 import { formatCount } from '../../../base/words.ts';
-import type { UnknownReason } from '../../../history/external/races.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { toRouteName } from '../../observation/observation.ts';
 import { type Selection, assertKnownRequests, selectTrials } from '../../planning/selection.ts';
-import { type Pair, type StartingState, toRequestsKey } from '../../planning/starting-state.ts';
+import { type Pair, toRequestsKey } from '../../planning/starting-state.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { catchLeak, dropLeaking } from '../../search/leaks.ts';
 import { concernsPair } from '../../search/pair-result.ts';
 import { type StateTask, searchState } from '../../search/state-search.ts';
+<<<<<<< HEAD
 import { Tally } from '../../search/tally.ts';
+||||||| parent of 6fa3d9f3 (Split the nemesis, the pace, recordings and derived pairs into single jobs)
+import { Tally, concernsPair } from '../../search/tally.ts';
+=======
+import { Tally, concernsPair } from '../../search/tally.ts';
+import { PairProgress } from './pair-progress.ts';
+>>>>>>> 6fa3d9f3 (Split the nemesis, the pace, recordings and derived pairs into single jobs)
 import type { Segment, SegmentId } from './recorder.ts';
 import { PAIRS_MAX, type RecordedState, findOccurrence, nameVariants } from './states.ts';
-
-/** After so many failed attempts, a pair is given up. Otherwise it would cost time in every test that sends it. */
-const FAILED_ATTEMPTS_MAX = 3;
-/** The reasons of a pair that is open only because there was no time for it. Compared by identity. */
-const POSTPONED: readonly UnknownReason[] = [
-  {
-    requests: [],
-    sentence: 'Some slow pairs were postponed, and a failure or the end of the search came before them',
-  },
-];
 
 /** The pairs, and the *singles* (requests to test under faults), that are to be tried from one starting state. */
 export interface RecordedSelection extends Selection {
@@ -41,19 +36,9 @@ export interface RecordedSelection extends Selection {
   readonly isQuick?: boolean;
 }
 
-/** The progress with one pair, for one kind of change. */
-interface PairProgress {
-  readonly pair: Pair;
-  /** The highest score with which the pair has been raced completely, or -Infinity if it has not been. */
-  racedScore: number;
-  failedAttempts: number;
-  /** Present while the pair is open: why it was not raced, and the segment in which a rerun can find it. */
-  open?: { readonly unknownReasons: readonly UnknownReason[]; readonly segment: SegmentId } | undefined;
-}
-
 export class PairCoverage {
   readonly #search: SearchContext;
-  /** `#findProgress` builds the keys. */
+  /** The progress with each pair, for each kind of change. `#findProgress` builds the keys. */
   readonly #progressByKey = new Map<string, PairProgress>();
   /** The names of all requests that were seen, for checking the names in `--only`. */
   readonly #knownNames = new Set<string>();
@@ -74,10 +59,13 @@ export class PairCoverage {
 
   /** Returns what is left to try in the segment, and plans it in the search's tally. Pass each selection to `race`. */
   planSegment(segment: Segment): RecordedSelection[] {
-    const selections = this.#select(segment, this.#plannedSingles);
-    for (const { pairs, singles } of selections) {
+    const selections = this.#select(segment);
+    for (const { state, pairs, singles } of selections) {
       this.#search.tally.plan(pairs, singles);
-      for (const name of singles) this.#lostSingles.delete(name);
+      for (const name of singles) {
+        this.#plannedSingles.add(identifySingle(name, state));
+        this.#lostSingles.delete(name);
+      }
     }
     return selections;
   }
@@ -92,7 +80,7 @@ export class PairCoverage {
     const kept = keepsNewPairs ? pairs.filter((pair) => !this.#racedPairs.has(toRequestsKey(pair))) : [];
     for (const pair of pairs.filter((planned) => !kept.includes(planned))) {
       this.#search.tally.dropPair(pair);
-      this.#findProgress(state, pair, segment).open ??= { unknownReasons: POSTPONED, segment };
+      this.#findProgress(state, pair, segment).markPostponed(segment);
     }
     return { ...selection, pairs: kept, isQuick: true };
   }
@@ -118,6 +106,7 @@ export class PairCoverage {
     const stateTally = new Tally();
     stateTally.plan(selection.pairs, selection.singles);
     const context = { session, findings, tally: stateTally, selection };
+    // A request that leaves a transaction open (a *leak*) blocks later requests, so it is not sent again.
     const remaining = dropLeaking(selection, context);
     const task =
       precheck === undefined ? remaining : await catchLeak(precheck(stateTally, remaining), context);
@@ -138,8 +127,8 @@ export class PairCoverage {
     for (const progress of this.#progressByKey.values()) {
       const { pair, open } = progress;
       if (open === undefined || pair.some((name) => leakingRoutes.has(toRouteName(name)))) continue;
-      progress.failedAttempts = FAILED_ATTEMPTS_MAX - 1;
-      if (withPostponed || open.unknownReasons !== POSTPONED) segments.push(open.segment);
+      progress.allowOneMoreAttempt();
+      if (withPostponed || !open.isPostponed) segments.push(open.segment);
     }
     return [...segments, ...this.#lostSingles.values()];
   }
@@ -148,12 +137,10 @@ export class PairCoverage {
    * Records a *lost* segment, whose data cannot be restored, as after a change of the schema. Its pairs become open.
    */
   readonly noteLostSegment = (lostSegment: Segment, reason: string): void => {
-    // The copy keeps these singles available for a later segment.
-    const selections = this.#select(lostSegment, new Set(this.#plannedSingles));
-    for (const { state, pairs, singles, segment } of selections) {
+    for (const { state, pairs, singles, segment } of this.#select(lostSegment)) {
       const { name } = state.writer;
       const unknownReasons = [{ requests: [name], sentence: describeUnraced(name, reason) }];
-      for (const pair of pairs) this.#findProgress(state, pair, segment).open ??= { unknownReasons, segment };
+      for (const pair of pairs) this.#findProgress(state, pair, segment).markLost(segment, unknownReasons);
       for (const single of singles) this.#lostSingles.set(single, segment);
     }
   };
@@ -190,8 +177,8 @@ export class PairCoverage {
     assertKnownRequests([...this.#knownNames], this.#search.options.settings);
   }
 
-  /** @param plannedSingles the singles to leave out. The selected singles are added to this set. */
-  #select({ states, isFull, file, end }: Segment, plannedSingles: Set<string>): RecordedSelection[] {
+  /** Returns the pairs and singles of each starting state that are still worth trying. */
+  #select({ states, isFull, file, end }: Segment): RecordedSelection[] {
     const { tally, options } = this.#search;
     if (isFull)
       tally.markUnknown(
@@ -199,20 +186,21 @@ export class PairCoverage {
         `The recording has more than ${formatCount(PAIRS_MAX)} pairs; record fewer tests`,
       );
     const segment = { file, end };
+    const takenSingles = new Set(this.#plannedSingles);
     return states.flatMap((state) => {
       this.noteKnownNames(Object.keys(state.requests));
       const selection = selectTrials(state, options.settings);
       const pairs = selection.pairs.filter((pair) => this.#isWorthRacing(state, pair, segment));
-      const singles = selection.singles.filter((name) => !plannedSingles.has(identifySingle(name, state)));
-      for (const name of singles) plannedSingles.add(identifySingle(name, state));
+      const singles = selection.singles.filter((name) => !takenSingles.has(identifySingle(name, state)));
+      for (const name of singles) takenSingles.add(identifySingle(name, state));
       return pairs.length + singles.length === 0 ? [] : { state, pairs, singles, segment };
     });
   }
 
   #isWorthRacing(state: RecordedState, pair: Pair, segment: SegmentId): boolean {
-    const { racedScore, failedAttempts } = this.#findProgress(state, pair, segment);
-    if (failedAttempts >= FAILED_ATTEMPTS_MAX || pair.some((name) => this.#isIgnored(name))) return false;
-    return findOccurrence(state, pair).score > racedScore;
+    const { score } = findOccurrence(state, pair);
+    const isWanted = this.#findProgress(state, pair, segment).isWorthRacing(score);
+    return isWanted && !pair.some((name) => this.#isIgnored(name));
   }
 
   /** Moves the verdicts of one starting state into the search's tally, and leaves the pairs without a verdict open. */
@@ -222,32 +210,28 @@ export class PairCoverage {
     tally.mergeFacts(stateTally);
     // A recorded state has at most one single: the request that was sent from that state.
     if (singles.length > 0) tally.finishSingles();
+    // Without a pair that could stay open, there is no later chance, so the reasons are reported at once.
     if (pairs.length === 0)
       for (const { requests, sentence } of unknownReasons) tally.markUnknown(requests, sentence);
     for (const pair of pairs) {
       const progress = this.#findProgress(state, pair, segment);
-      const occurrence = findOccurrence(state, pair);
+      const { partner, score } = findOccurrence(state, pair);
       const result = results.find(({ requests }) => requests === pair);
       if (result === undefined) {
-        // The partner does not work from this state, so there was nothing to race. If it was refused in the recording
-        // too, the progress belongs to this segment alone, and another attempt would end alike.
+        // The writer's partner does not work from this state, so there was nothing to race. If it was refused in the
+        // recording too, this progress belongs to this segment alone, and another attempt would end alike.
         tally.dropPair(pair);
-        progress.failedAttempts += occurrence.partner.outcome === 'refused' ? FAILED_ATTEMPTS_MAX : 1;
-        if (progress.open?.segment.end === segment.end) progress.open = undefined;
+        progress.markUnworkable(segment, { isFinal: partner.outcome === 'refused' });
       } else if (result.state === 'unknown') {
         tally.dropPair(pair);
-        progress.failedAttempts++;
-        progress.open = {
-          unknownReasons: unknownReasons.filter((reason) => concernsPair(reason, pair)),
-          segment,
-        };
+        const pairReasons = unknownReasons.filter((reason) => concernsPair(reason, pair));
+        progress.markUnknown(segment, pairReasons);
       } else {
         tally.finishPair(pair, result.schedules, result.isQueued);
         this.#racedWriters.add(state.writer.name);
         this.#racedPairs.add(toRequestsKey(pair));
-        const isComplete = !stateTally.shortenedPairs.has(toRequestsKey(pair));
-        if (isComplete) progress.racedScore = occurrence.score;
-        progress.open = isComplete ? undefined : { unknownReasons: POSTPONED, segment };
+        if (stateTally.shortenedPairs.has(toRequestsKey(pair))) progress.markPartlyRaced(segment);
+        else progress.markRaced(score);
       }
     }
   }
@@ -271,8 +255,7 @@ export class PairCoverage {
     // with a refused request is raced in every segment.
     const refusalSegment = occurrence.partner.outcome === 'refused' ? segment.end : null;
     const key = JSON.stringify([pair, nameVariants(occurrence), writer.name, writer.effect, refusalSegment]);
-    const create = (): PairProgress => ({ pair, racedScore: -Infinity, failedAttempts: 0 });
-    return getOrInsert(this.#progressByKey, key, create);
+    return getOrInsert(this.#progressByKey, key, () => new PairProgress(pair));
   }
 }
 
@@ -285,22 +268,4 @@ function identifySingle(name: string, { writer }: RecordedState): string {
 
 export function describeUnraced(name: string, reason: string): string {
   return `${name} was not raced: ${reason}`;
-}
-
-/**
- * Does work that takes the data back to earlier starting states, and then restores the present data, so that the user's
- * tests can go on.
- *
- * @param latestFirst the items in the order of their states, from the latest to the earliest, as undos reach them
- */
-export async function withRedo<Item extends { readonly state: Pick<StartingState, 'start'> }>(
-  { log }: AppSession,
-  latestFirst: readonly Item[],
-  work: (item: Item) => Promise<void>,
-): Promise<void> {
-  const earliest = latestFirst.at(-1);
-  if (earliest === undefined) return;
-  const redo = await log.prepareRedo(earliest.state.start);
-  for (const item of latestFirst) await work(item);
-  await redo();
 }

@@ -49,6 +49,7 @@ export class BodyCollector {
   /** Takes the first argument of a stream's `push`, `write` or `end`, and ignores it if it is null or a callback. */
   add(chunk: unknown): void {
     if (typeof chunk !== 'string' && !ArrayBuffer.isView(chunk)) return;
+    // `Buffer.from` takes both a string and a byte array, but none of its overloads accepts their union.
     const bytes = Buffer.from(chunk as string);
     this.#byteCount += bytes.length;
     if (!this.isTooLarge) this.#chunks.push(bytes);

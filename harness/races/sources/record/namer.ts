@@ -14,6 +14,8 @@ import type { RouteNames } from '../../planning/route-names.ts';
 
 /** If more different words than this appear at one place in a path, they are surely data and not routes. */
 const VARIANTS_MAX = 10;
+/** The number of the one variant that all words beyond `VARIANTS_MAX` share. */
+const SHARED_VARIANT = -1;
 /** Such a column sorts rows into a few kinds, and each kind may have its own route, as in `/users/admin`. */
 const KIND_COLUMN = /(?:state|status|stage|role|type|kind|action|scope|provider|method)$/;
 /** A shorter word from a path would be the ending of too many table names. */
@@ -73,6 +75,7 @@ export class RequestNamer {
     const { routes, isRerun = false } = this.#options;
     const formatName = (parts: readonly string[]): string =>
       [request.method, parts.join('/'), request.operation].filter(Boolean).join(' ');
+    // The literal name still has the row names. It is kept if the user refers to it, as in `--only`.
     const literalName = formatName(request.routeParts);
     const name = routes.pick(formatName(this.#replaceRowNames(request)), literalName);
     const variant = name === literalName ? '' : `${this.#testFile} ${this.#numberVariant(name, literalName)}`;
@@ -94,41 +97,71 @@ export class RequestNamer {
     return `${this.#testFile} ${shape} ${count}`;
   }
 
-  /** All literal names beyond `VARIANTS_MAX` share the number -1. */
   #numberVariant(name: string, literalName: string): number {
     const variants = getOrInsert(this.#variantsByName, name, () => []);
     if (!variants.includes(literalName) && variants.length < VARIANTS_MAX) variants.push(literalName);
-    return variants.indexOf(literalName);
+    return variants.includes(literalName) ? variants.indexOf(literalName) : SHARED_VARIANT;
   }
 
-  /** Returns the parts of the route with `:id` for each row name. All tables in here are stems (see `toStem`). */
-  #replaceRowNames({ routeParts, pathParts, readings, writes }: UnnamedRequest): string[] {
-    const usedTables = new Set(readings.flatMap(listTableStems));
-    const parentTables = new Set(writes.flatMap(listReferencedTables).map(toStem));
-    const writesItsOnlyTable = usedTables.size === 1 && writes.length > 0;
+  /** Returns the parts of the route with `:id` for each row name. */
+  #replaceRowNames(request: UnnamedRequest): string[] {
+    const { routeParts, pathParts, readings } = request;
+    const tables = summarizeTables(request);
     const parts = [...routeParts];
     for (const [index, word] of pathParts.entries()) {
       if (word === '' || routeParts[index] === ':id') continue;
       // The word after an id says what is done with that row, as in `/orders/:id/paid`.
       if (parts[index - 1] === ':id') continue;
       // The name of a table is a collection, as in `/rooms`.
-      if (usedTables.has(toStem(word))) continue;
+      if (tables.used.has(toStem(word))) continue;
 
       const pathPrefix = parts.slice(0, index).join('/');
-      const previousWord = toStem(pathParts[index - 1] ?? '');
-      const isSubject = (table: string): boolean => {
-        if (writesItsOnlyTable || parentTables.has(table)) return true;
-        if (this.#knownSubjects.has(identifySubject(pathPrefix, table))) return true;
-        // For example, `/rooms/oak` is about `meeting_room`.
-        return previousWord.length >= STEM_LENGTH_MIN && table.endsWith(previousWord);
-      };
-      const subject = listTablesSearchedFor(word, readings).find(isSubject);
+      const previousWord = pathParts[index - 1] ?? '';
+      const isKnownSubject = (table: string): boolean =>
+        this.#knownSubjects.has(identifySubject(pathPrefix, table));
+      const subject = listTablesSearchedFor(word, readings).find(
+        (table) => isKnownSubject(table) || looksLikeSubject(table, tables, previousWord),
+      );
       if (subject === undefined) continue;
-      if (parentTables.has(subject)) this.#knownSubjects.add(identifySubject(pathPrefix, subject));
+      if (tables.parents.has(subject)) this.#knownSubjects.add(identifySubject(pathPrefix, subject));
       parts[index] = ':id';
     }
     return parts;
   }
+}
+
+/** The tables of one request, as stems (see `toStem`). */
+interface RequestTables {
+  /** The tables that the request's statements name. */
+  readonly used: ReadonlySet<string>;
+  /** The tables to which the written rows refer, as a booking refers to `room`. */
+  readonly parents: ReadonlySet<string>;
+  readonly hasWritten: boolean;
+}
+
+function summarizeTables({ readings, writes }: UnnamedRequest): RequestTables {
+  return {
+    used: new Set(readings.flatMap(listTableStems)),
+    parents: new Set(writes.flatMap(listReferencedTables).map(toStem)),
+    hasWritten: writes.length > 0,
+  };
+}
+
+/**
+ * Whether a request is about the table in which it has looked up a word of its path.
+ *
+ * @param previousWord the part of the path before that word
+ */
+function looksLikeSubject(
+  table: string,
+  { used, parents, hasWritten }: RequestTables,
+  previousWord: string,
+): boolean {
+  const writesItsOnlyTable = used.size === 1 && hasWritten;
+  if (writesItsOnlyTable || parents.has(table)) return true;
+  // For example, `/rooms/oak` is about `meeting_room`.
+  const previousStem = toStem(previousWord);
+  return previousStem.length >= STEM_LENGTH_MIN && table.endsWith(previousStem);
 }
 
 /** Returns a key for "the word after this beginning of a path names a row of this table". */

@@ -6,17 +6,16 @@
  * one request is forwarded and recorded while the other requests wait. The client gets its response only after the turn
  * has ended, because a test may write to the database as soon as it has the response.
  *
- * A request that does not end, or that waits for another request, would block all turns. So a slow request *loses* its
- * turn: it goes on beside the other requests, and is recorded without a response.
+ * A request that is too slow (turns.ts), too large, or a stream of events *loses* its turn: it goes on beside the other
+ * requests, and is recorded without a response.
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { type Socket, connect } from 'node:net';
 import { PassThrough, type Readable, finished, pipeline } from 'node:stream';
-import { oneAtATime } from '../../../base/settle.ts';
-import { startTimer } from '../../../base/time.ts';
 import { type HttpResponse, hostAndPort } from '../../../cluster/access.ts';
 import { LOOPBACK, listenOnLoopback } from '../../../cluster/ports.ts';
 import { BODY_BYTES_MAX, BodyCollector, type Exchange, type SentRequest, isEventStream } from './exchange.ts';
+import { Turns } from './turns.ts';
 
 // An `import` of node:http would also load Node's implementation of `fetch`, which is not needed here.
 const http = process.getBuiltinModule('node:http');
@@ -53,17 +52,13 @@ export class RecordingProxy {
     shouldUpgradeCallback: ({ headers }) => headers.upgrade !== 'h2c',
   });
   readonly #sockets = new Set<Socket>();
-  readonly #enqueue = oneAtATime();
-  #waitingCount = 0;
-  /** Starts the timeout of the request that has the turn. Undefined while no request is being forwarded. */
-  #startTurnTimeout: (() => void) | undefined;
-  #isClosed = false;
+  readonly #turns = new Turns();
 
   constructor(options: ProxyOptions) {
     this.#options = options;
     this.#server
       .on('connection', (socket) => this.#track(socket))
-      .on('request', (incoming, outgoing) => void this.#runInTurn(() => this.#serve(incoming, outgoing)))
+      .on('request', (incoming, outgoing) => void this.#turns.take(() => this.#serve(incoming, outgoing)))
       .on('upgrade', (incoming, socket, head) => this.#tunnel(incoming, socket as Socket, head));
   }
 
@@ -74,19 +69,9 @@ export class RecordingProxy {
 
   /** Lets the current turn end, and drops the requests that are waiting. */
   async close(): Promise<void> {
-    this.#isClosed = true;
     this.#server.close();
-    await this.#runInTurn(() => Promise.resolve());
+    await this.#turns.close();
     for (const socket of this.#sockets) socket.destroy();
-  }
-
-  #runInTurn(work: () => Promise<void>): Promise<void> {
-    this.#waitingCount++;
-    this.#startTurnTimeout?.();
-    return this.#enqueue(async () => {
-      this.#waitingCount--;
-      if (!this.#isClosed) await work();
-    });
   }
 
   async #serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
@@ -102,24 +87,15 @@ export class RecordingProxy {
     outgoing: ServerResponse,
     turnEnd: Promise<void>,
   ): Promise<Exchange> {
-    const { method = 'GET', url: path = '/' } = incoming;
-    // The response must not be compressed, so that the recorder can read its tokens and errors.
-    const { 'accept-encoding': _, ...headers } = omitConnectionHeaders(incoming.headers);
-    const head = { method, path, headers: headers as SentRequest['headers'] };
+    const head = toForwardedHead(incoming);
     const upstream = http.request({ ...hostAndPort(this.#options.address), ...head, agent: false });
     const recordedResponse = Promise.withResolvers<HttpResponse | undefined>();
     const loseTurn = (): void => recordedResponse.resolve(undefined);
     const requestBody = collectBody(incoming, loseTurn);
     incoming.pipe(upstream);
 
-    const timeoutMs = method === 'GET' ? TURN_TIMEOUT_MS.get : TURN_TIMEOUT_MS.otherMethods;
-    let stopTimeout: (() => void) | undefined;
-    const startTimeout = (): void => {
-      stopTimeout ??= startTimer(timeoutMs, loseTurn);
-    };
-    this.#startTurnTimeout = startTimeout;
-    if (this.#waitingCount > 0) startTimeout();
-
+    const timeoutMs = head.method === 'GET' ? TURN_TIMEOUT_MS.get : TURN_TIMEOUT_MS.otherMethods;
+    const timeout = this.#turns.setTimeout(timeoutMs, loseTurn);
     upstream.on('error', ({ message }) => {
       const text = `splitbrain: the application did not respond: ${message}\n`;
       recordedResponse.resolve({ status: BAD_GATEWAY, headers: {}, text });
@@ -131,17 +107,17 @@ export class RecordingProxy {
       const responseBody = collectBody(response, loseTurn);
       response.on('close', () => recordedResponse.resolve(toHttpResponse(response, responseBody)));
       if (isEventStream(response.headers['content-type'])) loseTurn();
-      else startTimeout();
-      this.#relayAfterTurn(response, outgoing, turnEnd, headers['host']);
+      else timeout.start();
+      this.#relayAfterTurn(response, outgoing, turnEnd, incoming.headers.host);
     });
     // A client that disconnects ends the application's request too, but only after the request has been recorded.
     void turnEnd.then(() => finished(outgoing, () => upstream.destroy()));
 
     const response = await recordedResponse.promise;
-    this.#startTurnTimeout = undefined;
-    stopTimeout?.();
+    timeout.cancel();
     return {
       request: { ...head, body: requestBody.bytes },
+      // A request whose body has not fully arrived cannot be sent again, so it counts as unfinished.
       response: incoming.complete ? response : undefined,
     };
   }
@@ -194,6 +170,14 @@ export class RecordingProxy {
     this.#sockets.add(socket);
     return socket.on('close', () => this.#sockets.delete(socket));
   }
+}
+
+/** Returns the request, without its body, as the application gets it. */
+function toForwardedHead({ method = 'GET', url = '/', headers }: IncomingMessage): Omit<SentRequest, 'body'> {
+  // The response must not be compressed, so that the recorder can read its tokens and errors.
+  const { 'accept-encoding': _, ...forwardedHeaders } = omitConnectionHeaders(headers);
+  // Node gives a list only for `set-cookie`, which is not a header of requests.
+  return { method, path: url, headers: forwardedHeaders as SentRequest['headers'] };
 }
 
 /** Returns a body that fills as the stream's data arrives. */

@@ -1,27 +1,19 @@
 /**
  * Makes one recording for `--record`. It puts a proxy (proxy.ts) in front of the application, and then runs the user's
- * command, or waits while a person uses the application. Each request that passes the proxy goes to the recorder
- * (recorder.ts). search.ts races the recorded requests.
- *
- * The command runs behind the *barrier* (project/barrier), which keeps it from connecting to the user's own databases.
+ * command (command.ts), or waits while a person uses the application. Each request that passes the proxy goes to the
+ * recorder (recorder.ts). search.ts races the recorded requests.
  */
-import { randomUUID } from 'node:crypto';
-import { lookup } from 'node:dns/promises';
 import { UsageError } from '../../../base/errors.ts';
 import { formatList, plural } from '../../../base/words.ts';
-import { type SystemAccess, hostAndPort } from '../../../cluster/access.ts';
+import type { SystemAccess } from '../../../cluster/access.ts';
 import { INSTANCE_PORT } from '../../../external/app/instance-protocol.ts';
-import { describeService } from '../../../external/app/place.ts';
-import { prepareBarrier, readReports } from '../../../project/barrier/barrier.ts';
-import { type Foreign, describeForeign } from '../../../project/foreign.ts';
-import type { ProcessStart } from '../../../external/system.ts';
 import type { Group } from '../../../platform/process/group.ts';
-import { RunMarks } from '../../../platform/process/marks.ts';
+import { explainRefusedConnection, runRecordedCommand } from './command.ts';
 import { BODY_MIB_MAX, type Exchange } from './exchange.ts';
 import { RecordingProxy } from './proxy.ts';
 import type { Recorder } from './recorder.ts';
 import { isUnfinishedWrite } from './requests.ts';
-import { assertInteractiveInput, couldNotRun, describeExit, runSender, waitForPerson } from './senders.ts';
+import { assertInteractiveInput, couldNotRun, describeExit, waitForPerson } from './senders.ts';
 
 /** The note about requests that could not be recorded names only so many examples, to stay short. */
 const EXAMPLE_NAMES_MAX = 5;
@@ -57,6 +49,7 @@ interface RecordingResult {
 export async function recordRequests(options: RecordOptions): Promise<RecordingResult> {
   const { system, recorder, afterRequest, say } = options;
   if (options.command === true) assertInteractiveInput();
+  // Examples of the requests that may write, but were too large or too slow to be recorded.
   const unfinishedNames = new Set<string>();
   // The proxy cannot handle an error of the recorder. Such an error stops the sender, and is thrown afterwards.
   const recorderFailure = new AbortController();
@@ -104,10 +97,14 @@ async function awaitSender(
   }
 
   say(`recording with SPLITBRAIN_URL=${proxyUrl}; the command's output goes to ${file}`);
-  const { variables, ports } = describeCommandEnvironment(system, proxyUrl);
-  const { exit, refusedConnection } = await runBehindBarrier(system, ports, (enclose) =>
-    runSender(command, variables, file, signal, { onStart, enclose }),
-  );
+  const { exit, refusedConnection } = await runRecordedCommand({
+    command,
+    file,
+    system,
+    proxyUrl,
+    signal,
+    onStart,
+  });
   if (refusedConnection !== undefined) return [explainRefusedConnection(refusedConnection, system)];
   if (isStopped()) return [STOPPED_EARLY_MESSAGE];
   if (couldNotRun(exit, recorder.requestCount))
@@ -116,75 +113,6 @@ async function awaitSender(
   return [
     `The recorded command ${describeExit(exit)}, so requests may be missing. Its output is in ${file}.`,
   ];
-}
-
-/** Returns the command's environment variables, which include the application's own, and the ports that they name. */
-function describeCommandEnvironment(
-  system: SystemAccess,
-  proxyUrl: string,
-): { variables: Record<string, string>; ports: number[] } {
-  const { host, port } = new URL(proxyUrl);
-  const { env = {}, ports = [] } = system.describeInstance?.(host) ?? {};
-  // The application's values of these three variables may be meant for a container.
-  const { PATH: _path, HOME: _home, NODE_OPTIONS: _nodeOptions, ...applicationVariables } = env;
-  return {
-    variables: {
-      ...applicationVariables,
-      ...listServiceUrls(system),
-      BASE_URL: proxyUrl,
-      SPLITBRAIN_URL: proxyUrl,
-    },
-    ports: [...ports, Number(port)],
-  };
-}
-
-/**
- * Runs the command behind the barrier, and also returns the first connection that the barrier has refused. The command
- * gets the real addresses of the target's databases, so the barrier only has to allow them, and redirects nothing.
- *
- * @param allowedPorts the ports that the command may use besides those of the databases
- * @param run starts the command. It must pass the start of its process through `enclose`.
- */
-async function runBehindBarrier(
-  system: SystemAccess,
-  allowedPorts: readonly number[],
-  run: (enclose: (start: ProcessStart) => ProcessStart) => Promise<number | string>,
-): Promise<{ exit: number | string; refusedConnection: Foreign | undefined }> {
-  const databases = (system.databases?.() ?? []).map(({ address }) => hostAndPort(address));
-  const resolvedHosts = await Promise.all(databases.map(({ host }) => lookup(host, { all: true })));
-  const ownHosts = resolvedHosts.flat().map(({ address }) => address);
-  const routes = {
-    servers: {},
-    kinds: {},
-    ownPorts: [...allowedPorts, ...databases.map(({ port }) => port)],
-  };
-  const enclose = await prepareBarrier();
-  // The barrier writes its reports into a temporary directory, which `marks` creates and removes.
-  const marks = new RunMarks(`record-${randomUUID()}`);
-  try {
-    const directory = marks.privateDirectory();
-    const exit = await run((start) => enclose(start, { directory, routes, ownHosts }));
-    return { exit, refusedConnection: readReports(directory, 'foreign').at(0) };
-  } finally {
-    marks.remove();
-  }
-}
-
-function explainRefusedConnection(connection: Foreign, system: SystemAccess): string {
-  const variableNames = formatList(Object.keys(listServiceUrls(system)));
-  return (
-    `The recorded command connects to ${describeForeign(connection)}, which splitbrain has not started, so that ` +
-    `connection was refused. Let the command take its address from ${variableNames}.`
-  );
-}
-
-/** Returns variables for tests that fill or reset a database themselves: `SPLITBRAIN_DB_URL` for the service `db`. */
-function listServiceUrls(system: SystemAccess): Record<string, string> {
-  const entries = (system.databases?.() ?? []).map(({ name, address, wire }) => {
-    const variable = `SPLITBRAIN_${name.toUpperCase().replaceAll(/\W/g, '_')}_URL`;
-    return [variable, describeService([address], wire).url] as const;
-  });
-  return Object.fromEntries(entries);
 }
 
 function listNotes(unfinishedNames: ReadonlySet<string>, webSocketCount: number): string[] {

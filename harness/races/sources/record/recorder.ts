@@ -40,6 +40,14 @@ interface RecorderOptions extends ReaderOptions {
   readonly onUnraced: (name: string, reason: string) => void;
 }
 
+/** One request's changes according to the log, or an action that cannot be undone, as in "ran DROP TABLE guest". */
+type LogResult =
+  | { readonly kind: 'read'; readonly changes: Change[] }
+  | { readonly kind: 'irreversible'; readonly action: string };
+
+/** The start of a request that was recorded without the log. No undo can reach it. */
+const NO_POSITION: Position = [];
+
 export class Recorder {
   /** The number of requests in all segments. */
   requestCount = 0;
@@ -59,6 +67,7 @@ export class Recorder {
   #picker: StatePicker;
   /** The position of the log before the current segment. Undefined while that segment has no request. */
   #segmentStart: Position | undefined;
+  /** The number of requests that were refused or have failed. */
   #unsuccessfulCount = 0;
 
   constructor(options: RecorderOptions) {
@@ -86,18 +95,19 @@ export class Recorder {
    */
   async record(send: () => Promise<Exchange>, canUseLog = true): Promise<RecordedRequest> {
     const { settle, onUnraced } = this.#options;
-    const start = canUseLog ? await this.#markLog() : [];
+    const start = canUseLog ? await this.#markLog() : NO_POSITION;
     const begunMs = Date.now();
     const exchange = await send();
     const readings = await settle();
-    const { changes = [], irreversibleAction } = canUseLog ? await this.#readLog(start) : {};
-    const recorded = this.#reader.read(exchange, start, changes, begunMs, readings);
+    const logResult = canUseLog ? await this.#readLog(start) : undefined;
+    const changes = logResult?.kind === 'read' ? logResult.changes : [];
+    const request = this.#reader.read(exchange, start, changes, begunMs, readings);
     this.requestCount++;
-    if (recorded.outcome === 'refused' || recorded.outcome === 'failed') this.#unsuccessfulCount++;
-    if (irreversibleAction !== undefined)
-      onUnraced(recorded.name, `it ${irreversibleAction}, which cannot be undone`);
-    else if (canUseLog && recorded.mayWrite) this.#addToSegment(recorded);
-    return recorded;
+    if (request.outcome === 'refused' || request.outcome === 'failed') this.#unsuccessfulCount++;
+    if (logResult?.kind === 'irreversible')
+      onUnraced(request.name, `it ${logResult.action}, which cannot be undone`);
+    if (logResult?.kind === 'read' && request.mayWrite) this.#addToSegment(request);
+    return request;
   }
 
   /** Returns a sentence that says why there is nothing to race, or no sentence if some request has written. */
@@ -113,6 +123,7 @@ export class Recorder {
 
   /** Ends the current segment, and returns it for racing. If it turns out to be lost, the result has no states. */
   async finishSegment(): Promise<Segment> {
+    // Marking the log discards the segment if the schema has changed since its last request.
     if (this.#segmentStart !== undefined) await this.#markLog();
     return this.#takeSegment();
   }
@@ -142,15 +153,14 @@ export class Recorder {
     return position;
   }
 
-  /** Returns either the changes since the position, or what keeps the log from reading them: "ran DROP TABLE guest". */
-  async #readLog(start: Position): Promise<{ changes?: Change[]; irreversibleAction?: string }> {
+  async #readLog(start: Position): Promise<LogResult> {
     const { log } = this.#options;
     try {
-      return { changes: await log.read(start) };
+      return { kind: 'read', changes: await log.read(start) };
     } catch (error) {
-      const irreversibleAction = log.findBarrier(start);
-      if (irreversibleAction === undefined) throw error;
-      return { irreversibleAction };
+      const action = log.findBarrier(start);
+      if (action === undefined) throw error;
+      return { kind: 'irreversible', action };
     }
   }
 

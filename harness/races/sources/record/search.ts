@@ -5,6 +5,7 @@
  * An undo cannot go back beyond a change of the schema. So if the tests make such changes, the earlier *segments* of
  * the recording are *lost*. The tests then run again on fresh databases, and are paused at the end of each lost segment
  * while that segment is raced. A paused test may time out, which does no harm, because it has sent its requests.
+ * A segment is recognised in the second run by its *end*, which is a key for its last request (`SegmentId.end`).
  */
 import { join } from 'node:path';
 import { fromHere } from '../../../base/shell.ts';
@@ -12,9 +13,10 @@ import type { AppSession } from '../../execution/app-session.ts';
 import { TIMESTAMP_GAP_MS } from '../../execution/background.ts';
 import type { SearchContext } from '../../search/context.ts';
 import { noteLimits } from '../../search/limits.ts';
-import { PairCoverage, type RecordedSelection, withRedo } from './coverage.ts';
+import { PairCoverage, type RecordedSelection } from './coverage.ts';
 import { recordRequests } from './record.ts';
 import { Recorder } from './recorder.ts';
+import { withRedo } from './redo.ts';
 import { whilePaused } from './senders.ts';
 
 /**
@@ -38,6 +40,7 @@ export async function searchRecorded(search: SearchContext, command: string | tr
   await search.withSession(cluster, async (session) => {
     try {
       const lostEnds = await recordAndRace({ search, coverage, session }, command);
+      // A second run helps only where a lost segment has pairs that no other segment has covered.
       const openEnds = coverage.reopen().map(({ end }) => end);
       const endsToRace = new Set(openEnds.filter((end) => lostEnds.has(end)));
       // What a person has sent cannot be recorded again.

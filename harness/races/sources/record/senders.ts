@@ -1,7 +1,7 @@
 /**
  * Runs the *sender* of a recording, which sends the requests that splitbrain records and later races. The sender is
  * either a shell command of the user, such as `npm test`, or a person who uses the application and then presses Enter.
- * record.ts uses both kinds, and in-tests/command.ts runs the user's tests in the same way.
+ * `--record` uses both kinds, and in-tests/command.ts runs the user's tests in the same way.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,7 +26,7 @@ const GRACE_MS = 2000;
 const STDIN_DESCRIPTOR = 0;
 
 /** How a command has ended: its exit code, or the name of the signal that has ended it. */
-type Exit = number | string;
+export type Exit = number | string;
 
 /** The exit codes with which a shell says that a command is not executable, or was not found. */
 const CANNOT_RUN_CODES: readonly Exit[] = [126, 127];
@@ -103,6 +103,7 @@ export async function runSender(
   if (pid !== undefined) {
     const group = { leader: markOf(pid), tag };
     onStart?.(group);
+    // This wait rejects when the signal aborts, and the command is then asked to stop.
     await once(child, 'exit', { signal }).catch(() => {
       // A negative pid addresses the whole process group.
       sendSignal(-pid, 'SIGTERM');

@@ -7,13 +7,14 @@
  * are given as *samples*, which tell the tables and ids that their statements have used (sample.ts).
  *
  * A race needs a request that bases a decision on data which the other request changes. The more of that the recorded
- * statements show, the higher is the pair's priority.
+ * statements show, the higher is the pair's priority. A request's *siblings* are the other remembered requests to its
+ * route, and a *variant* is a request with one thing changed, such as an id or the user.
  */
 import type { ChangeLog } from '../../../../external/change-log.ts';
 import { toTableKey } from '../../../observation/state.ts';
 import type { Pair } from '../../../planning/starting-state.ts';
 import type { SentRequest } from '../../record/exchange.ts';
-import { ID_FIELD } from '../../record/requests.ts';
+import { IDENTIFYING_FIELD } from '../../record/known-values.ts';
 import { nameAnother } from '../../record/states.ts';
 import { type RequestMemory, isAnonymous, takeDistinct, toRequestKey } from './memory.ts';
 import { withNewNames } from './respell.ts';
@@ -55,6 +56,7 @@ const VARIED_IDS_MAX = 3;
 /** How many recorded requests of another route are adapted to the writer's data. */
 const ADAPTED_PER_ROUTE_MAX = 2;
 
+/** A number below 100, which may just as well be an amount as an id. */
 const SMALL_NUMBER = /^\d{1,2}$/;
 
 /**
@@ -132,7 +134,8 @@ function mayLeaveOrphan(inserter: Sample, deleter: Sample): boolean {
 function pairAtLimit(writer: Sample, memory: RequestMemory, wayToLimit: WayToLimit): DerivedPair[] {
   const { name, request } = writer.recorded;
   const siblings = listSiblings(writer, memory);
-  // A refused request does not show where it would insert, but its siblings do. Without any, every count is considered.
+  // With `remove`, the writer was refused, and so does not show where it would insert. Its siblings show that instead.
+  // If it has no siblings, any table that it counts may have the limit.
   const inserters = wayToLimit === 'repeat' ? [writer] : siblings;
   const mayInsertInto = (table: string): boolean =>
     inserters.length === 0 || inserters.some(({ insertTables }) => insertTables.has(table));
@@ -164,44 +167,56 @@ function pairAtLimit(writer: Sample, memory: RequestMemory, wayToLimit: WayToLim
 /** Pairs the writer with other requests to its own route, if it bases its decisions on a table that it writes. */
 function pairWithVariants(writer: Sample, memory: RequestMemory): DerivedPair[] {
   if (!dependsOn(writer, writer)) return [];
+  return listVariantKinds(writer, memory).map((kind) => ({
+    ...kind,
+    writer,
+    host: writer,
+    secondRoute: writer.recorded.name,
+    listCandidates: async (variants) => dropCopies(writer, await kind.listCandidates(variants)),
+  }));
+}
+
+/** One way to vary a writer, which gives one pair. */
+type VariantKind = Pick<DerivedPair, 'secondName' | 'priority' | 'variation' | 'listCandidates'>;
+
+function listVariantKinds(writer: Sample, memory: RequestMemory): VariantKind[] {
   const { name, effect, request } = writer.recorded;
-  const pairs: DerivedPair[] = [];
-  const addPair = (
-    secondName: string,
-    priority: number,
-    listVariants: DerivedPair['listCandidates'],
-    variation = '',
-  ): void => {
-    const listCandidates = async (variants: Variants): Promise<SentRequest[]> =>
-      dropCopies(writer, await listVariants(variants));
-    pairs.push({ writer, host: writer, secondName, secondRoute: name, variation, priority, listCandidates });
-  };
-
   const siblings = listSiblings(writer, memory);
-  const listAnother = async (variants: Variants): Promise<SentRequest[]> => [
-    ...(await variants.adapt(siblings)),
-    withNewNames(writer),
-  ];
-  // An effect names the tables and columns that a request writes. Each combination of effects is worth its own race.
   const siblingEffect = siblings.at(0)?.recorded.effect ?? effect;
-  addPair(nameAnother(name), PRIORITY.sameTable, listAnother, [effect, siblingEffect].sort().join());
-
-  if (writer.idSlots.some((slot) => findPeers(writer, slot).length > 0))
-    addPair(`${name} with actor and object swapped`, PRIORITY.mutualDependency, (variants) =>
-      variants.swapActorAndObject(),
-    );
+  const kinds: VariantKind[] = [
+    {
+      secondName: nameAnother(name),
+      priority: PRIORITY.sameTable,
+      // An effect names the tables and columns that a request writes. Each combination of effects gets its own race.
+      variation: [effect, siblingEffect].sort().join(),
+      listCandidates: async (variants) => [...(await variants.adapt(siblings)), withNewNames(writer)],
+    },
+  ];
+  const usesTwoIdsOfOneColumn = writer.idSlots.some((slot) => findPeers(writer, slot).length > 0);
+  if (usesTwoIdsOfOneColumn)
+    kinds.push({
+      secondName: `${name} with actor and object swapped`,
+      priority: PRIORITY.mutualDependency,
+      listCandidates: (variants) => variants.swapActorAndObject(),
+    });
   for (const slot of takeDistinct(writer.idSlots, VARIED_IDS_MAX, ({ label }) => label))
-    addPair(`${name} with another ${slot.label}`, rateChangeOfId(slot), (variants) =>
-      variants.changeId(slot),
-    );
+    kinds.push({
+      secondName: `${name} with another ${slot.label}`,
+      priority: rateChangeOfId(slot),
+      listCandidates: (variants) => variants.changeId(slot),
+    });
   if (!isAnonymous(request))
-    addPair(`${name} by another user`, PRIORITY.plausible, (variants) => variants.changeUser());
-  return pairs;
+    kinds.push({
+      secondName: `${name} by another user`,
+      priority: PRIORITY.plausible,
+      listCandidates: (variants) => variants.changeUser(),
+    });
+  return kinds;
 }
 
 /** A small number in a field that is not named like an id may be an amount that only happens to equal an id. */
 function rateChangeOfId({ label, value }: Slot): number {
-  const isNamedLikeId = ID_FIELD.test(label) || label.endsWith(':id');
+  const isNamedLikeId = IDENTIFYING_FIELD.test(label) || label.endsWith(':id');
   return SMALL_NUMBER.test(value) && !isNamedLikeId ? PRIORITY.doubtfulId : PRIORITY.plausible;
 }
 
@@ -245,8 +260,8 @@ function rateSharedRow(later: Sample, earlier: Sample): number {
 }
 
 /**
- * A request's *siblings* are the other remembered requests to its route. Siblings that write different columns come
- * first, because such a request can overwrite the writer's columns with old values.
+ * Siblings that write different columns come first, because such a request can overwrite the writer's columns with old
+ * values.
  */
 function listSiblings(sample: Sample, { writersByRoute }: RequestMemory): Sample[] {
   const siblings = writersByRoute.get(sample.recorded.name)?.filter((writer) => writer !== sample) ?? [];

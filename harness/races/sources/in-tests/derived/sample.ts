@@ -5,6 +5,8 @@
  *
  * For example, `DELETE /teams/2/members/22` runs `DELETE FROM member WHERE team_id = 2 AND user_id = 22`. That shows
  * that the `22` in the path is a value of `member.user_id`, so another value of that column can take its place.
+ *
+ * The functions at the end compare samples, for those two files.
  */
 import type { ChangeLog } from '../../../../external/change-log.ts';
 import type { Columns } from '../../../../history/external/statement.ts';
@@ -37,7 +39,7 @@ export interface Lookup extends TableAccess {
   readonly isInRequest: boolean;
 }
 
-/** Each set of tables holds the results of `toTableKey`. */
+/** In each set of tables, a table is given by its `toTableKey`. */
 export interface Sample {
   readonly recorded: RecordedRequest;
   /** The test file that has sent the request. */
@@ -63,6 +65,7 @@ export interface Sample {
   readonly inputTables: ReadonlySet<string>;
   /** The tables that the request has changed. */
   readonly outputTables: ReadonlySet<string>;
+  /** The output tables into which the request has inserted, and from which it has deleted. */
   readonly insertTables: ReadonlySet<string>;
   readonly deleteTables: ReadonlySet<string>;
 }
@@ -80,7 +83,7 @@ export function takeSample(
   const decidingStatements = listDecidingStatements(statements, recorded);
   const collectTablesWrittenBy = (verb: string): Set<string> => {
     const withVerb = statements.filter(({ traits }) => traits.verb === verb);
-    return toTableNames(withVerb.flatMap((statement) => listOutputTables(statement, recorded)));
+    return toTableKeys(withVerb.flatMap((statement) => listOutputTables(statement, recorded)));
   };
   return {
     recorded,
@@ -92,15 +95,15 @@ export function takeSample(
     lookups,
     idSlots: slots.filter(({ value }) => lookedUpValues.has(value)),
     countingAccesses: decidingStatements.filter(countsRows).toReversed().flatMap(listAccesses),
-    inputTables: toTableNames(decidingStatements.flatMap(listInputTables)),
-    outputTables: toTableNames(recorded.tables),
+    inputTables: toTableKeys(decidingStatements.flatMap(listInputTables)),
+    outputTables: toTableKeys(recorded.tables),
     insertTables: collectTablesWrittenBy('insert'),
     deleteTables: collectTablesWrittenBy('delete'),
   };
 }
 
 const isInsert = ({ traits }: SentStatement): boolean => traits.verb === 'insert';
-const toTableNames = (tables: readonly TableRef[]): Set<string> => new Set(tables.map(toTableKey));
+const toTableKeys = (tables: readonly TableRef[]): Set<string> => new Set(tables.map(toTableKey));
 
 /** Leaves out the writes that the recording does not count as the request's effect, such as the touch of a session. */
 function listOutputTables({ service, footprint }: SentStatement, recorded: RecordedRequest): TableRef[] {
@@ -116,7 +119,7 @@ function listInputTables(statement: SentStatement): TableRef[] {
   return footprint.reads.map((table) => ({ service, table }));
 }
 
-/** Returns the statements whose replies can have influenced what the request writes. Without a write, that is all. */
+/** Returns the statements whose replies can have influenced what the request writes. Without a write, all can. */
 function listDecidingStatements(
   statements: readonly SentStatement[],
   recorded: RecordedRequest,
@@ -162,6 +165,7 @@ function listRequestLookups(
  */
 function listStatementLookups(statement: SentStatement, requestValues: ReadonlySet<string>): Lookup[] {
   const { traits, reply } = statement;
+  // A `count(*)` always returns one row, whose value tells whether anything was found.
   const isEmpty = traits.aggregates === true ? reply.values?.at(0) === '0' : reply.rows === 0;
   const hasFoundRows = !isEmpty && !isInsert(statement);
   return listAccesses(statement).flatMap((access) =>
@@ -193,7 +197,7 @@ export function findPeers(sample: Sample, slot: Slot): Lookup[] {
 export const dependsOn = (reader: Sample, writer: Sample): boolean =>
   !reader.inputTables.isDisjointFrom(writer.outputTables);
 
-/** Whether the later request has looked up a row by which the earlier request has made a change. */
+/** Whether both requests have looked up the same value in the same column, in a table that the earlier one changed. */
 export function sharesRow(later: Sample, earlier: Sample): boolean {
   const toRowKey = (lookup: Lookup): string => `${toColumnKey(lookup)}\n${lookup.value}`;
   const changedLookups = earlier.lookups.filter((lookup) => earlier.outputTables.has(toTableKey(lookup)));

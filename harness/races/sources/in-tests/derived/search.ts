@@ -1,11 +1,12 @@
 /**
  * Races the *derived pairs* of each test: pairs of requests that no test has sent together, and that pairs.ts makes up
- * from the recorded statements. ../search.ts calls this class after it has raced the pairs that the test did send, and
- * ../run-plan.ts explains the rounds that it yields. attempt.ts finds out whether a pair works at all.
+ * from the recorded statements. ../search.ts calls this class after it has raced the pairs that the test did send. The
+ * class yields *rounds*: lists of races, after each of which the caller restores the test's data (../run-plan.ts).
  *
- * There are far more derived pairs than a search has time for. So their time is limited to a multiple of the tests' own
- * time, and each pair gets only its likeliest interleavings. They can add findings, but a pair that was left out does
- * not keep the search from passing. The report only mentions it.
+ * Each pair first gets an *attempt*, which finds out whether it works with the test's data (attempt.ts). Time is short
+ * (time-allowance.ts), so the race then tries only the likeliest interleavings. Derived pairs can add findings, but a
+ * pair that was left out does not keep the search from passing. The report only mentions it. Pairs that `--only` or a
+ * replay has *selected* are the exception: they are raced in full, in every test, and without a time limit.
  */
 import { plural } from '../../../../base/words.ts';
 import type { AppSession } from '../../../execution/app-session.ts';
@@ -19,22 +20,11 @@ import type { EndedTest, Race } from '../run-plan.ts';
 import { PairAttempt } from './attempt.ts';
 import { RequestMemory } from './memory.ts';
 import { type DerivedPair, listDerivedPairs, toRequestNames } from './pairs.ts';
+import { TimeAllowance } from './time-allowance.ts';
 import { reportUnpairedRoutes } from './unpaired.ts';
 
 /** A pair that does not work with one test's data may work with the next test's. It gets this many attempts. */
 const ATTEMPTS_MAX = 3;
-/**
- * The first attempts of each priority are exempt from the time limit, so that a small test suite has the same result on
- * every machine. The exemption ends when the first requests of those attempts add up to this many statements. It never
- * applies to a pair with a request that takes `requestMs`.
- */
-const EXEMPT_MAX = { statements: 60, requestMs: 1000 };
-/** The default of `--budget`. A larger budget raises the time limit in proportion. */
-const DEFAULT_BUDGET_MS = 600_000;
-/** This last part of the budget is kept for the tests' own pairs, without which the search cannot pass. */
-const RESERVED_BUDGET_SHARE = 0.5;
-/** An estimate of how many requests the attempt and the race of one pair send. It predicts the pair's duration. */
-const REQUESTS_PER_PAIR = 30;
 
 interface AttemptResult {
   /** The race to run. Undefined if the pair does not work with this test's data. */
@@ -45,19 +35,19 @@ interface AttemptResult {
 export class DerivedSearch {
   readonly memory = new RequestMemory();
   readonly #search: SearchContext;
-  /** How many attempts each pair has used, by `toPairKey`. A pair that has been raced has Infinity. */
+  readonly #allowance: TimeAllowance;
+  /** How many attempts each pair has used, by `toPairKey`. */
   readonly #attemptCounts = new Map<string, number>();
-  /** For each priority: the statements of its attempts so far, as `EXEMPT_MAX` counts them. */
-  readonly #statementsByPriority = new Map<number, number>();
+  /** The pairs whose race has got a verdict, by `toPairKey`. */
+  readonly #racedPairs = new Set<string>();
   /** The pairs that were skipped in some test for lack of time, by `toPairKey`. */
   readonly #skippedPairs = new Set<string>();
   readonly #onPairListed: (requestNames: readonly string[]) => void;
-  /** The total time that derived pairs have taken. */
-  #spentMs = 0;
 
   /** @param onPairListed gets the names of each pair's requests, so that `--only` accepts those names */
   constructor(search: SearchContext, onPairListed: (requestNames: readonly string[]) => void) {
     this.#search = search;
+    this.#allowance = new TimeAllowance(search, this.memory);
     this.#onPairListed = onPairListed;
   }
 
@@ -65,16 +55,12 @@ export class DerivedSearch {
   *planRounds(ended: EndedTest, session: AppSession): Generator<Race[]> {
     const plannedPairs = new Set(this.#search.tally.plannedRequests.map(toRequestsKey));
     for (const pair of this.#listPairs(ended, session)) {
-      const key = toPairKey(pair);
-      // An earlier race of the same two routes covers this pair. A race with "another POST /x" does not, because the
-      // test's two requests to that route may have differed in nothing that matters.
-      const isPlainRoute = pair.secondName === pair.secondRoute;
-      const isCovered = isPlainRoute && plannedPairs.has(toRequestsKey(toRequestNames(pair)));
-      const isOpen = !isCovered && (this.#attemptCounts.get(key) ?? 0) < ATTEMPTS_MAX;
+      const round = [{ state: pair.writer.recorded, run: () => this.#tryPair(pair, ended, session) }];
       // A replay does not know in which test its pair has failed, so it tries the pair in every test.
-      const shouldTry = this.#hasSelectedPairs || (isOpen && this.#hasTimeFor(pair, ended));
-      if (shouldTry) yield [{ state: pair.writer.recorded, run: () => this.#tryPair(pair, ended, session) }];
-      else if (isOpen) this.#skippedPairs.add(key);
+      if (this.#hasSelectedPairs) yield round;
+      else if (this.#isDone(pair) || isCoveredBy(plannedPairs, pair)) continue;
+      else if (this.#allowance.hasTimeFor(pair, ended.pace)) yield round;
+      else this.#skippedPairs.add(toPairKey(pair));
     }
   }
 
@@ -104,14 +90,14 @@ export class DerivedSearch {
   reportUntriedPairs(): void {
     if (this.#hasSelectedPairs) return;
     reportUnpairedRoutes(this.memory, this.#search);
-    const untriedCount = [...this.#skippedPairs].filter((key) => !this.#attemptCounts.has(key)).length;
+    const wasTried = (key: string): boolean => this.#attemptCounts.has(key) || this.#racedPairs.has(key);
+    const untriedCount = [...this.#skippedPairs].filter((key) => !wasTried(key)).length;
     if (untriedCount > 0)
       this.#search.tally.note(
         `To save time, ${plural(untriedCount, 'derived pair')} got no try. A larger --budget gives them more time.`,
       );
   }
 
-  /** Whether `--only` or a replay has named the pairs to race. Such pairs are raced in full, without a time limit. */
   get #hasSelectedPairs(): boolean {
     return this.#search.options.settings.only !== undefined;
   }
@@ -128,23 +114,9 @@ export class DerivedSearch {
     });
   }
 
-  #hasTimeFor(pair: DerivedPair, { pace }: EndedTest): boolean {
-    const { deadlineMs, options } = this.#search;
-    const { budgetMs } = options.settings;
-    const remainingMs = deadlineMs - performance.now();
-    if (remainingMs < budgetMs * RESERVED_BUDGET_SHARE || pace.isTestOverdue) return false;
-    const requestMs = this.#estimateRequestMs(pair);
-    const statements = (this.#statementsByPriority.get(pair.priority) ?? 0) + pair.writer.statementCount;
-    if (statements <= EXEMPT_MAX.statements && requestMs < EXEMPT_MAX.requestMs) return true;
-    const limitMs = pace.testsMs * pair.priority * Math.max(1, budgetMs / DEFAULT_BUDGET_MS);
-    return this.#spentMs + REQUESTS_PER_PAIR * requestMs < limitMs;
-  }
-
-  /** Estimates how long the slower request of the pair takes, including any work after its response. */
-  #estimateRequestMs({ writer, secondRoute }: DerivedPair): number {
-    const second = this.memory.writersByRoute.get(secondRoute)?.at(0) ?? writer;
-    const lagMs = this.#search.profile.findLagMs([writer.recorded.name, secondRoute]);
-    return Math.max(writer.durationMs, second.durationMs) + lagMs;
+  #isDone(pair: DerivedPair): boolean {
+    const key = toPairKey(pair);
+    return this.#racedPairs.has(key) || (this.#attemptCounts.get(key) ?? 0) >= ATTEMPTS_MAX;
   }
 
   async #tryPair(pair: DerivedPair, ended: EndedTest, session: AppSession): Promise<void> {
@@ -153,17 +125,18 @@ export class DerivedSearch {
     const selection = { state: { recorded: pair.writer.recorded.name }, pairs: [names], singles: [] };
     // The tally is discarded, so a derived pair that cannot be tried does not make the verdict unknown.
     const context = { session, findings: this.#search.findings, tally: new Tally(), selection };
+    // A request that leaves a transaction open (a *leak*) blocks later requests, so it is not sent again.
     if (!mayTry(names, context)) return;
     const result = await catchLeak(this.#attempt(pair, ended, session), context);
     // If the test has closed its application, the pair has not had a real chance.
     if (result?.hasAppResponded === true) this.#countAttempt(pair);
     if (result?.task !== undefined) await this.#race(pair, result.task, session);
-    this.#spentMs += performance.now() - begunAtMs;
+    this.#allowance.spend(performance.now() - begunAtMs);
   }
 
   async #attempt(pair: DerivedPair, ended: EndedTest, session: AppSession): Promise<AttemptResult> {
     const { profile } = this.#search;
-    // The second request works as long after its response as the route from which it is made.
+    // A *lag* is how long a request keeps working after its response. The second request inherits its route's lag.
     const { lagsMs } = profile.data;
     const lagMs = lagsMs.get(pair.secondRoute);
     if (lagMs !== undefined) lagsMs.set(pair.secondName, lagMs);
@@ -180,8 +153,7 @@ export class DerivedSearch {
     // Repeating a request up to its limit takes many requests, so it uses up all of the pair's attempts.
     const usedAttempts = pair.wayToLimit === 'repeat' ? ATTEMPTS_MAX : 1;
     this.#attemptCounts.set(key, (this.#attemptCounts.get(key) ?? 0) + usedAttempts);
-    const earlierStatements = this.#statementsByPriority.get(pair.priority) ?? 0;
-    this.#statementsByPriority.set(pair.priority, earlierStatements + pair.writer.statementCount);
+    this.#allowance.countAttempt(pair);
   }
 
   async #race(pair: DerivedPair, task: StateTask, session: AppSession): Promise<void> {
@@ -191,10 +163,21 @@ export class DerivedSearch {
     tally.plan(task.pairs, []);
     await searchState(search, session, { ...task, tally, isQuick: !this.#hasSelectedPairs });
     const hasVerdict = search.tally.mergeFinishedPairs(tally);
-    if (hasVerdict) this.#attemptCounts.set(toPairKey(pair), Infinity);
+    if (hasVerdict) this.#racedPairs.add(toPairKey(pair));
     search.findings.freezePending();
     search.announceFirstFailure();
   }
+}
+
+/**
+ * Whether the search has planned a race of the same two routes anyway. A planned race with "another POST /x" does not
+ * count, because the test's two requests to that route may have differed in nothing that matters.
+ *
+ * @param plannedPairs the results of `toRequestsKey`
+ */
+function isCoveredBy(plannedPairs: ReadonlySet<string>, pair: DerivedPair): boolean {
+  const isPlainRoute = pair.secondName === pair.secondRoute;
+  return isPlainRoute && plannedPairs.has(toRequestsKey(toRequestNames(pair)));
 }
 
 /** Returns a key that is equal for the same pair in different tests. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { pickProblem } from '../../../../../harness/explore/shrink/clues.ts';
 import { listGuesses } from '../../../../../harness/explore/shrink/guesses.ts';
-import { withRecordedOperations } from '../../../../../harness/run/repro/scenario.ts';
+import { withRecordedOperations } from '../../../../../harness/run/repro/recorded-scenario.ts';
 import { madeUp } from '../scenarios.ts';
 
 const listReal = (run, ...abilities) => listGuesses(run, 'server', { abilities: new Set(abilities) });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { withRecordedOperations } from '../../../../../harness/run/repro/scenario.ts';
+import { withRecordedOperations } from '../../../../../harness/run/repro/recorded-scenario.ts';
 import { madeUp } from '../../explore/scenarios.ts';
 
 const plan = { family: 'kill', kind: 'one', parameters: [] };

@@ -11,7 +11,8 @@ const toText = (body) => (typeof body === 'string' ? body : JSON.stringify(body)
 
 /** Each exchange is `[line, details]`, and its position is its index. */
 function record(exchanges, noise = new AppProfile().noise) {
-  const reader = new RequestReader({ noise, routes: new RouteNames(new AppProfile().ignored) });
+  const secrets = new Set<string>();
+  const reader = new RequestReader({ noise, routes: new RouteNames(new AppProfile().ignored) }, secrets);
   const picker = new StatePicker();
   const names = exchanges.map(([line, details = {}], index) => {
     const { body = '', headers = {}, status = 200, reply = '', replyHeaders = {}, writes = [] } = details;
@@ -26,7 +27,7 @@ function record(exchanges, noise = new AppProfile().noise) {
   const pairs = states.flatMap(({ start, pairs: each }) =>
     each.map((pair) => `${start}: ${pair.join(' + ')}`),
   );
-  return { names, states, pairs, secrets: [...reader.secrets], isFull: picker.isFull };
+  return { names, states, pairs, secrets: [...secrets], isFull: picker.isFull };
 }
 
 describe('the names in a recording', () => {

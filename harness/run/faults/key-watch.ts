@@ -4,7 +4,7 @@
  * the keys that worked before the fault work again.
  *
  * pace.ts uses this file on real nodes. `RecentKeys` remembers which nodes have served which keys. At each fault, it
- * creates a `KeyService`, which follows those keys while the fault's *victims* are stopped or cut off. A *function* is
+ * creates a `KeyWatch`, which follows those keys while the fault's *victims* are stopped or cut off. A *function* is
  * the `f` of an operation, such as `read`.
  */
 import { getOrInsert } from '../../base/collections.ts';
@@ -15,10 +15,14 @@ import type { NodeId } from '../../node/program.ts';
 
 /** For each function, this many of the latest keys are remembered. Workloads rarely return to older keys. */
 const RECENT_KEYS = 64;
-/** A key must fail for this long to show a failover. The clients also need this long to try their keys at all. */
-const INTERRUPTION_NS = 400 * NANOS_PER_MS;
-/** A key that has not been tried for this long counts as abandoned, and a request that takes this long as hanging. */
-const IDLE_NS = 1500 * NANOS_PER_MS;
+/** A key must keep failing for this long to show a failover. */
+const INTERRUPTION_MIN_NS = 400 * NANOS_PER_MS;
+/** After a fault, the clients need this long to try their keys. Until then, a lack of failures proves nothing. */
+const FIRST_TRIES_NS = 400 * NANOS_PER_MS;
+/** A failing key that has not been tried for this long counts as abandoned by the clients. */
+const ABANDONED_AFTER_NS = 1500 * NANOS_PER_MS;
+/** A request that has been open for this long counts as hanging. */
+const HANGING_AFTER_NS = 1500 * NANOS_PER_MS;
 
 /**
  * The nodes that have served each key, by the key's canonical JSON. `undefined` is a node that the client did not name.
@@ -32,7 +36,7 @@ interface Attempts {
   readonly firstNs: number;
   /** When the latest failure ended. Equal to `firstNs` if no attempt has failed. */
   lastFailureNs: number;
-  isServed: boolean;
+  hasSucceeded: boolean;
 }
 
 export class RecentKeys {
@@ -46,16 +50,16 @@ export class RecentKeys {
   }
 
   /** Call when a fault has taken these nodes away. */
-  watch(victims: readonly NodeId[], nowNs: number): KeyService {
+  watch(victims: readonly NodeId[], nowNs: number): KeyWatch {
     const servers: Servers = new Map();
     for (const recent of this.#byFunction.values())
       for (const [key, nodes] of recent) servers.set(key, nodes.union(servers.get(key) ?? new Set()));
-    return new KeyService(servers, victims, nowNs);
+    return new KeyWatch(servers, victims, nowNs);
   }
 }
 
 /** Follows whether the recent keys are served during one fault. */
-export class KeyService {
+export class KeyWatch {
   /** Whether a key has stopped working, and the other nodes have then served it. */
   hasFailedOver = false;
   readonly #servers: Servers;
@@ -67,6 +71,7 @@ export class KeyService {
   readonly #servedKeys = new Set<string>();
   /** The invocations since the fault that have not ended, by their process. */
   readonly #openInvocations = new Map<Operation['process'], Operation>();
+  /** How the requests to the victims have ended since the fault. */
   readonly #outcomesAtVictims = new Set<Operation['type']>();
 
   constructor(servers: Servers, victims: readonly NodeId[], sinceNs: number) {
@@ -82,21 +87,23 @@ export class KeyService {
       this.#openInvocations.set(process, entry);
       return;
     }
-    const invokedNs = this.#openInvocations.get(process)?.time;
-    if (invokedNs === undefined) return;
+    const invocation = this.#openInvocations.get(process);
+    // An operation that began before the fault says nothing about the failover.
+    if (invocation === undefined) return;
     this.#openInvocations.delete(process);
     if (this.#victims.has(node)) this.#outcomesAtVictims.add(type);
-    else if (type === 'ok' || this.#mustSucceed(entry)) this.#addOutcome(entry, invokedNs);
+    else if (type === 'ok' || this.#mustSucceed(entry)) this.#addOutcome(entry, invocation.time);
   }
 
   /** Whether each recent key that the clients still ask for has been served without the victims. */
-  isServed(nowNs: number): boolean {
-    if (nowNs - this.#sinceNs < INTERRUPTION_NS) return false;
-    const isSettled = ({ isServed, lastFailureNs }: Attempts): boolean =>
-      isServed || nowNs - lastFailureNs > IDLE_NS;
-    const isAwaited = (invocation: Operation): boolean =>
-      this.#mustSucceed(invocation) && this.#attempts.get(toAttemptsId(invocation))?.isServed !== true;
-    return this.#attempts.values().every(isSettled) && !this.#openInvocations.values().some(isAwaited);
+  areAllServed(nowNs: number): boolean {
+    if (nowNs - this.#sinceNs < FIRST_TRIES_NS) return false;
+    const isStillFailing = ({ hasSucceeded, lastFailureNs }: Attempts): boolean =>
+      !hasSucceeded && nowNs - lastFailureNs <= ABANDONED_AFTER_NS;
+    const awaitsFirstSuccess = (invocation: Operation): boolean =>
+      this.#mustSucceed(invocation) && this.#attempts.get(toAttemptsId(invocation))?.hasSucceeded !== true;
+    if (this.#attempts.values().some(isStillFailing)) return false;
+    return !this.#openInvocations.values().some(awaitsFirstSuccess);
   }
 
   /** Whether some key has been tried since the fault, but has never succeeded. */
@@ -107,7 +114,7 @@ export class KeyService {
   /** Whether requests to the victims have failed or hang, and none has succeeded since the fault. */
   haveVictimsStopped(nowNs: number): boolean {
     const hangsAtVictim = ({ node, time }: Operation): boolean =>
-      this.#victims.has(node) && nowNs - time > IDLE_NS;
+      this.#victims.has(node) && nowNs - time > HANGING_AFTER_NS;
     const wereAsked = this.#outcomesAtVictims.size > 0 || this.#openInvocations.values().some(hangsAtVictim);
     return wereAsked && !this.#outcomesAtVictims.has('ok');
   }
@@ -126,17 +133,22 @@ export class KeyService {
     const { type, time } = entry;
     const key = canonical(entry.key ?? null);
     if (!this.#servers.has(key)) return;
-    const create = (): Attempts => ({ key, firstNs: invokedNs, lastFailureNs: invokedNs, isServed: false });
+    const create = (): Attempts => ({
+      key,
+      firstNs: invokedNs,
+      lastFailureNs: invokedNs,
+      hasSucceeded: false,
+    });
     const attempts = getOrInsert(this.#attempts, toAttemptsId(entry), create);
-    if (attempts.isServed) return;
+    if (attempts.hasSucceeded) return;
     if (type !== 'ok') {
       attempts.lastFailureNs = time;
       return;
     }
-    attempts.isServed = true;
+    attempts.hasSucceeded = true;
     this.#servedKeys.add(key);
     // Only the time until the last failure counts. A busy machine causes slow successes without any failover.
-    this.hasFailedOver ||= attempts.lastFailureNs - attempts.firstNs >= INTERRUPTION_NS;
+    this.hasFailedOver ||= attempts.lastFailureNs - attempts.firstNs >= INTERRUPTION_MIN_NS;
   }
 }
 

@@ -1,0 +1,97 @@
+/**
+ * Waits, after the faults of a run, for the workload's *backlog*: the background work that is still to be done, such as
+ * queued jobs. Without that wait, the checkers would take a late job for a lost job. background.ts calls this file.
+ *
+ * The wait has three parts. It lasts while the backlog keeps shrinking, then a moment longer, and then for as long as
+ * finished work may still run a second time. The workload's `patienceMs` limits the first and the last part.
+ */
+import { defined } from '../../base/json.ts';
+import { NANOS_PER_MS, type Time, formatDuration } from '../../base/time.ts';
+import { formatCount } from '../../base/words.ts';
+import { type BackgroundEvent, DRAINED } from '../../history/external/background.ts';
+import type { Recorder } from '../../history/recorder.ts';
+import { waitsIn } from '../../history/recovery.ts';
+import type { Background, Workload } from '../target/workload.ts';
+
+/** The time between two counts of the backlog. Each count reads the history. */
+const BACKLOG_POLL_MS = 250;
+/** The time between two checks whether finished work may still run again. */
+const REPEATS_POLL_MS = 1000;
+/** The time between two lines that tell the user about a long wait. */
+const PROGRESS_INTERVAL_MS = 10_000;
+/** A job that was delivered twice runs again soon after the backlog is empty, so the wait goes on for this long. */
+const AFTERMATH_MS = 500;
+
+type Backlog = NonNullable<Background['backlog']>;
+
+interface BacklogOptions {
+  readonly workload: Workload;
+  readonly recorder: Pick<Recorder, 'operations'>;
+  readonly time: Time;
+  /** Adds the event to the history. */
+  readonly record: (event: BackgroundEvent) => unknown;
+  /** Shows a line to the user. */
+  readonly progress: (line: string) => void;
+}
+
+/** Waits until the backlog is empty or has stopped shrinking, and records the wait in the history. */
+export async function awaitBacklog(options: BacklogOptions, signal: AbortSignal): Promise<void> {
+  const { workload, recorder, time, record, progress } = options;
+  const { backlog } = workload.background ?? {};
+  if (backlog === undefined) return;
+  const history = recorder.operations;
+  // If the system has not recovered, the run has failed already, and another wait would only cost time.
+  if (waitsIn(history).some(({ value }) => value.stuck !== undefined)) return;
+
+  let smallestCount = Infinity;
+  let shrankNs = time.now();
+  let reportedNs = time.now();
+  for (let count = backlog.count(history); count > 0; count = backlog.count(history)) {
+    if (count < smallestCount) {
+      smallestCount = count;
+      shrankNs = time.now();
+    }
+    const leftMs = backlog.patienceMs - (time.now() - shrankNs) / NANOS_PER_MS;
+    if (leftMs <= 0) break;
+    if (time.now() - reportedNs >= PROGRESS_INTERVAL_MS * NANOS_PER_MS) {
+      reportedNs = time.now();
+      progress(
+        `waiting for background work: ${formatCount(count)} left, ${formatDuration(leftMs)} to advance`,
+      );
+    }
+    await time.sleep(BACKLOG_POLL_MS, signal);
+    if (signal.aborted) return;
+  }
+
+  await time.sleep(AFTERMATH_MS, signal);
+  const idleMs = Math.round((time.now() - shrankNs) / NANOS_PER_MS);
+  const watchedMs =
+    backlog.count(history) === 0 ? await watchForRepeats(backlog, options, signal) : undefined;
+  if (signal.aborted) return;
+  record({ f: DRAINED, value: { idleMs, ...defined({ watchedMs }) } });
+}
+
+/**
+ * Keeps the run going while finished work might still run a second time, so that the checkers would see the repeat.
+ * Returns how long it has waited, or undefined if the workload does not look for repeats.
+ */
+async function watchForRepeats(
+  backlog: Backlog,
+  { recorder, time, progress }: BacklogOptions,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  if (backlog.mayRecur === undefined) return undefined;
+  const begunNs = time.now();
+  const elapsedMs = (): number => Math.round((time.now() - begunNs) / NANOS_PER_MS);
+  let nextReportMs = 0;
+  while (elapsedMs() < backlog.patienceMs && !signal.aborted) {
+    if (!backlog.mayRecur(recorder.operations)) break;
+    const leftMs = backlog.patienceMs - elapsedMs();
+    if (elapsedMs() >= nextReportMs) {
+      nextReportMs = elapsedMs() + PROGRESS_INTERVAL_MS;
+      progress(`waiting ${formatDuration(leftMs)} for background work that comes again`);
+    }
+    await time.sleep(Math.min(REPEATS_POLL_MS, leftMs), signal);
+  }
+  return elapsedMs();
+}
