@@ -74,7 +74,7 @@ export const BUGS: Readonly<Record<string, PlantedBug>> = {
     wrong: 'Array.from({ length: count - 1 },',
   },
   'slow-failover-not-awaited': {
-    file: 'harness/run/faults/pace.ts',
+    file: 'harness/run/faults/failover-times.ts',
     correct: '!this.#hasTimedOut && !hasLearned) return',
     wrong: '!this.#hasTimedOut && hasLearned) return',
   },

@@ -17,7 +17,7 @@ import { ProcessTracer } from '../../../external/origins/tracer.ts';
 import type { TestName } from '../../../history/external/races.ts';
 import type { Foreign } from '../../../project/foreign.ts';
 import type { AppSession } from '../../execution/app-session.ts';
-import { withRedo } from '../record/coverage.ts';
+import { withRedo } from '../record/redo.ts';
 import type { Recorder, Segment } from '../record/recorder.ts';
 import { parseAllowed } from './allow.ts';
 import { CallQueue } from './call-queue.ts';

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readStoredRun } from '../../../../harness/explore/stored-run.ts';
-import { toScenario } from '../../../../harness/run/repro/scenario.ts';
+import { toScenario } from '../../../../harness/run/repro/stored-plan.ts';
 import { HARNESS } from '../../../../harness/simulator/application/tcp.ts';
 import { currentHost } from '../../../../harness/simulator/guard/host.ts';
 import { loadStoredTestbed } from '../../../../harness/stock/testbed.ts';
