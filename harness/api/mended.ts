@@ -8,7 +8,7 @@ import { assertNodeProgram } from '../run/target/load-target.ts';
 import { fromHere, quoted } from '../base/shell.ts';
 import { guardExit } from '../base/threads/exit-guard.ts';
 import { describeScenario } from '../explore/describe.ts';
-import { createLocalEvaluator } from '../explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../explore/evaluate/local-evaluator.ts';
 import { loadStoredTestbed } from '../stock/testbed.ts';
 import { runRegression } from '../explore/regression/regression.ts';
 import { readStoredRun } from '../explore/stored-run.ts';

@@ -12,7 +12,7 @@ import type { ScheduledFault } from '../run/faults/schedule.ts';
 import type { Scenario } from '../run/repro/scenario.ts';
 import type { StoredRun } from './stored-run.ts';
 import { withFaults } from './shrink/simplify/faults.ts';
-import { measureLengthMs, withShortGaps } from './shrink/simplify/times.ts';
+import { measureLengthMs, withShortGaps } from './shrink/simplify/timeline.ts';
 
 /** The fault type that delays database statements (its kind `delay`), or breaks their connections (its other kinds). */
 const STATEMENTS_FAMILY = 'statements';

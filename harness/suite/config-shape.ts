@@ -12,7 +12,7 @@ import { isJsonObject } from '../base/json.ts';
 import { LIMITS } from '../base/limits.ts';
 import { UsageError, didYouMean } from '../base/errors.ts';
 import { plural } from '../base/words.ts';
-import { isFatal } from '../explore/evaluate/pool.ts';
+import { isFatal } from '../explore/evaluate/death.ts';
 import { only } from '../base/strict-object.ts';
 import { DURATION, FLAG, type OptionType, choice, isText } from '../plan/option-types.ts';
 import { OPTION_ROWS, type OptionName } from '../plan/options.ts';

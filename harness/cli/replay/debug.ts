@@ -14,7 +14,7 @@ import { isOfPackage } from '../../base/stack.ts';
 import { printable } from '../../base/words.ts';
 import { CHECKER_LIMIT_MS } from '../../explore/evaluate/evaluate.ts';
 import { findDecidingCheck } from '../../store/results.ts';
-import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
+import { RUN_AWAY } from '../../explore/evaluate/death.ts';
 import { judge, type Judgement, type SimulatedRun } from '../../explore/evaluate/simulate.ts';
 import { withSimulatedStatements } from '../../explore/evaluate/witness.ts';
 import { compareHistories } from '../../explore/compare-histories.ts';

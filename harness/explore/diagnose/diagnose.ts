@@ -14,7 +14,7 @@ import { STARTUP } from '../../history/external/startup.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Diagnosis } from '../../store/results.ts';
 import type { Evaluator, Failure } from '../evaluate/evaluate.ts';
-import { isFatal } from '../evaluate/pool.ts';
+import { isFatal } from '../evaluate/death.ts';
 import { type Clock, readRealTime } from '../shrink/clock.ts';
 import type { ShrinkOptions } from '../shrink/session.ts';
 import { shrink, type Shrunk } from '../shrink/shrink.ts';

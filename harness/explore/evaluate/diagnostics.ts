@@ -1,12 +1,14 @@
 /**
  * The tools for examining a simulated run, where they differ between kinds of system. A node program is written against
- * splitbrain's API. An external system is an unchanged server or application. evaluate.ts and witness.ts use these
- * tools to find the cause of a failure, and determinism.ts to explain why two runs of one scenario differ.
+ * splitbrain's API. An external system is an unchanged server or application. local-evaluator.ts and witness.ts use
+ * these tools to find the cause of a failure, and determinism.ts to explain why two runs of one scenario differ.
  */
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
-import { ExternalEventLog, type EventLog, type EventLogOptions, ProgramEventLog } from './events.ts';
+import type { EventLog } from './events.ts';
+import { type EventLogOptions, ExternalEventLog } from './external-events.ts';
 import { createExternalFuture, createProgramFuture } from './future.ts';
+import { ProgramEventLog } from './program-events.ts';
 
 interface Diagnostics {
   /** Creates the log of the messages, requests and timers that the nodes handle (events.ts). */

@@ -1,6 +1,6 @@
 /**
- * Finds the earliest point at which a failing simulated run can be stopped. evaluate.ts calls it for a run that was
- * *cut*: stopped because its real time was up. Such a run has often spent most of that time in a wait after its
+ * Finds the earliest point at which a failing simulated run can be stopped. local-evaluator.ts calls it for a run that
+ * was *cut*: stopped because its real time was up. Such a run has often spent most of that time in a wait after its
  * failure, and every rerun for the report or for shrinking would wait again.
  *
  * A run that was cut fails only for violations that no continuation can undo. So a binary search over the prefixes of
@@ -26,6 +26,7 @@ export async function findEarliestCut(
   const failureNames = symptomsOf(judgement)?.names;
   const deadlineMs = performance.now() + SEARCH_LIMIT_MS;
   // A prefix that ends at the entry `tooEarly` lacks a failure. A prefix that ends at `lateEnough` has all of them.
+  // Both begin just outside the history: at the empty prefix, and at the whole run.
   let tooEarly = -1;
   let lateEnough = eventCounts.length;
   while (lateEnough - tooEarly > 1 && performance.now() < deadlineMs) {

@@ -1,49 +1,24 @@
 /**
- * Evaluates a scenario: runs it, checks it, and returns an `Outcome`. A scenario describes a run completely, as plain
- * data (run/repro/scenario.ts). An outcome is a summary that is small enough to send between processes.
+ * The contract of an *evaluator*, which runs a scenario, checks it, and returns an `Outcome`. A scenario describes a
+ * run completely, as plain data (run/repro/scenario.ts). An outcome is a summary that is small enough to send between
+ * processes.
  *
- * Searches and shrinking see only the `Evaluator` interface. This file implements it for simulations in the current
+ * Searches and shrinking see only this interface. local-evaluator.ts implements it for simulations in the current
  * thread, pool.ts for simulations in other processes, and real-evaluator.ts for real clusters.
  */
-import { defined } from '../../base/json.ts';
-import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Validity } from '../../history/checker.ts';
-import { findClientBug } from '../../history/external/misreports.ts';
-import { isKnownFailure } from '../../history/findings/finding.ts';
-import { type OutcomeCounts, countOutcomes, isClient } from '../../history/operation.ts';
-import { PROGRESS } from '../../history/progress.ts';
-import { findCut } from '../../history/time-up.ts';
-import { listTestedClaims } from '../../run/checks/claims.ts';
-import { abortAfter } from '../../run/drive/cut.ts';
-import { type Kind, findKind } from '../../run/kind.ts';
+import type { OutcomeCounts } from '../../history/operation.ts';
+import type { Kind } from '../../run/kind.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
-import { type Testbed, type TestbedModules, findSimRuntime } from '../../run/testbed.ts';
+import type { TestbedModules } from '../../run/testbed.ts';
 import type { WriteRunOptions } from '../../run/write-run.ts';
-import { TypesSent } from '../../simulator/late.ts';
 import type { Sighting } from '../../store/diagnosis.ts';
-import {
-  confirmedFamilies,
-  confirmedKinds,
-  countLeaderChanges,
-  decides,
-  findDecidingCheck,
-  symptomsOf,
-  type CheckResult,
-  type Failure,
-  type RunResults,
-  type Shown,
-  type Symptoms,
-} from '../../store/results.ts';
+import type { CheckResult, Failure, Shown, Symptoms } from '../../store/results.ts';
 import type { CoverageSubject } from '../coverage/program.ts';
-import { type AssertionsReached, findReachedAssertions } from '../coverage/tally.ts';
-import { measure, type MeasurementResult } from '../measurement.ts';
-import { Behaviours } from './behaviours.ts';
-import { requireDeterminism } from './determinism.ts';
-import { findDiagnostics } from './diagnostics.ts';
-import { findEarliestCut } from './earliest-cut.ts';
+import type { AssertionsReached } from '../coverage/tally.ts';
+import type { MeasurementResult } from '../measurement.ts';
 import type { FuturePlan } from './future.ts';
-import { withListedOperations, withActualFaultTimes, withListedFinalOperations } from './recorded.ts';
-import { judge, simulate, type Judgement, type SimulateOptions, type SimulatedRun } from './simulate.ts';
+import type { SimulatedRun } from './simulate.ts';
 import type { Witnessed } from './witness.ts';
 
 export type { Failure };
@@ -65,7 +40,7 @@ export interface Outcome {
   readonly notes?: readonly string[];
   /** The abilities of the runtime, such as disk faults, that turned out to have no effect on this system. */
   readonly lacks?: SimulatedRun['lacks'];
-  /** The claims that held or were violated. Absent if the verdict is unknown. */
+  /** The claims (the target's guarantees) that held or were violated. Absent if the verdict is unknown. */
   readonly tested?: readonly string[];
   /** The assertions in the nodes' code that the run has reached. */
   readonly asserted?: AssertionsReached;
@@ -111,16 +86,25 @@ export interface Outcome {
   /** The run's directory. Absent if the run was made in memory. */
   readonly directory?: string;
 
-  // The remaining fields are filled only on request. `EvaluateOptions` explains them.
+  // The remaining fields are filled only if `EvaluateOptions` asks for them.
+  /** A hash for each behaviour that the run has shown (behaviours.ts). Empty unless requested. */
   readonly features: readonly number[];
+  /** The scenario with a list of the operations that the workload generated. */
   readonly recorded?: Scenario;
+  /** Like `recorded`, but the list also includes the final operations. */
   readonly unrolled?: Scenario;
+  /** The scenario with fixed times for the faults that waited for a trigger. Absent if no fault has a trigger. */
   readonly timed?: Scenario;
+  /** The claims and the availability that `splitbrain cap` reports. */
   readonly availability?: MeasurementResult;
   readonly evidence?: Evidence;
+  /** The types of the messages that nodes sent. */
   readonly messageTypes?: readonly string[];
+  /** A description of the failure for a report (witness.ts). */
   readonly witnessed?: Witnessed | undefined;
+  /** A description of one event for a report (witness-event.ts). */
   readonly sighting?: Sighting | undefined;
+  /** The code that has run, with one bit for each point of the program, in base64. */
   readonly covered?: string;
 }
 
@@ -131,26 +115,20 @@ export interface Evidence
   readonly kind: Kind['name'];
 }
 
-/** How to run a scenario, and what to return beside the verdict. A result has the name of its option in `Outcome`. */
+/** How to run a scenario, and what to return beside the verdict. */
 export interface EvaluateOptions {
-  /** Returns a hash for each behaviour that the run has shown (behaviours.ts). */
+  // Each of these flags asks for the field of `Outcome` that has the same name.
   readonly features?: boolean;
-  /** Returns the scenario with an explicit list of the operations that the workload generated. */
   readonly recorded?: boolean;
-  /** Returns the scenario with an explicit list of operations that also includes the final operations. */
   readonly unrolled?: boolean;
-  /** Returns the scenario with fixed times for the faults that waited for a trigger, if there are any. */
   readonly timed?: boolean;
-  /** Returns the claims and the availability that `splitbrain cap` reports. */
   readonly availability?: boolean;
-  /** The name of a checker. Returns that checker's evidence if its failure decides the run. */
-  readonly evidence?: string | undefined;
-  /** Returns the types of the messages that nodes sent. A run has one observer, so `features` must be off. */
+  /** A run has only one observer, so this flag finds no types if `features` is on. */
   readonly messageTypes?: boolean;
-  /**
-   * With `true`, returns `witnessed`, a description of the failure for a report. With the number of an event, returns
-   * `sighting`, a description of that event (witness.ts). No other result is computed then.
-   */
+
+  /** The name of a checker. Returns that checker's `evidence` if its failure decides the run. */
+  readonly evidence?: string | undefined;
+  /** `true` asks for `witnessed`, and the number of an event for its `sighting`. The flags above are then ignored. */
   readonly witness?: true | number;
   /** Makes the run take another course from one of its events on (future.ts). */
   readonly future?: FuturePlan;
@@ -162,7 +140,7 @@ export interface EvaluateOptions {
   readonly realLimitMs?: number;
   /** Only for a pool: the modules of this scenario's target, if the pool was started for another target. */
   readonly modules?: TestbedModules;
-  /** Only for a pool with `coverage`: returns `covered`, with one bit for each point of this program, in base64. */
+  /** Only for a pool with `coverage`: asks for `covered`, for this program. */
   readonly counted?: CoverageSubject;
   /** Only for a pool: writes the run into a directory, so that the history survives the death of the process. */
   readonly written?: Pick<WriteRunOptions, 'store' | 'run' | 'command' | 'checkLimitMs'>;
@@ -185,176 +163,3 @@ export interface Evaluator {
 
 /** The default time limit for each checker. */
 export const CHECKER_LIMIT_MS = 10_000;
-/** A checker gets this long even if `realLimitMs` is used up, so that a run that was cut short can still fail. */
-const CHECKER_LIMIT_MIN_MS = 2000;
-
-/**
- * An evaluator that simulates in this thread, one scenario at a time.
- *
- * @param onChecking is called between a run and its checks
- */
-export function createLocalEvaluator(
-  testbed: Testbed,
-  onChecking?: () => void,
-  onStart?: SimulateOptions['onStart'],
-): Evaluator {
-  return {
-    width: 1,
-    async evaluate(scenario, options = {}) {
-      if (options.verifyDeterminism === true) await requireDeterminism(scenario, testbed, undefined, onStart);
-      const deadlineMs = performance.now() + (options.realLimitMs ?? Infinity);
-      const timeUp = abortAfter(options.realLimitMs);
-      if (options.witness !== undefined)
-        return evaluateWithEventLog(scenario, testbed, options.witness, { onStart, timeUp });
-
-      const future =
-        options.future && (await findDiagnostics(testbed, scenario)).createFuture(options.future, scenario);
-      const behaviours = options.features === true ? new Behaviours() : undefined;
-      const typesSent = options.messageTypes === true ? new TypesSent() : undefined;
-      const observer = behaviours ?? typesSent;
-      const run = await simulate(scenario, testbed, defined({ observer, future, onStart, timeUp }));
-
-      onChecking?.();
-      const remainingMs = Math.max(CHECKER_LIMIT_MIN_MS, deadlineMs - performance.now());
-      const judgement = await judge(run, testbed, Math.min(options.checkMs ?? CHECKER_LIMIT_MS, remainingMs));
-
-      const outcome = toOutcome(run, judgement, options, behaviours?.listFeatures(run));
-      const ranOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;
-      const failedBeforeCut = outcome.wasCutShort === true && outcome.valid === false;
-      const failedCheck = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
-      const wantsEvidence = failedCheck !== undefined && failedCheck.checker === options.evidence;
-      return {
-        ...outcome,
-        ...(ranOutOfTime && { wasCutShort: true }),
-        ...(failedBeforeCut && { cut: await findEarliestCut(run, judgement, testbed) }),
-        ...(typesSent && { messageTypes: [...typesSent.types] }),
-        ...(wantsEvidence && { evidence: await collectEvidence(run, failedCheck, testbed) }),
-      };
-    },
-    close: () => Promise.resolve(),
-  };
-}
-
-async function collectEvidence(
-  { scenario, history, startedMs }: SimulatedRun,
-  { checker, problems }: CheckResult,
-  testbed: Testbed,
-): Promise<Evidence> {
-  const { name } = findKind(testbed.target, await findSimRuntime(testbed, scenario.variant));
-  return { history, startedMs, checker, problems, kind: name };
-}
-
-/** Implements `EvaluateOptions.witness`. */
-async function evaluateWithEventLog(
-  scenario: Scenario,
-  testbed: Testbed,
-  witness: true | number,
-  { onStart, timeUp }: Pick<SimulateOptions, 'onStart' | 'timeUp'>,
-): Promise<Outcome> {
-  const { witnessEvent, witnessRun } = await import('./witness.ts');
-  const log = (await findDiagnostics(testbed, scenario)).createLog({ readsStacks: witness !== true });
-  const run = await simulate(scenario, testbed, { observer: log, journal: log, onStart, timeUp });
-  const judgement = await judge(run, testbed, CHECKER_LIMIT_MS);
-  const outcome = toOutcome(run, judgement, {});
-  return witness === true
-    ? { ...outcome, witnessed: await witnessRun(run, judgement, log, testbed) }
-    : { ...outcome, sighting: await witnessEvent(run, witness, log, testbed, onStart) };
-}
-
-/** The outcome of a simulated run that has been checked. */
-export function toOutcome(
-  run: SimulatedRun,
-  judgement: Judgement,
-  options: EvaluateOptions,
-  features: readonly number[] = [],
-): Outcome {
-  const summary = summarizeRun({ ...run, ...judgement, notes: [...run.notes, ...judgement.notes] });
-  const isUnknown = judgement.valid === 'unknown';
-  const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
-  return {
-    ...markKnown(summary, run.plan.known),
-    ...(notPassed.length > 0 && { notPassed }),
-    ...(isUnknown && defined({ unknown: summary.unknown ?? explainUnknown(judgement) })),
-    ...(isUnknown && judgement.problems.length > 0 && { harnessFailed: true }),
-    ...defined({ lacks: run.lacks }),
-    counts: countOutcomes(run.history),
-    simulatedMs: run.simulatedNs / NANOS_PER_MS,
-    checksum: run.checksum,
-    features,
-    ...(options.recorded && { recorded: withListedOperations(run) }),
-    ...(options.unrolled && { unrolled: withListedFinalOperations(run) }),
-    ...(options.timed && defined({ timed: withActualFaultTimes(run) })),
-    ...(options.availability && { availability: measure({ ...run, claims: judgement.claims }) }),
-  };
-}
-
-/** Names a failure of the harness, or else a check without a verdict, or else a gap such as an unconfirmed fault. */
-function explainUnknown({
-  checks,
-  claims,
-  problems: harnessProblems,
-  unknownReasons,
-}: Judgement): string | undefined {
-  if (harnessProblems.length > 0) return harnessProblems[0];
-  const unknownCheck = checks.find(({ checker, valid }) => valid === 'unknown' && decides(checker, claims));
-  if (unknownCheck === undefined) return unknownReasons.at(0);
-  const problem = unknownCheck.problems.at(0);
-  return problem === undefined ? unknownCheck.summary : `${problem.title}: ${unknownCheck.summary}`;
-}
-
-/**
- * Sets `isKnown` if the user has listed the run's failure as known. The symptoms list new failures before known
- * failures, so it is enough to look at the first symptom.
- */
-export function markKnown<Run extends Pick<Outcome, 'symptoms' | 'isKnown' | 'faultKinds'>>(
-  outcome: Run,
-  knownFailures: readonly string[] = [],
-): Run {
-  return outcome.symptoms && isKnownFailure(knownFailures, outcome.symptoms.names[0], outcome.faultKinds)
-    ? { ...outcome, isKnown: true }
-    : outcome;
-}
-
-type JudgedRun = Pick<SimulatedRun, 'history' | 'logs' | 'faults'> &
-  Pick<RunResults, 'valid' | 'checks' | 'claims' | 'shown' | 'notes' | 'leaders'> & {
-    /** The failures of the harness. */
-    readonly problems: readonly unknown[];
-  };
-
-/** The part of an outcome that is computed in the same way for simulated and real runs. */
-export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'checksum' | 'features'> {
-  const { valid, shown, history, logs, notes = [] } = run;
-  const faults = run.faults.filter(({ family }) => family !== PROGRESS);
-  const failure = findDecidingCheck(run, false);
-  const cut = findCut(history);
-  const wasCutShort = cut !== undefined;
-  const decidingChecks = run.checks.filter(({ checker }) => decides(checker, run.claims));
-  const clientBug =
-    valid === 'unknown' ? decidingChecks.map(findClientBug).find((bug) => bug !== undefined) : undefined;
-  const hasOtherReason = wasCutShort || clientBug !== undefined;
-  return {
-    valid,
-    ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: findReachedAssertions(logs) }),
-    ...defined({ leaderChanges: countLeaderChanges(run) }),
-    ...(valid !== 'unknown' && { tested: listTestedClaims(run) }),
-    ...(notes.length > 0 && { notes }),
-    ...(!hasOtherReason && isUnknownForLackOfEvidence(run) && { thin: true }),
-    ...(wasCutShort && { wasCutShort: true }),
-    ...(wasCutShort && valid === 'unknown' && { unknown: cut.why }),
-    ...(clientBug && { hasClientBug: true, unknown: `${clientBug.sentence} ${clientBug.explanation}` }),
-    operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
-    faults: faults.map(({ description }) => description),
-    families: faults.map(({ family }) => family),
-    hasRemoval: faults.length < run.faults.length,
-    confirmed: confirmedFamilies(faults),
-    faultKinds: confirmedKinds(faults),
-  };
-}
-
-function isUnknownForLackOfEvidence({ history, valid, claims, problems }: JudgedRun): boolean {
-  if (valid !== 'unknown' || problems.length > 0) return false;
-  const testedClaims = claims.filter(({ claimed, untested }) => claimed === 'yes' && untested !== true);
-  if (testedClaims.every((claim) => claim.valid !== 'unknown')) return true;
-  // A checker has given no verdict on a claim. That is a lack of evidence only if no operation succeeded.
-  return !history.some((entry) => entry.type === 'ok' && isClient(entry));
-}

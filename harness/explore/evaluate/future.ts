@@ -3,8 +3,8 @@
  * delayed or lost. diagnose/deciding-event.ts uses futures to find the event that decides a failure. If some futures
  * that begin just before an event pass, and nearly all that begin just after it fail, then that event did the damage.
  *
- * Each starting point has the same `FUTURE_COUNT` futures. Node programs and external systems (servers and
- * applications) are disturbed in different ways, so each has its own function here.
+ * Wherever it begins, a future is one of the same `FUTURE_COUNT` disturbances. Node programs and external systems
+ * (servers and applications) are disturbed in different ways, so each has its own function here.
  */
 import { getOrInsert } from '../../base/collections.ts';
 import { isJsonObject } from '../../base/json.ts';
@@ -13,7 +13,7 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { PacketLabel } from '../../simulator/application/tap.ts';
 import type { SimEvent } from '../../simulator/event-queue.ts';
-import { EVENT, TURN, type SimFuture } from '../../simulator/world.ts';
+import { type SimFuture, EVENT, TURN } from '../../simulator/world.ts';
 import { isProbe } from './events.ts';
 
 /** The number of futures of each starting point. Each costs a run, and more of them make the diagnosis surer. */
@@ -22,7 +22,7 @@ export const FUTURE_COUNT = 8;
 export const WORST_FUTURE = 0;
 
 export interface FuturePlan {
-  /** The number of events that happen as they did in the original run. */
+  /** The *starting point*: the number of events that happen as they did in the original run. */
   readonly kept: number;
   /** Which future to take, from 0 to `FUTURE_COUNT - 1`. */
   readonly number: number;
@@ -80,7 +80,8 @@ export function createProgramFuture(
       if (!isDisturbed) return 0;
 
       const toDelayNs = (maxMs: number): number => Math.round(severity * maxMs * NANOS_PER_MS);
-      const hasDisturbanceEnded = haveClientsFinished || event.time >= (wrongRead?.time ?? Infinity);
+      const hasWrongReadBegun = wrongRead !== undefined && event.time >= wrongRead.time;
+      const hasDisturbanceEnded = haveClientsFinished || hasWrongReadBegun;
       if (hasDisturbanceEnded) return isRequestFor(wrongRead?.f, event) ? toDelayNs(readDelayMaxMs) : 0;
       return LOSABLE_KINDS.includes(event.kind) ? NEVER_NS : toDelayNs(DISK_DELAY_MAX_MS);
     },
@@ -98,9 +99,11 @@ export function createExternalFuture({ kept, number, isSlow }: FuturePlan): SimF
   let haveClientsFinished = false;
   return {
     kept,
+    // This turns the faults off from the starting point on.
     isSparing: number % 2 === 1,
     calmDown: () => (haveClientsFinished = true),
     delay({ time, content }) {
+      // Only the events that carry a packet of a connection have such a label.
       const { connection } = (content ?? {}) as PacketLabel;
       if (connection === undefined || haveClientsFinished) return 0;
       const pickStallEnd = (): number => time + pickSeverity(connection, number) * stallMaxNs;

@@ -8,10 +8,10 @@ import { HarnessError, messageOf, UsageError } from '../../base/errors.ts';
 import { shortenOwnImports } from '../../base/loading/own-imports.ts';
 import { exitNow, onUserExit } from '../../base/threads/exit-guard.ts';
 import { NANOS_PER_MS, type Time } from '../../base/time.ts';
-import type { Testbed } from '../../run/testbed.ts';
+import type { Testbed, TestbedModules } from '../../run/testbed.ts';
 import type { CoverageCounters } from '../coverage/counters.ts';
 import type { Evaluator, EvaluateOptions, Outcome } from './evaluate.ts';
-import type { WorkerResponse, WorkerRequest } from './pool.ts';
+import type { EvaluateRequest, LoadRequest, WorkerRequest, WorkerResponse } from './pool-protocol.ts';
 
 // Ctrl-C reaches all processes of a terminal. The parent decides when this process ends.
 process.on('SIGINT', () => undefined);
@@ -22,7 +22,7 @@ onUserExit((why) => send({ kind: 'exited', why }));
 // before the hook exists, so the large modules are imported dynamically. Node.js queues messages in the meantime.
 shortenOwnImports();
 const { onRunAway } = await import('../../simulator/guard/run-away.ts');
-const { createLocalEvaluator } = await import('./evaluate.ts');
+const { createLocalEvaluator } = await import('./local-evaluator.ts');
 const { adoptMigrated, nameMigration } = await import('../../external/app/migration.ts');
 const { findKind } = await import('../../run/kind.ts');
 const { loadTestbed } = await import('../../run/testbed.ts');
@@ -53,20 +53,33 @@ function reportProgress(): void {
   send({ kind: 'advanced', simulatedMs: nowNs / NANOS_PER_MS });
 }
 
-async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
-  if (request.kind === 'load' && request.coverage)
-    coverageCounters = import('../coverage/counters.ts').then(({ CoverageCounters: CoverageCounters }) =>
-      new CoverageCounters().start(),
-    );
+function loadTestbedOnce(modules: TestbedModules): Promise<Testbed> {
+  return getOrInsert(testbeds, modules.targetModule, () => loadTestbed(modules));
+}
+
+async function startCoverage(): Promise<CoverageCounters> {
+  const counters = await import('../coverage/counters.ts');
+  return new counters.CoverageCounters().start();
+}
+
+async function handleLoad({ modules, coverage }: LoadRequest): Promise<WorkerResponse> {
+  // Counting must begin before the target's code is compiled.
+  if (coverage) coverageCounters = startCoverage();
+  await coverageCounters;
+  // If loading fails, the first scenario awaits the same promise, and reports the error.
+  await loadTestbedOnce(modules).catch(() => undefined);
+  return { kind: 'loaded' };
+}
+
+async function handleEvaluate({
+  scenario,
+  options,
+  modules,
+  migrated,
+}: EvaluateRequest): Promise<WorkerResponse> {
   const counters = await coverageCounters;
-  const testbed = getOrInsert(testbeds, request.modules.targetModule, () => loadTestbed(request.modules));
-  if (request.kind === 'load') {
-    // If loading fails, the first scenario awaits the same promise, and reports the error.
-    await testbed.catch(() => undefined);
-    return { kind: 'loaded' };
-  }
+  const testbed = loadTestbedOnce(modules);
   try {
-    const { scenario, options, modules, migrated } = request;
     if (migrated !== undefined)
       adoptMigrated(nameMigration('process', modules.targetModule, scenario.variant), migrated);
     const evaluator = await createEvaluator(await testbed, options);
@@ -85,7 +98,8 @@ async function handleRequest(request: WorkerRequest): Promise<WorkerResponse> {
 async function createEvaluator(testbed: Testbed, { written }: EvaluateOptions): Promise<Evaluator> {
   if (written === undefined) {
     const watchClock = (time: Time): void => {
-      watchedClock = findKind(testbed.target).isCostly ? { time, reportedNs: 0 } : undefined;
+      const isServerOrApplication = findKind(testbed.target).isCostly === true;
+      watchedClock = isServerOrApplication ? { time, reportedNs: 0 } : undefined;
     };
     return createLocalEvaluator(testbed, () => send({ kind: 'checking' }), watchClock);
   }
@@ -105,8 +119,9 @@ function send(response: WorkerResponse): void {
   if (process.connected) process.send?.(response);
 }
 
-process.on('message', (request) => {
-  void handleRequest(request as WorkerRequest).then(send);
+process.on('message', (request: WorkerRequest) => {
+  const response = request.kind === 'load' ? handleLoad(request) : handleEvaluate(request);
+  void response.then(send);
 });
 setInterval(reportProgress, PROGRESS_INTERVAL_MS).unref();
 onRunAway(({ summary }) => send({ kind: 'run-away', summary }));

@@ -12,7 +12,8 @@ import { writeRun, type WriteRunOptions } from '../../run/write-run.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { type RunResults, confirmedKinds } from '../../store/results.ts';
 import { measure } from '../measurement.ts';
-import { summarizeRun, type Evaluator, type Outcome } from './evaluate.ts';
+import type { Evaluator, Outcome } from './evaluate.ts';
+import { summarizeRun } from './outcome.ts';
 
 export function createStoringEvaluator(testbed: Testbed, writeOptions: WriteRunOptions): Evaluator {
   return {

@@ -62,10 +62,11 @@ export function withActualFaultTimes({ scenario, history }: FinishedRun): Scenar
 }
 
 /**
- * Adjusts the nemesis's entries, so that a schedule made from the history repeats the run. Each start or stop of a
- * fault has two entries: a request, and the nemesis's response.
+ * Adjusts the entries of the nemesis, which injects the faults, so that a schedule made from the history repeats the
+ * run. Each start or stop of a fault has two entries: a request, and the nemesis's response.
  *
- * - The responses are dropped. A fault that was skipped then stays in the schedule, as it must: its probe takes time.
+ * - The responses are dropped. A fault that was skipped then stays in the schedule, as it must: the attempt to confirm
+ *   it takes time, and so shifts the rest of the run.
  * - Requests that waited for a busy nemesis all begin in the same nanosecond, so their times do not show their order.
  *   Each moves a few nanoseconds earlier, the first request the most.
  */
@@ -76,12 +77,19 @@ function withRepeatableFaults(history: History): History {
     if (!isFaultEntry(entry)) return [entry];
     if (isResponse(entry)) return [];
     const tied = entriesByTime.get(entry.time) ?? [entry];
-    // A schedule puts a start before a stop of the same time. So a stop that comes first here was overdue, because it
-    // waited for the probe of another fault.
-    const hasOverdueStop = isFaultStop(tied[0]) && tied.some(isFaultStart);
-    const hasWaited = isResponse(tied[0]) || hasOverdueStop;
-    return [hasWaited ? { ...entry, time: entry.time - tied.length + tied.indexOf(entry) } : entry];
+    if (!haveWaited(tied)) return [entry];
+    // Of three tied entries, the first moves by 3 ns, the second by 2 ns, and the third by 1 ns.
+    return [{ ...entry, time: entry.time - tied.length + tied.indexOf(entry) }];
   });
+}
+
+/** Whether the requests among these entries of one nanosecond were planned earlier, and waited for the nemesis. */
+function haveWaited(tied: readonly Operation[]): boolean {
+  const [first] = tied;
+  // The nemesis has just finished an earlier request.
+  if (isResponse(first)) return true;
+  // A schedule puts a start before a stop of the same time. So a stop that comes first here was overdue.
+  return isFaultStop(first) && tied.some(isFaultStart);
 }
 
 function isFaultStart({ process, f }: Operation): boolean {

@@ -2,6 +2,8 @@
  * Runs one scenario (the complete description of a run, as data) in the simulator. The cluster, the clients and the
  * nemesis work as in `splitbrain test`, but the history and the logs stay in memory: a search makes thousands of runs,
  * and only a failing run needs a directory. `simulate` makes the run, and `judge` checks it in the same thread.
+ *
+ * A run is *cut* if its real time is up before its end. The history so far is then still checked.
  */
 import { HarnessError } from '../../base/errors.ts';
 import { defined } from '../../base/json.ts';
@@ -83,7 +85,7 @@ export async function simulate(
   options: SimulateOptions = {},
 ): Promise<SimulatedRun> {
   const { observer, journal, future, timeUp } = options;
-  const { isCostly } = findKind(testbed.target);
+  const isExternalSystem = findKind(testbed.target).isCostly === true;
   const planned = planRun(scenario, testbed);
   const { plan } = planned;
   const runtime = await findSimRuntime(testbed, scenario.variant);
@@ -95,42 +97,43 @@ export async function simulate(
   options.onStart?.(cluster.time);
 
   const recorder = memoryRecorder();
+  const stoppingCheckers = listStoppingCheckers(scenario, planned);
+  const follower = stoppingCheckers.length === 0 ? undefined : await followInThisThread(stoppingCheckers);
   const eventCounts: number[] = [];
   const facts: RunFacts[] = [];
-  const stoppingCheckers = listStoppingCheckers(scenario, planned);
+  const countsEvents = timeUp !== undefined && isExternalSystem;
   const request: DriveRequest = {
     ...planned,
     runtime,
     worked: () => future?.calmDown(),
     note: (noted) => void facts.push(noted),
-    follower: stoppingCheckers.length === 0 ? undefined : await followInThisThread(stoppingCheckers),
+    follower,
     signal: options.signal ?? new AbortController().signal,
     timeUp,
-    recorded: timeUp && isCostly ? () => void eventCounts.push(cluster.world.events) : undefined,
+    recorded: countsEvents ? () => void eventCounts.push(cluster.world.events) : undefined,
     observer: SILENT_OBSERVER,
   };
 
   /** A start that runs out of real time gives a run that was cut short. Any other error is passed on. */
   const recordCutStart = (error: unknown): DriveOutcome => {
     if (timeUp?.aborted !== true || !(error instanceof HarnessError)) throw error;
-    if (isCostly) cluster.world.freeze();
+    if (isExternalSystem) cluster.world.freeze();
     const value = { why: describeCut('the cluster was starting', cluster.world) };
     recorder.record({ process: 'nemesis', type: 'info', f: CUT, time: 0, value });
     return createEmptyOutcome(cluster.time.wall());
   };
-  let outcome: DriveOutcome | undefined;
+  let outcome: DriveOutcome;
   let startedNs = cluster.time.now();
   let checksum: string;
   try {
     const takeDown = (): Promise<void> => cluster.stop();
     const start = { runtime, plan: clusterPlan, recorder, takeDown, ...defined({ signal: timeUp }) };
-    // There is an outcome at this point only if the start has failed.
-    outcome = await startCluster(cluster, start).catch(recordCutStart);
-    if (outcome === undefined) {
+    const failedStart = await startCluster(cluster, start).catch(recordCutStart);
+    if (failedStart === undefined) {
       await assertHealthy(cluster);
       startedNs = cluster.time.now();
       outcome = await drive(request, cluster, recorder);
-    }
+    } else outcome = failedStart;
     // Read the checksum before the cluster stops, because stopping uses random numbers to tear unsynced writes.
     checksum = cluster.world.checksum;
   } finally {

@@ -18,7 +18,7 @@ import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import { defaultRecoveryMs } from '../../run/phases/recovery.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { DEFAULT_SETTINGS, type SimSettings } from '../../simulator/options.ts';
-import { mapTimes } from '../shrink/simplify/times.ts';
+import { mapTimes } from '../shrink/simplify/timeline.ts';
 
 /** The number of neighbours aims at this much simulated time in total, which takes a few real seconds. */
 const TOTAL_SIMULATED_MS = 120_000;

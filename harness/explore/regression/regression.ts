@@ -23,7 +23,7 @@ import { describeMissing } from '../../run/checks/missing-requirements.ts';
 import type { Repro } from '../../run/repro/repro.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { Evaluator, Outcome } from '../evaluate/evaluate.ts';
-import { isFatal } from '../evaluate/pool.ts';
+import { isFatal } from '../evaluate/death.ts';
 import { countNeighbours, makeNeighbour, mayVanishWithFix } from './neighbours.ts';
 
 export type Regression = Pick<Repro, 'scenario' | 'shrunk' | 'kept'> & {

@@ -10,10 +10,8 @@ import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
 import type { Problem } from '../../history/checker.ts';
 import { faultSpans } from '../../history/faults.ts';
-import { momentsIn } from '../../history/figure.ts';
 import { type Call, type History, callsAt, pairCalls } from '../../history/operation.ts';
-import { problemKind } from '../../history/problem-kind.ts';
-import type { Access } from '../../run/checks/evidence/accesses.ts';
+import type { Access } from '../../run/checks/evidence/writes.ts';
 import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import type { Kind } from '../../run/kind.ts';
 import type { ScheduledOperation } from '../../run/operations.ts';
@@ -23,8 +21,6 @@ import { listSetupOperations } from './simplify/operations.ts';
 
 /** The cause of a violation is looked for this far beyond its evidence. A wider margin makes larger guesses. */
 export const EVIDENCE_MARGIN_MS = 1000;
-/** A later problem replaces the first problem only if its evidence spans less than this share of the first's. */
-const CLOSER_EVIDENCE_SHARE = 0.5;
 
 export interface FailedRun {
   /** The scenario as it was planned. Its operations may be left to the workload's generator. */
@@ -79,56 +75,15 @@ export function getEndMs({ invoke, completion }: Call): number {
   return toMsSinceStart((completion ?? invoke).time);
 }
 
-/** The first problem, unless another problem of its kind has evidence that lies much closer together. */
-export function pickProblem(problems: readonly Problem[]): Problem | undefined {
-  const first = problems.at(0);
-  if (first === undefined) return undefined;
-  const closer = problems
-    .filter((problem) => problemKind(problem) === problemKind(first))
-    .filter((problem) => measureSpan(problem) < CLOSER_EVIDENCE_SHARE * measureSpan(first));
-  return closer.sort((a, b) => measureSpan(a) - measureSpan(b)).at(0) ?? first;
-}
-
-/** The number of history entries from the first operation that the problem cites to the last. */
-function measureSpan({ operations = [] }: Problem): number {
-  if (operations.length === 0) return Infinity;
-  return operations.reduce((a, b) => Math.max(a, b)) - operations.reduce((a, b) => Math.min(a, b));
-}
-
-/**
- * Like `pickProblem`, but sets the problem's `window` to the time of its evidence. A problem that was found in the
- * nodes' logs has that time only in its figure.
- *
- * @param startedMs the wall clock at time 0 of the history, because log entries have wall-clock times
- */
-export function pickTimedProblem(problems: readonly Problem[], startedMs: number): Problem | undefined {
-  const problem = pickProblem(problems);
-  if (problem === undefined) return undefined;
-  const { window, figures = [] } = problem;
-  const mainFigure = figures.at(0);
-  const timesNs = [...(window ?? []), ...(mainFigure === undefined ? [] : momentsIn(mainFigure))]
-    .map((moment) => (typeof moment === 'number' ? moment : (moment.logged - startedMs) * NANOS_PER_MS))
-    .sort((a, b) => a - b);
-  // A figure may extend past the violation, so the end of the checker's own window goes first.
-  const endNs = window?.at(1) ?? timesNs.at(-1);
-  return endNs === undefined ? problem : { ...problem, window: [timesNs[0], endNs] };
-}
-
 export function readClues(run: FailedRun, kind: Kind['name']): Clues {
   const { scenario, history, problem } = run;
   const recorded = withRecordedOperations(scenario, history);
-  const culprits = callsAt(problem.culprit === undefined ? [] : [problem.culprit], history);
-  const evidence = [...callsAt(problem.operations ?? [], history), ...culprits];
-  const evidenceTimesMs = [
-    ...(problem.window ?? []).map(toMsSinceStart),
-    ...evidence.flatMap((call) => [toMsSinceStart(call.invoke.time), getEndMs(call)]),
-  ].sort((a, b) => a - b);
-  const fromMs = evidenceTimesMs.at(0) ?? 0;
-  const toMs = culprits.map(getEndMs).at(0) ?? evidenceTimesMs.at(-1) ?? scenario.timeLimitMs;
+  const { evidence, span } = locateEvidence(problem, history);
+  const { fromMs, toMs } = span ?? { fromMs: 0, toMs: scenario.timeLimitMs };
 
   const allCalls = listRecordedCalls(recorded, history);
   const setupCount = kind === 'application' ? 0 : listSetupOperations(recorded.operations).length;
-  const calls = evidenceTimesMs.length === 0 ? [] : allCalls.slice(setupCount).filter(({ at }) => at <= toMs);
+  const calls = span === undefined ? [] : allCalls.slice(setupCount).filter(({ at }) => at <= toMs);
   const citedIndexes = new Set(evidence.map(({ invoke }) => invoke.index));
   const keys = new Set(
     problem.key === undefined ? evidence.map(({ invoke }) => formatKey(invoke)) : [formatKey(problem)],
@@ -146,6 +101,25 @@ export function readClues(run: FailedRun, kind: Kind['name']): Clues {
     sameKeyCalls: calls.filter(({ operation }) => keys.size === 0 || keys.has(formatKey(operation))),
     faults: listActualFaults(run, recorded).filter(({ start }) => start <= toMs),
   };
+}
+
+/**
+ * The calls that the problem cites, and the time from the first of them to the violation. The violation shows when the
+ * *culprit*, the operation that went wrong, ends. `span` is undefined if the problem has neither calls nor a time.
+ */
+function locateEvidence(
+  problem: Problem,
+  history: History,
+): { evidence: Call[]; span: Pick<Clues, 'fromMs' | 'toMs'> | undefined } {
+  const culprit = problem.culprit === undefined ? undefined : callsAt([problem.culprit], history).at(0);
+  const evidence = [...callsAt(problem.operations ?? [], history), ...(culprit ? [culprit] : [])];
+  const timesMs = [
+    ...(problem.window ?? []).map(toMsSinceStart),
+    ...evidence.flatMap((call) => [toMsSinceStart(call.invoke.time), getEndMs(call)]),
+  ].sort((a, b) => a - b);
+  if (timesMs.length === 0) return { evidence, span: undefined };
+  const toMs = culprit === undefined ? timesMs[timesMs.length - 1] : getEndMs(culprit);
+  return { evidence, span: { fromMs: timesMs[0], toMs } };
 }
 
 /** The calls on the problem's keys that ended shortly before the evidence begins, or later. */

@@ -1,16 +1,15 @@
 /**
- * The measures by which shrinking compares scenarios (descriptions of runs) and the runs that they produce:
+ * The measures by which shrinking compares scenarios (descriptions of runs), without running them:
  *
  * - `isSimpler` orders scenarios by what they plan. Each accepted candidate must be simpler, so shrinking always ends.
- * - `countPerformed` counts what a run has done. That can be less than its scenario plans, because a run may stop at
- *   its failure. The user sees these counts, so the result of shrinking must not exceed those of the original run.
  * - `estimateCost` predicts the effort of simulating a scenario, so that cheap candidates can get more tries.
+ *
+ * performed.ts counts what a run has actually done.
  */
 import { sum } from '../../base/collections.ts';
-import { isJsonObject, type Json, type JsonObject } from '../../base/json.ts';
+import { type Json, type JsonObject, isJsonObject } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import type { FaultPlan } from '../../cluster/fault.ts';
-import type { ScheduledFault } from '../../run/faults/schedule.ts';
 import { plansRemoval } from '../../run/phases/audit/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
@@ -23,54 +22,6 @@ const COST = { perRun: 30, perSecond: 10 };
 const THOUSANDTHS = 1000;
 /** The size of one setting of the simulator, such as the latency or the rate of loss. */
 const SETTING_SIZE = { off: 0, constant: 1, distribution: 2 };
-
-interface FinishedRun {
-  readonly scenario: Scenario;
-  readonly outcome: { readonly operations: number; readonly faults: readonly string[] };
-}
-
-/** The numbers of client operations and of faults that a run has performed. */
-export interface Performed {
-  readonly operations: number;
-  readonly faults: number;
-}
-
-/** A run whose process died has counted nothing. The numbers that its scenario lists are used instead. */
-export function countPerformed({ scenario, outcome }: FinishedRun): Performed {
-  const { operations, faults } = outcome;
-  return operations === 0 && faults.length === 0
-    ? { operations: scenario.operations?.length ?? 0, faults: scenario.faults.length }
-    : { operations, faults: faults.length };
-}
-
-/**
- * Whether a run has performed more operations or more faults than the limit. One added fault is allowed: a race that
- * load has caused without any fault may need a delay to show among fewer operations. guesses.ts adds that delay.
- */
-export function exceedsLimit(run: FinishedRun, limit: Performed): boolean {
-  const { operations, faults } = countPerformed(run);
-  // A limit of 0 operations comes from a run whose process died, so the true number is unknown.
-  if (limit.operations > 0 && operations > limit.operations) return true;
-  const hasSingleDelay = faults === 1 && run.scenario.faults.every(isDelay);
-  const tradesLoadForDelay = hasSingleDelay && operations < limit.operations;
-  return faults > limit.faults && !tradesLoadForDelay;
-}
-
-function isDelay({ plan }: ScheduledFault): boolean {
-  return plan.family === 'slow-link' || (plan.family === 'statements' && plan.kind === 'delay');
-}
-
-/**
- * Whether a run has used fewer nodes, operations or faults than the original run. The two scenarios cannot tell that,
- * because dropping what was planned for the time after the failure removes nothing from the run.
- */
-export function hasDoneLess(run: FinishedRun, original: Scenario, originalCounts: Performed): boolean {
-  // If the original run killed its process, its operations were not counted, and a shorter time has to stand in.
-  if (originalCounts.operations === 0 && run.scenario.timeLimitMs < original.timeLimitMs) return true;
-  if (run.scenario.nodes.length < original.nodes.length) return true;
-  const { operations, faults } = countPerformed(run);
-  return operations < originalCounts.operations || faults < originalCounts.faults;
-}
 
 /** Whether the candidate keeps all faults, and removes only a little of the operations or of the time. */
 export function isSmallGain(candidate: Scenario, scenario: Scenario): boolean {
@@ -87,17 +38,21 @@ export function isSmallGain(candidate: Scenario, scenario: Scenario): boolean {
 export function isSimpler(a: Scenario, b: Scenario): boolean {
   const sizeA = measureSize(a);
   const sizeB = measureSize(b);
-  const dimension = sizeA.findIndex((size, index) => size !== sizeB[index]);
-  return dimension >= 0 && sizeA[dimension] < sizeB[dimension];
+  for (const [dimension, size] of sizeA.entries())
+    if (size !== sizeB[dimension]) return size < sizeB[dimension];
+  return false;
 }
 
 /**
  * The size of a scenario in each dimension, the most important first. Removing something counts for more than making it
  * smaller. All sizes are whole numbers of at least 0, so they cannot fall for ever. The seed does not count.
+ *
+ * Sizes are compared only within one dimension. A `1 +` makes a thing count even if its numbers are all 0.
  */
 function measureSize(scenario: Scenario): number[] {
   const { operations = [], faults, rarePaths, settings } = scenario;
   const optionalObjects = listOptionalObjects(scenario).map(({ value }) => value);
+  // The keys only label the dimensions.
   return Object.values({
     nodes: scenario.nodes.length + (scenario.spares?.length ?? 0),
     faults: faults.length,
@@ -106,6 +61,7 @@ function measureSize(scenario: Scenario): number[] {
     phases: countPhases(scenario),
     repeatedPolls: Number(scenario.pollsOnce !== true),
     rate: Math.ceil(scenario.rate ?? 0),
+    // Lower numbers of clients (threads) count as simpler too.
     clients: scenario.concurrency + sum(operations.map(({ thread }) => thread)),
     optionalFields: sum(optionalObjects.map((object) => 1 + Object.keys(object).length)),
     optionalNumbers: sumNumbers(optionalObjects) + (rarePaths === undefined ? 0 : 1 + sumNumbers(rarePaths)),

@@ -5,8 +5,12 @@
  *
  * A list of the run's operations and faults would repeat it exactly. But that list names nodes and times which no
  * longer fit once an earlier election is removed, whereas steps follow whichever node serves. So this stage looks for a
- * few steps that fail on their own, under any seed. session.ts tries the candidates in the simulator, and real.ts on
- * real clusters.
+ * few steps that fail on their own, under any seed. session.ts tries the candidates in the simulator, and
+ * real/shrink-steps.ts on real clusters.
+ *
+ * After its steps, a run may have a *recovery audit*, which repeats what worked before. In some runs the audit includes
+ * a *removal*: it takes a minority of the nodes away. The candidates leave the removal out unless the failure can need
+ * it.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { listRequestedFaults } from '../../history/faults.ts';
@@ -16,7 +20,8 @@ import { withoutRemoval } from '../../run/phases/audit/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { withoutFaultsAfter } from '../../run/repro/recorded-scenario.ts';
 import type { Evidence } from '../evaluate/evaluate.ts';
-import { type Clues, pickTimedProblem, readClues } from './clues.ts';
+import { type Clues, readClues } from './clues.ts';
+import { pickTimedProblem } from './pick-problem.ts';
 import { withFaults } from './simplify/faults.ts';
 import { listUnscheduledTroubles } from './troubles.ts';
 
@@ -41,23 +46,25 @@ interface SuspectSteps {
   readonly evidenceIndex: number;
 }
 
-/**
- * For the simulator: smaller runs in steps, each under several seeds, in the order in which to try them. All candidates
- * get the same effort, so a cheap candidate gets more seeds than a costly candidate.
- */
+/** For the simulator: smaller runs in steps, each under several seeds, in the order in which to try them. */
 export function listStepTries(scenario: Scenario, evidence: Evidence): Scenario[] {
   const suspects = findSuspectSteps(scenario, evidence);
   const { steps } = suspects;
   const faults = steps.flat();
   // Only a failure to recover can need the minority that the recovery audit takes away at the end.
   const base = evidence.checker === RECOVERY ? scenario : withoutRemoval(scenario);
-  const faultLists = selectShorterLists([...listWindows(suspects), ...listRemovals(steps)], faults);
+  const faultLists = selectShorterLists([...listWindows(suspects), ...listWithoutSomeFaults(steps)], faults);
   const candidates = [
     ...faultLists.map((kept) => withFaults(base, kept)),
     ...(steps.length <= FEW_STEPS_MAX ? listQuieterRuns(withFaults(base, faults)) : []),
   ];
 
   const effort = Math.min(EFFORT.most, Math.max(EFFORT.least, EFFORT.perOriginalFault * faults.length));
+  return spreadOverSeeds(candidates, effort);
+}
+
+/** Each candidate under as many seeds as `effort` pays for. The candidate that has had the least effort goes next. */
+function spreadOverSeeds(candidates: readonly Scenario[], effort: number): Scenario[] {
   const tries = candidates.flatMap((candidate) => {
     const cost = RUN_COST + groupSteps(candidate.faults).length;
     return Array.from({ length: Math.floor(effort / cost) }, (_, tryIndex) => ({
@@ -81,34 +88,45 @@ export function listRealStepTries(clues: Clues): Scenario[] {
   const steps = listStepsUntil(violationMs);
   const evidenceIndex = Math.max(0, listStepsUntil(fromMs).length - 1);
 
-  // The recovery audit takes a minority away in some runs. It keeps doing so only if that came before the violation.
+  // The audit's removal is left to chance. Make it certain if it came before the violation, and impossible otherwise.
   const audit = findAudit(history)?.value;
   const needsRemoval = audit?.hadRemoval === true && audit.beganNs <= violationMs * NANOS_PER_MS;
+  // This drops the faults that never began, and makes the scenario take every step that remains.
   const asItRan = withoutFaultsAfter(Infinity, scenario, history);
-  const base =
-    asItRan.audit === undefined
-      ? asItRan
-      : { ...asItRan, audit: { ...asItRan.audit, removalShare: needsRemoval ? 1 : 0 } };
+  const base = withRemovalShare(asItRan, needsRemoval ? 1 : 0);
 
   const faultLists = selectShorterLists(
-    [...listWindows({ steps, evidenceIndex }), steps.flat(), ...listRemovals(groupSteps(asItRan.faults))],
+    [
+      ...listWindows({ steps, evidenceIndex }),
+      steps.flat(),
+      ...listWithoutSomeFaults(groupSteps(asItRan.faults)),
+    ],
     asItRan.faults,
   );
   return [base, ...faultLists.map((kept) => withFaults(base, kept))];
 }
 
+function withRemovalShare(scenario: Scenario, removalShare: number): Scenario {
+  return scenario.audit === undefined
+    ? scenario
+    : { ...scenario, audit: { ...scenario.audit, removalShare } };
+}
+
 function findSuspectSteps(scenario: Scenario, { problems, startedMs, kind, ...run }: Evidence): SuspectSteps {
-  const problem = pickTimedProblem(problems, startedMs);
-  const clues = problem?.window && readClues({ ...run, scenario, problem, accesses: [] }, kind);
   const startMsById = new Map(
     listRequestedFaults(run.history).map(({ id, start }) => [id, start / NANOS_PER_MS]),
   );
   const listStepsBefore = (ms: number): Faults[] =>
-    groupSteps(scenario.faults).filter(([firstFault]) => (startMsById.get(firstFault.id) ?? Infinity) < ms);
-  return {
-    steps: listStepsBefore(clues?.toMs ?? Infinity),
-    evidenceIndex: Math.max(0, listStepsBefore(clues?.fromMs ?? 0).length - 1),
-  };
+    groupSteps(scenario.faults).filter(([firstFault]) => {
+      const startMs = startMsById.get(firstFault.id);
+      return startMs !== undefined && startMs < ms;
+    });
+
+  const problem = pickTimedProblem(problems, startedMs);
+  // If the evidence has no time, every step that began is suspect.
+  if (problem?.window === undefined) return { steps: listStepsBefore(Infinity), evidenceIndex: 0 };
+  const { fromMs, toMs } = readClues({ ...run, scenario, problem, accesses: [] }, kind);
+  return { steps: listStepsBefore(toMs), evidenceIndex: Math.max(0, listStepsBefore(fromMs).length - 1) };
 }
 
 /** The lists that are shorter than `original`, each once, the shortest first. */
@@ -134,8 +152,8 @@ function listWindows({ steps, evidenceIndex }: SuspectSteps): Faults[] {
   });
 }
 
-/** No faults at all, and the faults without each kind. With few steps, also without each step and each single fault. */
-function listRemovals(steps: readonly Faults[]): Faults[] {
+/** Lists of faults that lack all faults, or all of one kind. With few steps, also lists that lack one step or fault. */
+function listWithoutSomeFaults(steps: readonly Faults[]): Faults[] {
   const faults = steps.flat();
   // All faults of a family that have a fixed length (`keepsLength`) count as one kind.
   const byKind = Map.groupBy(faults, ({ plan, keepsLength }) => `${plan.family} ${keepsLength ?? plan.kind}`);

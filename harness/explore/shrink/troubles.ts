@@ -8,7 +8,7 @@ import { describeStartTrouble } from '../../history/external/startup.ts';
 import { plansRemoval, withoutRemoval } from '../../run/phases/audit/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
-import { withLateRules } from './simplify/cluster.ts';
+import { withLateRules } from './simplify/settings.ts';
 import { withFaults } from './simplify/faults.ts';
 
 export interface Trouble {

@@ -11,7 +11,7 @@ import { placeAt } from '../../platform/read-place.ts';
 import { formatAnnotations } from './annotations.ts';
 import { isAlive, markOf } from '../../platform/owner.ts';
 import { onRunAway } from '../../simulator/guard/run-away.ts';
-import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
+import { RUN_AWAY } from '../../explore/evaluate/death.ts';
 import { isRunning } from '../../store/load.ts';
 import { noteFacts } from '../../store/running.ts';
 

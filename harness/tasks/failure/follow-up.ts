@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
-import { isFatal } from '../../explore/evaluate/pool.ts';
+import { isFatal } from '../../explore/evaluate/death.ts';
 import { simulate } from '../../explore/evaluate/simulate.ts';
 import { abortOnClock, createLoadAdjustedClock, readRealTime } from '../../explore/shrink/clock.ts';
 import { CHECK_LIMIT_MS, checkRun } from '../../run/checks/check-run.ts';

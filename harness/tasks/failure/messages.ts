@@ -4,7 +4,7 @@ import { formatCount, plural, printable, printableLines } from '../../base/words
 import { describeActualFaults, describeScenario } from '../../explore/describe.ts';
 import type { Failure, Outcome } from '../../explore/evaluate/evaluate.ts';
 import type { ShrinkProgress } from '../../explore/shrink/session.ts';
-import { countPerformed } from '../../explore/shrink/size.ts';
+import { countPerformed } from '../../explore/shrink/performed.ts';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
 import { placeLines } from '../../history/code-place.ts';
 import { findRunTraits } from '../../history/external/run-traits.ts';

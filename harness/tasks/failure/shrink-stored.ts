@@ -7,7 +7,7 @@ import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { type StoredRun, readStoredRun } from '../../explore/stored-run.ts';
 import { assertRuntimeSupports, defaultReplayRuntime } from '../../explore/replay.ts';
 import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
-import { countPerformed } from '../../explore/shrink/size.ts';
+import { countPerformed } from '../../explore/shrink/performed.ts';
 import { slowDownForRealNodes } from '../../explore/slow-down.ts';
 import type { Validity } from '../../history/checker.ts';
 import { duration, prepareOutDirectory, parseJobs } from '../../plan/values.ts';

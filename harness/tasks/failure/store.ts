@@ -5,7 +5,7 @@
 import { messageOf } from '../../base/errors.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
 import type { Evaluator } from '../../explore/evaluate/evaluate.ts';
-import { isFatal } from '../../explore/evaluate/pool.ts';
+import { isFatal } from '../../explore/evaluate/death.ts';
 import { type WriteRunOptions, type WrittenRun, writeRun } from '../../run/write-run.ts';
 import { findKind } from '../../run/kind.ts';
 import type { Testbed } from '../../run/testbed.ts';

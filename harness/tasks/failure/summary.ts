@@ -7,7 +7,7 @@ import { describeDecidingEvent, buildGroupStory, buildStory } from '../../../rep
 import { defined } from '../../base/json.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
-import { countPerformed } from '../../explore/shrink/size.ts';
+import { countPerformed } from '../../explore/shrink/performed.ts';
 import { varietyOf } from '../../history/variety.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { FollowedUp } from './follow-up.ts';

@@ -9,7 +9,7 @@ import { existsSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, HarnessError, messageOf } from '../../base/errors.ts';
-import { RUN_AWAY } from '../../explore/evaluate/pool.ts';
+import { RUN_AWAY } from '../../explore/evaluate/death.ts';
 import { listPlannedKinds } from '../../explore/findings/scenarios.ts';
 import { fatalName } from '../../history/failure-name.ts';
 import { type Finding, isKnownFailure, isSameFinding } from '../../history/findings/finding.ts';

@@ -6,7 +6,8 @@ import { UsageError } from '../../base/errors.ts';
 import { selectFindings } from '../../explore/replay.ts';
 import { type StoredRun, readStoredRun } from '../../explore/stored-run.ts';
 import { formatName } from '../../history/findings/key.ts';
-import { isFatal, poolEvaluator } from '../../explore/evaluate/pool.ts';
+import { isFatal } from '../../explore/evaluate/death.ts';
+import { poolEvaluator } from '../../explore/evaluate/pool.ts';
 import { loadStoredTestbed } from '../../stock/testbed.ts';
 import {
   type ReproDraft,
@@ -16,7 +17,7 @@ import {
   formatRepro,
 } from '../../run/repro/repro.ts';
 import { createLoadAdjustedClock } from '../../explore/shrink/clock.ts';
-import { failsAlike } from '../../explore/shrink/session.ts';
+import { failsAlike } from '../../explore/shrink/same-failure.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { fromHere, quoted } from '../../base/shell.ts';
 import { writeRunFile } from '../../base/files/run-file.ts';

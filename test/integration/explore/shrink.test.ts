@@ -1,12 +1,9 @@
 /** Catches broken variants of Raft in long runs, and shrinks these runs to a few operations and faults. */
 import assert from 'node:assert/strict';
-import {
-  createLocalEvaluator,
-  type Evaluator,
-  type Outcome,
-} from '../../../harness/explore/evaluate/evaluate.ts';
+import type { Evaluator, Outcome } from '../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../harness/explore/evaluate/local-evaluator.ts';
 import { simulate } from '../../../harness/explore/evaluate/simulate.ts';
-import { withLateRules } from '../../../harness/explore/shrink/simplify/cluster.ts';
+import { withLateRules } from '../../../harness/explore/shrink/simplify/settings.ts';
 import { RECOVERY } from '../../../harness/history/recovery.ts';
 import { byName } from '../../../harness/simulator/late.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { toOutcome } from '../../../harness/explore/evaluate/evaluate.ts';
+import { toOutcome } from '../../../harness/explore/evaluate/outcome.ts';
 import { withListedOperations } from '../../../harness/explore/evaluate/recorded.ts';
 import type { Testbed } from '../../../harness/run/testbed.ts';
 import { compareHistories } from '../../../harness/explore/compare-histories.ts';

@@ -5,11 +5,9 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  CHECKER_LIMIT_MS,
-  createLocalEvaluator,
-  toOutcome,
-} from '../../../harness/explore/evaluate/evaluate.ts';
+import { CHECKER_LIMIT_MS } from '../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../harness/explore/evaluate/local-evaluator.ts';
+import { toOutcome } from '../../../harness/explore/evaluate/outcome.ts';
 import { judge, simulate } from '../../../harness/explore/evaluate/simulate.ts';
 import { readRepro } from '../../../harness/run/repro/repro.ts';
 import { findFalseClaimsOfRun } from '../../support/proofs/index.ts';

@@ -3,9 +3,9 @@
  * options, unusual habits of the clients, and rare paths in the program's code. A pass offers simpler versions of a
  * failing scenario (pass.ts). A choice that survives these passes is one that the failure needs.
  */
-import { isScenario, type Scenario } from '../../../run/repro/scenario.ts';
+import { type Scenario, isScenario } from '../../../run/repro/scenario.ts';
 import { listOptionalObjects } from '../size.ts';
-import { withoutParts, type Pass } from './pass.ts';
+import { type Pass, withoutParts } from './pass.ts';
 
 /** The lower values that are tried for `Scenario.rarePaths`, the lowest first. */
 const RARE_PATH_SHARES = [0.1, 0.25, 0.5];
@@ -14,6 +14,7 @@ const RARE_PATH_SHARES = [0.1, 0.25, 0.5];
 export const fewerChoices: Pass = function* (scenario) {
   for (const { field, value } of listOptionalObjects(scenario)) {
     const otherFields = Object.entries(scenario).filter(([name]) => name !== field);
+    // The field is optional, so the scenario is complete without it.
     yield { scenario: Object.fromEntries(otherFields) as unknown as Scenario };
     for (const { kept } of withoutParts(Object.entries(value), [], Infinity)) {
       const candidate = { ...scenario, [field]: Object.fromEntries(kept) };

@@ -5,20 +5,20 @@
  * A fault has a *family*, such as `partition`, and a *kind* within that family, such as one isolated node or a ring. A
  * fault is *portable* if real processes support it too, so that `replay --runtime process` can repeat the repro.
  */
-import { canonical, isJsonObject, type Json } from '../../../base/json.ts';
+import { canonical, isJsonObject } from '../../../base/json.ts';
 import { createRandom } from '../../../base/random.ts';
 import {
-  requiredAbilities,
-  supportedKinds,
   type FaultFamily,
   type FaultPlan,
+  requiredAbilities,
+  supportedKinds,
 } from '../../../cluster/fault.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { ScheduledFault } from '../../../run/faults/schedule.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import { simRuntime } from '../../../simulator/runtime.ts';
 import { measureFaultPlan } from '../size.ts';
-import { mapNumbers, withoutParts, type Pass, type ProcessSupport } from './pass.ts';
+import { type Pass, type ProcessSupport, mapNumbers, withoutParts } from './pass.ts';
 
 /** A kind picks its nodes at random. So `simplerKinds` samples each kind this often, to get different nodes. */
 const SAMPLES_PER_KIND = 8;
@@ -144,7 +144,7 @@ function listSimplerPlans(original: FaultPlan, family: FaultFamily, nodes: reado
       family.plan(kind, nodes, random.fork(`${kind}/${index}`)),
     ),
   );
-  const distinct = new Map(samples.map((plan) => [canonical(plan as unknown as Json), plan]));
+  const distinct = new Map(samples.map((plan) => [canonical({ ...plan }), plan]));
   return [...distinct.values()]
     .filter((plan) => measureFaultPlan(plan) < measureFaultPlan(original))
     .sort((a, b) => measureFaultPlan(a) - measureFaultPlan(b))

@@ -1,21 +1,12 @@
 /**
  * The table of the passes that shrinking uses in the simulator. A *pass* knows one way to simplify a failing scenario
- * (pass.ts), and ../arbitrary.ts goes through the passes in this order. Passes that make runs short come first, so that
- * the candidates of the later passes are cheap to try.
+ * (pass.ts), and ../candidates.ts goes through the passes in this order. Passes that make runs short come first, so
+ * that the candidates of the later passes are cheap to try.
  *
  * To add a pass, write it in the file for its subject, and add a line here. The size of a scenario (../size.ts) must
  * count what the pass reduces, or its candidates are skipped as not simpler.
  */
 import { fewerChoices, fewerRarePaths, smallerLimits } from './choices.ts';
-import {
-  allSettingsConstant,
-  constantSettings,
-  fewerDelays,
-  fewerLateMessages,
-  fewerNodes,
-  fewerPhases,
-  lessLateMessages,
-} from './cluster.ts';
 import {
   fewerFamilies,
   fewerFaults,
@@ -24,19 +15,19 @@ import {
   shorterFaults,
   simplerKinds,
 } from './faults.ts';
-import {
-  fewerFinalClients,
-  fewerFunctions,
-  fewerKeys,
-  fewerOperations,
-  fewerPolls,
-  fewerThreads,
-  lowerRate,
-  oneKey,
-  sharedThreads,
-  smallNumbers,
-} from './operations.ts';
+import { fewerNodes } from './nodes.ts';
+import { smallNumbers } from './numbers.ts';
+import { fewerFunctions, fewerKeys, fewerOperations, fewerPolls, lowerRate, oneKey } from './operations.ts';
 import type { Pass } from './pass.ts';
+import { fewerPhases } from './phases.ts';
+import {
+  allSettingsConstant,
+  constantSettings,
+  fewerDelays,
+  fewerLateMessages,
+  lessLateMessages,
+} from './settings.ts';
+import { fewerFinalClients, fewerThreads, sharedThreads } from './threads.ts';
 import { earlierEnd, laterStart, rounderTimes, shorterGaps } from './times.ts';
 
 /**

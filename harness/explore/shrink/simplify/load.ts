@@ -1,11 +1,11 @@
 /**
  * Makes a recipe smaller: less time, fewer clients, a lower rate. A *recipe* is a scenario for real clusters that does
- * not list its operations, and lets the workload generate them (run/repro/recipe.ts). ../real.ts shrinks the recipe
- * itself if a failure needs load, so that no short list of operations repeats it.
+ * not list its operations, and lets the workload generate them (run/repro/recipe.ts). ../real/shrink-recipe.ts shrinks
+ * the recipe itself if a failure needs load, so that no short list of operations repeats it.
  */
 import type { Scenario } from '../../../run/repro/scenario.ts';
 import type { Pass } from './pass.ts';
-import { endedAt, startedAt } from './times.ts';
+import { endedAt, startedAt } from './timeline.ts';
 
 /**
  * A recipe never goes below these limits. With less load, a run of the fixed system would have too little evidence to

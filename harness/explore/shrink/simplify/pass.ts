@@ -1,12 +1,12 @@
 /**
  * The contract of a shrinking pass, and the helpers that passes share. A *scenario* describes a run completely, as
  * data. A *pass* knows one way in which a scenario can be simpler, such as having fewer faults. It offers simpler
- * scenarios one after another, the largest simplification first. It runs nothing: the caller (../arbitrary.ts or
- * ../real.ts) tries each offer, and accepts it if it still fails.
+ * scenarios one after another, the largest simplification first. It runs nothing: the caller (../candidates.ts or
+ * ../real/apply-pass.ts) tries each offer, and accepts it if it still fails.
  *
  * Most passes leave out ever smaller parts of a list. That is delta debugging (Zeller and Hildebrandt, IEEE TSE 2002).
  */
-import { isJsonObject, type Json } from '../../../base/json.ts';
+import { type Json, isJsonObject } from '../../../base/json.ts';
 import type { Abilities } from '../../../cluster/abilities.ts';
 import type { FaultFamily } from '../../../cluster/fault.ts';
 import type { Scenario } from '../../../run/repro/scenario.ts';
@@ -48,7 +48,7 @@ export interface PassRules {
   readonly ranges?: RangesByWorkload;
   /** The most parts into which a pass splits a list. It is small at first, while each run is still long. */
   readonly partsMax: number;
-  /** How many operations the scenario's run has made after the listed operations. Negative or absent if unknown. */
+  /** How many operations the scenario's run has made after the listed operations. 0 or absent if unknown. */
   readonly finalOperations?: number;
   /** The names of the workloads that end by polling devices (an application's instances) until their data agrees. */
   readonly pollingWorkloads?: readonly string[];
@@ -62,7 +62,8 @@ export interface ShortenedList<T> {
 
 /**
  * Yields the list without all of its items, then without either half, without each quarter, and so on. It ends with
- * single items, or before it would split the list into more than `partsMax` parts.
+ * single items, or before it would split the list into more than `partsMax` parts. Its cursor is the size and the
+ * offset of the first part to leave out.
  */
 export function* withoutParts<T>(
   items: readonly T[],

@@ -1,7 +1,7 @@
 /** What observers are told of a simulated application. */
 import assert from 'node:assert/strict';
 import { withParam } from '../../../../harness/base/loading/parameters.ts';
-import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { Journal } from '../../../../harness/explore/evaluate/journal.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { Dialogue } from '../../../../harness/external/simulated/narration/words.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { shrink } from '../../../../harness/explore/shrink/shrink.ts';
 import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import { ROOT, splitbrain, temporaryDirectory } from '../../../support/e2e/cli.ts';

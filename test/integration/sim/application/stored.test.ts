@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { makeNeighbour } from '../../../../harness/explore/regression/neighbours.ts';
 import {
   listRegressionPreconditions,

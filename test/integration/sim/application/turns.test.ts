@@ -1,7 +1,7 @@
 /** The turns of a search that are there for one kind of bug. Each finds such a bug, and passes its fix. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { toOutcome } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { toOutcome } from '../../../../harness/explore/evaluate/outcome.ts';
 import { judge, simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planSearch } from '../../../../harness/plan/search.ts';

@@ -1,7 +1,7 @@
 /** What an application must show for a pass, and what must not alarm its owner. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { toOutcome } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { toOutcome } from '../../../../harness/explore/evaluate/outcome.ts';
 import { judge, simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { Checklist } from '../../../../harness/run/checks/checklist.ts';
 import { requirePrograms } from '../../../support/programs.ts';

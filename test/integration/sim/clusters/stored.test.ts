@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { simulate } from '../../../../harness/explore/evaluate/simulate.ts';
 import { readStoredRun } from '../../../../harness/explore/stored-run.ts';
 import { toScenario } from '../../../../harness/run/repro/stored-plan.ts';

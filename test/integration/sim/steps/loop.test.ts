@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { diagnose } from '../../../../harness/explore/diagnose/diagnose.ts';
-import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { withListedOperations } from '../../../../harness/explore/evaluate/recorded.ts';
 import { runRegression } from '../../../../harness/explore/regression/regression.ts';
-import { buildShrunkRepro } from '../../../../harness/explore/shrink/shrink.ts';
+import { buildShrunkRepro } from '../../../../harness/explore/shrink/shrunk-repro.ts';
 import { parseScenario } from '../../../../harness/run/repro/scenario.ts';
 import { SimNetwork } from '../../../../harness/simulator/network.ts';
 import { findDecidingCheck } from '../../../../harness/store/results.ts';

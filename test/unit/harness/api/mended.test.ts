@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { assertMended } from '../../../../harness/api/mended.ts';
-import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { writeRepro } from '../../../../harness/run/repro/repro.ts';
 import type { Scenario } from '../../../../harness/run/repro/scenario.ts';
 import { testbedOf, scenarioOf } from '../../../support/simulate.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
-import { createLocalEvaluator } from '../../../../harness/explore/evaluate/evaluate.ts';
+import { createLocalEvaluator } from '../../../../harness/explore/evaluate/local-evaluator.ts';
 import { findTestbed } from '../../../../harness/stock/testbed.ts';
 import type { Testbed } from '../../../../harness/run/testbed.ts';
 import {

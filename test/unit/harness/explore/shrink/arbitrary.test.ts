@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { ScenarioArbitrary, type ShrinkRules } from '../../../../../harness/explore/shrink/arbitrary.ts';
+import { ScenarioArbitrary } from '../../../../../harness/explore/shrink/arbitrary.ts';
+import type { ShrinkRules } from '../../../../../harness/explore/shrink/rules.ts';
 import { parseScenario, type Scenario } from '../../../../../harness/run/repro/scenario.ts';
 import { isSimpler } from '../../../../../harness/explore/shrink/size.ts';
 import { faults } from '../../../../../nemesis/index.ts';

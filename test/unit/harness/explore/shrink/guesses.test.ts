@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { pickProblem } from '../../../../../harness/explore/shrink/clues.ts';
+import { pickProblem } from '../../../../../harness/explore/shrink/pick-problem.ts';
 import { listGuesses } from '../../../../../harness/explore/shrink/guesses.ts';
 import { withRecordedOperations } from '../../../../../harness/run/repro/recorded-scenario.ts';
 import { madeUp } from '../scenarios.ts';

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { shrinkReal, countTriesNeeded } from '../../../../../harness/explore/shrink/real.ts';
-import { measureLengthMs } from '../../../../../harness/explore/shrink/simplify/times.ts';
+import { shrinkReal } from '../../../../../harness/explore/shrink/real.ts';
+import { countTriesNeeded } from '../../../../../harness/explore/shrink/real/shrink-list.ts';
+import { measureLengthMs } from '../../../../../harness/explore/shrink/simplify/timeline.ts';
 import { madeUp, outcomeOf } from '../scenarios.ts';
 
 const FIRST = { ...madeUp('1'), progressLimitMs: 0 };

@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Evaluator, Failure, Outcome } from '../../../../../harness/explore/evaluate/evaluate.ts';
 import type { Scenario } from '../../../../../harness/run/repro/scenario.ts';
-import {
-  failsAlike,
-  type ShrinkOptions,
-  type ShrinkProgress,
-} from '../../../../../harness/explore/shrink/session.ts';
-import { buildShrunkRepro, shrink } from '../../../../../harness/explore/shrink/shrink.ts';
+import { failsAlike } from '../../../../../harness/explore/shrink/same-failure.ts';
+import type { ShrinkOptions, ShrinkProgress } from '../../../../../harness/explore/shrink/session.ts';
+import { shrink } from '../../../../../harness/explore/shrink/shrink.ts';
+import { buildShrunkRepro } from '../../../../../harness/explore/shrink/shrunk-repro.ts';
 import { faults } from '../../../../../nemesis/index.ts';
 import raft from '../../../../../targets/raft/target.ts';
 import { judgedBy, madeUp, outcomeOf } from '../scenarios.ts';

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
-import { pickTimedProblem, readClues } from '../../../../../harness/explore/shrink/clues.ts';
+import { readClues } from '../../../../../harness/explore/shrink/clues.ts';
+import { pickTimedProblem } from '../../../../../harness/explore/shrink/pick-problem.ts';
 import { estimateCost } from '../../../../../harness/explore/shrink/size.ts';
-import { scheduleTries, zoomIn } from '../../../../../harness/explore/shrink/zoom.ts';
+import { scheduleTries } from '../../../../../harness/explore/shrink/zoom-schedule.ts';
+import { zoomIn } from '../../../../../harness/explore/shrink/zoom.ts';
 import { madeUp } from '../scenarios.ts';
 
 const STARTED_MS = 1_000_000;

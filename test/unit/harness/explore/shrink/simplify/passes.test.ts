@@ -1,25 +1,24 @@
 import assert from 'node:assert/strict';
 import { parseSettings } from '../../../../../../harness/simulator/options.ts';
 import type { Scenario } from '../../../../../../harness/run/repro/scenario.ts';
-import {
-  constantSettings,
-  fewerDelays,
-  fewerNodes,
-} from '../../../../../../harness/explore/shrink/simplify/cluster.ts';
+import { fewerNodes } from '../../../../../../harness/explore/shrink/simplify/nodes.ts';
+import { constantSettings, fewerDelays } from '../../../../../../harness/explore/shrink/simplify/settings.ts';
 import {
   fewerFamilies,
   rounderFaults,
   simplerKinds,
 } from '../../../../../../harness/explore/shrink/simplify/faults.ts';
+import { smallNumbers } from '../../../../../../harness/explore/shrink/simplify/numbers.ts';
 import {
-  fewerFinalClients,
   fewerFunctions,
   fewerPolls,
   lowerRate,
   oneKey,
-  sharedThreads,
-  smallNumbers,
 } from '../../../../../../harness/explore/shrink/simplify/operations.ts';
+import {
+  fewerFinalClients,
+  sharedThreads,
+} from '../../../../../../harness/explore/shrink/simplify/threads.ts';
 import { withoutParts, type Pass } from '../../../../../../harness/explore/shrink/simplify/pass.ts';
 import {
   earlierEnd,

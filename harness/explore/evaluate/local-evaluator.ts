@@ -1,0 +1,118 @@
+/**
+ * An evaluator (evaluate.ts) that simulates and checks scenarios in this thread, one at a time, and in memory. A
+ * scenario is the complete description of a run. Each worker process of a pool uses this evaluator, and so does the
+ * API for users' tests.
+ */
+import { defined } from '../../base/json.ts';
+import { abortAfter } from '../../run/drive/cut.ts';
+import { findKind } from '../../run/kind.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { type Testbed, findSimRuntime } from '../../run/testbed.ts';
+import { TypesSent } from '../../simulator/late.ts';
+import type { CheckResult } from '../../store/results.ts';
+import { Behaviours } from './behaviours.ts';
+import { requireDeterminism } from './determinism.ts';
+import { findDiagnostics } from './diagnostics.ts';
+import { findEarliestCut } from './earliest-cut.ts';
+import {
+  type EvaluateOptions,
+  type Evaluator,
+  type Evidence,
+  type Outcome,
+  CHECKER_LIMIT_MS,
+} from './evaluate.ts';
+import { toOutcome } from './outcome.ts';
+import { type SimulateOptions, type SimulatedRun, judge, simulate } from './simulate.ts';
+
+/** A checker gets this long even if `realLimitMs` is used up, so that a run that was cut short can still fail. */
+const CHECKER_LIMIT_MIN_MS = 2000;
+
+interface EvaluatorContext {
+  readonly testbed: Testbed;
+  readonly onChecking: (() => void) | undefined;
+  readonly onStart: SimulateOptions['onStart'];
+}
+
+/**
+ * @param onChecking is called between a run and its checks
+ * @param onStart is called with the virtual clock of each run, before its cluster starts
+ */
+export function createLocalEvaluator(
+  testbed: Testbed,
+  onChecking?: () => void,
+  onStart?: SimulateOptions['onStart'],
+): Evaluator {
+  const context = { testbed, onChecking, onStart };
+  return {
+    width: 1,
+    async evaluate(scenario, options = {}) {
+      if (options.verifyDeterminism === true) await requireDeterminism(scenario, testbed, undefined, onStart);
+      return options.witness === undefined
+        ? runAndCheck(scenario, options, context)
+        : runAndDescribe(scenario, options.witness, options.realLimitMs, context);
+    },
+    close: () => Promise.resolve(),
+  };
+}
+
+async function runAndCheck(
+  scenario: Scenario,
+  options: EvaluateOptions,
+  { testbed, onChecking, onStart }: EvaluatorContext,
+): Promise<Outcome> {
+  const deadlineMs = performance.now() + (options.realLimitMs ?? Infinity);
+  const timeUp = abortAfter(options.realLimitMs);
+  const future =
+    options.future && (await findDiagnostics(testbed, scenario)).createFuture(options.future, scenario);
+  const behaviours = options.features === true ? new Behaviours() : undefined;
+  const typesSent = options.messageTypes === true ? new TypesSent() : undefined;
+  const observer = behaviours ?? typesSent;
+  const run = await simulate(scenario, testbed, defined({ observer, future, onStart, timeUp }));
+
+  onChecking?.();
+  const remainingMs = Math.max(CHECKER_LIMIT_MIN_MS, deadlineMs - performance.now());
+  const judgement = await judge(run, testbed, Math.min(options.checkMs ?? CHECKER_LIMIT_MS, remainingMs));
+
+  const outcome = toOutcome(run, judgement, options, behaviours?.listFeatures(run));
+  const checksRanOutOfTime = outcome.valid === 'unknown' && performance.now() >= deadlineMs;
+  const failedBeforeCut = outcome.wasCutShort === true && outcome.valid === false;
+  const cut = failedBeforeCut ? await findEarliestCut(run, judgement, testbed) : undefined;
+  const failedCheck = judgement.checks.find(({ checker }) => checker === outcome.failure?.kind);
+  const wantsEvidence = failedCheck !== undefined && failedCheck.checker === options.evidence;
+  const evidence = wantsEvidence ? await collectEvidence(run, failedCheck, testbed) : undefined;
+  return {
+    ...outcome,
+    ...(checksRanOutOfTime && { wasCutShort: true }),
+    ...defined({ cut, messageTypes: typesSent && [...typesSent.types], evidence }),
+  };
+}
+
+async function collectEvidence(
+  { scenario, history, startedMs }: SimulatedRun,
+  { checker, problems }: CheckResult,
+  testbed: Testbed,
+): Promise<Evidence> {
+  const { name } = findKind(testbed.target, await findSimRuntime(testbed, scenario.variant));
+  return { history, startedMs, checker, problems, kind: name };
+}
+
+/** For a report: runs the scenario with a log of its events, and describes the whole run or the event of one number. */
+async function runAndDescribe(
+  scenario: Scenario,
+  witness: NonNullable<EvaluateOptions['witness']>,
+  realLimitMs: number | undefined,
+  { testbed, onStart }: EvaluatorContext,
+): Promise<Outcome> {
+  const timeUp = abortAfter(realLimitMs);
+  // Only a failure needs these modules, so a search does not load them.
+  const { witnessRun } = await import('./witness.ts');
+  const { witnessEvent } = await import('./witness-event.ts');
+  const isWholeRun = witness === true;
+  const log = (await findDiagnostics(testbed, scenario)).createLog({ readsStacks: !isWholeRun });
+  const run = await simulate(scenario, testbed, { observer: log, journal: log, onStart, timeUp });
+  const judgement = await judge(run, testbed, CHECKER_LIMIT_MS);
+  const outcome = toOutcome(run, judgement, {});
+  return isWholeRun
+    ? { ...outcome, witnessed: await witnessRun(run, judgement, log, testbed) }
+    : { ...outcome, sighting: await witnessEvent(run, witness, log, testbed, onStart) };
+}

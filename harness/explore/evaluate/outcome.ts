@@ -1,0 +1,133 @@
+/**
+ * Builds the `Outcome` (evaluate.ts) of a run that has been checked: its verdict, its counts, and the reason if the
+ * verdict is unknown. `summarizeRun` computes what simulated and real runs share. `toOutcome` adds the rest for a
+ * simulated run, and real-evaluator.ts for a real run.
+ *
+ * A *claim* is a guarantee that the target makes, such as linearizability. A checker *decides* the verdict unless it
+ * tests only what the target does not claim under the run's faults.
+ */
+import { defined } from '../../base/json.ts';
+import { NANOS_PER_MS } from '../../base/time.ts';
+import { findClientBug } from '../../history/external/misreports.ts';
+import { isKnownFailure } from '../../history/findings/finding.ts';
+import { countOutcomes, isClient } from '../../history/operation.ts';
+import { PROGRESS } from '../../history/progress.ts';
+import { findCut } from '../../history/time-up.ts';
+import { listTestedClaims } from '../../run/checks/claims.ts';
+import {
+  type RunResults,
+  confirmedFamilies,
+  confirmedKinds,
+  countLeaderChanges,
+  decides,
+  findDecidingCheck,
+  symptomsOf,
+} from '../../store/results.ts';
+import { findReachedAssertions } from '../coverage/tally.ts';
+import { measure } from '../measurement.ts';
+import type { EvaluateOptions, Outcome } from './evaluate.ts';
+import { withActualFaultTimes, withListedFinalOperations, withListedOperations } from './recorded.ts';
+import type { Judgement, SimulatedRun } from './simulate.ts';
+
+/** The outcome of a simulated run that has been checked. */
+export function toOutcome(
+  run: SimulatedRun,
+  judgement: Judgement,
+  options: EvaluateOptions,
+  features: readonly number[] = [],
+): Outcome {
+  const summary = summarizeRun({ ...run, ...judgement, notes: [...run.notes, ...judgement.notes] });
+  const isUnknown = judgement.valid === 'unknown';
+  const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
+  return {
+    ...markKnown(summary, run.plan.known),
+    ...(notPassed.length > 0 && { notPassed }),
+    ...(isUnknown && defined({ unknown: summary.unknown ?? explainUnknown(judgement) })),
+    ...(isUnknown && judgement.problems.length > 0 && { harnessFailed: true }),
+    ...defined({ lacks: run.lacks }),
+    counts: countOutcomes(run.history),
+    simulatedMs: run.simulatedNs / NANOS_PER_MS,
+    checksum: run.checksum,
+    features,
+    ...(options.recorded && { recorded: withListedOperations(run) }),
+    ...(options.unrolled && { unrolled: withListedFinalOperations(run) }),
+    ...(options.timed && defined({ timed: withActualFaultTimes(run) })),
+    ...(options.availability && { availability: measure({ ...run, claims: judgement.claims }) }),
+  };
+}
+
+/** Names a failure of the harness, or else a check without a verdict, or else a gap such as an unconfirmed fault. */
+function explainUnknown({
+  checks,
+  claims,
+  problems: harnessProblems,
+  unknownReasons,
+}: Judgement): string | undefined {
+  if (harnessProblems.length > 0) return harnessProblems[0];
+  const unknownCheck = checks.find(({ checker, valid }) => valid === 'unknown' && decides(checker, claims));
+  if (unknownCheck === undefined) return unknownReasons.at(0);
+  const problem = unknownCheck.problems.at(0);
+  return problem === undefined ? unknownCheck.summary : `${problem.title}: ${unknownCheck.summary}`;
+}
+
+/**
+ * Sets `isKnown` if the user has listed the run's failure as known. The symptoms list new failures before known
+ * failures, so it is enough to look at the first symptom.
+ */
+export function markKnown<Run extends Pick<Outcome, 'symptoms' | 'isKnown' | 'faultKinds'>>(
+  outcome: Run,
+  knownFailures: readonly string[] = [],
+): Run {
+  return outcome.symptoms && isKnownFailure(knownFailures, outcome.symptoms.names[0], outcome.faultKinds)
+    ? { ...outcome, isKnown: true }
+    : outcome;
+}
+
+type JudgedRun = Pick<SimulatedRun, 'history' | 'logs' | 'faults'> &
+  Pick<RunResults, 'valid' | 'checks' | 'claims' | 'shown' | 'notes' | 'leaders'> & {
+    /** The failures of the harness. */
+    readonly problems: readonly unknown[];
+  };
+
+/** The part of an outcome that is computed in the same way for simulated and real runs. */
+export function summarizeRun(run: JudgedRun): Omit<Outcome, 'simulatedMs' | 'checksum' | 'features'> {
+  const { valid, shown, history, logs, notes = [] } = run;
+  // The removal of nodes at the end of a run is recorded as a fault of this family. `hasRemoval` reports it instead.
+  const faults = run.faults.filter(({ family }) => family !== PROGRESS);
+  const failure = findDecidingCheck(run, false);
+  return {
+    valid,
+    ...defined({ failure, symptoms: symptomsOf(run), shown, asserted: findReachedAssertions(logs) }),
+    ...defined({ leaderChanges: countLeaderChanges(run) }),
+    ...(valid !== 'unknown' && { tested: listTestedClaims(run) }),
+    ...(notes.length > 0 && { notes }),
+    ...(findCut(history) !== undefined && { wasCutShort: true }),
+    ...(valid === 'unknown' && classifyUnknown(run)),
+    operations: history.filter((entry) => entry.type === 'invoke' && isClient(entry)).length,
+    faults: faults.map(({ description }) => description),
+    families: faults.map(({ family }) => family),
+    hasRemoval: faults.length < run.faults.length,
+    confirmed: confirmedFamilies(faults),
+    faultKinds: confirmedKinds(faults),
+  };
+}
+
+/** Recognises the reasons for an unknown verdict that a search treats specially. Empty for any other reason. */
+function classifyUnknown(run: JudgedRun): Pick<Outcome, 'unknown' | 'hasClientBug' | 'thin'> {
+  const decidingChecks = run.checks.filter(({ checker }) => decides(checker, run.claims));
+  const clientBug = decidingChecks.map(findClientBug).find((bug) => bug !== undefined);
+  if (clientBug !== undefined)
+    return { hasClientBug: true, unknown: `${clientBug.sentence} ${clientBug.explanation}` };
+  const cut = findCut(run.history);
+  if (cut !== undefined) return { unknown: cut.why };
+  return lacksOnlyEvidence(run) ? { thin: true } : {};
+}
+
+/** Whether the verdict is unknown only because too little happened in the run. */
+function lacksOnlyEvidence({ history, claims, problems }: JudgedRun): boolean {
+  if (problems.length > 0) return false;
+  const testedClaims = claims.filter(({ claimed, untested }) => claimed === 'yes' && untested !== true);
+  if (testedClaims.every((claim) => claim.valid !== 'unknown')) return true;
+  // A checker has given no verdict on a claim. That is a lack of evidence only if no operation succeeded.
+  return !history.some((entry) => entry.type === 'ok' && isClient(entry));
+}

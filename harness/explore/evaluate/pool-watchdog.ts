@@ -1,0 +1,84 @@
+/**
+ * Notices when a worker process of pool.ts takes too long for one scenario (the description of a run). There are two
+ * limits, both in real time:
+ *
+ * - The process is *silent* if it has reported no progress for a while, as in an endless loop. Each report restarts
+ *   this limit.
+ * - The process is *overdue* if the caller has limited the whole run, and that time is over. The process should then
+ *   cut the run short by itself, so it gets some overtime. Reports do not extend the overtime.
+ *
+ * A busy machine may give the process only a part of a core. So a process that is still computing when a limit ends
+ * lives on until it has also used that much CPU time.
+ */
+import { timerMs } from '../../base/time.ts';
+
+/** The extra time for a new process. On a busy machine, a slow start must not count as a scenario that hangs. */
+const LOAD_MS = 60_000;
+/** A process that uses `cpuMs` of CPU time within `withinMs` is still computing, and not blocked. */
+const BUSY = { cpuMs: 20, withinMs: 2000 } as const;
+/**
+ * The time beyond `realLimitMs` in which a process must end its run and check it. It is long enough
+ * for the process's own guard to report an endless loop first.
+ */
+const OVERTIME_MS = 8000;
+
+export type Timeout = { readonly kind: 'silent'; readonly limitMs: number } | { readonly kind: 'overdue' };
+
+interface WatchdogOptions {
+  /** How long a loaded process may be silent. */
+  readonly silenceLimitMs: number;
+  /** The limit for the whole run, without the time for loading. Undefined if there is none. */
+  readonly realLimitMs: number | undefined;
+  /** Returns the CPU time that the process has used since its start. */
+  readonly readCpuMs: () => number;
+  /** Must end the process. */
+  readonly onTimeout: (timeout: Timeout) => void;
+}
+
+export class Watchdog {
+  readonly #options: WatchdogOptions;
+  #timeoutTimer: NodeJS.Timeout | undefined;
+  #overdueTimer: NodeJS.Timeout | undefined;
+  #isOverdue = false;
+
+  constructor(options: WatchdogOptions) {
+    this.#options = options;
+  }
+
+  /** Call this if the process must load its modules before it can begin the run. */
+  noteLoading(): void {
+    this.#restartTimeout(this.#options.silenceLimitMs + LOAD_MS);
+  }
+
+  /** Call this when the process begins the run, and whenever it reports progress. */
+  noteProgress(): void {
+    if (this.#isOverdue) return;
+    const { silenceLimitMs, realLimitMs } = this.#options;
+    this.#restartTimeout(silenceLimitMs);
+    if (realLimitMs === undefined) return;
+    this.#overdueTimer ??= setTimeout(() => {
+      this.#isOverdue = true;
+      this.#restartTimeout(OVERTIME_MS);
+    }, timerMs(realLimitMs));
+  }
+
+  stop(): void {
+    clearTimeout(this.#timeoutTimer);
+    clearTimeout(this.#overdueTimer);
+  }
+
+  #restartTimeout(limitMs: number): void {
+    const { readCpuMs, onTimeout } = this.#options;
+    const startCpuMs = readCpuMs();
+    const timeOutUnlessBusy = (previousCpuMs: number): void => {
+      const cpuMs = readCpuMs();
+      const isComputing = cpuMs - previousCpuMs >= BUSY.cpuMs;
+      const hasCpuTimeLeft = cpuMs - startCpuMs < limitMs;
+      if (isComputing && hasCpuTimeLeft)
+        this.#timeoutTimer = setTimeout(timeOutUnlessBusy, BUSY.withinMs, cpuMs);
+      else onTimeout(this.#isOverdue ? { kind: 'overdue' } : { kind: 'silent', limitMs });
+    };
+    clearTimeout(this.#timeoutTimer);
+    this.#timeoutTimer = setTimeout(timeOutUnlessBusy, timerMs(limitMs), startCpuMs);
+  }
+}

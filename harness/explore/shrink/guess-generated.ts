@@ -1,0 +1,43 @@
+/**
+ * The guesses of zoom.ts in which the workload still generates the operations. A *guess* is a small scenario that may
+ * fail like a long run. Most guesses list their operations, but a listed operation is sent whatever the earlier
+ * operations returned. Only a generator can follow a protocol such as "release the lock that you have acquired".
+ */
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Clues } from './clues.ts';
+import { withFaults } from './simplify/faults.ts';
+import { endedAt, startedAt } from './simplify/timeline.ts';
+
+/** A guess with generated operations begins this long before the evidence. */
+const GENERATED_MARGIN_MS = 2500;
+/** The lengths of further generated guesses for a server, whose elections and timeouts may take seconds. */
+const SERVER_LENGTHS_MS = [4000, 8000, 16_000];
+/** The number of operations in a generated guess: a share of the failed run's operations, within limits. */
+const GENERATED_OPERATIONS = { share: 0.05, least: 50, most: 300 };
+
+/** @param untilViolation the failed run's scenario, cut off just after its violation */
+export function guessGenerated(clues: Clues, untilViolation: Scenario): Scenario[] {
+  const { operations = [] } = clues.recorded;
+  const { share, least, most } = GENERATED_OPERATIONS;
+  const operationCount = Math.min(most, Math.max(least, Math.ceil(share * operations.length)));
+  // These two settings would extend a run in which few operations succeed.
+  const { stallMs: _stallMs, overtimes: _overtimes, ...scenario } = untilViolation;
+  const endMs = scenario.timeLimitMs;
+
+  const firstOperationsEndMs = Math.min(endMs, Math.ceil(operations.at(operationCount)?.at ?? endMs));
+  const beginningWithoutFaults = withFaults(endedAt(scenario, firstOperationsEndMs), []);
+  const beforeEvidenceMs = Math.min(clues.fromMs, endMs) - GENERATED_MARGIN_MS;
+  const serverStartsMs = clues.kind === 'server' ? SERVER_LENGTHS_MS.map((lengthMs) => endMs - lengthMs) : [];
+  const startsMs = [beforeEvidenceMs, ...serverStartsMs, 0];
+  return [
+    beginningWithoutFaults,
+    ...startsMs.map((startMs) => thinOutFrom(scenario, startMs, operationCount)),
+  ];
+}
+
+/** The scenario from this time on, at a rate that makes about `operationCount` operations. */
+function thinOutFrom(scenario: Scenario, startMs: number, operationCount: number): Scenario {
+  const tail = startedAt(scenario, Math.max(0, Math.floor(startMs)));
+  const ratePerSecond = Math.ceil((1000 * operationCount) / tail.timeLimitMs);
+  return { ...tail, rate: Math.min(tail.rate ?? Infinity, ratePerSecond) };
+}

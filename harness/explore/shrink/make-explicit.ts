@@ -1,0 +1,61 @@
+/**
+ * The stages of shrinking (shrink.ts) that write into a scenario, the description of a run, what it has left to the
+ * run. Shrinking can remove only what a scenario lists, and a repro with lists and fixed times is easier to read.
+ *
+ * The explicit version does not always repeat the run exactly. So each function offers it to the session as a
+ * candidate, and the best scenario stays as it is if that candidate does not fail.
+ */
+import { plansRemoval } from '../../run/phases/audit/plan.ts';
+import { type Scenario, hasOperationsWithNodes } from '../../run/repro/scenario.ts';
+import type { Target } from '../../run/target/target.ts';
+import { byName } from '../../simulator/late.ts';
+import type { ShrinkSession } from './session.ts';
+import { withLateRules } from './simplify/settings.ts';
+
+/** Lists the operations that the workload has generated, and the types of the messages that arrive late. */
+export async function listRandomChoices(session: ShrinkSession): Promise<void> {
+  const { scenario, outcome } = session.state;
+  // The outcome is cached, so this call only goes on to the version with listed operations.
+  await session.acceptIfFailing(scenario);
+  const { messageTypes } = outcome;
+  if (messageTypes === undefined) return;
+  const rulesWithNames = (scenario.settings.late ?? []).map((rule) => byName(rule, messageTypes));
+  await session.acceptIfFailing(withLateRules(session.state.scenario, rulesWithNames));
+}
+
+/**
+ * Lists the *final operations*, which a workload makes after the faults, such as a read of each key. Returns whether
+ * the best scenario has changed.
+ */
+export async function listFinalOperations(session: ShrinkSession, target: Target): Promise<boolean> {
+  const { scenario, outcome } = session.state;
+  const hasFinalOperations =
+    scenario.operations !== undefined && outcome.operations > scenario.operations.length;
+  // The phases that take nodes away make operations too, but a list cannot repeat the removal.
+  const removesNodesAtEnd = scenario.progressLimitMs > 0 || plansRemoval(scenario);
+  if (!hasFinalOperations || removesNodesAtEnd) return false;
+  if (!mayRemoveFinalOperations(scenario, target, session.original.failure.kind)) return false;
+  const rerun = await session.runner.evaluateUncached(scenario, { unrolled: true });
+  return rerun?.unrolled !== undefined && session.acceptIfFailing(rerun.unrolled);
+}
+
+/** Whether this checker is safe from false violations when final operations are missing. */
+function mayRemoveFinalOperations(scenario: Scenario, target: Target, checkerName: string): boolean {
+  const { workloads, checkers = [] } = target;
+  const workloadCheckers = workloads.find(({ name }) => name === scenario.workload)?.checkers ?? [];
+  const checker = [...checkers, ...workloadCheckers].find(({ name }) => name === checkerName);
+  if (checker === undefined) return false;
+  if (checker.needsNoFinal === true) return true;
+  // A prefix-closed checker is safe too, because it reports only violations that no later operation can undo. But a
+  // listed read gains something only if it names its node. Otherwise it searches for the leader, as final reads do.
+  const isPrefixClosed = checker.prefixClosed ?? checker.online !== undefined;
+  return isPrefixClosed && hasOperationsWithNodes(scenario);
+}
+
+/** Replaces each trigger of a fault, such as "when a node becomes leader", by the time at which it fired. */
+export async function replaceTriggers(session: ShrinkSession): Promise<void> {
+  const { scenario } = session.state;
+  if (session.budget.isAborted || scenario.faults.every(({ trigger }) => trigger === undefined)) return;
+  const rerun = await session.runner.evaluateUncached(scenario, { timed: true });
+  if (rerun?.timed !== undefined) await session.acceptIfFailing(rerun.timed);
+}

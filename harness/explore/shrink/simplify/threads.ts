@@ -1,0 +1,82 @@
+/**
+ * The shrinking passes for the number of clients. A pass offers simpler versions of a failing scenario, and its cursor
+ * says where it continues (pass.ts).
+ *
+ * Each operation that a scenario lists names its *thread*: the number of the client that sends it, from 0 to
+ * `concurrency - 1`. After the list, the workload makes its *final operations*, such as a read by each client.
+ */
+import type { ScheduledOperation } from '../../../run/operations.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import { type Pass, withoutParts } from './pass.ts';
+
+/** Removes all operations of some clients. */
+export const fewerThreads: Pass = function* (scenario, startCursor, { partsMax }) {
+  const { operations = [] } = scenario;
+  const threads = listSortedThreads(operations);
+  if (threads.length <= 1) return;
+  for (const { kept: keptThreads, cursor } of withoutParts(threads, startCursor, partsMax)) {
+    const keptOperations = operations.filter(({ thread }) => keptThreads.includes(thread));
+    yield { scenario: { ...scenario, operations: keptOperations }, cursor };
+  }
+};
+
+/** Removes idle clients, and then spreads the same operations over 1, 2, 3, … clients that are numbered from 0. */
+export const sharedThreads: Pass = function* (scenario) {
+  const { operations } = scenario;
+  const threads = listSortedThreads(operations ?? []);
+  // Idle clients may still be needed for the final operations, so their number doubles until it is the original number.
+  for (let concurrency = countClientsNeeded(threads); concurrency < scenario.concurrency; concurrency *= 2)
+    yield { scenario: { ...scenario, concurrency } };
+  for (let count = 1; count <= threads.length; count++)
+    yield { scenario: renumberThreads(scenario, threads, spreadOver(count, threads)) };
+};
+
+/**
+ * In some workloads each client makes its own final operation, so fewer clients make fewer operations. This pass packs
+ * the listed operations onto fewer clients, but only if there are at least as many final operations as clients.
+ */
+export const fewerFinalClients: Pass = function* (scenario, _startCursor, { finalOperations = 0 }) {
+  const { operations = [], nodes, concurrency } = scenario;
+  if (finalOperations < concurrency) return;
+  // The threads are in the order of their first operations, so two clients that race get different new numbers.
+  const threads = [...new Set(operations.map(({ thread }) => thread))];
+  // Try one client, two clients for a race, and as many clients as before without the idle clients between them.
+  for (const count of [1, 2, threads.length])
+    yield { scenario: renumberThreads(scenario, threads, spreadOver(count, threads)) };
+  yield { scenario: renumberThreads(scenario, threads, packAtSameNodes(threads, nodes.length)) };
+};
+
+/** A new number for each thread: 0, 1, …, `count - 1`, and then 0 again. */
+function spreadOver(count: number, threads: readonly number[]): number[] {
+  return threads.map((_, index) => index % count);
+}
+
+/** Thread `t` begins at node `t % nodeCount`. This gives each thread the lowest free number at the same node. */
+function packAtSameNodes(threads: readonly number[], nodeCount: number): number[] {
+  return threads.map((thread, index) => {
+    const nodeIndex = thread % nodeCount;
+    const earlierAtNode = threads.slice(0, index).filter((earlier) => earlier % nodeCount === nodeIndex);
+    return nodeIndex + earlierAtNode.length * nodeCount;
+  });
+}
+
+/** Moves the operations of `oldThreads[i]` to `newThreads[i]`, and keeps only as many clients as that needs. */
+function renumberThreads(
+  scenario: Scenario,
+  oldThreads: readonly number[],
+  newThreads: readonly number[],
+): Scenario {
+  const operations = (scenario.operations ?? []).map((operation) => ({
+    ...operation,
+    thread: newThreads[oldThreads.indexOf(operation.thread)],
+  }));
+  return { ...scenario, concurrency: countClientsNeeded(newThreads), operations };
+}
+
+function countClientsNeeded(threads: readonly number[]): number {
+  return Math.max(0, ...threads) + 1;
+}
+
+function listSortedThreads(operations: readonly ScheduledOperation[]): number[] {
+  return [...new Set(operations.map(({ thread }) => thread))].sort((a, b) => a - b);
+}
