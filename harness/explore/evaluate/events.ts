@@ -40,6 +40,7 @@ export type Entry<What extends SimEntry['what']> = Extract<SimEntry, { what: Wha
 /** What is known about a message when it is sent. These fields go into the event in which the message arrives. */
 export type SentMessage = Pick<HandledEvent, 'name' | 'content' | 'cause' | 'sent'>;
 export type NewEvent = Omit<HandledEvent, 'turns' | 'cause'> & Partial<Pick<HandledEvent, 'cause'>>;
+
 /** Reports quote messages and statuses. This limit keeps a large value from filling the page. */
 const TEXT_LENGTH_MAX = 300;
 /** The paths of the harness's own requests to a node begin with this. */

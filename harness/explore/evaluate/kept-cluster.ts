@@ -26,6 +26,7 @@ interface RunningCluster extends KeptFiles {
   snapshot?: Snapshot | undefined;
 }
 
+/** Closes a connection that a run's client has opened. */
 type Closer = () => Promise<unknown>;
 
 export class KeptCluster {
@@ -63,12 +64,12 @@ export class KeptCluster {
     return this.#current?.runs ?? 0;
   }
 
-  /** Takes an application back to its start, and returns what `Snapshot.restore` does. Undefined without a snapshot. */
+  /** Takes an application back to its start, and returns a label for each changed row. Undefined if that failed. */
   async restore(): Promise<string[] | undefined> {
     return this.#current?.snapshot?.restore();
   }
 
-  /** Copies the nodes' data into the directory of the latest run. Only a run that did not pass is worth that time. */
+  /** Moves the nodes' data into the directory of the latest run. Only a run that did not pass is worth that time. */
   async saveDisks(runDirectory: string): Promise<void> {
     if (this.#current !== undefined) await moveDisks(this.#current.cluster, this.#current.plan, runDirectory);
   }
@@ -97,11 +98,12 @@ export class KeptCluster {
     return this.#createStandIn(this.#current, runPlan.directory);
   }
 
-  /** The cluster as one run sees it. Only the first run really starts it, and no run that has begun stops it. */
+  /** The cluster as one run sees it. Only the first run really starts it. `stop` leaves it running if it started. */
   #createStandIn(running: RunningCluster, runDirectory: string): Cluster {
     const { cluster, plan } = running;
     const isReused = running.runs > 1;
     const closers: Closer[] = [];
+    // Only a server needs a key prefix. An application's data is restored.
     const server = cluster.system?.application === undefined ? cluster.system : undefined;
     let hasStarted = false;
     return withOverrides(cluster, {

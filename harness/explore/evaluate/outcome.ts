@@ -38,17 +38,28 @@ export function toOutcome(
 ): Outcome {
   const summary = summarizeRun({ ...run, ...judgement, notes: [...run.notes, ...judgement.notes] });
   const isUnknown = judgement.valid === 'unknown';
+  const hasHarnessFailed = isUnknown && judgement.problems.length > 0;
   const notPassed = judgement.checks.filter(({ valid }) => valid !== true).map(({ checker }) => checker);
   return {
     ...markKnown(summary, run.plan.known),
     ...(notPassed.length > 0 && { notPassed }),
     ...(isUnknown && defined({ unknown: summary.unknown ?? explainUnknown(judgement) })),
-    ...(isUnknown && judgement.problems.length > 0 && { harnessFailed: true }),
+    ...(hasHarnessFailed && { harnessFailed: true }),
     ...defined({ lacks: run.lacks }),
     counts: countOutcomes(run.history),
     simulatedMs: run.simulatedNs / NANOS_PER_MS,
     checksum: run.checksum,
     features,
+    ...buildRequestedResults(run, judgement, options),
+  };
+}
+
+function buildRequestedResults(
+  run: SimulatedRun,
+  judgement: Judgement,
+  options: EvaluateOptions,
+): Pick<Outcome, 'recorded' | 'unrolled' | 'timed' | 'availability'> {
+  return {
     ...(options.recorded && { recorded: withListedOperations(run) }),
     ...(options.unrolled && { unrolled: withListedFinalOperations(run) }),
     ...(options.timed && defined({ timed: withActualFaultTimes(run) })),
@@ -127,6 +138,7 @@ function classifyUnknown(run: JudgedRun): Pick<Outcome, 'unknown' | 'hasClientBu
 function lacksOnlyEvidence({ history, claims, problems }: JudgedRun): boolean {
   if (problems.length > 0) return false;
   const testedClaims = claims.filter(({ claimed, untested }) => claimed === 'yes' && untested !== true);
+  // If each tested claim has a verdict, the run lacks only something like a confirmed fault or a tested claim.
   if (testedClaims.every((claim) => claim.valid !== 'unknown')) return true;
   // A checker has given no verdict on a claim. That is a lack of evidence only if no operation succeeded.
   return !history.some((entry) => entry.type === 'ok' && isClient(entry));

@@ -8,7 +8,7 @@ import type { Problem } from '../../history/checker.ts';
 import { failureName } from '../../history/failure-name.ts';
 import type { History } from '../../history/operation.ts';
 import type { Testbed } from '../../run/testbed.ts';
-import { writeRun, type WriteRunOptions } from '../../run/write-run.ts';
+import { type WriteRunOptions, writeRun } from '../../run/write-run.ts';
 import type { RunRecord } from '../../store/reporter.ts';
 import { type RunResults, confirmedKinds } from '../../store/results.ts';
 import { measure } from '../measurement.ts';

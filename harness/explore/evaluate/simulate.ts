@@ -11,7 +11,7 @@ import type { Time } from '../../base/time.ts';
 import type { ClusterPlan } from '../../cluster/cluster.ts';
 import type { Checker, LogEntry } from '../../history/checker.ts';
 import type { History } from '../../history/operation.ts';
-import { memoryRecorder } from '../../history/recorder.ts';
+import { type Recorder, memoryRecorder } from '../../history/recorder.ts';
 import { CUT, findCut } from '../../history/time-up.ts';
 import { downgradeExpectedErrors } from '../../run/checks/expected-errors.ts';
 import { followInThisThread } from '../../run/checks/follow.ts';
@@ -38,7 +38,7 @@ import { checkInThisThread } from '../../run/checks/check-in-thread.ts';
 import { findSimRuntime, listCheckers, type Testbed } from '../../run/testbed.ts';
 import { assertSimulated } from '../../simulator/cluster.ts';
 import type { SimObserver } from '../../simulator/observer.ts';
-import type { SimFuture, SimJournal } from '../../simulator/world.ts';
+import type { SimFuture, SimJournal, World } from '../../simulator/world.ts';
 import { type TestPlan, formatProblem } from '../../store/results.ts';
 import type { RunFacts } from '../../store/running.ts';
 
@@ -114,26 +114,23 @@ export async function simulate(
     observer: SILENT_OBSERVER,
   };
 
-  /** A start that runs out of real time gives a run that was cut short. Any other error is passed on. */
-  const recordCutStart = (error: unknown): DriveOutcome => {
-    if (timeUp?.aborted !== true || !(error instanceof HarnessError)) throw error;
-    if (isExternalSystem) cluster.world.freeze();
-    const value = { why: describeCut('the cluster was starting', cluster.world) };
-    recorder.record({ process: 'nemesis', type: 'info', f: CUT, time: 0, value });
-    return createEmptyOutcome(cluster.time.wall());
-  };
   let outcome: DriveOutcome;
   let startedNs = cluster.time.now();
   let checksum: string;
   try {
     const takeDown = (): Promise<void> => cluster.stop();
     const start = { runtime, plan: clusterPlan, recorder, takeDown, ...defined({ signal: timeUp }) };
-    const failedStart = await startCluster(cluster, start).catch(recordCutStart);
-    if (failedStart === undefined) {
+    const cutStart = await startCluster(cluster, start).catch((error: unknown) => {
+      const ranOutOfTime = timeUp?.aborted === true && error instanceof HarnessError;
+      if (!ranOutOfTime) throw error;
+      if (isExternalSystem) cluster.world.freeze();
+      return recordCutStart(cluster.world, recorder, cluster.time);
+    });
+    if (cutStart === undefined) {
       await assertHealthy(cluster);
       startedNs = cluster.time.now();
       outcome = await drive(request, cluster, recorder);
-    } else outcome = failedStart;
+    } else outcome = cutStart;
     // Read the checksum before the cluster stops, because stopping uses random numbers to tear unsynced writes.
     checksum = cluster.world.checksum;
   } finally {
@@ -154,6 +151,13 @@ export async function simulate(
     startedNs,
     logs: Object.fromEntries(nodes.map((node) => [node, cluster.entries(node)])),
   };
+}
+
+/** Ends the history of a run whose real time was up while its cluster was starting. */
+function recordCutStart(world: World, recorder: Recorder, time: Time): DriveOutcome {
+  const value = { why: describeCut('the cluster was starting', world) };
+  recorder.record({ process: 'nemesis', type: 'info', f: CUT, time: 0, value });
+  return createEmptyOutcome(time.wall());
 }
 
 /** The part of the request to `drive` that follows from the scenario and the target alone. */

@@ -1,23 +1,24 @@
 /**
  * Shrinks a failing scenario (the description of a run) on real clusters. Unlike in the simulator (shrink.ts), one run
- * costs seconds, and a failure does not show every time. The stages are in real/:
+ * costs seconds, and a failure does not show every time. The stages are:
  *
- * 1. A run in steps (a fault, a wait, a few operations) loses steps. Any other *recipe*, a scenario whose workload
- *    generates the operations, is replaced by a short list of operations, or else gets shorter and lighter.
- * 2. A scenario that lists its operations loses operations and faults.
+ * 1. A run in steps (a fault, a wait, a few operations) loses steps (real-steps.ts). Any other *recipe*, a scenario
+ *    whose workload generates the operations, is replaced by a short list of operations, or else gets shorter and
+ *    lighter (real-recipe.ts).
+ * 2. A scenario that lists its operations loses operations and faults (real-list.ts).
  * 3. This file measures how often the result fails, and goes back to the previous scenario if the result never does.
  *
  * Only failures on fresh clusters count. So the best scenario so far is a true result whenever the user interrupts.
  */
 import { defined } from '../../base/json.ts';
 import { countPerformed, hasDoneLess } from './performed.ts';
-import { type FailingScenario, type RealOptions, FINAL_MEASUREMENT, RealSession } from './real/session.ts';
-import { shrinkList } from './real/shrink-list.ts';
-import { shrinkRecipe } from './real/shrink-recipe.ts';
-import { shrinkSteps } from './real/shrink-steps.ts';
-import type { Trier } from './real/try-runner.ts';
+import { shrinkList } from './real-list.ts';
+import { shrinkRecipe } from './real-recipe.ts';
+import { type FailingScenario, type RealOptions, FINAL_MEASUREMENT, RealSession } from './real-session.ts';
+import { shrinkSteps } from './real-steps.ts';
 import type { Shrunk } from './shrink.ts';
 import { withFaults } from './simplify/faults.ts';
+import type { Trier } from './try-runner.ts';
 
 /** Resolves with the smallest failing scenario that was found within the budget. */
 export async function shrinkReal(
@@ -67,7 +68,7 @@ function buildResult(session: RealSession): Shrunk {
 /** Whether the best scenario was tried without each of its faults, and did not fail then. */
 function needsEachFault(session: RealSession): boolean {
   const { scenario, fails } = session.best;
-  // Shrinking may add a delay to widen a race (guesses.ts). The original run has failed without that fault.
+  // Shrinking may add a delay to widen a race (guess-real.ts). The original run has failed without that fault.
   const originalFamilies = session.original.outcome.families;
   const hasAddedFault =
     originalFamilies !== undefined &&

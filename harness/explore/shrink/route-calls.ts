@@ -4,7 +4,7 @@
  *
  * A scenario gives each operation a *thread*, the number of the client that sends it, and the thread decides the node.
  * So routing means renumbering the threads. A scenario's *habits* make some threads behave unusually, such as waiting
- * longer for a response (`patienceMs`), giving up early (`impatience`), or all going to one node (`crowd`).
+ * longer for a response (`patienceMs`), giving up early (`impatience`), or starting at one node (`crowd`).
  */
 import { getOrInsert } from '../../base/collections.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';

@@ -6,7 +6,7 @@
  * A list of the run's operations and faults would repeat it exactly. But that list names nodes and times which no
  * longer fit once an earlier election is removed, whereas steps follow whichever node serves. So this stage looks for a
  * few steps that fail on their own, under any seed. session.ts tries the candidates in the simulator, and
- * real/shrink-steps.ts on real clusters.
+ * real-steps.ts on real clusters.
  *
  * After its steps, a run may have a *recovery audit*, which repeats what worked before. In some runs the audit includes
  * a *removal*: it takes a minority of the nodes away. The candidates leave the removal out unless the failure can need

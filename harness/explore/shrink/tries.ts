@@ -3,8 +3,9 @@
  *
  * Starting a cluster often takes longer than a try, so tries share a cluster where that is possible. What earlier tries
  * leave behind could cause a failure or hide it. So each try says whether its cluster was *fresh*, and the caller can
- * ask for a fresh cluster. Servers and applications share in different ways, and each have their own class in real/.
- * This class owns the cluster and the files, and turns a failure of the harness into an outcome.
+ * ask for a fresh cluster. Servers and applications share in different ways, and each have their own class
+ * (server-trier.ts and application-trier.ts). This class owns the cluster and the files, and turns a failure of the
+ * harness into an outcome.
  */
 import { HarnessError, messageOf } from '../../base/errors.ts';
 import type { Runtime } from '../../cluster/cluster.ts';
@@ -14,10 +15,10 @@ import type { Testbed } from '../../run/testbed.ts';
 import type { Outcome } from '../evaluate/evaluate.ts';
 import { KeptCluster } from '../evaluate/kept-cluster.ts';
 import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
-import { ApplicationTrier } from './real/application-trier.ts';
-import { ServerTrier } from './real/server-trier.ts';
-import type { Trier, Try } from './real/try-runner.ts';
-import { TryStore } from './real/try-store.ts';
+import { ApplicationTrier } from './application-trier.ts';
+import { ServerTrier } from './server-trier.ts';
+import type { Trier, Try } from './try-runner.ts';
+import { TryStore } from './try-store.ts';
 
 export class ClusterTrier implements Trier {
   readonly #store: TryStore;

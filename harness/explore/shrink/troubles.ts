@@ -8,8 +8,8 @@ import { describeStartTrouble } from '../../history/external/startup.ts';
 import { plansRemoval, withoutRemoval } from '../../run/phases/audit/plan.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import type { LateRule, SimSettings } from '../../simulator/options.ts';
-import { withLateRules } from './simplify/settings.ts';
 import { withFaults } from './simplify/faults.ts';
+import { withLateRules } from './simplify/settings.ts';
 
 export interface Trouble {
   /** A description for the report, which completes the sentence "It needs …". */

@@ -16,7 +16,7 @@ import type { ShrinkProgress } from '../../explore/shrink/session.ts';
 import { buildShrunkRepro } from '../../explore/shrink/shrunk-repro.ts';
 import type { ProcessSupport } from '../../explore/shrink/simplify/pass.ts';
 import type { Performed } from '../../explore/shrink/performed.ts';
-import { readTry } from '../../explore/shrink/real/read-try.ts';
+import { readTry } from '../../explore/shrink/read-try.ts';
 import { ClusterTrier } from '../../explore/shrink/tries.ts';
 import { isClient } from '../../history/operation.ts';
 import { PROGRESS } from '../../history/progress.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { UsageError } from '../../../../../harness/base/errors.ts';
 import { createRandom } from '../../../../../harness/base/random.ts';
 import { shrinkReal } from '../../../../../harness/explore/shrink/real.ts';
-import { countTriesNeeded } from '../../../../../harness/explore/shrink/real/shrink-list.ts';
+import { countTriesNeeded } from '../../../../../harness/explore/shrink/real-list.ts';
 import { measureLengthMs } from '../../../../../harness/explore/shrink/simplify/timeline.ts';
 import { madeUp, outcomeOf } from '../scenarios.ts';
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readTry } from '../../../../../harness/explore/shrink/real/read-try.ts';
+import { readTry } from '../../../../../harness/explore/shrink/read-try.ts';
 import { madeUp } from '../scenarios.ts';
 
 describe('the guesses of a real run that never recovered', () => {

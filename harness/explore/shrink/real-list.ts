@@ -1,22 +1,22 @@
 /**
- * The stage of shrinking on real clusters (../real.ts) for a scenario that lists its operations. It first jumps to a
- * *guess*, a small excerpt around the checker's evidence (../guesses.ts). It then goes through the few *passes* of
- * ../simplify/ that remove much. Each pass offers smaller scenarios, the *candidates*.
+ * The stage of shrinking on real clusters (real.ts) for a scenario that lists its operations. It first jumps to a
+ * *guess*, a small excerpt around the checker's evidence (guesses.ts). It then goes through the few *passes* of
+ * simplify/ that remove much. Each pass offers smaller scenarios, the *candidates*.
  *
  * A failure does not show in every run. How often the best scenario fails tells how many *misses*, runs without the
  * failure, it takes to rule out a candidate.
  */
-import { countRunsToFail } from '../../../run/repro/recipe.ts';
-import type { MeasuredFailureRate } from '../../../run/repro/repro.ts';
-import { fewerFamilies, fewerFaults } from '../simplify/faults.ts';
-import { fewerFunctions, fewerKeys, fewerOperations, oneKey } from '../simplify/operations.ts';
-import type { Pass } from '../simplify/pass.ts';
-import { fewerPhases } from '../simplify/phases.ts';
-import { measureLengthMs } from '../simplify/timeline.ts';
-import { earlierEnd, laterStart, lessIdle } from '../simplify/times.ts';
-import { applyPass, toOffers } from './apply-pass.ts';
-import { isMuchSmaller } from './compare.ts';
-import { type RealSession, type Threshold, EARLY_MEASUREMENT, INITIAL_TRIES } from './session.ts';
+import { countRunsToFail } from '../../run/repro/recipe.ts';
+import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
+import { isMuchSmaller } from './real-compare.ts';
+import { applyPass, toOffers } from './real-pass.ts';
+import { type RealSession, type Threshold, EARLY_MEASUREMENT, INITIAL_TRIES } from './real-session.ts';
+import { fewerFamilies, fewerFaults } from './simplify/faults.ts';
+import { fewerFunctions, fewerKeys, fewerOperations, oneKey } from './simplify/operations.ts';
+import type { Pass } from './simplify/pass.ts';
+import { fewerPhases } from './simplify/phases.ts';
+import { measureLengthMs } from './simplify/timeline.ts';
+import { earlierEnd, laterStart, lessIdle } from './simplify/times.ts';
 
 /** For later guesses. Every failure brings new guesses, and they resemble the guesses that have missed already. */
 const SINGLE_TRY: Threshold = { failures: 1, misses: 1 };

@@ -1,10 +1,10 @@
 /**
- * The stage of shrinking on real clusters (../real.ts) for a run in *steps*. A step is a fault, a wait until some node
+ * The stage of shrinking on real clusters (real.ts) for a run in *steps*. A step is a fault, a wait until some node
  * serves, and a few operations. Such a scenario loses steps, and keeps its load. Each run that fails suggests versions
- * with fewer steps (../steps.ts), and this file decides in which order and how often they are tried.
+ * with fewer steps (steps.ts), and this file decides in which order and how often they are tried.
  */
-import type { Scenario } from '../../../run/repro/scenario.ts';
-import type { RealSession } from './session.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { RealSession } from './real-session.ts';
 
 const TRIES_PER_CANDIDATE = 3;
 /**

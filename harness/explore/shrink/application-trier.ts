@@ -1,5 +1,5 @@
 /**
- * Makes the runs of shrinking (../tries.ts) for a real application. One run is a *try*. Tries share one running
+ * Makes the runs of shrinking (tries.ts) for a real application. One run is a *try*. Tries share one running
  * application, whose data is restored after each try (evaluate/snapshot.ts).
  *
  * What the instances keep in memory, such as a cache, is not restored, and can hide a failure or cause one. So sharing
@@ -9,10 +9,10 @@
  * - The first try that changes data has another effect when it is repeated after the restore.
  * - Several tries have failed on the shared application, but not when they were repeated after a fresh start.
  */
-import { type Json, canonical } from '../../../base/json.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
-import type { KeptCluster } from '../../evaluate/kept-cluster.ts';
-import { canRestoreApplication, hasLeftClusterHealthy } from '../../evaluate/sharing-rules.ts';
+import { type Json, canonical } from '../../base/json.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { KeptCluster } from '../evaluate/kept-cluster.ts';
+import { canRestoreApplication, hasLeftClusterHealthy } from '../evaluate/sharing-rules.ts';
 import type { Trier, Try } from './try-runner.ts';
 import type { TryStore } from './try-store.ts';
 
@@ -22,8 +22,8 @@ const UNCONFIRMED_FAILURES_MAX = 2;
 interface RestoredTry {
   readonly tried: Try;
   /**
-   * The changed tables and the counts of the operations' outcomes, as text that is equal for equal runs. Undefined if
-   * the run changed no data, or if the data was not restored.
+   * The tables of the changed rows and the counts of the operations' outcomes, as text that is equal for equal runs.
+   * Undefined if the run changed no data, or if the data was not restored.
    */
   readonly effect: string | undefined;
 }

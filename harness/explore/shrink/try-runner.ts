@@ -1,13 +1,13 @@
 /**
- * Makes the tries of shrinking on real clusters (../real.ts). A *try* is one run of one scenario (the description of a
+ * Makes the tries of shrinking on real clusters (real.ts). A *try* is one run of one scenario (the description of a
  * run). On a real cluster the harness itself can fail, as when a node does not start. Such a try says nothing about the
  * scenario, so this file repeats it, and gives up if the harness keeps failing.
  */
-import { UsageError } from '../../../base/errors.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
-import type { Outcome } from '../../evaluate/evaluate.ts';
-import { HARNESS_FAILURE_OUTCOME } from '../../explore.ts';
-import type { Clock } from '../clock.ts';
+import { UsageError } from '../../base/errors.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Outcome } from '../evaluate/evaluate.ts';
+import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
+import type { Clock } from './clock.ts';
 
 /** Shrinking gives up after the harness has failed in this many tries in a row. */
 const HARNESS_FAILURES_MAX = 3;
@@ -23,7 +23,7 @@ export interface Try {
   readonly isFresh: boolean;
 }
 
-/** Makes the runs. ../tries.ts implements this interface. */
+/** Makes the runs. tries.ts implements this interface. */
 export interface Trier {
   /** A run that the harness could not make has `harnessFailed`. Rejects with a UsageError if the target looks wrong. */
   attempt(scenario: Scenario, needsFresh: boolean): Promise<Try>;

@@ -1,20 +1,20 @@
 /**
- * The comparisons of shrinking on real clusters (../real.ts): whether a *candidate*, a smaller version of the best
+ * The comparisons of shrinking on real clusters (real.ts): whether a *candidate*, a smaller version of the best
  * scenario so far, is worth a try, and whether its run repeats the original failure. A try takes seconds, so a
  * candidate must gain more than in the simulator, and its failure may differ more.
  *
  * A scenario (the description of a run) either lists its operations, or is a *recipe*, whose workload generates them.
  */
-import { ASSERTIONS } from '../../../history/assertions.ts';
-import { isKnownFailure } from '../../../history/findings/finding.ts';
-import { parseName } from '../../../history/findings/key.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
-import type { Outcome } from '../../evaluate/evaluate.ts';
-import type { EvaluatedScenario } from '../candidate-runner.ts';
-import { countPerformed, exceedsLimit } from '../performed.ts';
-import { listSetupOperations } from '../simplify/operations.ts';
-import { measureLengthMs } from '../simplify/timeline.ts';
-import { countListed, countPhases } from '../size.ts';
+import { ASSERTIONS } from '../../history/assertions.ts';
+import { isKnownFailure } from '../../history/findings/finding.ts';
+import { parseName } from '../../history/findings/key.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Outcome } from '../evaluate/evaluate.ts';
+import type { EvaluatedScenario } from './candidate-runner.ts';
+import { countPerformed, exceedsLimit } from './performed.ts';
+import { listSetupOperations } from './simplify/operations.ts';
+import { measureLengthMs } from './simplify/timeline.ts';
+import { countListed, countPhases } from './size.ts';
 
 /** A guess, or a candidate that only saves time, is worth its tries if it is below this share of the best scenario. */
 const WORTHWHILE_SHARE = 0.75;

@@ -1,17 +1,17 @@
 /**
- * The stage of shrinking on real clusters (../real.ts) for a *recipe*: a scenario that lets the workload generate its
+ * The stage of shrinking on real clusters (real.ts) for a *recipe*: a scenario that lets the workload generate its
  * operations (run/repro/recipe.ts). A short list of operations is the better repro, but some failures need load.
  *
- * Each run that fails suggests *guesses* (../guesses.ts): short lists of operations, and shorter recipes. This stage
+ * Each run that fails suggests *guesses* (guesses.ts): short lists of operations, and shorter recipes. This stage
  * tries the lists first. As long as no list fails, it makes the recipe smaller, and tries the lists of the new run.
  * A *miss* is a run that does not show the failure.
  */
-import { fewerFamilies, fewerFaults } from '../simplify/faults.ts';
-import { listLighterLoads, shorterLoad } from '../simplify/load.ts';
-import type { Pass } from '../simplify/pass.ts';
-import { fewerPhases } from '../simplify/phases.ts';
-import { applyPass, toOffers } from './apply-pass.ts';
-import { type RealSession, type Threshold, EARLY_MEASUREMENT, INITIAL_TRIES } from './session.ts';
+import { applyPass, toOffers } from './real-pass.ts';
+import { type RealSession, type Threshold, EARLY_MEASUREMENT, INITIAL_TRIES } from './real-session.ts';
+import { fewerFamilies, fewerFaults } from './simplify/faults.ts';
+import { listLighterLoads, shorterLoad } from './simplify/load.ts';
+import type { Pass } from './simplify/pass.ts';
+import { fewerPhases } from './simplify/phases.ts';
 
 const FAILS_SOON: Threshold = { failures: 1, misses: INITIAL_TRIES };
 /** For less load, which makes a race rarer. One lucky failure must not replace a recipe that fails reliably. */

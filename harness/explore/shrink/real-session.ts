@@ -1,18 +1,18 @@
 /**
- * Keeps the best result of one shrinking on real clusters (../real.ts). The stages propose *candidates*: smaller
+ * Keeps the best result of one shrinking on real clusters (real.ts). The stages propose *candidates*: smaller
  * versions of the best scenario (the description of a run). A *try* is one run of a candidate, and a *miss* is a try
  * that does not show the original failure. The session *accepts* a candidate that fails before it has missed too often.
  *
  * A failure can be luck. So the session also *measures* the best scenario, by running it again, and keeps all accepted
  * scenarios, so that it can go back to the previous one.
  */
-import type { MeasuredFailureRate } from '../../../run/repro/repro.ts';
-import type { Scenario } from '../../../run/repro/scenario.ts';
-import { hashScenario } from '../candidate-runner.ts';
-import { type Clock, readRealTime } from '../clock.ts';
-import type { ShrinkProgress } from '../session.ts';
-import { measureLengthMs } from '../simplify/timeline.ts';
-import { exceedsOriginal, hasOriginalFailure } from './compare.ts';
+import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
+import type { Scenario } from '../../run/repro/scenario.ts';
+import { hashScenario } from './candidate-runner.ts';
+import { type Clock, readRealTime } from './clock.ts';
+import { exceedsOriginal, hasOriginalFailure } from './real-compare.ts';
+import type { ShrinkProgress } from './session.ts';
+import { measureLengthMs } from './simplify/timeline.ts';
 import { type Trier, type Try, TryRunner } from './try-runner.ts';
 
 export interface RealOptions {
