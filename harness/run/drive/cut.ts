@@ -62,34 +62,60 @@ interface CutHooks {
 /** Calls `onCut` at most once: when the real time is up, or when a simulation reaches the plan's `eventLimit`. */
 export class CutWatch {
   /** Whether the cut has stopped the simulated nodes permanently. There is then nothing to heal. */
-  hasFrozen = false;
+  hasFrozenNodes = false;
+  readonly #hooks: CutHooks;
+  /** Undefined if the nodes are real. */
+  readonly #world: World | undefined;
+  /**
+   * Whether the nodes are frozen at the cut. That applies to simulated external systems, which run whole programs, and
+   * so could take much real time to finish their open operations and to heal.
+   */
+  readonly #freezesNodes: boolean;
+  /** Each of these signals cuts the run when it aborts. */
+  readonly #signals: AbortSignal[] = [];
   #isOver = false;
-  readonly #timeUpSignals: AbortSignal[];
-  readonly #onTimeUp: () => void;
 
-  constructor({ plan, timeUp, signal }: DriveRequest, cluster: Cluster, kind: Kind, hooks: CutHooks) {
-    // Only a simulated cluster has a world.
-    const { world } = cluster as Partial<SimulatedCluster>;
-    // Finishing the open operations and healing could take long in a busy simulated system. So its nodes are frozen at
-    // the cut, and an interruption by the user cuts the run too.
-    const freezesNodes = world !== undefined && kind.isCostly === true;
-    const cut = AsyncLocalStorage.bind(() => {
-      if (this.#isOver) return;
-      this.stop();
-      hooks.onCut({ why: describeCut(hooks.describePhase(), world), ...(world && { events: world.events }) });
-      this.hasFrozen = freezesNodes;
-      if (freezesNodes) world.freeze();
-    });
-    this.#onTimeUp = () => (world === undefined ? cut() : world.breakAfter(world.events + 1, cut));
-    this.#timeUpSignals = timeUp === undefined ? [] : [timeUp];
-    if (freezesNodes) this.#timeUpSignals.push(signal);
-    if (plan.eventLimit !== undefined) world?.breakAfter(plan.eventLimit, cut);
-    for (const timeUpSignal of this.#timeUpSignals) timeUpSignal.addEventListener('abort', this.#onTimeUp);
-    if (this.#timeUpSignals.some(({ aborted }) => aborted)) this.#onTimeUp();
+  constructor(
+    { plan, timeUp, signal: interrupted }: DriveRequest,
+    cluster: Cluster,
+    kind: Kind,
+    hooks: CutHooks,
+  ) {
+    this.#hooks = hooks;
+    this.#world = isSimulated(cluster) ? cluster.world : undefined;
+    this.#freezesNodes = this.#world !== undefined && kind.isCostly === true;
+    if (timeUp !== undefined) this.#signals.push(timeUp);
+    // A user who interrupts such a run should not have to wait for its healing either.
+    if (this.#freezesNodes) this.#signals.push(interrupted);
+
+    if (plan.eventLimit !== undefined) this.#world?.breakAfter(plan.eventLimit, this.#cut);
+    for (const signal of this.#signals) signal.addEventListener('abort', this.#cutSoon);
+    if (this.#signals.some(({ aborted }) => aborted)) this.#cutSoon();
   }
 
   stop(): void {
     this.#isOver = true;
-    for (const signal of this.#timeUpSignals) signal.removeEventListener('abort', this.#onTimeUp);
+    for (const signal of this.#signals) signal.removeEventListener('abort', this.#cutSoon);
   }
+
+  /** Cuts a real run at once, and a simulated run after its next event. */
+  readonly #cutSoon = (): void => {
+    if (this.#world === undefined) this.#cut();
+    else this.#world.breakAfter(this.#world.events + 1, this.#cut);
+  };
+
+  /** The cut runs in the run's own async context, although a real timer or the simulator's loop calls it. */
+  readonly #cut = AsyncLocalStorage.bind((): void => {
+    if (this.#isOver) return;
+    this.stop();
+    const world = this.#world;
+    const why = describeCut(this.#hooks.describePhase(), world);
+    this.#hooks.onCut({ why, ...(world && { events: world.events }) });
+    this.hasFrozenNodes = this.#freezesNodes;
+    if (this.#freezesNodes) world?.freeze();
+  });
+}
+
+function isSimulated(cluster: Cluster): cluster is SimulatedCluster {
+  return 'world' in cluster;
 }

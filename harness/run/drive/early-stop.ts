@@ -25,7 +25,7 @@ export interface EarlyStopOptions {
   now(): number;
   /** Whether the run was cut short for lack of real time. A violation after the cut does not count. */
   isCut(): boolean;
-  /** Called when a crashed instance is restarted. */
+  /** Called when a crashed instance of an application is restarted, with whether the main phase must end. */
   noteRestart(time: number, endsMainPhase: boolean): void;
 }
 
@@ -63,10 +63,15 @@ export class EarlyStopper {
     this.#lastIndex = entry.index;
     if (this.#request.plan.keepsGoing !== true || isClient(entry)) return;
     if (isCrash(entry)) this.#crashes.push(entry);
-    if (entry.f !== RESTARTED) return;
+    if (entry.f === RESTARTED) this.#countRestart(entry.time);
+  }
+
+  #countRestart(time: number): void {
     this.#restarts++;
-    this.#options.noteRestart(entry.time, this.#restarts >= RESTARTS_MAX.mainPhase);
+    const endsMainPhase = this.#restarts >= RESTARTS_MAX.mainPhase;
+    this.#options.noteRestart(time, endsMainPhase);
     if (this.#restarts < RESTARTS_MAX.run) return;
+    // Each restart follows a crash, and the first crash is the finding.
     const firstCrash = this.#crashes[0];
     const why = `instances were restarted ${this.#restarts} times after a crash`;
     this.stop({ checker: findCrashChecker(firstCrash.f), operation: firstCrash.index, why });
@@ -82,9 +87,8 @@ export class EarlyStopper {
    *
    * @param operation the index of the history's entry about the violation
    */
-  onAssertionFailed({ broken, unconfirmed }: Broken, operation: number): void {
-    if (unconfirmed !== true)
-      this.#stopAtFailure(ASSERTIONS, operation, `the invariant "${broken}" is broken`);
+  onAssertionFailed({ broken: name, unconfirmed }: Broken, operation: number): void {
+    if (unconfirmed !== true) this.#stopAtFailure(ASSERTIONS, operation, `the invariant "${name}" is broken`);
   }
 
   /** Call when a node has exited on its own. */

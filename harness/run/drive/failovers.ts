@@ -20,9 +20,11 @@ import { LeaderWatch, type LeaderWatchOptions } from '../faults/leader-watch.ts'
 import type { PlannedFault } from '../faults/nemesis.ts';
 import { type Injection, Pace, type PaceOptions } from '../faults/pace.ts';
 import { type Kind, hasLeader } from '../kind.ts';
-import { createWork } from './clients.ts';
+import { FailoverBurst } from './failover-burst.ts';
 import type { DriveRequest } from './request.ts';
 import { splitClients, withRestingClients } from './sides.ts';
+import { findVictims } from './victims.ts';
+import { createWork } from './work.ts';
 import { followsRule } from '../../cluster/rules.ts';
 
 /**
@@ -30,12 +32,6 @@ import { followsRule } from '../../cluster/rules.ts';
  * simulated node program's memory, while `simulated` and `real` send requests to the nodes.
  */
 const POLL_MS = { peek: 3, simulated: 20, real: 50 };
-
-/**
- * Stale reads show only briefly after a failover. So in a simulated run, this many operations begin `speed` times as
- * fast: after the successor's first success, and again when the hold ends and the resting clients return.
- */
-const BURST = { operations: 16, speed: 5 };
 
 interface FailoverParts extends Pick<PaceOptions, 'recovery'> {
   readonly kind: Kind;
@@ -52,6 +48,7 @@ export class Failovers {
   readonly #request: DriveRequest;
   readonly #kind: Kind;
   readonly #workers: FailoverParts['workers'];
+  readonly #isSimulated: boolean;
   /** Whether the clients are split between the victims and the other nodes. */
   readonly #usesBothSides: boolean;
   /** Whether this run holds any fault until a failover. */
@@ -59,46 +56,58 @@ export class Failovers {
   /** The victims of each active fault that leaves requests hanging, such as a partition or a pause. */
   readonly #victimsByFault = new Map<FaultRecord, readonly NodeId[]>();
   #hasHadFault = false;
-  /** The state at the latest `start-…` entry of the nemesis. Undefined in the simulator. */
+  /** When the latest injection began, and which nodes led then. It is tracked only on real nodes. */
   #latestInjection: Injection | undefined;
-  /** The number of operations that are left in the current burst. */
-  #burstLeft = 0;
+  /** Begins at the successor's first success, and again when the hold ends and the resting clients return. */
+  readonly #burst = new FailoverBurst();
 
-  constructor(request: DriveRequest, { kind, ledger, time, workers, isFaultFree, recovery }: FailoverParts) {
+  constructor(request: DriveRequest, parts: FailoverParts) {
     const { plan, workload, runtime, schedule } = request;
-    const mayFail = [...MAY_FAIL, ...(workload.mayFail ?? [])];
     this.#request = request;
-    this.#kind = kind;
-    this.#workers = workers;
-    this.#usesBothSides = plan.followsLeader === true && kind.routing.takesSides === true;
-    const isSimulated = runtime.simulates === true;
-    // The loop of a run in steps on real nodes holds its faults itself, without `until` in the schedule.
-    this.#holdsFaults =
-      (plan.steps !== undefined && !isSimulated) || schedule.some(({ until }) => until !== undefined);
-    const canPeek = ledger.cluster.peek !== undefined;
-    this.leaders = new LeaderWatch({
+    this.#kind = parts.kind;
+    this.#workers = parts.workers;
+    this.#isSimulated = runtime.simulates === true;
+    this.#usesBothSides = plan.followsLeader === true && parts.kind.routing.takesSides === true;
+    // A fault is held if it has `until` in the schedule. The loop of a real run in steps adds that during the run.
+    const isRealRunInSteps = plan.steps !== undefined && !this.#isSimulated;
+    this.#holdsFaults = isRealRunInSteps || schedule.some(({ until }) => until !== undefined);
+    const mayFail = [...MAY_FAIL, ...(workload.mayFail ?? [])];
+    this.leaders = this.#createLeaderWatch(parts, mayFail);
+    this.pace = this.#createPace(parts, mayFail);
+  }
+
+  #createLeaderWatch(
+    { kind, ledger, time, isFaultFree }: FailoverParts,
+    mayFail: readonly string[],
+  ): LeaderWatch {
+    const { plan } = this.#request;
+    const simulatesRequests = this.#isSimulated && !canPeek(ledger);
+    return new LeaderWatch({
       ledger,
       time,
       mayFail,
-      source: chooseSource(request, kind),
+      source: chooseSource(this.#request, kind),
       timeoutMs: plan.operationTimeoutMs,
       hasHadFault: () => this.#hasHadFault,
       isFaultFree,
-      countsRestarts: isSimulated,
-      asksOncePerFault: isSimulated && followsRule(plan, 'quickFaults') && !canPeek,
+      countsRestarts: this.#isSimulated,
+      asksOncePerFault: simulatesRequests && followsRule(plan, 'quickFaults'),
     });
-    const requestPollMs = isSimulated ? POLL_MS.simulated : POLL_MS.real;
-    this.pace = new Pace({
+  }
+
+  #createPace({ ledger, time, recovery }: FailoverParts, mayFail: readonly string[]): Pace {
+    const requestPollMs = this.#isSimulated ? POLL_MS.simulated : POLL_MS.real;
+    return new Pace({
       time,
       recovery,
       mayFail,
       leaders: this.leaders,
-      watchesKeys: !isSimulated,
+      watchesKeys: !this.#isSimulated,
       // An error means that the runtime has failed. It is ignored here, because the next fault's probes report it.
       awaitReady: async (signal) => ledger.cluster.awaitReady?.(signal).catch(() => undefined),
-      pollMs: canPeek ? POLL_MS.peek : requestPollMs,
+      pollMs: canPeek(ledger) ? POLL_MS.peek : requestPollMs,
       // With no interval, the threshold of a stall is just over the timeout of one operation.
-      idleMs: stallThresholdMs({ ...plan, intervalMs: 0 }),
+      idleMs: stallThresholdMs({ ...this.#request.plan, intervalMs: 0 }),
     });
   }
 
@@ -112,15 +121,19 @@ export class Failovers {
   /** Takes each entry of the history. */
   add(entry: Operation): void {
     this.leaders.add(entry);
-    // Each injection has two such entries: the request and the outcome.
-    const isInjection = entry.process === 'nemesis' && entry.f.startsWith('start-');
-    if (isInjection && this.#request.plan.awaitsInjections === true) this.pace.noteInjection();
-    if (isInjection && this.#request.runtime.simulates !== true)
-      this.#latestInjection = { begunNs: entry.time, leading: this.leaders.listLeading() };
-    const hadServed = this.pace.hasServed;
-    if (this.#holdsFaults) this.pace.add(entry);
-    if (this.pace.hasServed && !hadServed) this.#burstLeft = BURST.operations;
-    if (entry.type === 'invoke' && this.#burstLeft > 0) this.#burstLeft--;
+    if (entry.process === 'nemesis' && entry.f.startsWith('start-')) this.#addInjectionEntry(entry);
+    if (this.#holdsFaults) {
+      const hadSuccessorServed = this.pace.hasServed;
+      this.pace.add(entry);
+      if (this.pace.hasServed && !hadSuccessorServed) this.#burst.begin();
+    }
+    if (entry.type === 'invoke') this.#burst.countInvocation();
+  }
+
+  /** Each injection has two entries: the request and the outcome. */
+  #addInjectionEntry({ time }: Operation): void {
+    if (this.#request.plan.awaitsInjections === true) this.pace.noteInjection();
+    if (!this.#isSimulated) this.#latestInjection = { begunNs: time, leading: this.leaders.listLeading() };
   }
 
   /** Creates the generator of the workload's operations, with the bursts and the resting clients of failovers. */
@@ -137,15 +150,11 @@ export class Failovers {
     const victims = findVictims(record, this.leaders.listLeading());
     const isHeld = fault.until !== undefined;
     const onHoldEnded = (hold: Hold): void => {
-      this.#burstLeft = BURST.operations;
+      this.#burst.begin();
       report(hold);
     };
     if (isHeld) this.pace.hold(fault, victims, onHoldEnded, this.#latestInjection);
-    const isLastingCut = record.sides !== undefined && record.effect?.flaps !== true;
-    const isPause = record.effect?.by === 'pause';
-    // Clients leave a dead node by themselves, because it refuses their connections.
-    const holdsRunningNodes = isHeld && record.effect?.stops !== true;
-    const leavesRequestsHanging = isLastingCut || isPause || holdsRunningNodes;
+    const leavesRequestsHanging = makesRequestsHang(record, { isHeld });
     if (leavesRequestsHanging) this.#victimsByFault.set(record, victims);
     this.#splitClients();
   }
@@ -158,12 +167,12 @@ export class Failovers {
   }
 
   /**
-   * The factor for the time between two operations. Each simulated operation costs CPU time, so the rate is highest
-   * just after a failover, and falls on a system with slow failovers, which then costs no more than a fast system.
+   * The factor for the time between two operations. Slow failovers stretch the schedule, and each simulated operation
+   * costs CPU time. So outside a burst, the gaps stretch as much as the schedule, and the run's cost stays the same.
    */
   #findSlowdown(): number {
-    if (!this.#holdsFaults || this.#request.runtime.simulates !== true) return 1;
-    return this.#burstLeft > 0 ? 1 / BURST.speed : this.pace.stretch;
+    if (!this.#holdsFaults || !this.#isSimulated) return 1;
+    return this.#burst.slowdown ?? this.pace.stretch;
   }
 
   #splitClients(): void {
@@ -171,23 +180,22 @@ export class Failovers {
   }
 }
 
+/** Whether requests to the fault's victims get no response, so that the clients must be sent to other nodes. */
+function makesRequestsHang({ sides, effect }: FaultRecord, { isHeld }: { isHeld: boolean }): boolean {
+  const isLastingPartition = sides !== undefined && effect?.flaps !== true;
+  // Clients leave a dead node by themselves, because it refuses their connections.
+  const holdsRunningNodes = isHeld && effect?.stops !== true;
+  return isLastingPartition || effect?.by === 'pause' || holdsRunningNodes;
+}
+
+/** Whether the nodes' roles can be read from their memory, as for simulated node programs. */
+function canPeek({ cluster }: FaultLedger): boolean {
+  return cluster.peek !== undefined;
+}
+
 /** Chooses how to find the leader: by asking the nodes for their roles, from the clients' outcomes, or not at all. */
 function chooseSource({ plan, target }: DriveRequest, kind: Kind): LeaderWatchOptions['source'] {
   if (kind.reportsRoles === true) return 'roles';
   if (plan.followsLeader !== true) return 'none';
   return hasLeader(target) ? 'roles' : 'outcomes';
-}
-
-/**
- * The nodes that a fault takes away from the rest of the cluster. For a partition, these are all sides but the largest.
- * Of two equally large sides, the side with a leader is taken away.
- */
-export function findVictims({ sides, nodes }: FaultRecord, leaders: readonly NodeId[]): readonly NodeId[] {
-  if (sides === undefined) return nodes;
-  const leaderRank = (side: readonly NodeId[]): number =>
-    side.some((node) => leaders.includes(node)) ? 1 : 0;
-  const [_mainSide, ...victimSides] = sides.toSorted(
-    (a, b) => b.length - a.length || leaderRank(a) - leaderRank(b),
-  );
-  return victimSides.flat();
 }

@@ -1,10 +1,15 @@
 /**
  * The interpreter asks the generator for the next operation, hands it to an idle client or to the nemesis, and records
  * invocations and completions in the order in which they happen. It waits on the cluster's clock, so the same code runs
- * in real and in virtual time. The design is Jepsen's (jepsen.generator.interpreter).
+ * in real and in virtual time. The design is Jepsen's (jepsen.generator.interpreter). `LiveRun.interpret` starts a new
+ * interpreter for each phase of a run.
  *
  * As in Jepsen, a *thread* performs one operation at a time, and a *process* is the thread's name in the history.
- * `LiveRun.interpret` starts a new interpreter for each phase of a run.
+ *
+ * An invocation is always written to the history's file before its request is sent. That costs two writes for each
+ * operation, so fast real runs work in *batches*: the interpreter records all responses that have arrived and all new
+ * invocations, writes them at once, and then sends the requests. The simulator does not use batches, because they would
+ * change the order of events in stored runs.
  */
 import { attempt } from '../../base/attempt.ts';
 import { HarnessError } from '../../base/errors.ts';
@@ -43,12 +48,7 @@ export interface InterpreterOptions {
   readonly clients: readonly ClientWorker[];
   /** Replaces the clients' own timeout. */
   readonly timeoutMs?: number | undefined;
-  /**
-   * The recorder behind the sink. If it is given, the interpreter works in batches: it records all responses that have
-   * arrived and all new invocations, writes them at once, and then sends the requests. Without batches, each operation
-   * costs two writes and a needless call of the generator. The simulator does not use batches, because they would
-   * change the order of events in stored runs.
-   */
+  /** Turns batches on. It is the recorder behind the sink: `hold` defers its writes until the next `flush`. */
   readonly batches?: Pick<Recorder, 'hold' | 'flush'> | undefined;
   readonly nemesis: NemesisWorker;
   /**
@@ -74,7 +74,7 @@ type Outcome = Pick<Operation, 'type' | 'error' | 'node'> & { readonly value?: J
 interface FinishedOperation {
   readonly operation: PlannedOperation;
   readonly outcome: Outcome;
-  /** The operation's promise in the set of running operations. */
+  /** The operation's promise in `#inFlight`. */
   readonly ended: Promise<void>;
 }
 
@@ -95,6 +95,7 @@ class Interpreter {
   readonly #finished: FinishedOperation[] = [];
   /** Operations whose invocations are recorded, and may not be in the file yet. */
   readonly #unsent: PlannedOperation[] = [];
+  /** One promise for each operation that has been sent, and whose completion is not recorded yet. */
   readonly #inFlight = new Set<Promise<void>>();
   #generator: Generator;
   /** Caches `signal.aborted`, which is slow to read compared with a fast operation. */
@@ -141,20 +142,26 @@ class Interpreter {
         continue;
       }
       this.#sendUnsent();
-      // The step is an operation or a pause that lies in the future, `pending`, or undefined at the end.
-      if (typeof step === 'object') {
-        await this.#wait((timeOf(step) - this.#options.time.now()) / NANOS_PER_MS);
-      } else if (this.#inFlight.size > 0) {
-        await this.#wait(Infinity);
-      } else if (step === 'pending') {
-        throw new HarnessError(
-          "the workload's generator would wait forever: it is pending while no operation is running. Make it " +
-            'return an operation, or end',
-        );
-      } else return;
+      const isFinished = step === undefined && this.#inFlight.size === 0;
+      if (isFinished) return;
+      await this.#wait(this.#chooseWaitMs(step));
     }
   }
 
+  /** How long to wait before the generator is asked again. `Infinity` waits until something wakes the interpreter. */
+  #chooseWaitMs(step: Settled['step']): number {
+    // The generator has an operation for a later time, or has asked for a pause until some time.
+    if (step !== undefined && step !== 'pending')
+      return (timeOf(step) - this.#options.time.now()) / NANOS_PER_MS;
+    // The generator has ended, or is `pending`: it has no operation until something happens.
+    if (this.#inFlight.size > 0) return Infinity;
+    throw new HarnessError(
+      "the workload's generator would wait forever: it is pending while no operation is running. Make it " +
+        'return an operation, or end',
+    );
+  }
+
+  /** Undefined if the generator has ended, or the interpreter has been stopped. */
   #nextStep(): Settled['step'] {
     if (this.#isStopped) return undefined;
     const { generator, step } = settle(this.#generator, this.#workers.at(this.#options.time.now()));
@@ -170,13 +177,15 @@ class Interpreter {
   async #wait(ms: number): Promise<void> {
     const { time, batches } = this.#options;
     await this.#sleep(ms);
-    batches?.hold();
-    if (batches !== undefined) await this.#recordUntilNextTick();
-    else if (++this.#waitCount % WAITS_BETWEEN_YIELDS === 0) await time.sleep(0);
+    if (batches !== undefined) {
+      batches.hold();
+      await this.#recordUntilNextTick();
+    } else if (++this.#waitCount % WAITS_BETWEEN_YIELDS === 0) await time.sleep(0);
   }
 
   #sleep(ms: number): Promise<void> {
-    const wake = (this.#wake = new Bell());
+    const wake = new Bell();
+    this.#wake = wake;
     if (ms < Infinity) return this.#options.time.sleep(ms, wake);
     return new Promise((resolve) => wake.addEventListener('abort', resolve));
   }

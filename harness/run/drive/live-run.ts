@@ -1,10 +1,9 @@
 /**
- * The state of a run that is under way. `LiveRun` creates the clients, the nemesis, and the parts that follow the
- * history (recovery, failovers, the audit's record), and connects them. Every new entry of the history passes through
- * `#record`, which hands the entry to each of these parts.
+ * The state of a run that is under way, which all phases share. drive.ts creates one `LiveRun` for each run. It holds:
  *
- * drive.ts creates one `LiveRun` for each run, and passes it to the phases (phases.ts). Several parts need each other,
- * so the constructor gives them callbacks that look the other part up later.
+ * - the run's parts, such as the clients, the nemesis and the waits for recovery (wiring.ts creates the larger ones);
+ * - the only way into the history, `sink`, which hands each entry to every part that follows the history;
+ * - the signals that end the run, and what one phase has found out for a later phase.
  */
 import type { UsageError } from '../../base/errors.ts';
 import { isJsonObject, type Json } from '../../base/json.ts';
@@ -22,115 +21,122 @@ import type { Recorder } from '../../history/recorder.ts';
 import { RECOVERY } from '../../history/recovery.ts';
 import type { Cut } from '../../history/time-up.ts';
 import type { NodeId } from '../../node/program.ts';
-import { Instances, isMild } from '../application/instances.ts';
-import { ServiceRecord } from '../phases/audit/service-record.ts';
-import { listRepeatable } from '../target/define-workload.ts';
+import { type Instances, isMild } from '../application/instances.ts';
+import type { Nemesis } from '../faults/nemesis.ts';
+import type { Triggers } from '../faults/triggers.ts';
+import { type Kind, findKind } from '../kind.ts';
+import type { ServiceRecord } from '../phases/audit/service-record.ts';
+import { FinalPhase } from '../phases/final.ts';
+import { planProgress, type ProgressPlan } from '../phases/progress.ts';
+import type { Recovery } from '../phases/recovery.ts';
+import { listNodesWithoutClients } from '../target/target.ts';
 import { type Clients, createClients } from './clients.ts';
 import { EarlyStopper } from './early-stop.ts';
 import { Failovers } from './failovers.ts';
-import type { DriveRequest, LiveCounts } from './request.ts';
-import { Nemesis } from '../faults/nemesis.ts';
-import { createRemovalFamily } from '../phases/removal.ts';
-import { Triggers } from '../faults/trigger-watch.ts';
 import { type OperationSink, UNRECORDED_INDEX, interpret } from './interpreter.ts';
-import { type Kind, findKind } from '../kind.ts';
-import { FinalPhase } from '../phases/final.ts';
-import { planProgress, type ProgressPlan } from '../phases/progress.ts';
-import { Recovery } from '../phases/recovery.ts';
-import { listNodesWithoutClients } from '../target/target.ts';
+import type { DriveRequest, LiveCounts } from './request.ts';
+import {
+  createInstances,
+  createNemesis,
+  createRecovery,
+  createServiceRecord,
+  createTriggers,
+} from './wiring.ts';
 
-/** Milliseconds between two probes of a node whose state triggers a fault. A simulated probe costs no real time. */
-const TRIGGER_POLL_MS = { real: 20, simulated: 3 };
+/** No fault has this id, so the nemesis finds nothing to inject or heal for it. */
+const UNKNOWN_FAULT_ID = -1;
+
+interface InterpretOptions {
+  /** Replaces the plan's timeout for each client operation. */
+  readonly timeoutMs?: number | undefined;
+  /** Replaces the run's `sink`, to observe the entries or to keep them out of the history. */
+  readonly sink?: OperationSink;
+}
 
 export class LiveRun {
   readonly request: DriveRequest;
   readonly cluster: Cluster;
-  readonly recorder: Recorder;
-  /** Adds an entry to the history, and tells the parts that follow the history. Use it instead of `recorder`. */
-  readonly sink: OperationSink;
+  /** The traits of this kind of system: node program, server or application. */
+  readonly kind: Kind;
+  readonly isSimulated: boolean;
   /** The test's clock: it starts when the clients do. */
   readonly time: Time;
   /** The wall-clock time at which `time` started, in milliseconds since the epoch. */
   readonly startedMs: number;
+  readonly recorder: Recorder;
+  /** Adds an entry to the history, and tells the parts that follow the history. Use it instead of `recorder`. */
+  readonly sink: OperationSink = { record: (entry) => this.#record(entry) };
+
+  readonly clients: Clients;
+  readonly nemesis: Nemesis;
   /** Tracks the cluster's current members, and the nodes and links that active faults affect. */
   readonly ledger: FaultLedger;
-  readonly nemesis: Nemesis;
+  /** Watches for the events that some faults of the schedule wait for. */
   readonly triggers: Triggers;
   readonly recovery: Recovery;
   readonly failovers: Failovers;
-  /** The traits of this kind of system: node program, server or application. */
-  readonly kind: Kind;
-  readonly isSimulated: boolean;
   /** Tracks whether each instance has recovered. Undefined unless the system is an application. */
   readonly instances: Instances | undefined;
   /** What each node has served on each key. Undefined if the plan has no audit. */
   readonly serviceRecord: ServiceRecord | undefined;
   /** Undefined when the plan asks for no progress phase. */
   readonly progress: ProgressPlan | undefined;
-  readonly clients: Clients;
-  /** The reasons why the harness could not run the test properly, such as an interruption. */
-  readonly problems: Problem[] = [];
+  readonly finalPhase: FinalPhase;
   readonly earlyStopper: EarlyStopper;
+
   /** Aborts when the test must end: the user has interrupted it, the runtime has gone away, or the time is up. */
   readonly stopped: AbortSignal;
-  /**
-   * Aborts with `stopped`, and also at a violation. No client operation follows then, but the faults are still healed.
-   */
+  /** Aborts with `stopped`, and also at a violation. No client operation follows, but the faults are still healed. */
   readonly clientsStopped: AbortSignal;
   /** Why and when the run was cut short (cut.ts). Undefined if it was not. The history ignores later entries. */
   cut: { readonly value: Cut; readonly time: number } | undefined;
   /** A bug in the target that has aborted the run, such as an invariant that throws. drive.ts rethrows the error. */
   targetError: UsageError | undefined;
-  readonly finalPhase: FinalPhase;
-  /** Whether all members were running and connected when the faults were last healed. */
+  /** The reasons why the harness could not run the test properly, such as an interruption. */
+  readonly problems: Problem[] = [];
+
+  /** Whether all members were running and connected after the latest healing (`heal` in phases.ts). */
   isHealthy = true;
-  /** Whether the members were the original nodes, with no change pending, when the faults were last healed. */
+  /** Whether the members were the original nodes, with no change pending, after the latest healing. */
   hasOriginalMembers = true;
-  /**
-   * Whether the audit should remove a minority of the nodes. steps/real/loop.ts sets it from the failovers that it has
-   * seen. If it is undefined, the seed decides.
-   */
-  needsRemoval: boolean | undefined;
-  /** The names of the invariants on the nodes' statuses. Undefined until the invariants have been tested. */
+  /** Whether the audit takes a minority of the nodes away. steps/real/loop.ts may decide that from its failovers. */
+  auditRemoval: 'needed' | 'needless' | 'chosen-by-seed' = 'chosen-by-seed';
+  /** The names of the invariants on the nodes' statuses. Undefined until watcher.ts has tested them. */
   watchedInvariants: readonly string[] | undefined;
-  /** Makes the running interpreter ask its generator for an operation again. */
-  wakeInterpreter = (): void => undefined;
+
   readonly #threads: Workers;
   readonly #stop = new AbortController();
+  #wakeInterpreter: (() => void) | undefined;
   /** The numbers of client operations that have ended with `ok`, and with any other outcome. */
   #succeeded = 0;
   #failed = 0;
 
+  /** Some parts need a part that is created after them. They get a callback, which they call only later. */
   constructor(request: DriveRequest, cluster: Cluster, recorder: Recorder) {
-    const { plan, target, schedule, runtime } = request;
+    const { plan, target, runtime } = request;
+    this.request = request;
+    this.cluster = cluster;
+    this.recorder = recorder;
     this.kind = findKind(target, runtime);
     this.isSimulated = runtime.simulates === true;
-    this.request = request;
-    this.stopped = AbortSignal.any([request.signal, this.#stop.signal]);
+    this.time = fromNow(cluster.time);
+    this.startedMs = cluster.time.wall();
+
     this.earlyStopper = new EarlyStopper(request, {
       now: () => this.time.now(),
       isCut: () => this.cut !== undefined,
       noteRestart: (time, endsMainPhase) => this.recovery.noteRestart(time, endsMainPhase),
     });
+    this.stopped = AbortSignal.any([request.signal, this.#stop.signal]);
     this.clientsStopped = AbortSignal.any([this.stopped, this.earlyStopper.signal]);
-    this.cluster = cluster;
-    this.recorder = recorder;
-    this.time = fromNow(cluster.time);
-    this.startedMs = cluster.time.wall();
-    const { application } = cluster.system ?? {};
-    this.instances =
-      application &&
-      new Instances(application, request.workload, plan.operationTimeoutMs, target.allowedErrors);
-    this.sink = { record: (entry) => this.#record(entry) };
+
+    const isFaultFree = (): boolean => this.nemesis.inForce.length === 0;
+    const hasHadFault = (): boolean => !this.nemesis.records.every(isMild);
+    const findLeader = plan.followsLeader === true ? () => this.failovers.leaders.find() : undefined;
+    this.instances = createInstances(request, cluster);
     this.finalPhase = new FinalPhase(plan, request.workload, this.kind, this.isSimulated);
     this.progress = planProgress(request);
-    const isFaultFree = (): boolean => this.nemesis.inForce.length === 0;
-    const { mayFail = [] } = request.workload;
-    const repeatable = listRepeatable(request.workload);
-    const hasHadFault = (): boolean => !this.nemesis.records.every(isMild);
-    this.serviceRecord =
-      plan.audit && new ServiceRecord({ mayFail, repeatable }, { isFaultFree, hasHadFault });
-    const findLeader = plan.followsLeader === true ? () => this.failovers.leaders.find() : undefined;
+    this.serviceRecord = createServiceRecord(request, { isFaultFree, hasHadFault });
     this.ledger = createLedger(cluster, target.membership, findLeader);
     this.failovers = new Failovers(request, {
       kind: this.kind,
@@ -140,77 +146,29 @@ export class LiveRun {
       isFaultFree,
       recovery: () => this.recovery,
     });
-    this.nemesis = this.#createNemesis();
-    this.recovery = this.#createRecovery();
-    const roleTimeoutMs = plan.followsLeader === true ? plan.operationTimeoutMs : undefined;
-    const pollMs = this.isSimulated ? TRIGGER_POLL_MS.simulated : TRIGGER_POLL_MS.real;
-    this.triggers = new Triggers(schedule, cluster, this.time, pollMs, roleTimeoutMs);
+
+    const { time, isSimulated, instances, serviceRecord, ledger, failovers } = this;
+    const baseParts = { request, cluster, time, isSimulated, instances, serviceRecord, ledger, failovers };
+    this.nemesis = createNemesis(baseParts);
+    this.recovery = createRecovery(baseParts, {
+      nemesis: this.nemesis,
+      record: (wait) => this.recordMarker(RECOVERY, wait),
+      report: (line) => this.announce(line, 'routine'),
+    });
+    this.triggers = createTriggers(baseParts);
     this.#threads = new Workers(plan.concurrency, plan.seed);
-    this.clients = createClients(request, this.kind, this.ledger, {
-      time: this.time,
+    this.clients = createClients(request, this.kind, ledger, {
+      time,
       isCalm: isFaultFree,
       found: (targetError) => this.abortForTargetError(targetError),
     });
   }
 
-  #createNemesis(): Nemesis {
-    const { request, cluster, instances, failovers } = this;
-    const { plan, nemesis, schedule, runtime } = request;
-    const families = nemesis.map(({ family }) => family);
-    return new Nemesis({
-      families: [...families, createRemovalFamily([...families, ...(request.families ?? [])])],
-      schedule,
-      ledger: this.ledger,
-      time: this.time,
-      abilities: runtime.abilities,
-      lacks: () => cluster.lacks,
-      probesAside: plan.probesAside,
-      // A simulated run does not skip the faults that need two nodes, because that would change stored runs.
-      isSingleNode: () => !this.isSimulated && this.ledger.members().length === 1,
-      // A device serves also while it is offline, so its operations do not show whether it has recovered.
-      whyNotKill: (nodes, restarts) => {
-        if (request.workload.background?.devices) return undefined;
-        return instances?.whyNotKill(nodes, this.nemesis.records, restarts, this.time.now());
-      },
-      pace: failovers.pace,
-      isLeaderless: () => !failovers.leaders.hasSeenLeader,
-      onInjected: failovers.onInjected.bind(failovers),
-      onHealing: failovers.onHealing.bind(failovers),
-      onRecordChanged: (index, record) => request.note?.({ faults: { [index]: record } }),
-    });
-  }
-
-  #createRecovery(): Recovery {
-    const { request, instances, failovers } = this;
-    const { plan, schedule } = request;
-    return new Recovery({
-      plan,
-      mayFail: request.workload.mayFail,
-      nemesis: this.nemesis,
-      pace: failovers.pace,
-      // A simulated application has no slow start, because loading code takes no virtual time.
-      startsCold: instances !== undefined && !this.isSimulated && schedule.length > 0,
-      instances,
-      isOwed: this.serviceRecord?.isOwed.bind(this.serviceRecord),
-      // If a start fails, the healing phase tries again and reports it.
-      startMembers: (lags) => {
-        const starting = this.ledger.settleMembers(0).catch(() => undefined);
-        return starting.then(() => instances?.delayOtherInstances(lags, this.time));
-      },
-      record: (wait) => this.recordMarker(RECOVERY, wait),
-      report: (line) => this.announce(line, 'routine'),
-    });
-  }
-
   /** Adds an entry to the history, and tells every part that follows the history. */
   #record(entry: Omit<Operation, 'index'>): Operation {
-    if (this.cut !== undefined) {
-      // After a cut, only the entry about services is kept, because it marks the history as an application's.
-      const isAboutServices = entry.process === 'nemesis' && entry.f === SERVICES;
-      if (isAboutServices) return this.recorder.record({ ...entry, time: this.cut.time });
-      return { ...entry, index: UNRECORDED_INDEX };
-    }
-    // The history must mark a kind of refusal as a normal response before the first refusal of that kind.
+    if (this.cut !== undefined) return this.#recordAfterCut(entry, this.cut.time);
+    // Some refusals of an application are normal responses, such as "sold out". An `ANSWER` entry tells the checkers
+    // so, and must precede the first refusal of its kind.
     const refusalKind = this.instances?.findNewNormalRefusal(entry, this.nemesis.records);
     if (refusalKind !== undefined) this.recordMarker(ANSWER, refusalKind, entry.time);
     const operation = this.recorder.record(entry);
@@ -223,6 +181,14 @@ export class LiveRun {
     this.request.follower?.add(operation);
     this.earlyStopper.add(operation);
     return operation;
+  }
+
+  /** Drops every entry but `SERVICES`, by which the checkers recognise the history of an application. */
+  #recordAfterCut(entry: Omit<Operation, 'index'>, cutNs: number): Operation {
+    const isAboutServices = entry.process === 'nemesis' && entry.f === SERVICES;
+    return isAboutServices
+      ? this.recorder.record({ ...entry, time: cutNs })
+      : { ...entry, index: UNRECORDED_INDEX };
   }
 
   #addClientEntry(operation: Operation): void {
@@ -238,12 +204,11 @@ export class LiveRun {
     return this.sink.record({ process: 'nemesis', type: 'info', f, time, value });
   }
 
-  /**
-   * Performs the generator's operations until the generator ends or the clients are stopped.
-   *
-   * @param timeoutMs replaces the plan's timeout for each client operation
-   */
-  async interpret(generator: Generator, timeoutMs?: number, sink = this.sink): Promise<void> {
+  /** Performs the generator's operations until the generator ends or the clients are stopped. */
+  async interpret(
+    generator: Generator,
+    { timeoutMs, sink = this.sink }: InterpretOptions = {},
+  ): Promise<void> {
     await interpret({
       generator,
       workers: this.#threads,
@@ -254,7 +219,7 @@ export class LiveRun {
       batches: this.kind.batchesHistory && !this.isSimulated ? this.recorder : undefined,
       nemesis: { perform: (f, value) => this.nemesis.perform(f, readFaultId(value)) },
       listen: (wake) => {
-        this.wakeInterpreter = wake;
+        this.#wakeInterpreter = wake;
         this.nemesis.listen(wake);
         this.failovers.pace.listen(wake);
         return this.triggers.listen(wake);
@@ -262,6 +227,11 @@ export class LiveRun {
       signal: this.clientsStopped,
     });
     if (this.targetError !== undefined) throw this.targetError;
+  }
+
+  /** Makes the running interpreter ask its generator for an operation again. */
+  wakeInterpreter(): void {
+    this.#wakeInterpreter?.();
   }
 
   /** The members that clients send their requests to. */
@@ -281,6 +251,7 @@ export class LiveRun {
   /** Call when a node has exited on its own. Stops the clients, unless the checkers may excuse the exit. */
   onExit(node: NodeId): void {
     const restartsOnExit = this.cluster.system?.supervised?.includes(node) === true;
+    // A fault with `errors` is expected to cause errors in its nodes, which may rightly exit then.
     const hadFaultThatAllowsExit = this.nemesis.records.some(
       ({ nodes, errors }) => errors !== undefined && nodes.includes(node),
     );
@@ -317,9 +288,11 @@ export class LiveRun {
 
   liveCounts(): LiveCounts {
     const { endNs } = this.recovery;
+    // A run in steps on real nodes does not know its end until its last step.
+    const isEndKnown = endNs !== Infinity;
     return {
       elapsedMs: this.time.now() / NANOS_PER_MS,
-      limitMs: endNs === Infinity ? this.request.plan.timeLimitMs : endNs / NANOS_PER_MS,
+      limitMs: isEndKnown ? endNs / NANOS_PER_MS : this.request.plan.timeLimitMs,
       succeeded: this.#succeeded,
       failed: this.#failed,
       faults: this.nemesis.inForce,
@@ -327,7 +300,7 @@ export class LiveRun {
   }
 }
 
-/** The id in the value of a nemesis operation. Without an id it returns -1, for which the nemesis finds no fault. */
+/** The id of the fault in the value of a nemesis operation. */
 function readFaultId(value: Json): number {
-  return isJsonObject(value) && typeof value['id'] === 'number' ? value['id'] : -1;
+  return isJsonObject(value) && typeof value['id'] === 'number' ? value['id'] : UNKNOWN_FAULT_ID;
 }

@@ -2,7 +2,6 @@
  * The input and the output of `drive` (drive.ts), which takes a running cluster through one test: the request, the
  * observer that shows progress to the user, and the outcome. The many callers and parts of `drive` share these types.
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Cluster, Runtime } from '../../cluster/cluster.ts';
 import type { ExchangeSink } from '../../external/exchanges/watch.ts';
 import type { Misreport, Problem } from '../../history/checker.ts';
@@ -11,7 +10,6 @@ import type { RunFacts } from '../../store/running.ts';
 import type { Follower } from '../checks/follow.ts';
 import type { NemesisPart } from '../faults/nemesis-spec.ts';
 import type { GivenFault } from '../faults/schedule.ts';
-import { findWorkload, assertTarget } from '../target/load-target.ts';
 import type { ScheduledOperation } from '../operations.ts';
 import type { ProgressRequest } from '../phases/progress.ts';
 
@@ -38,7 +36,7 @@ export interface RunObserver {
 
 export const SILENT_OBSERVER: RunObserver = { phase: () => undefined, live: () => undefined };
 
-/** The part of a request that is known before the cluster starts. */
+/** The part of a request that is known before the cluster starts. It inherits the plan, target and workload. */
 export interface RunSetup extends ProgressRequest {
   /** The fault types that the schedule uses, each with its kinds. */
   readonly nemesis: readonly NemesisPart[];
@@ -48,7 +46,10 @@ export interface RunSetup extends ProgressRequest {
   readonly signal: AbortSignal;
   /** Aborts when the run's real time is up. The run is then cut short, and its history so far is checked (cut.ts). */
   readonly timeUp?: AbortSignal | undefined;
-  /** Aborts when the main phase on real nodes must end, so that the later phases still fit a search's budget. */
+  /**
+   * Aborts when the main phase must end, in which the clients work under faults. A search on real nodes sets it, so
+   * that the healing and the final operations still fit into the search's budget.
+   */
   readonly workUp?: AbortSignal | undefined;
   readonly observer: RunObserver;
 }
@@ -61,9 +62,9 @@ export interface DriveRequest extends RunSetup {
   readonly follower?: Follower | undefined;
   /** Stores what the clients of an external system send and receive. */
   readonly exchangeSink?: ExchangeSink | undefined;
-  /** Receives parts of the outcome as soon as they are known, in case the test is killed. */
+  /** Receives parts of the outcome as soon as they are known, so that they can be stored before a crash. */
   readonly note?: (facts: RunFacts) => void;
-  /** Called when the clients' work has ended, before healing and the final operations. */
+  /** Called when the main phase has ended, before the healing and the final operations. */
   readonly worked?: () => void;
   /** Called after each entry of the history, until the run is cut short. */
   readonly recorded?: (() => void) | undefined;
@@ -75,6 +76,7 @@ export interface DriveOutcome {
   readonly startedMs: number;
   /** The names of the target's `invariants`. Present only if they were tested. */
   readonly watched?: readonly string[];
+  /** The record of each fault that the nemesis has injected. */
   readonly faults: readonly FaultRecord[];
   /** Each node that was seen to lead, with the time. Undefined if no node led, or if no other node could take over. */
   readonly leaders?: RunResults['leaders'];
@@ -84,7 +86,7 @@ export interface DriveOutcome {
   readonly problems: readonly Problem[];
   /** Sentences for the user, such as which faults could not be injected into this system. */
   readonly notes: readonly string[];
-  /** Notes that matter only if the run passes. */
+  /** Sentences for the user that are shown only if the run passes. */
   readonly passNotes?: readonly string[];
   /** Outcomes that a client reported although its recorded requests and responses contradict them. */
   readonly misreports?: readonly Misreport[];
@@ -99,23 +101,4 @@ export interface DriveOutcome {
 /** The outcome of a run whose clients never began. */
 export function createEmptyOutcome(startedMs: number): DriveOutcome {
   return { startedMs, faults: [], happened: [], problems: [], notes: [], keyPrefix: '' };
-}
-
-/**
- * Adapts a request for use inside `Cluster.enter`. There, the harness runs as a host of the simulator, with simulated
- * timers and with a freshly loaded copy of the target, so that no state is left from an earlier run.
- */
-export function moveToHost(request: DriveRequest, { target: copy }: Cluster): DriveRequest {
-  if (copy !== undefined) assertTarget(copy, request.plan.target);
-  const target = copy ?? request.target;
-  // Progress lines need real timers, so the observer is bound to the async context outside the simulator.
-  const { observer } = request;
-  const phase = AsyncLocalStorage.bind(observer.phase.bind(observer));
-  const live = AsyncLocalStorage.bind(observer.live.bind(observer));
-  return {
-    ...request,
-    target,
-    workload: findWorkload(target, request.workload.name),
-    observer: { phase, live },
-  };
 }

@@ -58,8 +58,11 @@ export function withRestingClients(
   return intercept(work, (inner, context) => {
     const victims = findVictims();
     if (victims === undefined) return inner.next(context);
-    const isResting = (thread: Thread): boolean =>
-      thread !== 'nemesis' && hasRole(thread, 'rests') && victims.includes(workers[thread].node ?? '');
+    const isResting = (thread: Thread): boolean => {
+      if (thread === 'nemesis' || !hasRole(thread, 'rests')) return false;
+      const { node } = workers[thread];
+      return node !== undefined && victims.includes(node);
+    };
     const selectActive = (threads: readonly Thread[]): Thread[] =>
       threads.filter((thread) => !isResting(thread));
     return inner.next(new RestrictedContext(context, selectActive, context.threads));

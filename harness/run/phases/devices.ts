@@ -29,8 +29,8 @@ interface DeviceRun {
   readonly time: Time;
   readonly isSimulated: boolean;
   /**
-   * Whether to skip the repeated reads, and wait for the whole `settleMs` instead. Shrinking sets it to get fewer
-   * reads.
+   * Whether to read the devices once and, if they have not settled, to wait for the whole `settleMs` without further
+   * reads. Shrinking sets it to get a shorter history.
    */
   readonly pollsOnce?: boolean | undefined;
   readonly signal: AbortSignal;
@@ -61,9 +61,12 @@ async function awaitSettled(devices: Devices, run: DeviceRun): Promise<boolean> 
     await readEachDevice(devices, run, { isFinal: false });
     if (devices.isSettled(recorder.operations)) return true;
     const leftMs = Math.ceil((endNs - time.now()) / NANOS_PER_MS);
-    if (leftMs <= 0) break;
-    await time.sleep(run.pollsOnce ? leftMs : Math.min(pauseMs, leftMs), signal);
-    if (run.pollsOnce) break;
+    if (leftMs <= 0) return false;
+    if (run.pollsOnce) {
+      await time.sleep(leftMs, signal);
+      return false;
+    }
+    await time.sleep(Math.min(pauseMs, leftMs), signal);
   }
   return false;
 }

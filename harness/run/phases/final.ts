@@ -2,11 +2,9 @@
  * The *final operations* of a run come from the workload's `finalGenerator`. After all faults are healed, they read
  * every key that was used, so that the checkers can see lost writes.
  *
- * `FinalPhase` collects the used keys from the history, gives the final operations a time limit, and tracks which keys
- * they have not read. drive/phases.ts performs the operations, and the audit (drive/audit/audit.ts) retries the unread
- * keys.
+ * `FinalPhase` follows the history, and creates the generator of the final operations with its time limit.
+ * drive/phases.ts performs the operations, and the audit (drive/audit/audit.ts) retries the keys that remain unread.
  */
-import { type Json, canonical } from '../../base/json.ts';
 import { NANOS_PER_MS } from '../../base/time.ts';
 import { plural } from '../../base/words.ts';
 import type { Generator } from '../../generator/generator.ts';
@@ -21,6 +19,7 @@ import type { Kind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
 import type { Workload } from '../target/workload.ts';
 import { ReplicaReads } from './replica-reads.ts';
+import { type UnreadKey, UnreadKeys } from './unread-keys.ts';
 
 /** The default time limit for all final operations together. */
 const LIMIT_MS = 15_000;
@@ -33,11 +32,19 @@ const TRIES = 3;
  */
 const BACK_OFF = { failures: 100, pauseNs: 50 * NANOS_PER_MS };
 
-export interface UnreadKey {
-  /** The key. Undefined stands for all operations without a key. */
-  readonly key: Json | undefined;
-  /** The latest failure of a final operation on the key. Undefined if no final operation has reached the key. */
-  readonly failure: Operation | undefined;
+export interface FinalRequest {
+  /** The cluster's current members. */
+  readonly nodes: readonly string[];
+  /** The members that take requests from clients. */
+  readonly clientNodes: readonly string[];
+  readonly nowNs: number;
+  readonly retry?: FinalRetry | undefined;
+}
+
+/** Restricts a repetition of the final operations to some keys, and to its own time limit. */
+export interface FinalRetry {
+  readonly keys: readonly UnreadKey['key'][];
+  readonly limitMs: number;
 }
 
 export class FinalPhase {
@@ -45,19 +52,12 @@ export class FinalPhase {
   readonly timeoutMs: number | undefined;
   readonly #plan: TestPlan;
   readonly #workload: Workload;
-  /** The used keys on which no final operation has succeeded yet, by their canonical JSON. */
-  readonly #unread = new Map<string, Json | undefined>();
-  /** The latest failure of a final operation on each key, by the key's canonical JSON. */
-  readonly #failures = new Map<string, Operation>();
+  readonly #unread = new UnreadKeys();
   /** Undefined unless the nodes are replicas, each of which should serve the final reads. */
   readonly #replicas: ReplicaReads | undefined;
   #hasBegun = false;
-  /** When a final operation last succeeded on a key that was unread. */
-  #lastReadNs = -Infinity;
   /** Whether the final operations have reached their time limit. */
   #wasOutOfTime = false;
-  /** Whether any final operation has had a key. If not, a single operation may have read all keys. */
-  #hasKeys = false;
   #failuresInARow = 0;
   /** No final operation begins before this time; see `BACK_OFF`. */
   #pausedUntilNs = 0;
@@ -71,28 +71,20 @@ export class FinalPhase {
     this.#plan = plan;
     this.#workload = workload;
     this.#replicas = hasReplicas ? new ReplicaReads(isSimulated) : undefined;
-    this.timeoutMs = plan.finalTimeoutMs ?? (minTimeoutMs && Math.max(minTimeoutMs, plan.operationTimeoutMs));
+    const kindTimeoutMs = minTimeoutMs && Math.max(minTimeoutMs, plan.operationTimeoutMs);
+    this.timeoutMs = plan.finalTimeoutMs ?? kindTimeoutMs;
   }
 
   /** Takes each entry of a client, from the start of the run. */
   add(entry: Operation): void {
-    const { type, key, time } = entry;
-    if (!this.#hasBegun) {
-      if (type === 'invoke') this.#unread.set(canonical(key ?? null), key);
-      return;
-    }
-    this.#replicas?.add(entry);
-    this.#countFailure(entry);
-    this.#hasKeys ||= key !== undefined;
-    const keyId = canonical(key ?? null);
-    if (type === 'invoke' || !this.#unread.has(keyId)) return;
-    if (type === 'ok') {
-      this.#unread.delete(keyId);
-      if (key !== undefined) this.#lastReadNs = time;
-    } else this.#failures.set(keyId, entry);
+    if (this.#hasBegun) {
+      this.#replicas?.add(entry);
+      this.#updateBackOff(entry);
+      this.#unread.addFinalEntry(entry);
+    } else if (entry.type === 'invoke') this.#unread.addUsed(entry.key);
   }
 
-  #countFailure(entry: Operation): void {
+  #updateBackOff(entry: Operation): void {
     // Stored runs whose plan has no audit were made without the back-off, and must replay unchanged.
     if (entry.type === 'invoke' || this.#plan.audit === undefined) return;
     // A refused `cas` or `dequeue` is a normal response.
@@ -101,34 +93,14 @@ export class FinalPhase {
     if (this.#failuresInARow > BACK_OFF.failures) this.#pausedUntilNs = entry.time + BACK_OFF.pauseNs;
   }
 
-  /**
-   * The keys on which no final operation has succeeded, each with its latest failure. A key without a failure is listed
-   * only if the phase ran out of time, because a workload may skip keys.
-   */
   listUnread(): UnreadKey[] {
-    return [...this.#unread].flatMap(([keyId, key]) => {
-      const failure = this.#failures.get(keyId);
-      const isMissed = this.#wasOutOfTime && this.#hasKeys && key !== undefined;
-      return failure !== undefined || isMissed ? { key, failure } : [];
-    });
+    return this.#unread.list({ wasOutOfTime: this.#wasOutOfTime });
   }
 
-  /**
-   * Returns the final operations with their time limit, or undefined if the workload has none.
-   *
-   * @param nodes the cluster's current members
-   * @param withoutClients the members that take no requests from clients
-   * @param retry the keys and the time limit, if this call repeats the final operations on some keys
-   */
-  begin(
-    nodes: readonly string[],
-    nowNs: number,
-    withoutClients: readonly string[] = [],
-    retry?: { readonly keys: readonly (Json | undefined)[]; readonly limitMs: number },
-  ): Generator | undefined {
-    const { concurrency, finalTimeoutMs = 0, operationTimeoutMs } = this.#plan;
-    const keys = (retry?.keys ?? [...this.#unread.values()]).filter((key) => key !== undefined);
-    const clientNodes = nodes.filter((node) => !withoutClients.includes(node));
+  /** Returns the final operations with their time limit, or undefined if the workload has none. */
+  begin({ nodes, clientNodes, nowNs, retry }: FinalRequest): Generator | undefined {
+    const { concurrency } = this.#plan;
+    const keys = (retry?.keys ?? this.#unread.keys).filter((key) => key !== undefined);
     const final = createGenerator(this.#workload, 'finalGenerator', {
       concurrency,
       keys,
@@ -137,19 +109,31 @@ export class FinalPhase {
     });
     if (final === undefined) return undefined;
     this.#hasBegun = true;
-    const defaultLimitMs = this.#workload.finalLimitMs ?? Math.max(LIMIT_MS, TRIES * (this.timeoutMs ?? 0));
-    const limitMs = retry?.limitMs ?? Math.max(defaultLimitMs, TRIES * finalTimeoutMs);
+    const limitMs = retry?.limitMs ?? this.#chooseLimitMs();
     const endNs = nowNs + Math.round(limitMs * NANOS_PER_MS);
-    // A long run has more keys than any fixed time allows for, so each newly read key extends the deadline.
-    const graceNs = Math.round((this.timeoutMs ?? operationTimeoutMs) * NANOS_PER_MS);
-    const paced = intercept(clients(final), (inner, context) =>
+    const withBackOff = intercept(clients(final), (inner, context) =>
       context.time < this.#pausedUntilNs ? { until: this.#pausedUntilNs } : inner.next(context),
     );
-    return withDeadline(paced, ({ time }) => {
-      const deadlineNs = Math.max(endNs, this.#lastReadNs + graceNs);
+    return withDeadline(withBackOff, ({ time }) => {
+      const deadlineNs = this.#extendDeadline(endNs);
       this.#wasOutOfTime = time >= deadlineNs;
       return deadlineNs;
     });
+  }
+
+  #chooseLimitMs(): number {
+    const defaultLimitMs = this.#workload.finalLimitMs ?? Math.max(LIMIT_MS, TRIES * (this.timeoutMs ?? 0));
+    // A timeout that the plan sets explicitly also overrides a shorter limit of the workload.
+    const { finalTimeoutMs } = this.#plan;
+    return finalTimeoutMs === undefined ? defaultLimitMs : Math.max(defaultLimitMs, TRIES * finalTimeoutMs);
+  }
+
+  /** A long run has more keys than any fixed time allows for, so each newly read key grants one more timeout. */
+  #extendDeadline(endNs: number): number {
+    const { lastReadNs } = this.#unread;
+    if (lastReadNs === undefined) return endNs;
+    const timeoutNs = Math.round((this.timeoutMs ?? this.#plan.operationTimeoutMs) * NANOS_PER_MS);
+    return Math.max(endNs, lastReadNs + timeoutNs);
   }
 
   /**

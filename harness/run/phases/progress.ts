@@ -10,12 +10,9 @@
  * This file picks the minority and the fault from the seed. drive/phases.ts performs the phase, and history/progress.ts
  * defines how it is recorded.
  */
-import type { Cluster } from '../../cluster/cluster.ts';
 import type { FaultFamily, FaultPlan } from '../../cluster/fault.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { PROGRESS, type ProgressStart } from '../../history/progress.ts';
-import { isJsonObject, type Json } from '../../base/json.ts';
-import type { NodeId } from '../../node/program.ts';
 import { createRandom } from '../../base/random.ts';
 import {
   countMinority,
@@ -30,15 +27,13 @@ import type { Target } from '../target/target.ts';
 import type { Workload } from '../target/workload.ts';
 import { createGenerator } from '../operations.ts';
 
-/** How long a node may take to report its status. A removed node may never respond, so the wait is short. */
-const STATUS_TIMEOUT_MS = 500;
-
+/** The description of a run from which the phase is planned. */
 export interface ProgressRequest {
   readonly plan: TestPlan;
   readonly target: Target;
   readonly workload: Workload;
   readonly schedule: readonly ScheduledFault[];
-  /** All families of faults that the runtime supports. One of them removes the minority. */
+  /** All fault types that the runtime supports. One of them removes the minority. */
   readonly families?: readonly FaultFamily[];
 }
 
@@ -66,6 +61,7 @@ export function planProgress(request: ProgressRequest): ProgressPlan | undefined
   if (generator === undefined) return undefined;
   const random = createRandom(plan.seed).fork('progress');
   const family = pickRemovalFamily(listRemovalFamilies(families, target), random);
+  // If no fault type can take nodes away, the phase runs with all nodes, and the nemesis skips its fault.
   const minoritySize = family === undefined ? 0 : countMinority(target, nodes.length);
   // If the schedule's faults always hit the last nodes, the removal hits those nodes too.
   const candidates = schedule.some(sparesSameNodes) ? nodes.toReversed() : random.shuffle(nodes);
@@ -77,31 +73,4 @@ export function planProgress(request: ProgressRequest): ProgressPlan | undefined
     fault: planRemoval(family?.name ?? 'none', away, alone),
     generator,
   };
-}
-
-/**
- * Fetches each node's status for the entry that ends the phase, without the fields that the target marks as
- * `unrecorded`. The status of a node that does not respond is null.
- */
-export async function fetchStatuses(
-  cluster: Cluster,
-  { unrecorded = [] }: Target,
-): Promise<Record<NodeId, Json>> {
-  const replies = await Promise.all(
-    cluster.nodes.map((node) => cluster.call(node, '_/status', {}, STATUS_TIMEOUT_MS)),
-  );
-  return Object.fromEntries(
-    cluster.nodes.map((node, index) => {
-      const reply = replies[index];
-      return [node, reply.kind === 'answer' ? omitFields(unrecorded, reply.body) : null];
-    }),
-  );
-}
-
-/** Omits these fields at any depth, because one status can contain the statuses of several replicas. */
-function omitFields(fields: readonly string[], value: Json): Json {
-  if (Array.isArray(value)) return value.map((item: Json) => omitFields(fields, item));
-  if (!isJsonObject(value)) return value;
-  const kept = Object.entries(value).filter(([field]) => !fields.includes(field));
-  return Object.fromEntries(kept.map(([field, inner]) => [field, omitFields(fields, inner)]));
 }

@@ -27,11 +27,15 @@ export function planRemoval(
   return { family: PROGRESS, kind: familyName, parameters: { away, alone } satisfies Removal };
 }
 
-/** Creates the family that the nemesis uses for plans from `planRemoval`. It delegates to one of these families. */
+/**
+ * Creates the family that the nemesis uses for plans from `planRemoval`. It delegates to one of these families. As in
+ * every family, `aim` returns the fault, or else a sentence that says why the fault is skipped.
+ */
 export function createRemovalFamily(families: readonly FaultFamily[]): NemesisFamily {
   return {
     name: PROGRESS,
     async aim({ kind, parameters }, ledger): Promise<Fault | string> {
+      // Only `planRemoval` creates plans of this family.
       const { away, alone } = parameters as Removal;
       const family = families.find(({ name }) => name === kind);
       const plan = family?.takeAway?.(away, alone);
@@ -39,7 +43,7 @@ export function createRemovalFamily(families: readonly FaultFamily[]): NemesisFa
       if (!canRemove) return 'there is no minority to take away';
       const fault = await family.aim(plan, ledger);
       if (typeof fault === 'string') return fault;
-      // Without `state`, such as "killed", a report shows the description, which names the remaining nodes.
+      // A report would show `state`, such as "killed", in place of the description, which names the remaining nodes.
       const { state: _state, ...effect } = fault.effect ?? {};
       return {
         description: `${alone.join(' ')} left alone, ${fault.description}`,
@@ -54,8 +58,8 @@ export function createRemovalFamily(families: readonly FaultFamily[]): NemesisFa
 }
 
 /**
- * The families that can take nodes away. All of the target's claims must cover them, so that a removal excuses no
- * violation.
+ * The families that can take nodes away. The target must make all its claims also under such a family's faults.
+ * Otherwise the removal would excuse a violation that the run's own faults have caused.
  */
 export function listRemovalFamilies(
   families: readonly FaultFamily[],

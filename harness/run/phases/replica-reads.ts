@@ -4,15 +4,14 @@
  * use, but a lost write may show on only one replica. To the checkers, the repeats are ordinary reads.
  */
 import { getOrInsert } from '../../base/collections.ts';
-import { type Json, canonical, defined } from '../../base/json.ts';
+import { canonical, defined } from '../../base/json.ts';
 import { NANOS_PER_SECOND } from '../../base/time.ts';
 import type { Invocation } from '../../client/client.ts';
 import { type Generator, fromFunction, onThreads } from '../../generator/index.ts';
 import type { Operation, ProcessId } from '../../history/operation.ts';
 import type { NodeId } from '../../node/program.ts';
+import { isRead } from './reads.ts';
 
-/** The operations that are safe to repeat. Other final operations, such as `dequeue`, change what they read. */
-const READ_FUNCTIONS = ['read', 'get', 'scan', 'contains'];
 /** Only this many client threads read, because each of them opens a connection to each node. */
 const READERS_MAX = 8;
 /** The reads at a real node end after `max` failures that each took at least `minNs`. More keys could cost minutes. */
@@ -28,14 +27,12 @@ export class ReplicaReads {
   readonly #reads = new Map<string, Read>();
   /** The latest invocation of each process. */
   readonly #invocations = new Map<ProcessId, Operation>();
-  /** This count and the next cover the time since `begin`, and so a single node. */
-  #successesMinusFailures = 0;
-  #slowFailures = 0;
-  readonly #slowFailuresMax: number;
+  /** The outcomes since the latest call of `begin`, which are all at one node. */
+  #outcomes = { successes: 0, failures: 0, slowFailures: 0 };
+  readonly #isSimulated: boolean;
 
-  /** Waiting costs nothing in the simulator, so slow failures do not end the reads there. */
   constructor(isSimulated: boolean) {
-    this.#slowFailuresMax = isSimulated ? Infinity : SLOW_FAILURES.max;
+    this.#isSimulated = isSimulated;
   }
 
   /** Takes each entry of a client in the final phase. */
@@ -44,20 +41,25 @@ export class ReplicaReads {
       this.#invocations.set(entry.process, entry);
       return;
     }
-    this.#successesMinusFailures += entry.type === 'ok' ? 1 : -1;
     const invoke = this.#invocations.get(entry.process);
-    if (invoke === undefined) return;
-    if (entry.type !== 'ok') {
-      if (entry.time - invoke.time >= SLOW_FAILURES.minNs) this.#slowFailures++;
-      return;
+    if (entry.type === 'ok') {
+      this.#outcomes.successes++;
+      if (invoke !== undefined && entry.node !== undefined) this.#addSuccess(invoke, entry.node);
+    } else {
+      this.#outcomes.failures++;
+      if (invoke !== undefined && entry.time - invoke.time >= SLOW_FAILURES.minNs)
+        this.#outcomes.slowFailures++;
     }
-    if (entry.node === undefined || !isRead(invoke)) return;
+  }
+
+  #addSuccess(invoke: Operation, node: NodeId): void {
+    if (!isRead(invoke)) return;
     const invocation = { f: invoke.f, value: invoke.value, ...defined({ key: invoke.key }) };
     const read = getOrInsert(this.#reads, canonical(invocation), (): Read => ({
       invocation,
       servedBy: new Set(),
     }));
-    read.servedBy.add(entry.node);
+    read.servedBy.add(node);
   }
 
   /** The reads that other nodes have served, and this node has not. */
@@ -73,19 +75,17 @@ export class ReplicaReads {
    */
   begin(node: NodeId): Generator {
     const missing = this.listMissing(node);
-    this.#successesMinusFailures = 0;
-    this.#slowFailures = 0;
-    const hasGivenUp = (): boolean =>
-      this.#successesMinusFailures < 0 || this.#slowFailures >= this.#slowFailuresMax;
+    this.#outcomes = { successes: 0, failures: 0, slowFailures: 0 };
     return onThreads(
       (thread) => thread !== 'nemesis' && thread < READERS_MAX,
-      fromFunction((index) => (hasGivenUp() ? undefined : missing.at(index))),
+      fromFunction((index) => (this.#shouldGiveUp() ? undefined : missing.at(index))),
     );
   }
-}
 
-/** Whether the operation only reads: by its name, or as a transaction with only reads, such as `[['r', 1, null]]`. */
-export function isRead({ f, value }: Operation): boolean {
-  const isReadMicroOp = (microOp: Json): boolean => Array.isArray(microOp) && microOp[0] === 'r';
-  return READ_FUNCTIONS.includes(f) || (f === 'txn' && Array.isArray(value) && value.every(isReadMicroOp));
+  #shouldGiveUp(): boolean {
+    const { successes, failures, slowFailures } = this.#outcomes;
+    // Waiting costs nothing in the simulator, so slow failures do not end the reads there.
+    const isTooSlow = !this.#isSimulated && slowFailures >= SLOW_FAILURES.max;
+    return failures > successes || isTooSlow;
+  }
 }

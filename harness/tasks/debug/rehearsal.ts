@@ -11,7 +11,7 @@ import { type Testbed, pickForSimulation } from '../../run/testbed.ts';
 import type { SavedStatement } from '../../history/external/statement.ts';
 import { typeOf } from '../../node/message-type.ts';
 import type { FunctionOutcome, NodeId } from '../../node/program.ts';
-import { findClient } from '../../run/drive/clients.ts';
+import { findClient } from '../../run/drive/find-client.ts';
 import { findWorkload, assertNodeProgram } from '../../run/target/load-target.ts';
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { supervised, type Supervisor, type TurnCause } from '../../simulator/guard/supervisor.ts';

@@ -4,7 +4,7 @@
  * nodes and keys hide a stuck replica or shard. An operation that keeps failing until the recovery limit is an
  * *outage*. The audit has four parts:
  *
- * 1. It retries the workload's final operations on each key that has an acknowledged write and has not been read back.
+ * 1. It retries the workload's final operations on each written key that they have not read (read-back.ts).
  * 2. It repeats the final reads at the nodes that served such reads before (phases/audit/demands.ts).
  * 3. In some runs, it removes a minority of the nodes, so that the cluster depends on a follower (necessity.ts).
  * 4. It repeats writes and all other operations, without recording them in the history (retries.ts).
@@ -14,22 +14,17 @@
  */
 import { type Json, defined } from '../../../base/json.ts';
 import { createRandom } from '../../../base/random.ts';
-import { NANOS_PER_MS } from '../../../base/time.ts';
-import { describeErrorKind, errorText } from '../../../history/errors.ts';
-import type { Operation } from '../../../history/operation.ts';
 import { AUDIT, type AuditResult, type NodeService, type Outage } from '../../../history/recovery.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { AuditPlan } from '../../../store/results.ts';
 import { Demands } from '../../phases/audit/demands.ts';
 import { plansRemoval } from '../../phases/audit/plan.ts';
-import type { ServiceRecord, Tally } from '../../phases/audit/service-record.ts';
-import type { UnreadKey } from '../../phases/final.ts';
-import { isRead } from '../../phases/replica-reads.ts';
-import { listNodesWithoutClients } from '../../target/target.ts';
-import { UNRECORDED_INDEX } from '../interpreter.ts';
+import type { ServiceRecord } from '../../phases/audit/service-record.ts';
 import type { LiveRun } from '../live-run.ts';
 import { makeNodeNecessary } from './necessity.ts';
-import { PAUSE_MS, Retries, type UnmetDemand } from './retries.ts';
+import { describeOutage } from './outages.ts';
+import { ReadBack } from './read-back.ts';
+import { Retries } from './retries.ts';
 
 /** The audit's entry lists at most this many outages, and as many unread keys, so that the entry stays small. */
 const LISTED_MAX = 50;
@@ -47,6 +42,7 @@ class Audit {
   readonly #plan: AuditPlan;
   readonly #record: ServiceRecord;
   readonly #retries: Retries;
+  readonly #readBack: ReadBack;
   /** The members that serve clients. */
   readonly #nodes: readonly NodeId[];
   /** Each minority that the audit has removed, and without which the other nodes have served. */
@@ -58,6 +54,7 @@ class Audit {
     this.#record = record;
     this.#retries = new Retries(run, record);
     this.#nodes = run.cluster.system?.entries ?? run.ledger.members();
+    this.#readBack = new ReadBack(run, record, this.#nodes);
   }
 
   async perform(): Promise<void> {
@@ -65,77 +62,38 @@ class Audit {
     const { limitMs } = this.#plan;
     // A run without faults has nothing to recover from, so it only retries the unread keys.
     const repeatsOperations = limitMs > 0 && run.nemesis.records.length > 0;
-    if (!repeatsOperations && this.#listUnread().length === 0) return;
+    if (!repeatsOperations && this.#readBack.listUnread().length === 0) return;
     run.request.observer.phase('checking that every node and every key serves again', 'routine');
     const beganNs = run.time.now();
     const faultsBefore = run.nemesis.records.length;
-    let outages = await this.#retryFinalOperations();
+    let outages = await this.#readBack.retry(limitMs);
     if (outages.length === 0 && repeatsOperations) outages = await this.#repeatOperations();
-    const wasStopped = run.clientsStopped.aborted;
-    if (wasStopped) outages = [];
-    const { attempts, repeatedNs } = this.#retries;
-    // Keys that the final operations have not reached are listed only if no outage or early stop explains them.
-    const unread =
-      wasStopped || outages.length > 0 ? [] : this.#listUnread().map(({ key }): Json => key ?? null);
-    run.recordMarker(AUDIT, {
+    const hadRemoval = run.nemesis.records.length > faultsBefore;
+    run.recordMarker(AUDIT, this.#describeResult(outages, { beganNs, hadRemoval }));
+  }
+
+  #describeResult(
+    outages: readonly Outage[],
+    { beganNs, hadRemoval }: Pick<AuditResult, 'beganNs' | 'hadRemoval'>,
+  ): AuditResult {
+    // An audit that was stopped has not waited for the recovery limit, so its failures prove nothing.
+    const wasStopped = this.#run.clientsStopped.aborted;
+    // Unread keys are listed only if no outage or early stop explains them.
+    const unread = wasStopped || outages.length > 0 ? [] : this.#readBack.listUnread();
+    const { attempts, firstUnrecordedNs } = this.#retries;
+    return {
       beganNs,
       ...(wasStopped && { wasStopped }),
-      limitMs,
-      outages: outages.slice(0, LISTED_MAX),
-      unread: unread.slice(0, LISTED_MAX),
+      limitMs: this.#plan.limitMs,
+      outages: wasStopped ? [] : outages.slice(0, LISTED_MAX),
+      unread: unread.slice(0, LISTED_MAX).map(({ key }): Json => key ?? null),
       attempts,
       keyCount: new Set(this.#record.nodes.values().flatMap(({ readBack }) => readBack)).size,
       nodes: this.#describeNodes(),
-      hadRemoval: run.nemesis.records.length > faultsBefore,
+      hadRemoval,
       servedWithout: this.#servedWithout,
-      ...defined({ repeatedNs }),
-    } satisfies AuditResult);
-  }
-
-  /**
-   * The keys with an acknowledged write on which the final operations have neither succeeded nor been rightly refused.
-   */
-  #listUnread(): UnreadKey[] {
-    const record = this.#record;
-    // A refusal that is normal for the system does not excuse a read. A read of a key may be refused normally before
-    // the key's first write, but the same refusal after a write means that the data is gone.
-    const isExcused = (failure: Operation): boolean =>
-      record.isServed(failure) || (!isRead(failure) && record.isNormalRefusal(failure));
-    return this.#run.finalPhase
-      .listUnread()
-      .filter(({ key, failure }) => record.isWritten(key) && (failure === undefined || !isExcused(failure)));
-  }
-
-  /** Part 1 of the audit. Returns an outage for each key whose final operation still fails at the limit. */
-  async #retryFinalOperations(): Promise<Outage[]> {
-    const run = this.#run;
-    const { target, plan } = run.request;
-    const begunNs = run.time.now();
-    const remainingMs = (): number => this.#plan.limitMs - (run.time.now() - begunNs) / NANOS_PER_MS;
-    while (this.#listUnread().length > 0 && remainingMs() > 0 && !run.clientsStopped.aborted) {
-      const retry = { keys: this.#listUnread().map(({ key }) => key), limitMs: remainingMs() };
-      const withoutClients = listNodesWithoutClients(target, plan.variant);
-      const final = run.finalPhase.begin(run.ledger.members(), run.time.now(), withoutClients, retry);
-      if (final === undefined) break;
-      await this.#retries.runAtAnyNode(final, this.#nodes);
-      if (this.#listUnread().length > 0) await run.time.sleep(PAUSE_MS.max, run.clientsStopped);
-    }
-    if (this.#plan.limitMs === 0) return [];
-    return this.#listUnread().flatMap(({ key, failure }) => {
-      const hasFailedInRetry = failure !== undefined && failure.time >= begunNs;
-      return hasFailedInRetry ? [this.#describeUnreadKey(key, failure)] : [];
-    });
-  }
-
-  #describeUnreadKey(key: UnreadKey['key'], failure: Operation): Outage {
-    const activity = this.#record.activities.find(
-      (candidate) => candidate.f === failure.f && candidate.findKey(key)?.failing,
-    );
-    const tally = activity?.findKey(key);
-    // The error at the node that should serve says more than a follower's refusal.
-    const servingNode = activity && this.#retries.findServingNode(activity, this.#nodes);
-    const failureAtServingNode = tally?.nodes.get(servingNode ?? '')?.failing?.last;
-    return { ...describeFailure(failureAtServingNode ?? failure, tally), isUnread: true };
+      ...defined({ repeatedNs: firstUnrecordedNs }),
+    };
   }
 
   /** Parts 2 to 4 of the audit. Returns the outages of the first part that finds any. */
@@ -146,33 +104,43 @@ class Audit {
     const nodes = this.#nodes;
     const retries = this.#retries;
     const random = createRandom(plan.seed).fork('audit');
-    const hasFixedRoles = target.hasNoElections === true || run.instances !== undefined;
+    const isApplication = run.instances !== undefined;
+    const hasFixedRoles = target.hasNoElections === true || isApplication;
     const demands = new Demands({ record: this.#record, nodes, hasFixedRoles, sample, random });
-    const healedNs = run.nemesis.records.reduce((latest, { start, end = start }) => Math.max(latest, end), 0);
-    const unproven = demands.listUnproven(healedNs);
+    const unproven = demands.listUnproven(this.#findLastHealingNs());
+
     const reads = unproven.filter(({ isFinalRead }) => isFinalRead);
     const failedReads = await retries.retry(reads, { nodes, limitMs, isRecorded: true });
     if (failedReads.length > 0) return failedReads.map(describeOutage);
+
     if (this.#shouldRemoveMinority()) {
-      const options = { run, nodes, demands, retries, limitMs, random };
-      const { servedWithout, outage } = await makeNodeNecessary(options);
-      this.#servedWithout = servedWithout;
-      if (outage !== undefined)
-        return outage.unmet.map((unmet) => ({ ...describeOutage(unmet), away: outage.away }));
+      const removal = await makeNodeNecessary({ run, nodes, demands, retries, limitMs, random });
+      if (removal.kind === 'outage')
+        return removal.unmet.map((unmet) => ({ ...describeOutage(unmet), away: removal.away }));
+      if (removal.kind === 'served') this.#servedWithout = removal.minorities;
+      // If the removed nodes have not come back, the healing has reported that already.
       if (!run.isHealthy) return [];
     }
+
     // A repeated write could start a background job. The history would show that job, but not the write.
     if (run.request.workload.background !== undefined) return [];
     const otherDemands = unproven.filter(({ isFinalRead }) => !isFinalRead);
     return (await retries.retry(otherDemands, { nodes, limitMs, isRecorded: false })).map(describeOutage);
   }
 
+  /** When the last fault ended. A fault without an end counts with its start. */
+  #findLastHealingNs(): number {
+    return this.#run.nemesis.records.reduce((latest, { start, end = start }) => Math.max(latest, end), 0);
+  }
+
   #shouldRemoveMinority(): boolean {
-    const { request, needsRemoval, hasOriginalMembers } = this.#run;
-    const isWanted = this.#plan.removalShare > 0 && (needsRemoval ?? plansRemoval(request.plan));
-    // A removal takes one or two failovers, which do not fit into a search's budget once the work time is up.
+    const { request, auditRemoval, hasOriginalMembers } = this.#run;
+    const isAllowed = this.#plan.removalShare > 0 && hasOriginalMembers;
+    const isWanted =
+      auditRemoval === 'chosen-by-seed' ? plansRemoval(request.plan) : auditRemoval === 'needed';
+    // A removal takes one or two failovers, which a search cannot afford if even the main phase ran out of time.
     const hasTime = request.workUp?.aborted !== true;
-    return isWanted && hasOriginalMembers && hasTime;
+    return isAllowed && isWanted && hasTime;
   }
 
   /** Summarises what each node has done for the clients, before and after the faults. */
@@ -180,8 +148,9 @@ class Audit {
     const { cluster, failovers } = this.#run;
     const leaderships = failovers.listLeaders();
     const lastLeader = failovers.leaders.listLeading().at(0) ?? leaderships?.at(-1)?.node;
+    const isExternal = cluster.system !== undefined;
     // A node program may give some nodes a role without clients, so only the nodes that clients have used are listed.
-    const nodes = this.#nodes.filter((node) => cluster.system !== undefined || this.#record.nodes.has(node));
+    const nodes = this.#nodes.filter((node) => isExternal || this.#record.nodes.has(node));
     return nodes.map((node) => {
       const { before = 0, after = 0, readBack } = this.#record.nodes.get(node) ?? {};
       const led = leaderships?.some((leadership) => leadership.node === node);
@@ -189,20 +158,4 @@ class Audit {
       return { node, before, after, ...defined({ led }), isFollower, readBack: readBack?.size ?? 0 };
     });
   }
-}
-
-function describeOutage({ demand: { tally, node }, failure }: UnmetDemand): Outage {
-  return { ...describeFailure(failure, tally), ...defined({ node }) };
-}
-
-/** Describes an outage by its latest failure. The outage began with the first failure of the same kind. */
-function describeFailure(last: Operation, tally: Tally | undefined): Outage {
-  const first = tally?.failing?.firstByKind.get(describeErrorKind(last)) ?? last;
-  return {
-    f: last.f,
-    error: errorText(last.error ?? null),
-    failedNs: first.time,
-    ...defined({ key: last.key, servedNs: tally?.served?.time }),
-    ...(first.index !== UNRECORDED_INDEX && { operation: first.index }),
-  };
 }

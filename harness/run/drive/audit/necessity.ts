@@ -11,26 +11,21 @@
  * returning nodes have missed a term, so the necessary node wins, and the final reads show its data. Many correct
  * systems cannot fail over twice in a row, so the second removal gets little time, and never fails a run by a timeout.
  */
-import { sum } from '../../../base/collections.ts';
 import type { Random } from '../../../base/random.ts';
-import { NANOS_PER_MS, formatDuration } from '../../../base/time.ts';
-import { formatList } from '../../../base/words.ts';
-import type { FaultFamily } from '../../../cluster/fault.ts';
-import { PROGRESS_START, PROGRESS_STOP, findProgress } from '../../../history/progress.ts';
+import { NANOS_PER_MS } from '../../../base/time.ts';
+import { findProgress } from '../../../history/progress.ts';
 import { stallThresholdMs } from '../../../history/stalls.ts';
 import type { NodeId } from '../../../node/program.ts';
-import { findVictims } from '../failovers.ts';
-import type { LiveRun } from '../live-run.ts';
-import { heal } from '../phases.ts';
-import {
-  countMinority,
-  pickRemovalFamily,
-  sparesSameNodes,
-  listRemovalFamilies,
-  planRemoval,
-} from '../../phases/removal.ts';
 import type { Demand, Demands } from '../../phases/audit/demands.ts';
-import type { Retries, RetryOptions, UnmetDemand } from './retries.ts';
+import { sparesSameNodes } from '../../phases/removal.ts';
+import type { LiveRun } from '../live-run.ts';
+import type { UnmetDemand } from './open-demands.ts';
+import { chooseMinoritySize, chooseRemovalFamily, chooseRemovalOrder } from './removal-choices.ts';
+import { Remover } from './remover.ts';
+import type { Retries, RetryOptions } from './retries.ts';
+
+/** The second failover may take this many times as long as the first. */
+const SECOND_FAILOVER_FACTOR = 2;
 
 export interface NecessityOptions {
   readonly run: LiveRun;
@@ -44,17 +39,25 @@ export interface NecessityOptions {
   readonly random: Random;
 }
 
-export interface RemovalOutcome {
-  /** The minorities without which the other nodes have served. */
-  readonly servedWithout: (readonly NodeId[])[];
-  /** Present if required demands kept failing while the nodes in `away` were removed. */
-  readonly outage?: { readonly away: readonly NodeId[]; readonly unmet: readonly UnmetDemand[] };
-}
+export type RemovalOutcome =
+  /** The other nodes have served without each of these minorities. */
+  | { readonly kind: 'served'; readonly minorities: readonly (readonly NodeId[])[] }
+  /** Required demands kept failing while the nodes in `away` were removed. */
+  | { readonly kind: 'outage'; readonly away: readonly NodeId[]; readonly unmet: readonly UnmetDemand[] }
+  /** No removal took effect, or only demands failed that the system does not have to meet. */
+  | { readonly kind: 'inconclusive' };
 
-/** What the remaining nodes must do during the first removal. Anything else is tried briefly, and may fail. */
-interface Obligation {
+const INCONCLUSIVE: RemovalOutcome = { kind: 'inconclusive' };
+
+interface RemovalPlan {
+  /** All nodes but the necessary node, with the leader first. */
+  readonly removalOrder: readonly NodeId[];
+  readonly minoritySize: number;
+  readonly hasLeader: boolean;
+  readonly reads: readonly Demand[];
+  readonly writes: readonly Demand[];
   /** The operations, by their `f`, that must succeed on every key, because the target claims progress for them. */
-  readonly functions: readonly string[];
+  readonly claimedFunctions: readonly string[];
   /** Whether the nodes must serve at least one key, because they have replaced a lost leader earlier in this run. */
   readonly mustFailOver: boolean;
 }
@@ -62,121 +65,105 @@ interface Obligation {
 /** Performs the removals, and restores the cluster. Does nothing if a removal is impossible or would show nothing. */
 export async function makeNodeNecessary(options: NecessityOptions): Promise<RemovalOutcome> {
   const { run, nodes, demands, random } = options;
-  const { target, schedule } = run.request;
-  const leaderships = run.failovers.listLeaders();
-  // Without a leader, each key may have only a few replicas, and removing two nodes could remove their majority.
-  const minoritySize = Math.min(countMinority(target, nodes.length), leaderships ? nodes.length - 1 : 1);
+  const minoritySize = chooseMinoritySize(run, nodes);
   const family = chooseRemovalFamily(run, random);
-  if (minoritySize < 1 || family === undefined || schedule.some(sparesSameNodes))
-    return { servedWithout: [] };
-  const progress = run.progress && findProgress(run.recorder.operations);
-  const functions = progress?.calls.map(({ invoke }) => invoke.f) ?? [];
+  // Such faults may have done lasting damage to their minority, so the cluster cannot lose any other node.
+  const hasDamagedMinority = run.request.schedule.some(sparesSameNodes);
+  if (minoritySize < 1 || family === undefined || hasDamagedMinority) return INCONCLUSIVE;
+
+  const leaderships = run.failovers.listLeaders();
+  const hasLeader = leaderships !== undefined;
+  const claimedFunctions = listClaimedFunctions(run);
   // Without a leader, a removal can only test the operations for which the target claims progress.
-  const isUseful = ({ invoke }: Demand): boolean => leaderships !== undefined || functions.includes(invoke.f);
-  const work = {
-    reads: demands.listFinalReads().filter(isUseful),
-    writes: demands.listWrites().filter(isUseful),
-  };
-  if (work.reads.length + work.writes.length === 0) return { servedWithout: [] };
-  const leader = leaderships && (await run.failovers.leaders.find())?.node;
-  const followers = random.shuffle(nodes.filter((node) => node !== leader));
-  const necessaryNode = followers
-    .toSorted((a, b) => measureAbsenceNs(run, b) - measureAbsenceNs(run, a))
-    .at(0);
-  if (necessaryNode === undefined || measureAbsenceNs(run, necessaryNode) === 0) return { servedWithout: [] };
-  const removalOrder = [
-    ...nodes.filter((node) => node === leader),
-    ...followers.filter((node) => node !== necessaryNode),
-  ];
-  const hasFailedOverBefore = (leaderships?.length ?? 0) > 1;
+  const isUseful = ({ invoke }: Demand): boolean => hasLeader || claimedFunctions.includes(invoke.f);
+  const reads = demands.listFinalReads().filter(isUseful);
+  const writes = demands.listWrites().filter(isUseful);
+  if (reads.length === 0 && writes.length === 0) return INCONCLUSIVE;
+
+  const leader = hasLeader ? (await run.failovers.leaders.find())?.node : undefined;
+  const removalOrder = chooseRemovalOrder(run, nodes, leader, random);
+  if (removalOrder === undefined) return INCONCLUSIVE;
+  const hasFailedOverBefore = hasLeader && leaderships.length > 1;
   const removesOnlyLeader = minoritySize === 1 && leader !== undefined;
   const mustFailOver = removesOnlyLeader && hasFailedOverBefore;
-  const removals = new Removals(options, family, { functions, mustFailOver });
+
+  const plan = { removalOrder, minoritySize, hasLeader, reads, writes, claimedFunctions, mustFailOver };
+  const remover = new Remover(run, family);
   try {
-    return await removals.perform(removalOrder, minoritySize, work);
+    return await new Removals(options, plan, remover).perform();
   } finally {
-    await removals.restore();
+    await remover.restore();
   }
 }
 
-/** The total time for which faults took the node away. After a long absence, a node is likely to need a snapshot. */
-function measureAbsenceNs({ nemesis }: LiveRun, node: NodeId): number {
-  const hits = nemesis.records.filter((record) => record.confirmed && findVictims(record, []).includes(node));
-  return sum(hits.map(({ start, end = start }) => end - start));
-}
-
-/**
- * Chooses the fault type that removes the nodes. It must be a type that the run has used, so that the cluster is
- * prepared for it, or a pause, which needs no preparation. A kill is the last choice, because the restart could repair
- * the damage that the rest of the audit looks for.
- */
-function chooseRemovalFamily({ request }: LiveRun, random: Random): FaultFamily | undefined {
-  const usedFamilies = request.nemesis.map(({ family }) => family);
-  const pauses =
-    request.families?.filter(({ name }) => name === 'pause' && request.plan.audit?.mayPause) ?? [];
-  const candidates = listRemovalFamilies([...usedFamilies, ...pauses], request.target);
-  const withoutKill = candidates.filter(({ name }) => name !== 'kill');
-  return pickRemovalFamily(withoutKill, random) ?? candidates.at(0);
+/** The operations, by their `f`, with which this run's progress phase has tested the target's claim of progress. */
+function listClaimedFunctions(run: LiveRun): string[] {
+  const progress = run.progress && findProgress(run.recorder.operations);
+  return progress?.calls.map(({ invoke }) => invoke.f) ?? [];
 }
 
 /** Removes one minority after another, and sends demands to the remaining nodes. */
 class Removals {
   readonly #options: NecessityOptions;
-  readonly #family: FaultFamily;
-  readonly #obligation: Obligation;
-  readonly #hasLeader: boolean;
-  /** The nemesis's id for the active removal. Undefined while no nodes are removed. */
-  #activeFaultId: number | undefined;
+  readonly #plan: RemovalPlan;
+  readonly #remover: Remover;
 
-  constructor(options: NecessityOptions, family: FaultFamily, obligation: Obligation) {
+  constructor(options: NecessityOptions, plan: RemovalPlan, remover: Remover) {
     this.#options = options;
-    this.#family = family;
-    this.#obligation = obligation;
-    this.#hasLeader = options.run.failovers.listLeaders() !== undefined;
+    this.#plan = plan;
+    this.#remover = remover;
   }
 
-  /** @param removalOrder all nodes but the necessary node, with the leader first */
-  async perform(
-    removalOrder: readonly NodeId[],
-    minoritySize: number,
-    { reads, writes }: Record<'reads' | 'writes', readonly Demand[]>,
-  ): Promise<RemovalOutcome> {
+  async perform(): Promise<RemovalOutcome> {
     const { run } = this.#options;
+    const { removalOrder, minoritySize, hasLeader, reads, writes } = this.#plan;
     const away = removalOrder.slice(0, minoritySize);
     const begunNs = run.time.now();
-    if (!(await this.#remove(away))) return { servedWithout: [] };
+    if (!(await this.#remover.remove(away))) return INCONCLUSIVE;
     const outcome = await this.#checkService(reads, away);
-    if (outcome.servedWithout.length === 0) return outcome;
-    const staying = removalOrder.slice(minoritySize);
-    const successor =
-      this.#hasLeader && reads.length > 0 ? (await run.failovers.leaders.find())?.node : undefined;
+    if (outcome.kind !== 'served') return outcome;
+
+    const mayRemoveSuccessor = hasLeader && reads.length > 0;
+    const successor = mayRemoveSuccessor ? (await run.failovers.leaders.find())?.node : undefined;
+    const nextAway = this.#chooseSecondMinority(successor);
     // Writes are repeated only if no second removal follows. The second removal's reads join the history, and would
     // return the values of writes that the history does not have.
-    if (successor === undefined || !staying.includes(successor)) return this.#checkService(writes, away);
-    const nextAway = [successor, ...staying.filter((node) => node !== successor)].slice(0, minoritySize);
-    const failoverMs = (run.time.now() - begunNs) / NANOS_PER_MS;
-    // The second failover may take twice as long as the first.
+    if (nextAway === undefined) return this.#checkService(writes, away);
+
+    const firstFailoverMs = (run.time.now() - begunNs) / NANOS_PER_MS;
     const isServed =
-      (await this.#remove(nextAway)) && (await this.#isServedSoon(reads, nextAway, 2 * failoverMs));
-    return { servedWithout: isServed ? [away, nextAway] : [away] };
+      (await this.#remover.remove(nextAway)) &&
+      (await this.#isServedSoon(reads, nextAway, SECOND_FAILOVER_FACTOR * firstFailoverMs));
+    return { kind: 'served', minorities: isServed ? [away, nextAway] : [away] };
   }
 
-  /** Retries the required demands until the recovery limit, and the optional demands only briefly. */
+  /** The new leader, and further nodes that have stayed so far. Undefined if the necessary node leads, or none does. */
+  #chooseSecondMinority(successor: NodeId | undefined): NodeId[] | undefined {
+    const { removalOrder, minoritySize } = this.#plan;
+    const staying = removalOrder.slice(minoritySize);
+    if (successor === undefined || !staying.includes(successor)) return undefined;
+    return [successor, ...staying.filter((node) => node !== successor)].slice(0, minoritySize);
+  }
+
+  /**
+   * Retries the demands that the system owes until the recovery limit, and the optional demands only briefly. A system
+   * that owes no demand but must fail over has to meet any one of the optional demands.
+   */
   async #checkService(demands: readonly Demand[], away: readonly NodeId[]): Promise<RemovalOutcome> {
     const { limitMs } = this.#options;
-    const { functions, mustFailOver } = this.#obligation;
-    const owed = demands.filter(({ invoke }) => functions.includes(invoke.f));
-    const optional = demands.filter(({ invoke }) => !functions.includes(invoke.f));
+    const { claimedFunctions, mustFailOver } = this.#plan;
+    const owed = demands.filter(({ invoke }) => claimedFunctions.includes(invoke.f));
+    const optional = demands.filter(({ invoke }) => !claimedFunctions.includes(invoke.f));
     const needsOnlyOne = owed.length === 0 && mustFailOver;
     const limits = { limitMs, needsOnlyOne };
     const required = needsOnlyOne ? optional : owed;
     if ((await this.#retry(required, away, limits)).length > 0) {
       // The removal may have come before the system had copied its data again, or had promoted a standby.
-      if (!(await this.#removeLater(away))) return { servedWithout: [] };
+      if (!(await this.#remover.removeAgainAfter(limitMs, away))) return INCONCLUSIVE;
       const unmet = await this.#retry(required, away, limits);
-      if (unmet.length > 0) return { servedWithout: [], outage: { away, unmet } };
+      if (unmet.length > 0) return { kind: 'outage', away, unmet };
     }
-    return { servedWithout: (await this.#isServedSoon(optional, away)) ? [away] : [] };
+    return (await this.#isServedSoon(optional, away)) ? { kind: 'served', minorities: [away] } : INCONCLUSIVE;
   }
 
   /** Whether all demands succeed within the time that counts as a stall, or within `minWaitMs` if that is longer. */
@@ -198,48 +185,7 @@ class Removals {
   ): Promise<UnmetDemand[]> {
     const nodes = this.#options.nodes.filter((node) => !away.includes(node));
     // Without a leader, the remaining nodes may rightly return old data, so the checkers must not see their reads.
-    const isRecorded = this.#hasLeader && demands.every(({ isFinalRead }) => isFinalRead);
+    const isRecorded = this.#plan.hasLeader && demands.every(({ isFinalRead }) => isFinalRead);
     return this.#options.retries.retry(demands, { ...limits, nodes, isRecorded });
-  }
-
-  /** Restores the cluster, waits for the recovery limit, and removes the nodes again. Returns whether that worked. */
-  async #removeLater(away: readonly NodeId[]): Promise<boolean> {
-    const { run, limitMs } = this.#options;
-    await this.restore();
-    if (!run.isHealthy) return false;
-    run.request.observer.phase(
-      `giving the whole cluster ${formatDuration(limitMs)} to restore its redundancy`,
-    );
-    await run.time.sleep(limitMs, run.clientsStopped);
-    return this.#remove(away);
-  }
-
-  /** Removes these nodes, and brings the previous minority back. Returns whether a probe has confirmed the removal. */
-  async #remove(away: readonly NodeId[]): Promise<boolean> {
-    const { run } = this.#options;
-    if (run.clientsStopped.aborted) return false;
-    const alone = run.ledger.members().filter((node) => !away.includes(node));
-    run.request.observer.phase(`checking that old keys are served without ${formatList(away)}`, 'routine');
-    // Two removals overlap, except for kills: some systems lose their data if a majority is dead at once.
-    if (this.#family.name === 'kill') await this.#healRemoval();
-    const id = run.nemesis.add(planRemoval(this.#family.name, away, alone));
-    await run.nemesis.perform(PROGRESS_START, id);
-    await this.#healRemoval();
-    this.#activeFaultId = id;
-    return run.nemesis.isConfirmed(id);
-  }
-
-  /** Brings the removed nodes back, and checks that the cluster is healthy. */
-  async restore(): Promise<void> {
-    const { run } = this.#options;
-    if (this.#activeFaultId === undefined) return;
-    await this.#healRemoval();
-    await heal(run);
-  }
-
-  async #healRemoval(): Promise<void> {
-    if (this.#activeFaultId !== undefined)
-      await this.#options.run.nemesis.perform(PROGRESS_STOP, this.#activeFaultId);
-    this.#activeFaultId = undefined;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Performs one read or update of a key at a chosen node, on any client that is idle. In a run in steps (loop.ts), the
- * loads in chosen-load.ts and real/bursts.ts choose each operation's key and node, instead of the workload's main
+ * loads (key-requests.ts, real/bursts.ts) choose each operation's key and node, instead of the workload's main
  * generator. This class finds a client thread, takes the operation from the key's generators, and sends it.
  */
 import { type Random, createRandom } from '../../../base/random.ts';
@@ -10,7 +10,7 @@ import type { Operation } from '../../../history/operation.ts';
 import type { NodeId } from '../../../node/program.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Dispatcher } from './dispatcher.ts';
-import type { Draw, Key } from './keys.ts';
+import type { Draw, Key } from './key.ts';
 
 /** Takes the next read or the next update from a key. Returns undefined if the key has no such operation left. */
 export type TakeOperation = (draw: Draw) => Invocation | undefined;
@@ -46,9 +46,10 @@ export class StepClients {
    */
   async #followUp(completion: Operation, key: Key, thread: number, node: NodeId): Promise<void> {
     const draw = this.#createDraw(thread);
-    const generator = completion.type === 'ok' ? key.operations.after?.(completion) : undefined;
-    for (let step = generator && draw(generator); step !== undefined; step = draw(step.next))
-      await this.#send(step.operation, key, thread, node);
+    const followUps = completion.type === 'ok' ? key.operations.after?.(completion) : undefined;
+    if (followUps !== undefined)
+      for (let step = draw(followUps); step !== undefined; step = draw(step.next))
+        await this.#send(step.operation, key, thread, node);
     this.#busyThreads.delete(thread);
   }
 
@@ -74,12 +75,13 @@ export class StepClients {
   #createDraw(thread: number): Draw {
     const { time, clients, request } = this.#run;
     return (generator) => {
+      this.#drawCount++;
       const { step } = settle(generator, {
         time: time.now(),
         threads: [thread],
         free: [thread],
         processOf: () => clients.workers[thread].process,
-        random: this.#random.fork(++this.#drawCount),
+        random: this.#random.fork(this.#drawCount),
         seed: `${request.plan.seed}/${this.#drawCount}`,
       });
       return isOperation(step) ? step : undefined;

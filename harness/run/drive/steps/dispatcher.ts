@@ -33,12 +33,13 @@ export class Dispatcher implements Generator {
   readonly #time: Time;
   /** The requests that the interpreter has not invoked yet, in order. */
   readonly #waiting: Request[] = [];
+  /** The requests that have been invoked, and have not completed yet. */
   readonly #running = new Map<Thread, Request>();
   /** The planned time of the latest request. */
   #lastNs = 0;
   #requestCount = 0;
   readonly #wake: () => void;
-  /** The first error of any background work. */
+  /** The first error of any background work. It is wrapped, because even `undefined` can be thrown. */
   #failure: { readonly error: unknown } | undefined;
 
   /** @param wake makes the interpreter ask for the next operation */
@@ -62,8 +63,10 @@ export class Dispatcher implements Generator {
    * pending if the main phase ends before the operation begins.
    */
   perform(operation: Omit<PlannedOperation, 'time'>): Promise<Operation> {
-    const gapNs = GAP_NS.min + (this.#requestCount++ % GAP_NS.variants);
-    const time = (this.#lastNs = Math.max(this.#lastNs, this.#time.now()) + gapNs);
+    const gapNs = GAP_NS.min + (this.#requestCount % GAP_NS.variants);
+    const time = Math.max(this.#lastNs, this.#time.now()) + gapNs;
+    this.#requestCount++;
+    this.#lastNs = time;
     return new Promise((resolve) => {
       this.#waiting.push({ operation: { time, ...operation }, resolve });
       // With earlier requests in the queue, the interpreter is going to ask again anyway.

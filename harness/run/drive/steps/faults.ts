@@ -17,7 +17,7 @@ import type { NodeId } from '../../../node/program.ts';
 import type { FaultRecord } from '../../../store/results.ts';
 import type { PlannedWait } from '../../faults/pace.ts';
 import type { ScheduledFault } from '../../faults/schedule.ts';
-import { findVictims } from '../failovers.ts';
+import { findVictims } from '../victims.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Dispatcher } from './dispatcher.ts';
 
@@ -55,35 +55,42 @@ export class StepFaults {
    * @param overlapMs how much longer the earlier faults last
    */
   async replace(step: readonly ScheduledFault[], attacked: NodeId, overlapMs = 0): Promise<NodeId[]> {
-    const outdated = [...this.#active.keys()].filter(
+    const expired = [...this.#active.keys()].filter(
       ({ keepsLength, end }) => !keepsLength && end <= step[0].start,
     );
     const main = step.find(({ keepsLength }) => keepsLength !== true);
-    for (const fault of step)
-      await this.inject(fault, attacked, fault === main ? this.#hooks?.planWait() : undefined);
-    // Restarting a node takes time, so the faults that stop nodes are healed last.
-    const healingRank = (fault: ScheduledFault): number =>
-      this.#active.get(fault)?.effect?.stops === true ? 1 : 0;
-    outdated.sort((a, b) => healingRank(a) - healingRank(b));
-    for (const fault of outdated) await this.#healAfter(overlapMs, fault);
+    for (const fault of step) {
+      const wait = fault === main ? this.#hooks?.planWait() : undefined;
+      await this.inject(fault, attacked, wait);
+    }
+    for (const fault of this.#sortForHealing(expired)) await this.#healAfter(overlapMs, fault);
     for (const fault of step)
       if (fault.keepsLength === true) await this.#healAfter(fault.end - fault.start, fault);
+    return this.#listLastingVictims(attacked, expired);
+  }
+
+  /** Restarting a node takes time, so the faults that stop nodes are healed last. */
+  #sortForHealing(faults: readonly ScheduledFault[]): ScheduledFault[] {
+    const stopsNodes = (fault: ScheduledFault): boolean => this.#active.get(fault)?.effect?.stops === true;
+    return faults.toSorted((a, b) => Number(stopsNodes(a)) - Number(stopsNodes(b)));
+  }
+
+  /** The victims of the active faults, except the faults that are only waiting for their delayed healing. */
+  #listLastingVictims(attacked: NodeId, expired: readonly ScheduledFault[]): NodeId[] {
     const victims = [...this.#active].flatMap(([fault, record]) => {
-      const endsByItself = fault.keepsLength === true || outdated.includes(fault);
-      if (record === undefined || endsByItself) return [];
-      const takesAway = record.sides !== undefined || record.effect?.by !== undefined;
-      return takesAway ? findVictims(record, [attacked]) : [];
+      const endsSoon = fault.keepsLength === true || expired.includes(fault);
+      if (record === undefined || endsSoon) return [];
+      const isPartition = record.sides !== undefined;
+      return isPartition || killsOrPauses(record) ? findVictims(record, [attacked]) : [];
     });
+    // A fault of single links has no sides, but can cut the attacked node off too.
     return this.#cannotSend(attacked) ? [...victims, attacked] : victims;
   }
 
   /** Heals the faults that stop nodes or cut links. */
   async restoreNodes(): Promise<void> {
     for (const [fault, record] of [...this.#active]) {
-      const { sides, links, by } = record?.effect ?? {};
-      const cutsLinks = sides !== undefined || links !== undefined;
-      const stopsNodes = by !== undefined;
-      if (cutsLinks || stopsNodes) await this.#heal(fault);
+      if (record !== undefined && (cutsLinks(record) || killsOrPauses(record))) await this.#heal(fault);
     }
   }
 
@@ -97,7 +104,7 @@ export class StepFaults {
     return ledger.cutLinks().filter(({ from }) => from === node).length >= cluster.nodes.length - 1;
   }
 
-  /** Injects one fault, aimed at the attacked node. */
+  /** Injects one fault, aimed at the attacked node. With `wait`, the fault begins a wait for a failover. */
   inject(fault: ScheduledFault, attacked: NodeId, wait?: PlannedWait): Promise<void> {
     const { nemesis, cluster } = this.#run;
     const { id, plan } = fault;
@@ -108,6 +115,7 @@ export class StepFaults {
       const recordIndex = nemesis.records.length;
       const value = { id, kind: plan.kind, parameters };
       await this.#dispatcher.perform({ thread: 'nemesis', f: `start-${plan.family}`, value });
+      // The nemesis has added one record, unless it has skipped the fault.
       const record = nemesis.records.at(recordIndex);
       this.#active.set(fault, record);
       if (record !== undefined) this.#hooks?.onInjected(findVictims(record, [attacked]));
@@ -123,7 +131,9 @@ export class StepFaults {
   #heal(fault: ScheduledFault): Promise<void> {
     return this.#enqueue(async () => {
       const record = this.#active.get(fault);
-      if (!this.#active.delete(fault)) return;
+      // A delayed healing may find that `healAll` has come first.
+      if (!this.#active.has(fault)) return;
+      this.#active.delete(fault);
       if (record !== undefined && this.#hooks !== undefined)
         await this.#hooks.beforeHealing(record.hold?.victims ?? findVictims(record, []));
       await this.#dispatcher.perform({
@@ -133,6 +143,15 @@ export class StepFaults {
       });
     });
   }
+}
+
+/** `effect.by` says what stops the nodes, and is present only if the fault does nothing else. */
+function killsOrPauses({ effect }: FaultRecord): boolean {
+  return effect?.by !== undefined;
+}
+
+function cutsLinks({ effect }: FaultRecord): boolean {
+  return effect?.sides !== undefined || effect?.links !== undefined;
 }
 
 /** Exchanges the names of two nodes everywhere in a JSON value. */

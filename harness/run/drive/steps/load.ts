@@ -2,7 +2,7 @@
  * The contract between the loop of a simulated run in steps (loop.ts) and the *load*, which sends the clients'
  * operations. In each *step*, the loop injects a fault, and then waits until the load has found a node that *serves*,
  * which means that the node acknowledges updates. chosen-load.ts picks every operation itself, and steady-load.ts runs
- * the workload's own generator.
+ * the workload's own generator. A load omits the optional methods that do not suit it, and the loop skips them.
  */
 import type { Random } from '../../../base/random.ts';
 import type { Bell } from '../../../base/time.ts';
@@ -28,7 +28,7 @@ export interface ServiceWait {
 export interface Load {
   /** Yields all operations of the main phase, including the nemesis's. */
   readonly generator: Generator;
-  /** Takes each entry of the history. */
+  /** Takes each entry of the history. Only a load that does not send the operations itself needs that. */
   add?(entry: Operation): void;
   /** Tries each operation while no fault is active: before the first step, and after the last step. */
   exercise(servingNode: NodeId): Promise<void>;

@@ -4,21 +4,21 @@
  * fault replaces the previous fault, and mostly hits the node that has just served. So a run has dozens of failovers,
  * and spends hardly any operation on a cluster in which nothing happens.
  *
- * ../phases.ts starts the loop. The loop decides when faults begin and which node they attack. faults.ts injects them,
- * and a `Load` sends the operations. The loop knows no protocol, and needs no `leads` function. If the simulator keeps
- * a record of the nodes' activity (`Cluster.record`), the loop also sees when a node changes a file.
+ * ../main-phase.ts starts the loop. The loop decides when faults begin and which node they attack. faults.ts injects
+ * them, and a `Load` sends the operations. The loop knows no protocol, and need not be told which node leads.
  */
 import { type Random, createRandom } from '../../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../../base/time.ts';
-import type { Activity } from '../../../cluster/cluster.ts';
 import { isSteppable } from '../../../generator/steppable.ts';
 import type { StepSettings } from '../../../store/step-settings.ts';
 import type { NodeId } from '../../../node/program.ts';
 import { type ScheduledFault, groupSteps } from '../../faults/schedule.ts';
 import { createGenerator } from '../../operations.ts';
 import type { LiveRun } from '../live-run.ts';
+import { BulkWrites } from './bulk-writes.ts';
 import { ChosenLoad } from './chosen-load.ts';
 import { Dispatcher } from './dispatcher.ts';
+import { FailoverWatch } from './failover-watch.ts';
 import { StepFaults } from './faults.ts';
 import type { Load, ServiceWait } from './load.ts';
 import { SteadyLoad } from './steady-load.ts';
@@ -32,11 +32,6 @@ import { DEFAULT_WAIT_MS, FailoverStats } from './failover-stats.ts';
 const UNSERVED_MAX = { steps: 8, failovers: 6 };
 /** Slow failovers prolong a run, but no step begins more than this long after the plan's time limit. */
 const EXTRA_TIME_MS_MAX = 90_000;
-/**
- * Some steps add *bulk writes*, to provoke rare work such as a compaction. The first `baseline` writes show what the
- * nodes normally do to their files. The loop gives up after `max` writes.
- */
-const BULK_WRITES = { baseline: 5, max: 300 };
 /** After the last step, the clients try their operations this many times in the time of one failover. */
 const FINAL_EXERCISES_PER_FAILOVER = 4;
 
@@ -46,6 +41,7 @@ export class StepLoop {
   readonly #run: LiveRun;
   readonly #settings: StepSettings;
   readonly #faults: StepFaults;
+  readonly #bulkWrites: BulkWrites;
   readonly #random: Random;
   readonly #failoverStats = new FailoverStats();
   /** The node that the next step attacks. */
@@ -56,8 +52,6 @@ export class StepLoop {
   #unservedSteps = 0;
   /** When a node last served. */
   #servedNs = 0;
-  /** Whether a full series of bulk writes has provoked no new activity. Later steps then skip their bulk writes. */
-  #isBulkUseless = false;
   /** Rings to end the loop's current sleep. */
   #interrupt = new Bell();
   #isStopped = false;
@@ -76,13 +70,14 @@ export class StepLoop {
       isSteppable(work) && !settings.isSteady
         ? new ChosenLoad(run, settings, this.dispatcher, work.operationsOnKey)
         : new SteadyLoad(run, this.dispatcher);
+    this.#bulkWrites = new BulkWrites(run.cluster, this.load);
   }
 
   /** Takes the steps, and then keeps the clients at work until the run has seen whether the system recovers. */
   async run(): Promise<void> {
     const { request, recovery, time } = this.#run;
     const deadlineNs = (request.plan.timeLimitMs + EXTRA_TIME_MS_MAX) * NANOS_PER_MS;
-    // The steps replace the time limit. This bound matters only if the loop is stuck.
+    // The last step ends the work. Twice the deadline leaves time for that step, and still ends a loop that is stuck.
     recovery.setWorkEnd(2 * deadlineNs);
     let isServing = await this.#exercise();
     for (const step of groupSteps(request.schedule)) {
@@ -92,6 +87,7 @@ export class StepLoop {
       if (this.#hasStalled) isServing = await this.#healAndAwaitService();
     }
     if (isServing) await this.#exercise();
+    // The run's last wait for recovery begins now. It needs operations until the main phase calls `stop`.
     recovery.setWorkEnd(time.now());
     this.#run.wakeInterpreter();
     while (!this.#isStopped) {
@@ -115,45 +111,48 @@ export class StepLoop {
 
   /** Injects the step's faults, waits for a node that serves, and chooses the node for the next step to attack. */
   async #takeStep(step: readonly ScheduledFault[], random: Random): Promise<void> {
-    const { time, nemesis, failovers } = this.#run;
+    const { time } = this.#run;
+    const stats = this.#failoverStats;
     const timing = drawTiming(this.#settings, random);
     const attacked = this.#nodeToAttack;
+
+    // 1. Send an update for the fault to interrupt. If no node has served in the previous step, the attacked node is in
+    // the middle of a failover. It then always gets an update, and the fault follows at once.
     const wasServing = this.#unservedSteps === 0;
-    // If no node has served, the attacked node is in the middle of a failover. It then always gets an update, and the
-    // fault follows at once.
     if (timing.updatesFirst || !wasServing) this.load.sendUpdates?.(attacked, random.fork('provoke'));
     if (timing.updateToFaultMs > 0 && wasServing) await this.#sleep(timing.updateToFaultMs);
 
+    // 2. Inject the faults, and wait for a node that serves.
     const begunNs = time.now();
-    const victims = await this.#faults.replace(
-      step,
-      attacked,
-      timing.overlapFailovers * this.#failoverStats.failoverMs,
-    );
-    const hitsLeader = victims.includes(attacked) && failovers.leaders.listLeading().includes(attacked);
-    const isOnlyFault = nemesis.inForce.length === 1;
-    const limitMs = this.#failoverStats.chooseLimitMs(timing.waitFailovers, hitsLeader && isOnlyFault);
+    const victims = await this.#faults.replace(step, attacked, timing.overlapFailovers * stats.failoverMs);
+    const limitMs = stats.chooseLimitMs(timing.waitFailovers, this.#hitsOnlyLeader(attacked, victims));
     const survivor = await this.#awaitService(victims, limitMs, random, timing.syncsMax);
 
+    // 3. Learn from the wait. A system that cannot lose a node gets all its nodes back.
     const waitedMs = (time.now() - begunNs) / NANOS_PER_MS;
     const isServing = survivor !== undefined;
     const hasTimedOut = !isServing && waitedMs >= limitMs;
     const hasFailedOver = wasServing && isServing && survivor !== attacked;
-    this.#failoverStats.add({
-      waitedMs,
-      hasTimedOut,
-      hasFailedOver,
-      hasSurvived: isServing && victims.length > 0,
-    });
-    const mustRestoreNodes = hasTimedOut && this.#failoverStats.needsAllNodes;
-    const servingNode = mustRestoreNodes ? await this.#restoreNodes(limitMs, random) : survivor;
+    stats.add({ waitedMs, hasTimedOut, hasFailedOver, hasSurvived: isServing && victims.length > 0 });
+    const servingNode =
+      hasTimedOut && stats.needsAllNodes ? await this.#restoreNodes(limitMs, random) : survivor;
     if (servingNode === undefined) return;
 
-    const sawNewActivity = timing.addsBulkWrites && (await this.#writeUntilNewActivity(servingNode));
+    // 4. Pause, and aim the next step: at a node that bulk writes have made do rare work, or else at the leader.
+    const activeNode = timing.addsBulkWrites
+      ? await this.#bulkWrites.provokeNewActivity(servingNode)
+      : undefined;
     await this.#sleep(
-      sawNewActivity ? timing.afterNewActivityMs : timing.dwellFailovers * this.#failoverStats.failoverMs,
+      activeNode === undefined ? timing.dwellFailovers * stats.failoverMs : timing.afterNewActivityMs,
     );
-    if (!sawNewActivity) this.#nodeToAttack = this.#findLeader(servingNode, victims);
+    this.#nodeToAttack = activeNode ?? this.#findLeader(servingNode, victims);
+  }
+
+  /** Whether exactly one fault is active, and has taken a known leader away. */
+  #hitsOnlyLeader(attacked: NodeId, victims: readonly NodeId[]): boolean {
+    const { nemesis, failovers } = this.#run;
+    const hitsLeader = victims.includes(attacked) && failovers.leaders.listLeading().includes(attacked);
+    return hitsLeader && nemesis.inForce.length === 1;
   }
 
   /** The serving node may only have forwarded the request to the leader. So a known leader takes precedence. */
@@ -188,9 +187,10 @@ export class StepLoop {
 
   /**
    * Waits for a node that serves, and returns it. Also chooses the node for the next step to attack. Returns undefined
-   * if the wait ends first: at its limit, when a node dies at a crash point, or after `syncsMax` syncs to disk.
+   * if the wait ends first: at its limit, or in the middle of a failover (failover-watch.ts).
    *
    * @param victims the nodes that faults have stopped or cut off
+   * @param syncsMax the number of syncs to disk after which the wait ends
    */
   async #awaitService(
     victims: readonly NodeId[],
@@ -203,64 +203,31 @@ export class StepLoop {
       victims,
       firstAsked: this.#firstAsked,
       failoverMs: this.#failoverStats.failoverMs,
+      // A step may wait several times, and a drawn label gives each wait a stream of its own.
       random: random.fork(random.next()),
       ended: new Bell(),
     };
-    let nodeToAttack = random.pick(ledger.members());
-    const syncedNodes: NodeId[] = [];
-    cluster.record?.watch(({ node, what }) => {
-      if (what === 'synced' && !victims.includes(node)) {
-        this.load.noteSync?.(node);
-        // Several syncs in a row at one node count once.
-        if (syncedNodes.at(-1) === node) return;
-        syncedNodes.push(node);
-        if (syncedNodes.length < syncsMax) return;
-        nodeToAttack = node;
-        wait.ended.ring();
-      } else if (what === 'died') {
-        this.#firstAsked = node;
-        // Only the nodes that got the dead node's last message know what it has forgotten, so attack such a node.
-        const witnesses = ledger.members().filter((member) => member !== node && !victims.includes(member));
-        if (witnesses.length > 0) nodeToAttack = random.pick(witnesses);
-        wait.ended.ring();
-      }
-    });
+    const watch = new FailoverWatch({ wait, syncsMax, load: this.load, ledger, random });
+    cluster.record?.watch((activity) => watch.add(activity));
     this.load.seekServingNode(wait);
     await this.#sleep(limitMs, wait.ended);
     wait.ended.ring();
     cluster.record?.watch(undefined);
-    this.#unservedSteps = wait.servingNode === undefined ? this.#unservedSteps + 1 : 0;
-    this.#nodeToAttack = wait.servingNode ?? nodeToAttack;
-    this.#firstAsked = wait.servingNode ?? this.#firstAsked;
-    if (wait.servingNode !== undefined) this.#servedNs = this.#run.time.now();
+    this.#noteWaitOutcome(wait.servingNode, watch);
     return wait.servingNode;
   }
 
-  /**
-   * Writes until a node does something to its files that the first writes did not cause, such as creating a snapshot.
-   * Returns whether that happened. If so, the next step attacks that node.
-   */
-  async #writeUntilNewActivity(servingNode: NodeId): Promise<boolean> {
-    const { record, time } = this.#run.cluster;
-    if (this.#isBulkUseless || this.load.addData === undefined) return false;
-    const deadlineNs = time.now() + DEFAULT_WAIT_MS * NANOS_PER_MS;
-    const baseline = new Set<string>();
-    const newActivities: Activity[] = [];
-    let writes = 0;
-    record?.watch((activity) => {
-      const name = `${activity.what} ${activity.file}`;
-      if (writes < BULK_WRITES.baseline) baseline.add(name);
-      else if (!baseline.has(name)) newActivities.push(activity);
-    });
-    const needsMoreWrites = (): boolean =>
-      newActivities.length === 0 && time.now() < deadlineNs && writes < BULK_WRITES.max;
-    while (needsMoreWrites() && (await this.load.addData(servingNode))) writes++;
-    record?.watch(undefined);
-    this.#isBulkUseless = writes === BULK_WRITES.max;
-    this.#nodeToAttack = newActivities.at(0)?.node ?? servingNode;
-    return newActivities.length > 0;
+  #noteWaitOutcome(servingNode: NodeId | undefined, watch: FailoverWatch): void {
+    if (servingNode === undefined) this.#unservedSteps++;
+    else {
+      this.#unservedSteps = 0;
+      this.#servedNs = this.#run.time.now();
+    }
+    this.#nodeToAttack = servingNode ?? watch.nodeToAttack;
+    this.#firstAsked = servingNode ?? watch.deadNode ?? this.#firstAsked;
   }
 
+  /** Sleeps until the time is over, the bell rings, or the loop is stopped. */
   async #sleep(ms: number, interrupt = new Bell()): Promise<void> {
     this.#interrupt = interrupt;
     if (!this.#isStopped) await this.#run.time.sleep(ms, interrupt);

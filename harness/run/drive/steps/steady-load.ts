@@ -12,17 +12,15 @@ import type { LiveRun } from '../live-run.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { Load, ServiceWait } from './load.ts';
 import { type Operation, isClient } from '../../../history/operation.ts';
-import { createWork } from '../clients.ts';
+import type { NodeId } from '../../../node/program.ts';
+import { FailoverBurst } from '../failover-burst.ts';
 import { withRestingClients } from '../sides.ts';
+import { createWork } from '../work.ts';
 
 /** How long the workload runs without faults, before the first step and after the last step. */
 const EXERCISE_MS = 400;
 /** A wait ends after this many successes. Updates are not marked, but this many successes most likely include one. */
 const SUCCESSES_MIN = 4;
-/**
- * Stale reads show only briefly after a failover, so this many operations after a success begin `speed` times as fast.
- */
-const BURST = { operations: 16, speed: 5 };
 /** The plan's rate suits a failover of this length. A slower system gets a lower rate, so its steps cost no more. */
 const PLANNED_FAILOVER_MS = 500;
 
@@ -35,14 +33,14 @@ export class SteadyLoad implements Load {
   #wait: ServiceWait | undefined;
   /** The number of successes that count towards the latest wait. */
   #successes = 0;
-  /** The number of operations that are left in the current burst. There is no burst if it is 0 or less. */
-  #burstLeft = 0;
+  /** Begins at each success that counts towards a wait. */
+  readonly #burst = new FailoverBurst();
 
   constructor(run: LiveRun, dispatcher: Dispatcher) {
     this.#run = run;
     const work = createWork(run.request, run.kind, () => this.#findSlowdown());
     const findVictims = (): ServiceWait['victims'] | undefined =>
-      this.#wait?.ended.aborted === false && run.kind.routing.takesSides ? this.#wait.victims : undefined;
+      run.kind.routing.takesSides ? this.#findOpenWait()?.victims : undefined;
     this.generator = clientsAndNemesis(
       withRestingClients(work, run.clients.workers, findVictims),
       dispatcher,
@@ -61,27 +59,34 @@ export class SteadyLoad implements Load {
 
   add(entry: Operation): void {
     if (!isClient(entry)) return;
-    // A client need not say which node has served. The first node then stands in.
-    const { type, process, node = this.#run.cluster.nodes[0] } = entry;
-    const wait = this.#wait;
-    if (type === 'invoke') {
-      this.#invokers.add(process);
-      this.#burstLeft--;
+    if (entry.type === 'invoke') {
+      this.#invokers.add(entry.process);
+      this.#burst.countInvocation();
     }
-    if (wait === undefined || wait.ended.aborted) return;
+    const wait = this.#findOpenWait();
     // An operation that began before the wait does not show that the system has survived the fault.
-    const isNewSuccess = type === 'ok' && this.#invokers.has(process);
-    const isAtVictim = entry.node !== undefined && wait.victims.includes(node);
-    if (!isNewSuccess || isAtVictim) return;
-    this.#burstLeft = BURST.operations;
-    if (++this.#successes < SUCCESSES_MIN) return;
-    wait.servingNode = node;
+    if (wait !== undefined && entry.type === 'ok' && this.#invokers.has(entry.process))
+      this.#countSuccess(wait, entry.node);
+  }
+
+  /** @param node undefined if the client has not said which node has served */
+  #countSuccess(wait: ServiceWait, node: NodeId | undefined): void {
+    if (node !== undefined && wait.victims.includes(node)) return;
+    this.#burst.begin();
+    this.#successes++;
+    if (this.#successes < SUCCESSES_MIN) return;
+    // The loop needs some node to attack next, so the first node stands in for an unknown one.
+    wait.servingNode = node ?? this.#run.cluster.nodes[0];
     wait.ended.ring();
+  }
+
+  #findOpenWait(): ServiceWait | undefined {
+    return this.#wait?.ended.aborted === false ? this.#wait : undefined;
   }
 
   /** The factor for the time between two operations. */
   #findSlowdown(): number {
-    if (this.#burstLeft > 0) return 1 / BURST.speed;
-    return Math.max(1, (this.#wait?.failoverMs ?? 0) / PLANNED_FAILOVER_MS);
+    const failoverMs = this.#wait?.failoverMs ?? PLANNED_FAILOVER_MS;
+    return this.#burst.slowdown ?? Math.max(1, failoverMs / PLANNED_FAILOVER_MS);
   }
 }

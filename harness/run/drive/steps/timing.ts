@@ -16,7 +16,10 @@ interface Timing {
   readonly overlapFailovers: number;
   /** The longest wait for a node that serves. */
   readonly waitFailovers: number;
-  /** The wait also ends after this many syncs to disk, so that the next fault hits the middle of a failover. */
+  /**
+   * The wait also ends after this many syncs to disk, so that the next fault hits the middle of a failover. `Infinity`
+   * in the steps that do not end early.
+   */
   readonly syncsMax: number;
   /** The pause between the end of the wait and the next step. */
   readonly dwellFailovers: number;

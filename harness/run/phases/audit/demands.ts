@@ -13,14 +13,20 @@ import type { Random } from '../../../base/random.ts';
 import { describeErrorKind, isRefused } from '../../../history/errors.ts';
 import type { Operation } from '../../../history/operation.ts';
 import type { NodeId } from '../../../node/program.ts';
-import type { Activity, KeyRecord, ServiceRecord, Tally } from './service-record.ts';
+import type { Activity, Failures, KeyRecord, Tally } from './activity.ts';
+import type { ServiceRecord } from './service-record.ts';
 
 /**
- * How many failures in a row, while no fault is active, suggest lasting damage. The lower number applies to errors of
- * an operation that has succeeded before. Otherwise more failures are needed: a few refusals in a row are normal, and a
- * workload may send bad values on purpose.
+ * An operation that is not sure to succeed twice is demanded only after this many failures in a row while no fault was
+ * active. `errorAfterSuccess` applies if the operation has succeeded before, and now ends in errors. Otherwise more are
+ * needed: a few refusals in a row are normal, and a workload may send bad values on purpose.
  */
-const SUSPECT_AFTER = { errors: 3, otherwise: 10 };
+const SYMPTOM_FAILURES_MIN = { errorAfterSuccess: 3, otherwise: 10 };
+/**
+ * A demand is required after this many failures in a row while no fault was active. The failures at any node include
+ * the refusals of followers, so more of them are needed.
+ */
+const SUSPECT_FAILURES_MIN = { atOneNode: 1, atAnyNode: 3 };
 
 export interface Demand {
   /** The record of this kind of operation. */
@@ -38,7 +44,7 @@ export interface Demand {
   /**
    * An invocation that has succeeded. The audit alternates it with `invoke`, which may fail only because of its value.
    */
-  readonly control?: Operation | undefined;
+  readonly successfulInvoke?: Operation | undefined;
 }
 
 export interface DemandOptions {
@@ -47,7 +53,7 @@ export interface DemandOptions {
   readonly nodes: readonly NodeId[];
   /** Whether the system has no elections, so that a node never hands its work to another node. */
   readonly hasFixedRoles: boolean;
-  /** The most demands that one list may have without any sign of lasting damage. */
+  /** The size of each random sample of demands. */
   readonly sample: number;
   readonly random: Random;
 }
@@ -59,6 +65,12 @@ interface Scope {
   readonly node?: NodeId;
   readonly key?: KeyRecord;
 }
+
+/**
+ * Why a scope gets a demand. `required` demands are always sent. The others fill a sample in this order: keys whose
+ * latest attempt failed, which a fault may have left broken; other keys; and other keys at single nodes.
+ */
+type Priority = 'required' | 'failedKey' | 'key' | 'keyAtNode';
 
 export class Demands {
   readonly #options: DemandOptions;
@@ -82,36 +94,20 @@ export class Demands {
     return random.shuffle(writes).slice(0, sample);
   }
 
-  /**
-   * The demands for whatever has not succeeded since `sinceNs`, or keeps failing. The list always has the demands for
-   * whole nodes, and the demands with failures while no fault was active. Of the other demands it has a sample, which
-   * prefers keys that failed during a fault, because the fault may have left them broken.
-   */
+  /** The demands for what keeps failing or has not succeeded since `sinceNs`: all required ones, and a sample. */
   listUnproven(sinceNs: number): Demand[] {
     const { record, sample, random } = this.#options;
-    const groups: Record<'required' | 'failed' | 'keys' | 'keysAtNodes', Demand[]> = {
-      required: [],
-      failed: [],
-      keys: [],
-      keysAtNodes: [],
-    };
+    const groups: Record<Priority, Demand[]> = { required: [], failedKey: [], key: [], keyAtNode: [] };
     for (const scope of record.activities.flatMap((activity) => this.#listScopes(activity))) {
       const demand = this.#createDemand(scope);
       if (demand === undefined) continue;
-      const { served, failing } = demand.tally;
-      // A key's tally includes the refusals of followers, so it needs more failures than a tally at one node.
-      const failuresMin = scope.node === undefined ? SUSPECT_AFTER.errors : 1;
-      const isSuspect = (failing?.faultFreeCount ?? 0) >= failuresMin;
-      const hasSucceededSince = served !== undefined && served.time >= sinceNs;
-      if (hasSucceededSince && !isSuspect) continue;
-      if (isSuspect || scope.key === undefined) groups.required.push(demand);
-      else if (failing !== undefined) groups.failed.push(demand);
-      else if (scope.node === undefined) groups.keys.push(demand);
-      else groups.keysAtNodes.push(demand);
+      const priority = findPriority(scope, demand.tally, sinceNs);
+      if (priority !== undefined) groups[priority].push(demand);
     }
-    const { required, failed, keys, keysAtNodes } = groups;
-    const optional = [failed, keys, keysAtNodes].flatMap((group) => random.shuffle(group));
-    return [...required, ...optional.slice(0, sample)];
+    const optional = [groups.failedKey, groups.key, groups.keyAtNode].flatMap((group) =>
+      random.shuffle(group),
+    );
+    return [...groups.required, ...optional.slice(0, sample)];
   }
 
   /** The demand for each kind of operation on each key, without a fixed node. */
@@ -121,11 +117,11 @@ export class Demands {
     );
   }
 
+  /** One scope for each key. If every node serves the operation, also one for each node, and for each key there. */
   #listScopes(activity: Activity): Scope[] {
     if (activity.total.served === undefined) return [];
     const { nodes, hasFixedRoles } = this.#options;
-    const areNodesEqual = activity.isShared && !activity.hasRoles;
-    const isServedByAll = nodes.length > 1 && (hasFixedRoles || areNodesEqual);
+    const isServedByAll = nodes.length > 1 && (hasFixedRoles || activity.areNodesEqual);
     const keys = [...activity.keys.values()];
     const atNodes = (isServedByAll ? nodes : []).flatMap((node): Scope[] => [
       { activity, node, tally: activity.nodes.get(node) },
@@ -145,18 +141,37 @@ export class Demands {
     const { served, failing } = tally;
     const scope = { activity, tally, node };
     // A scope that has only a node uses the final read of the key that the node served last.
-    const { finalRead } = key ?? activity.findKey(served?.key) ?? {};
+    const finalRead = (key ?? activity.findKey(served?.key))?.finalRead;
     if (finalRead !== undefined) return { ...scope, invoke: finalRead, isFinalRead: true };
     if (served !== undefined && record.isRepeatable(activity)) return { ...scope, invoke: served };
-    if (failing === undefined) return undefined;
-    const { last, invoke, faultFreeCount } = failing;
-    // A key that was never written may rightly be missing.
-    if (activity.isRead && !record.isWritten(invoke.key)) return undefined;
-    const isErrorAfterSuccess = !isRefused(last) && served !== undefined;
-    const failuresMin = isErrorAfterSuccess ? SUSPECT_AFTER.errors : SUSPECT_AFTER.otherwise;
-    if (faultFreeCount < failuresMin) return undefined;
-    // A refusal that is normal for this system, such as "sold out", is no sign of damage.
-    if (record.isNormalRefusal(last)) return undefined;
-    return { ...scope, invoke, symptom: describeErrorKind(last), control: served };
+    if (failing === undefined || !this.#suggestsDamage(activity, failing, served)) return undefined;
+    const symptom = describeErrorKind(failing.last);
+    return { ...scope, invoke: failing.invoke, symptom, successfulInvoke: served };
   }
+
+  /** Whether these failures of the clients' own attempts look like lasting damage. */
+  #suggestsDamage(activity: Activity, failing: Failures, served: Operation | undefined): boolean {
+    const { record } = this.#options;
+    // A key that was never written may rightly be missing.
+    if (activity.isRead && !record.isWritten(failing.invoke.key)) return false;
+    const isErrorAfterSuccess = !isRefused(failing.last) && served !== undefined;
+    const failuresMin = SYMPTOM_FAILURES_MIN[isErrorAfterSuccess ? 'errorAfterSuccess' : 'otherwise'];
+    // A refusal that is normal for this system, such as "sold out", is no sign of damage.
+    return failing.faultFreeCount >= failuresMin && !record.isNormalRefusal(failing.last);
+  }
+}
+
+/** Undefined if the scope needs no demand, because it has succeeded since `sinceNs` and does not keep failing. */
+function findPriority(
+  { node, key }: Scope,
+  { served, failing }: Tally,
+  sinceNs: number,
+): Priority | undefined {
+  const failuresMin = node === undefined ? SUSPECT_FAILURES_MIN.atAnyNode : SUSPECT_FAILURES_MIN.atOneNode;
+  if (failing !== undefined && failing.faultFreeCount >= failuresMin) return 'required';
+  if (served !== undefined && served.time >= sinceNs) return undefined;
+  const isWholeNode = key === undefined;
+  if (isWholeNode) return 'required';
+  if (failing !== undefined) return 'failedKey';
+  return node === undefined ? 'key' : 'keyAtNode';
 }

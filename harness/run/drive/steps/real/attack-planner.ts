@@ -11,7 +11,10 @@ import { hasTestedFailover } from '../../../checks/requirements.ts';
 import { FAILOVER_LIMIT_MS, type PlannedWait } from '../../../faults/pace.ts';
 import type { LiveRun } from '../../live-run.ts';
 
-/** The least time for which an attack goes on if a failover may be under way unseen (`PlannedWait.patienceMs`). */
+/**
+ * Without a known leader, a failover may be under way that nothing shows, as while a node that is cut off goes on
+ * serving. An attack then goes on for its *patience*, which is at least this long.
+ */
 const PATIENCE_MS_MIN = 10_000;
 /** Later attacks wait `factor` times the slowest failover, because an election may need several tries. */
 const LEARNED_LIMIT = { factor: 2, minMs: 4000 };
@@ -47,7 +50,7 @@ export class AttackPlanner {
     return this.#away;
   }
 
-  /** The duration of the fastest failover. 0 before the first failover. */
+  /** The time that a failover is known to take at least: the fastest failover so far, or 0 before the first. */
   get fastestMs(): number {
     return this.#failoversMs.length === 0 ? 0 : Math.min(...this.#failoversMs);
   }
@@ -73,6 +76,7 @@ export class AttackPlanner {
     return this.#failoversMs.length >= this.#order.length;
   }
 
+  /** Whether the run's faults so far satisfy the requirement that a failover was tested. */
   get hasTestedFailover(): boolean {
     return hasTestedFailover(this.#run.nemesis.records, this.#run.cluster.nodes);
   }
@@ -92,27 +96,33 @@ export class AttackPlanner {
    */
   planWait(): PlannedWait {
     const until = { event: 'failover' } as const;
-    const learnedMs = Math.max(LEARNED_LIMIT.minMs, LEARNED_LIMIT.factor * Math.max(...this.#failoversMs));
+    const slowestMs = Math.max(0, ...this.#failoversMs);
+    const learnedMs = Math.max(LEARNED_LIMIT.minMs, LEARNED_LIMIT.factor * slowestMs);
     const patienceMs = Math.max(PATIENCE_MS_MIN, learnedMs);
     if (this.#away.length > 0 && this.#failoversMs.length > 0)
       return { until, patienceMs, limitMs: learnedMs };
     return { until, patienceMs, limitMs: this.#hasMissedWithAllNodes ? patienceMs : FAILOVER_LIMIT_MS };
   }
 
-  /** Takes the record of each attack, after its wait has ended. */
+  /** Takes the record of each attack, after its wait has ended. The record's `hold` is the outcome of that wait. */
   add({ hold, family }: FaultRecord): void {
     if (hold === undefined) return;
-    const { victims = [], isReached, isObserved, waitedMs, successor } = hold;
-    this.#hasMissedWithAllNodes ||= !isReached && this.#away.length === 0;
+    const { victims = [], isReached: hasFailedOver, isObserved, waitedMs, leader, successor } = hold;
+    const hadAllNodes = this.#away.length === 0;
+    this.#attacks++;
+    if (hasFailedOver) {
+      // The wait measures a failover only if one was observed: a new leader, or failing keys that were served again.
+      // Without a known leader, a partition may have been kept for longer than its failover took.
+      const isDurationExact = leader !== undefined || family !== 'partition';
+      if (isObserved === true && isDurationExact) this.#failoversMs.push(waitedMs);
+    } else {
+      this.#missedFailovers++;
+      if (hadAllNodes) this.#hasMissedWithAllNodes = true;
+    }
     this.#away = victims;
     // The successor also goes to the end of the order, because its only replica may be the victim, which is behind.
-    const attackedLast = [...victims, ...(successor === undefined ? [] : [successor])];
+    const attackedLast = successor === undefined ? victims : [...victims, successor];
     this.#order = [...this.#order.filter((node) => !attackedLast.includes(node)), ...attackedLast];
-    this.#attacks++;
-    // Without a known leader, a partition may have been held for longer than its failover took.
-    const isDurationExact = hold.leader !== undefined || family !== 'partition';
-    if (!isReached) this.#missedFailovers++;
-    else if (isObserved === true && isDurationExact) this.#failoversMs.push(waitedMs);
   }
 
   /** Call when all nodes are back. */

@@ -7,8 +7,7 @@
  * - poll the remaining nodes for the latest keys all through the election;
  * - queue reads at a paused node just before it wakes.
  *
- * Each node has an equal share of the clients, so a node that hangs takes no client from its successor. A quarter of a
- * node's clients keep reading, and a quarter keep updating. The other half stay idle for sudden batches of reads.
+ * Each node has its own group of clients (node-clients.ts), and key-pool.ts chooses the keys.
  */
 import type { Random } from '../../../../base/random.ts';
 import { Bell, NANOS_PER_MS } from '../../../../base/time.ts';
@@ -20,37 +19,21 @@ import type { NodeId } from '../../../../node/program.ts';
 import type { LiveRun } from '../../live-run.ts';
 import { StepClients, type TakeOperation } from '../clients.ts';
 import type { Dispatcher } from '../dispatcher.ts';
-import type { Key } from '../keys.ts';
+import type { Key } from '../key.ts';
 import { KeyPool } from './key-pool.ts';
+import { NodeClients, ROLES, type Role } from './node-clients.ts';
 
-/** Each node needs one reader, one writer and two idle clients. */
-export const CLIENTS_PER_NODE_MIN = 4;
 /**
- * After this many failures in a row, a node's readers or writers rest, except the first, until an operation succeeds.
+ * A node's clients form *teams* of this size. One client of a team keeps reading, one keeps updating, and two stay idle
+ * for sudden batches of reads. Each node needs at least one team.
  */
-const FAILURES_MAX = 3;
-/**
- * Each client's pause between operations outside a burst. It leaves the CPU to nodes that elect a leader or catch up.
- */
+export const TEAM_SIZE = 4;
+/** Each client's pause outside a burst. It leaves the CPU to nodes that elect a leader or catch up. */
 const RELAXED_GAP_MS = 40;
 /** A node that has not responded for this long gets further requests, because its open requests may hang forever. */
 const SILENCE_MS = 400;
 /** The time that a batch of reads gets to reach its node before the node's fault is healed. */
 const SENDING_MS = 10;
-
-const ROLES = ['read', 'update'] as const;
-type Role = (typeof ROLES)[number];
-
-/** The clients that are assigned to one node. */
-interface NodeClients {
-  readonly node: NodeId;
-  /** The number of failures in a row, for reads and for updates. */
-  readonly failures: Record<Role, number>;
-  /** The number of clients without an open operation. */
-  idle: number;
-  /** When the latest operation at the node ended. */
-  respondedNs: number;
-}
 
 export class BurstLoad {
   /** The pause between two reads at a node that refuses them. The loop shortens it to watch an election closely. */
@@ -64,7 +47,7 @@ export class BurstLoad {
   readonly #mayFail: readonly string[];
   /** Each client's pause between operations during a burst. It is 0 unless the plan limits the rate. */
   readonly #burstGapMs: number;
-  readonly #clientsPerRole: number;
+  readonly #teamsPerNode: number;
   /** The *victims*: the nodes that the latest fault has stopped or cut off. */
   #victims: readonly NodeId[] = [];
   #isBursting = true;
@@ -80,24 +63,25 @@ export class BurstLoad {
   ) {
     const { plan, workload } = run.request;
     const nodes = run.listClientNodes();
-    const idle = Math.floor(plan.concurrency / nodes.length);
+    const clientsPerNode = Math.floor(plan.concurrency / nodes.length);
     this.#run = run;
     this.#dispatcher = dispatcher;
     this.#clients = new StepClients(run, dispatcher);
     this.#keys = new KeyPool(operationsOnKey, random);
     this.#mayFail = [...MAY_FAIL, ...(workload.mayFail ?? [])];
-    this.#groups = nodes.map((node) => ({ node, failures: { read: 0, update: 0 }, idle, respondedNs: 0 }));
-    this.#clientsPerRole = Math.floor(idle / CLIENTS_PER_NODE_MIN);
-    const workingClients = ROLES.length * this.#clientsPerRole * nodes.length;
-    this.#burstGapMs = (1000 * workingClients) / (plan.rate ?? Infinity);
+    this.#groups = nodes.map((node) => new NodeClients(node, clientsPerNode));
+    this.#teamsPerNode = Math.floor(clientsPerNode / TEAM_SIZE);
+    // The rate counts the operations per second of all readers and writers together.
+    const workingClients = ROLES.length * this.#teamsPerNode * nodes.length;
+    this.#burstGapMs = plan.rate === undefined ? 0 : (1000 * workingClients) / plan.rate;
   }
 
   start(): void {
     for (const group of this.#groups) {
       this.#dispatcher.spawn(this.#watchForSilence(group));
       for (const role of ROLES)
-        for (let client = 0; client < this.#clientsPerRole; client++)
-          this.#dispatcher.spawn(this.#runClient(group, role, { isFirst: client === 0 }));
+        for (let team = 0; team < this.#teamsPerNode; team++)
+          this.#dispatcher.spawn(this.#runClient(group, role, { isFirstTeam: team === 0 }));
     }
   }
 
@@ -131,35 +115,33 @@ export class BurstLoad {
     await this.#run.time.sleep(SENDING_MS);
   }
 
-  /** The loop of one reader or writer. `isFirst` marks the client that keeps trying while the node fails. */
-  async #runClient(group: NodeClients, role: Role, { isFirst }: { isFirst: boolean }): Promise<void> {
+  /** The loop of one reader or writer. While a node is failing, only its first team keeps trying. */
+  async #runClient(group: NodeClients, role: Role, { isFirstTeam }: { isFirstTeam: boolean }): Promise<void> {
     while (!this.#isStopped) {
-      const isFailing = group.failures[role] >= FAILURES_MAX;
-      const isResting = group.idle === 0 || (isFailing && !isFirst);
-      const completion = isResting ? undefined : await this.#performNext(group, role, { isFailing });
+      const isResting = group.idle === 0 || (group.isFailing(role) && !isFirstTeam);
+      const completion = isResting ? undefined : await this.#performNext(group, role);
       const gapMs = completion === undefined ? RELAXED_GAP_MS : this.#chooseGapMs(group, role);
       if (gapMs > 0) await this.#run.time.sleep(gapMs, this.#wake);
     }
   }
 
-  #performNext(
-    group: NodeClients,
-    role: Role,
-    { isFailing }: { isFailing: boolean },
-  ): Promise<Operation | undefined> {
+  #performNext(group: NodeClients, role: Role): Promise<Operation | undefined> {
     const keys = this.#keys;
+    const isFailing = group.isFailing(role);
     if (role === 'read')
       return this.#read(group, isFailing ? keys.pickLatest() : keys.pickToRead(group.node));
     // Even a refused update uses up a value of its key's generator, and later updates refer to recent values. So a node
-    // that refuses everything gets updates only on the few hot keys.
-    const key = isFailing && group.failures.read >= FAILURES_MAX ? keys.pickHot() : keys.pickOpen();
-    return keys.needsRead(key) ? this.#read(group, key) : this.#update(group, key, isFailing);
+    // that refuses everything gets updates only on the few keys that all clients contend for.
+    const key = isFailing && group.isFailing('read') ? keys.pickHot() : keys.pickOpen();
+    // The refusal of an operation such as `cas` would not show whether the node is still failing.
+    return this.#updateOrVerify(group, key, isFailing ? this.#mayFail : []);
   }
 
-  #chooseGapMs({ node, failures }: NodeClients, role: Role): number {
-    if (failures[role] < FAILURES_MAX)
-      return Math.max(this.#burstGapMs, this.#isBursting ? 0 : RELAXED_GAP_MS);
-    return role === 'read' && !this.#victims.includes(node) ? this.pollGapMs : RELAXED_GAP_MS;
+  #chooseGapMs(group: NodeClients, role: Role): number {
+    if (!group.isFailing(role))
+      return this.#isBursting ? this.#burstGapMs : Math.max(this.#burstGapMs, RELAXED_GAP_MS);
+    const mayBeElected = !this.#victims.includes(group.node);
+    return role === 'read' && mayBeElected ? this.pollGapMs : RELAXED_GAP_MS;
   }
 
   /**
@@ -182,7 +164,7 @@ export class BurstLoad {
     const deadlineNs = group.respondedNs + request.plan.operationTimeoutMs * NANOS_PER_MS;
     do {
       if ((await this.#read(group, this.#keys.pickLatest()))?.type !== 'ok') return;
-      await this.#performNext(group, 'update', { isFailing: false });
+      await this.#updateOrVerify(group, this.#keys.pickOpen(), []);
       await time.sleep(this.#chooseGapMs(group, 'update'), this.#wake);
     } while (time.now() < deadlineNs);
   }
@@ -194,20 +176,28 @@ export class BurstLoad {
   }
 
   async #read(group: NodeClients, key: Key): Promise<Operation | undefined> {
-    const wasFailing = group.failures.read >= FAILURES_MAX;
+    const wasFailing = group.isFailing('read');
     const completion = await this.#perform(group, 'read', key, (draw) => key.takeRead(draw));
-    const isResponse =
+    const hasResponse =
       completion !== undefined && (completion.type === 'ok' || this.#isExpectedRefusal(completion));
-    if (isResponse || key.hasEnded) this.#keys.noteRead(key);
+    // An exhausted key may have no read left. If the pool waited for a response, it would never replace that key.
+    if (hasResponse || key.isExhausted) this.#keys.markVerified(key);
     // The node has begun to serve, so look for lost updates at once. These reads also connect the idle clients, which a
     // later pause of the node would prevent.
     if (wasFailing && completion?.type === 'ok') this.#readLatestKeys(group);
     return completion;
   }
 
-  /** @param mustSucceed whether to avoid operations such as `cas`, whose refusal would not show that the node fails */
-  async #update(group: NodeClients, key: Key, mustSucceed: boolean): Promise<Operation | undefined> {
-    const avoided = mustSucceed ? this.#mayFail : [];
+  /**
+   * Updates the key, or reads it instead if an update could hide a loss.
+   *
+   * @param avoided the operations, by their `f`, that should not be picked
+   */
+  #updateOrVerify(group: NodeClients, key: Key, avoided: readonly string[]): Promise<Operation | undefined> {
+    return this.#keys.needsRead(key) ? this.#read(group, key) : this.#update(group, key, avoided);
+  }
+
+  async #update(group: NodeClients, key: Key, avoided: readonly string[]): Promise<Operation | undefined> {
     const completion = await this.#perform(group, 'update', key, (draw) => key.takeUpdate(draw, avoided));
     if (completion !== undefined) this.#keys.noteUpdate(key, completion.type);
     return completion;
@@ -228,8 +218,8 @@ export class BurstLoad {
     group.idle++;
     if (completion === undefined) return undefined;
     group.respondedNs = completion.time;
-    if (completion.type === 'ok') group.failures[role] = 0;
-    else if (!this.#isExpectedRefusal(completion)) group.failures[role]++;
+    if (completion.type === 'ok') group.countSuccess(role);
+    else if (!this.#isExpectedRefusal(completion)) group.countFailure(role);
     return completion;
   }
 

@@ -11,7 +11,7 @@ import type { Random } from '../../../../base/random.ts';
 import type { KeyOperations } from '../../../../generator/steppable.ts';
 import type { Operation } from '../../../../history/operation.ts';
 import type { NodeId } from '../../../../node/program.ts';
-import { Key } from '../keys.ts';
+import { Key } from '../key.ts';
 
 /** The number of open keys. The first `hot` keys get an extra `hotShare` of the updates, so that clients contend. */
 const OPEN_KEYS = { count: 40, hot: 4, hotShare: 0.25 };
@@ -56,6 +56,7 @@ export class KeyPool {
     return this.#open[this.#random.int(OPEN_KEYS.hot)];
   }
 
+  /** The key of one of the latest acknowledged updates. */
   pickLatest(): Key {
     return this.#latest.length === 0 ? this.pickHot() : this.#random.pick(this.#latest);
   }
@@ -77,26 +78,29 @@ export class KeyPool {
     return key.isUsedUp || this.#unverified.has(key);
   }
 
-  /** Call when a read of the key has got a response. Closes the key if it is used up. */
-  noteRead(key: Key): void {
+  /** Call when the key has had the read that `needsRead` asks for. Closes the key if it is used up. */
+  markVerified(key: Key): void {
     this.#unverified.delete(key);
-    const slot = key.isUsedUp ? this.#open.indexOf(key) : -1;
-    if (slot === -1) return;
+    if (key.isUsedUp && this.#open.includes(key)) this.#close(key);
+  }
+
+  #close(key: Key): void {
     const index = this.#open.length + this.#closed.length;
-    this.#open[slot] = new Key(this.#operationsOnKey(index), index);
+    this.#open[this.#open.indexOf(key)] = new Key(this.#operationsOnKey(index), index);
     this.#closed.push(key);
     for (const { unread } of this.#backlogs.values()) unread.push(key);
   }
 
+  /** @param outcome `ok` for a success, `fail` for a refusal, and `info` if the outcome is unknown */
   noteUpdate(key: Key, outcome: Operation['type']): void {
-    if (outcome !== 'fail') key.updates++;
-    if (outcome === 'info') key.unknown++;
+    if (outcome !== 'fail') key.countUpdate();
+    if (outcome === 'info') key.countUnknownOutcome();
     if (outcome === 'ok') this.#latest = [key, ...this.#latest.slice(0, LATEST_KEYS - 1)];
   }
 
   /** Call when a fault has stopped or cut off these nodes. */
   noteFault(victims: readonly NodeId[]): void {
-    this.#unverified = new Set(this.#open.filter(({ updates }) => updates > 0));
+    this.#unverified = new Set(this.#open.filter(({ mayHaveData }) => mayHaveData));
     for (const node of victims) this.#backlogs.set(node, this.#createBacklog());
   }
 

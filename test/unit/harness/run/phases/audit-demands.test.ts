@@ -134,7 +134,7 @@ describe('the demands of the audit', () => {
       assert.deepEqual(run.listDemands(), []);
       run.perform('buy', 'x', 'n1', outcome);
       assert.deepEqual(run.listDemands(), ['buy x anywhere']);
-      assert.equal(run.record.isOwed('buy'), true);
+      assert.equal(run.record.hasStoppedWorking('buy'), true);
     });
 
   it('should have a value that has succeeded beside a value that fails, which may be bad itself', () => {
@@ -143,8 +143,8 @@ describe('the demands of the audit', () => {
     run.injectAndHeal();
     run.perform('write', 'x', 'n1', { ...TIMED_OUT, times: 3 });
     const options = { record: run.record, nodes: NODES, sample: 0, random: createRandom('1') };
-    const [{ invoke, control }] = new Demands(options).listUnproven(0);
-    assert.deepEqual([control.index, invoke.index], [1, 9]);
+    const [{ invoke, successfulInvoke }] = new Demands(options).listUnproven(0);
+    assert.deepEqual([successfulInvoke.index, invoke.index], [1, 9]);
   });
 
   it('should accept the refusals of an operation in mayFail, but not its errors', () => {
@@ -165,7 +165,10 @@ describe('the demands of the audit', () => {
       run.perform(f, 'x', 'n1', { ...REFUSED, times: 10 });
     }
     assert.deepEqual(run.listDemands(), ['write x anywhere']);
-    assert.deepEqual([run.record.isOwed('buy'), run.record.isOwed('write')], [false, true]);
+    assert.deepEqual(
+      [run.record.hasStoppedWorking('buy'), run.record.hasStoppedWorking('write')],
+      [false, true],
+    );
   });
 
   it('should have a failing read only on a key that was written', () => {

@@ -1,0 +1,51 @@
+/**
+ * Collects the outcome of a run from its parts: the nemesis, the cluster, the clients and the early stop. drive.ts
+ * calls `concludeRun` after the last phase, and also at the moment when a run is cut short.
+ */
+import { defined } from '../../base/json.ts';
+import { capitalized } from '../../base/words.ts';
+import { NO_LEADS } from '../../external/probes.ts';
+import type { LiveRun } from './live-run.ts';
+import type { DriveOutcome } from './request.ts';
+
+/**
+ * Adds the problems that are known only at the end to the run, and returns the run's outcome.
+ *
+ * @param clientWarnings sentences about the results that the clients have returned
+ */
+export function concludeRun(run: LiveRun, clientWarnings: readonly string[] = []): DriveOutcome {
+  if (run.request.signal.aborted) run.addProblem('Interrupted', 'The run was stopped before its time limit.');
+  for (const failure of run.nemesis.failures) run.addProblem('A fault operation failed', failure);
+  run.nemesis.maskLacking();
+  return describeOutcome(run, clientWarnings);
+}
+
+function describeOutcome(run: LiveRun, clientWarnings: readonly string[]): DriveOutcome {
+  const { lacks } = run.cluster;
+  const notes = [...clientWarnings, ...listClusterNotes(run)];
+  // `exchanges` has recorded the requests and responses of an external system's clients.
+  const { misreports = [], notes: passNotes = [] } =
+    run.clients.exchanges?.conclude(() => run.recorder.operations) ?? {};
+  return {
+    ...(misreports.length > 0 && { misreports }),
+    ...(passNotes.length > 0 && { passNotes }),
+    startedMs: run.startedMs,
+    faults: [...run.nemesis.records],
+    leaders: run.failovers.listLeaders(),
+    happened: run.nemesis.happened,
+    problems: [...run.problems],
+    notes,
+    keyPrefix: run.cluster.system?.keyPrefix ?? '',
+    ...defined({ lacks, watched: run.watchedInvariants, stopped: run.earlyStopper.violation }),
+  };
+}
+
+/** The cluster's own notes for the user, and each reason why some fault could not be injected into this system. */
+function listClusterNotes({ cluster, request }: LiveRun): string[] {
+  const { lacks, notes = [] } = cluster;
+  // A system without elections needs no `leads` function, so a note that the function is missing would mislead.
+  const relevantNotes =
+    request.target.hasNoElections === true ? notes.filter((note) => note !== NO_LEADS) : notes;
+  const reasons = new Set(Object.values(lacks ?? {}));
+  return [...relevantNotes, ...[...reasons].map((why) => `${capitalized(why)}.`)];
+}
