@@ -48,18 +48,22 @@ function watchNodePrograms(run: LiveRun, target: ProgramTarget): Watcher {
 
 /** Tests the invariants on the system's data, and records the system's background work in the history. */
 function watchExternalSystem(run: LiveRun): Watcher {
+  const { target, workload, plan } = run.request;
   const { system } = run.cluster;
   // The nodes of a Maelstrom program expose neither statuses nor data, so there is nothing to watch.
   if (system === undefined) return {};
   return new BackgroundWork({
-    ...run.request,
     system,
+    target,
+    workload,
+    plan,
     recorder: run.recorder,
     time: run.time,
     record: (event) => run.sink.record({ ...event, process: 'nemesis', type: 'info', time: run.time.now() }),
     findCutOff: (node) => run.instances?.findCutOff(node, run.nemesis.records),
     stopEarly: (violation) => run.earlyStopper.stop(violation),
     onTargetBug: (error) => run.abortForTargetError(error),
+    note: (facts) => run.request.note?.(facts),
     progress: (line) => run.request.observer.phase(line, 'routine'),
   });
 }
