@@ -27,7 +27,7 @@ import { downgradeExpectedErrors } from './checks/expected-errors.ts';
 import { addCodeLocations } from './checks/places.ts';
 import { addStatements } from './checks/evidence/statements.ts';
 import { addClientHints } from './checks/evidence/client-hints.ts';
-import { findClientCode } from './drive/clients.ts';
+import { findClientCode } from './drive/find-client.ts';
 import { ExchangeSpool, writeExchanges } from '../store/exchanges.ts';
 import { addTimeoutAdvice } from '../history/time-up.ts';
 import type { RunRecord } from '../store/reporter.ts';

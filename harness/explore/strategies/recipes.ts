@@ -11,7 +11,7 @@
 import { requiredAbilities, splitKind } from '../../cluster/fault.ts';
 import type { NodeId } from '../../node/program.ts';
 import type { NemesisPart } from '../../run/faults/nemesis-spec.ts';
-import { ON_DEMAND_ABILITIES } from '../evaluate/kept-cluster.ts';
+import { ON_DEMAND_ABILITIES } from '../evaluate/sharing-rules.ts';
 import { listAttackParts } from './attacks.ts';
 import type { DeckName } from './decks.ts';
 import type { StepsRequest } from './draw-real-steps.ts';

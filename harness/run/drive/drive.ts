@@ -18,7 +18,7 @@ import type { Recorder } from '../../history/recorder.ts';
 import { CUT } from '../../history/time-up.ts';
 import { describeViolation } from '../checks/online-checks.ts';
 import { assertFaultsCanTakeEffect } from '../checks/requirements.ts';
-import { watchRuntime } from '../cluster-health.ts';
+import { watchRuntime } from '../cluster-watchers.ts';
 import { runAudit } from './audit/audit.ts';
 import { CutWatch } from './cut.ts';
 import { LiveRun } from './live-run.ts';

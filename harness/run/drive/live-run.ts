@@ -23,7 +23,7 @@ import type { Cut } from '../../history/time-up.ts';
 import type { NodeId } from '../../node/program.ts';
 import { type Instances, isMild } from '../application/instances.ts';
 import type { Nemesis } from '../faults/nemesis.ts';
-import type { Triggers } from '../faults/triggers.ts';
+import type { Triggers } from '../faults/trigger-watch.ts';
 import { type Kind, findKind } from '../kind.ts';
 import type { ServiceRecord } from '../phases/audit/service-record.ts';
 import { FinalPhase } from '../phases/final.ts';

@@ -13,7 +13,7 @@ import type { Generator } from '../../generator/generator.ts';
 import { clientsAndNemesis } from '../../generator/index.ts';
 import { withDeadline } from '../../generator/time.ts';
 import type { StepSettings } from '../../store/step-settings.ts';
-import { watchNodes } from '../cluster-health.ts';
+import { watchNodes } from '../cluster-watchers.ts';
 import { scheduleGenerator } from '../faults/schedule-generator.ts';
 import { createScriptedGenerator } from '../operations.ts';
 import type { OperationSink } from './interpreter.ts';

@@ -8,7 +8,7 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import type { FaultLedger } from '../../cluster/fault.ts';
 import { Instances } from '../application/instances.ts';
 import { Nemesis } from '../faults/nemesis.ts';
-import { Triggers } from '../faults/triggers.ts';
+import { Triggers } from '../faults/trigger-watch.ts';
 import { type FaultState, ServiceRecord } from '../phases/audit/service-record.ts';
 import { Recovery, type RecoveryOptions } from '../phases/recovery.ts';
 import { createRemovalFamily } from '../phases/removal.ts';

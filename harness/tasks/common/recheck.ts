@@ -4,7 +4,7 @@
  */
 import { fatalStack } from '../../history/failure-name.ts';
 import { UsageError } from '../../base/errors.ts';
-import { CRASH, isFatal } from '../../explore/evaluate/pool.ts';
+import { CRASH, isFatal } from '../../explore/evaluate/death.ts';
 import { checkInThisThread } from '../../run/checks/check-in-thread.ts';
 import { withRepro } from '../../run/repro/run-repro.ts';
 import { leadLines } from '../../history/checker.ts';

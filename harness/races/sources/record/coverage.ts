@@ -17,16 +17,8 @@ import type { SearchContext } from '../../search/context.ts';
 import { catchLeak, dropLeaking } from '../../search/leaks.ts';
 import { concernsPair } from '../../search/pair-result.ts';
 import { type StateTask, searchState } from '../../search/state-search.ts';
-<<<<<<< HEAD
 import { Tally } from '../../search/tally.ts';
-||||||| parent of 6fa3d9f3 (Split the nemesis, the pace, recordings and derived pairs into single jobs)
-import { Tally } from '../../search/tally.ts';
-import { concernsPair } from '../../search/pair-result.ts';
-=======
-import { Tally } from '../../search/tally.ts';
-import { concernsPair } from '../../search/pair-result.ts';
 import { PairProgress } from './pair-progress.ts';
->>>>>>> 6fa3d9f3 (Split the nemesis, the pace, recordings and derived pairs into single jobs)
 import type { Segment, SegmentId } from './recorder.ts';
 import { PAIRS_MAX, type RecordedState, findOccurrence, nameVariants } from './states.ts';
 
