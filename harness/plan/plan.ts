@@ -128,7 +128,7 @@ export function createPlan<In extends Mode>(
     limitMs: recoveryLimitMs ?? 0,
     isSimulatedSearch: mode === 'explore',
     hasFixedFaults: values.schedule !== undefined,
-    isOpenRound: mode === 'real' && values.nemesis === undefined,
+    isUnrestrictedRealSearch: mode === 'real' && values.nemesis === undefined,
   });
   const fixed: FixedFields = {
     // An absolute path, so that a run can be repeated from any directory.

@@ -155,7 +155,7 @@ export function createSpace(plan: Plan, families: Families): SearchSpace {
     concurrency: values.concurrency,
     rate: values.rate,
     rates: Object.fromEntries(plan.workloads.map(({ name, rate }) => [name, rate])),
-    allowsPatience: kind.search?.allowsPatience === true && hasUsualTimeout,
+    allowsPatience: kind.search?.allowsLongerClientTimeouts === true && hasUsualTimeout,
     allowsLongRuns: plan.options.timeLimit === RUN_OPTIONS.timeLimit.defaultIn.real,
     hasDevices: plan.hasDevices,
     isTimely: target.needsTimelyMessages,
@@ -197,7 +197,7 @@ function describeRound(plan: Plan, { workloads, parts, rareParts = [], attacks }
 
 /** The faults that lose data and that a default search of a server leaves out, each with its name for people. */
 export function listLeftOut({ space, values, kind }: PlannedSearch): (typeof DATA_LOSS)[number][] {
-  if (kind.search?.explainsDataLoss !== true || values.nemesis !== undefined) return [];
+  if (kind.search?.explainsOmittedDataLossFaults !== true || values.nemesis !== undefined) return [];
   const searched = listParts(space).flatMap(({ family, kinds }) =>
     kinds.flatMap((one) => requiredAbilities(family, one)),
   );
@@ -224,14 +224,14 @@ function chooseFamilies(plan: Plan, knowsLeader: boolean): Families {
   const { runtime, nodes, values, kind, usualNemesis } = plan;
   const { target, families } = plan.testbed;
   const { claims } = target;
-  const { mayLoseData, search } = kind;
+  const { allowsDataLossFaults, search } = kind;
   const environment = { families, runtime, nodes, target, hasLeader: knowsLeader };
   if (values.nemesis !== undefined) return { parts: parseNemesis(values.nemesis, environment) };
   const hasNoClaims = claims.length === 0 && values.claims === undefined;
   const countClaims = (family: string): number =>
     claims.filter((claim) => isClaimed(claim, [family], values.claims)).length;
   const spares = (ability: Ability, family: string): boolean => {
-    if (mayLoseData) return false;
+    if (allowsDataLossFaults) return false;
     if (hasNoClaims) return listAbilities('damaging').includes(ability);
     // A scenario must not cut the power of a system that does not claim to survive that.
     return ability === 'power' && countClaims('power') < countClaims(family);
@@ -244,7 +244,7 @@ function chooseFamilies(plan: Plan, knowsLeader: boolean): Families {
       .filter((one) => knowsLeader || !needsLeader(family, one));
     return kinds.length === 0 ? [] : [{ family, kinds }];
   });
-  const hasDefaults = search?.hasDefaultFaults === true && usualNemesis !== undefined;
+  const hasDefaults = search?.usesOnlyDefaultFaults === true && usualNemesis !== undefined;
   const supported = hasDefaults
     ? parseNemesis(listCandidateFaults(plan).join(',') || 'none', environment)
     : able;

@@ -26,7 +26,7 @@ export async function searchRaces(options: RaceSearchOptions): Promise<RaceRepor
     search.tally.markUnknown([], explainEarlyEnd(search, error, startupMs));
     // An unconfirmed failure already makes the verdict unknown, and is listed as a reason. A warning needs a note.
     for (const { sentence } of search.findings.listUnconfirmed('warning'))
-      search.tally.note(`Unconfirmed warning: ${sentence}.`);
+      search.tally.addNote(`Unconfirmed warning: ${sentence}.`);
     return createReport(search);
   };
   // The caller asks for this report only after an interruption. The aborted signal then gives the reason, not an error.

@@ -30,21 +30,21 @@ interface TargetTraits {
    * Whether a simulated run starts whole programs, such as a database, and so can take far more real time than virtual
    * time. Shrinking then has other budgets, and a run that is out of real time freezes its nodes instead of finishing.
    */
-  readonly isCostly?: boolean;
+  readonly isSlowToSimulate?: boolean;
   /** Whether any node can stand for any other, so that shrinking may remove nodes and aim faults elsewhere. */
   readonly hasInterchangeableNodes?: boolean;
   /** Whether the nodes report in their status who is the leader, so that the target needs no `leads` function. */
   readonly reportsRoles?: boolean;
   /** Whether a search damages disks and cuts the power even if the target has not claimed to survive that. */
-  readonly mayLoseData?: boolean;
+  readonly allowsDataLossFaults?: boolean;
   /** The value of `WorkloadOptions.varies`. A search has time for few runs, so each run must try varied data. */
-  readonly variesData?: boolean;
+  readonly variesDataWithinRun?: boolean;
   /** Whether a real run writes the history entries of many clients at once, to keep up with a fast system. */
   readonly batchesHistory?: boolean;
   /** Whether the progress lines of the cluster's start show without `--verbose`. They say why a node is not ready. */
-  readonly warnsAtStart?: boolean;
+  readonly showsStartProgress?: boolean;
   /** Without `--final-timeout`, a final read gets the operation timeout, but at least this long. */
-  readonly finalTimeoutMs?: number | undefined;
+  readonly finalReadTimeoutMsMin?: number | undefined;
   /** A warning to print when a suite repeats a failure on the base commit, to see whether the failure is new. */
   readonly baseCommitCaveat?: string;
   /** The command-line flags that do not apply to this kind, each with the reason to show to the user. */
@@ -59,13 +59,13 @@ interface SearchTraits {
    * Whether the search injects only the faults that `splitbrain test` injects by default, and not every fault that the
    * runtime supports. Most other faults would test an application's database instead of the application.
    */
-  readonly hasDefaultFaults?: boolean;
+  readonly usesOnlyDefaultFaults?: boolean;
   /** Whether some runs give clients a longer timeout than the usual operation timeout. */
-  readonly allowsPatience?: boolean;
+  readonly allowsLongerClientTimeouts?: boolean;
   /** Whether the search's summary says why it injected no power loss or no disk damage. */
-  readonly explainsDataLoss?: boolean;
+  readonly explainsOmittedDataLossFaults?: boolean;
   /** Whether a run restarts a crashed instance and goes on after a violation, so that it can find further failures. */
-  readonly keepsGoing?: boolean;
+  readonly continuesAfterFailure?: boolean;
 }
 
 /** How an external system runs in the simulator. */
@@ -80,7 +80,7 @@ interface SimulatorTraits {
    * Whether a `--fail-fast` run ends as soon as a node exits without a fault. The exit is the run's failure, so
    * simulating the remaining nodes until the time limit would only cost CPU time.
    */
-  readonly stopsAtExit?: boolean;
+  readonly stopsWhenNodeExits?: boolean;
 }
 
 /** All traits of a kind of system. An absent flag is false. */
@@ -108,7 +108,7 @@ const PROGRAM: Kind = {
   prefersSimulator: true,
   hasInterchangeableNodes: true,
   reportsRoles: true,
-  mayLoseData: true,
+  allowsDataLossFaults: true,
   refusedFlags: {},
   routing: {},
 };
@@ -121,11 +121,11 @@ const EXTERNAL_FINAL_READ_TIMEOUT_MS_MIN = 10_000;
 
 /** The traits that servers and applications share. */
 const EXTERNAL: TargetTraits = {
-  isCostly: true,
-  variesData: true,
+  isSlowToSimulate: true,
+  variesDataWithinRun: true,
   batchesHistory: true,
-  warnsAtStart: true,
-  finalTimeoutMs: EXTERNAL_FINAL_READ_TIMEOUT_MS_MIN,
+  showsStartProgress: true,
+  finalReadTimeoutMsMin: EXTERNAL_FINAL_READ_TIMEOUT_MS_MIN,
   baseCommitCaveat:
     'the external system may have run the current build on the base commit too; set baseSetup to rebuild it',
   refusedFlags: {
@@ -151,12 +151,12 @@ const SERVER: Kind = {
   followsLeader: true,
   hasReplicas: true,
   hasClientHints: true,
-  search: { allowsPatience: true, explainsDataLoss: true },
+  search: { allowsLongerClientTimeouts: true, explainsOmittedDataLossFaults: true },
   // With `http: 'direct'`, the target's HTTP helpers skip Node's HTTP client (external/simulated/direct-http.ts).
   simulator: {
     ...EXTERNAL_IN_SIMULATOR,
     settings: { ...EXTERNAL_IN_SIMULATOR.settings, http: 'direct' },
-    stopsAtExit: true,
+    stopsWhenNodeExits: true,
   },
 };
 
@@ -166,9 +166,9 @@ const SERVER: Kind = {
  */
 const MAELSTROM: Kind = {
   ...SERVER,
-  variesData: false,
+  variesDataWithinRun: false,
   batchesHistory: false,
-  finalTimeoutMs: undefined,
+  finalReadTimeoutMsMin: undefined,
   routing: {},
   hasReplicas: false,
 };
@@ -179,7 +179,7 @@ const APPLICATION: Kind = {
   routing: { triesEveryNode: true, returnsHome: true, staysWithNode: true },
   needsEachOperation: true,
   generateFaults: generateStretches,
-  search: { hasLongRuns: true, hasDefaultFaults: true, keepsGoing: true },
+  search: { hasLongRuns: true, usesOnlyDefaultFaults: true, continuesAfterFailure: true },
   // An application uses TCP, which drops duplicate packets. A report would list them as faults that had no effect.
   simulator: { ...EXTERNAL_IN_SIMULATOR, settings: { ...EXTERNAL_IN_SIMULATOR.settings, duplicates: 0 } },
 };

@@ -64,7 +64,7 @@ export async function recordHistory(
       releaseDiskSpace(directory),
     );
     await log.attempt('The faults that happened could not be written', () =>
-      writeRunFile(directory, RUN_FILES.faults, formatSchedule(outcome.happened)),
+      writeRunFile(directory, RUN_FILES.faults, formatSchedule(outcome.actualSchedule)),
     );
     // The follower adds its last note when it is closed.
     await follower?.close();
@@ -165,9 +165,9 @@ function planCluster(request: TestRequest, log: RunLog): ClusterPlan {
     ...planClusterNodes(plan, target, neededAbilities),
     seed: plan.seed,
     ...defined({ settings: plan.settings }),
-    ...driver.needs,
+    ...driver.clusterPlanFields,
     directory,
-    progress: (line) => log.phase(line, findKind(target).warnsAtStart ? undefined : 'routine'),
+    progress: (line) => log.phase(line, findKind(target).showsStartProgress ? undefined : 'routine'),
   };
 }
 

@@ -61,7 +61,7 @@ export class RunLog implements RunObserver {
   }
 
   /** Saves facts about the run as soon as they are known. */
-  note(facts: RunFacts): void {
+  saveFacts(facts: RunFacts): void {
     if (facts.startedMs !== undefined) this.knownFacts.startedMs = facts.startedMs;
     if (facts.watched !== undefined) this.knownFacts.watched = facts.watched;
     // `facts.faults` has only the faults that have changed, keyed by their index in the list.

@@ -65,7 +65,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   const { directory, target, schedule, operations, final, signal } = request;
   const log = new RunLog(directory, request.observer);
   const plan = { ...request.plan, schedule, ...defined({ operations }), final };
-  log.note({ owner: ownMark() });
+  log.saveFacts({ owner: ownMark() });
   writeRunJson(directory, RUN_FILES.plan, plan);
 
   const recording = await recordHistory(request, log, exchangeSpool);
@@ -74,7 +74,7 @@ async function performRun(request: TestRequest, exchangeSpool: ExchangeSpool): P
   const gaps: Gap[] = [];
   if (error !== undefined || signal.aborted) gaps.push('history');
   if (!areLogsComplete(logs) || log.hasLostLogs) gaps.push('logs');
-  if (gaps.length === 0) log.note({ recorded: true });
+  if (gaps.length === 0) log.saveFacts({ recorded: true });
 
   log.phase(`checking ${recording.history.length} entries of history`, 'routine');
   for (const note of recording.notes) log.phase(note, 'routine');

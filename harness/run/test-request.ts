@@ -55,7 +55,7 @@ export interface StartedRun extends TestRequest {
 /** What a kind of run does with its started cluster. The steps before and after are the same for all kinds. */
 export interface Driver {
   /** Fields to add to the cluster's plan. */
-  readonly needs?: Pick<ClusterPlan, 'tracesOrigins'>;
+  readonly clusterPlanFields?: Pick<ClusterPlan, 'tracesOrigins'>;
   /** Works on the cluster, and records the history with `recorder`. */
   drive(run: StartedRun, cluster: Cluster, recorder: Recorder): Promise<DriveOutcome>;
   /** If present, these replace all other checkers. They must be quick, because they also judge an interrupted run. */
@@ -69,6 +69,6 @@ export const CLIENTS_AND_NEMESIS: Driver = {
   drive({ workload, log, ...run }, cluster, recorder) {
     assert(workload !== undefined, 'a run without clients needs the driver of its kind');
     run.trace?.begin(cluster.time.now());
-    return drive({ ...run, workload, observer: log, note: log.note.bind(log) }, cluster, recorder);
+    return drive({ ...run, workload, observer: log, onFacts: log.saveFacts.bind(log) }, cluster, recorder);
   },
 };

@@ -124,7 +124,7 @@ export async function planEntry({ entry, home, suiteSeed }: EntryRequest): Promi
     extras: defined({ verifyDeterminism: values.verifyDeterminism, counted, checkMs: values.checkLimit }),
     words: (runSeed) => ['test', target, ...toArguments({ ...options, seed: runSeed })],
     isSearched,
-    survives: findKind(testbed.target, runtime).search?.keepsGoing,
+    survives: findKind(testbed.target, runtime).search?.continuesAfterFailure,
     invocation: runs.invocation,
     failFast: entry.failFast === true,
     shrinkMs: shrink === false ? undefined : duration('--shrink', shrink === true ? SHRINK : shrink),

@@ -98,7 +98,7 @@ async function handleEvaluate({
 async function createEvaluator(testbed: Testbed, { written }: EvaluateOptions): Promise<Evaluator> {
   if (written === undefined) {
     const watchClock = (time: Time): void => {
-      const isServerOrApplication = findKind(testbed.target).isCostly === true;
+      const isServerOrApplication = findKind(testbed.target).isSlowToSimulate === true;
       watchedClock = isServerOrApplication ? { time, reportedNs: 0 } : undefined;
     };
     return createLocalEvaluator(testbed, () => send({ kind: 'checking' }), watchClock);

@@ -85,7 +85,7 @@ export async function simulate(
   options: SimulateOptions = {},
 ): Promise<SimulatedRun> {
   const { observer, journal, future, timeUp } = options;
-  const isExternalSystem = findKind(testbed.target).isCostly === true;
+  const isExternalSystem = findKind(testbed.target).isSlowToSimulate === true;
   const planned = planRun(scenario, testbed);
   const { plan } = planned;
   const runtime = await findSimRuntime(testbed, scenario.variant);
@@ -105,12 +105,12 @@ export async function simulate(
   const request: DriveRequest = {
     ...planned,
     runtime,
-    worked: () => future?.calmDown(),
-    note: (noted) => void facts.push(noted),
+    onMainPhaseEnded: () => future?.calmDown(),
+    onFacts: (noted) => void facts.push(noted),
     follower,
     signal: options.signal ?? new AbortController().signal,
     timeUp,
-    recorded: countsEvents ? () => void eventCounts.push(cluster.world.events) : undefined,
+    onEntryRecorded: countsEvents ? () => void eventCounts.push(cluster.world.events) : undefined,
     observer: SILENT_OBSERVER,
   };
 

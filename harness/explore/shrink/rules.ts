@@ -43,7 +43,7 @@ export interface FailingRun {
 }
 
 export function buildShrinkRules({ families, target }: Pick<Testbed, 'families' | 'target'>): ShrinkRules {
-  const { hasInterchangeableNodes, isCostly: startsWholePrograms } = findKind(target);
+  const { hasInterchangeableNodes, isSlowToSimulate: startsWholePrograms } = findKind(target);
   // Unless any node can stand for any other, shrinking neither removes nodes nor picks other faults for them.
   const nodeRules = hasInterchangeableNodes
     ? { families, nodesMin: target.nodesMin ?? 1 }

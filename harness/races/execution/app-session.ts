@@ -322,7 +322,7 @@ export class AppSession implements RunningApp {
     await this.traffic.refresh();
     // A job queue's cleanup of its internal data does not count, because that data is not compared.
     const isQueueCleanup = (statement: ClassifiedStatement): boolean =>
-      statement.role === 'work' && this.profile.queues.owns(statement);
+      statement.role === 'work' && this.profile.queues.usesOnlyInternalData(statement);
     return !this.traffic.statements.every(isQueueCleanup);
   }
 

@@ -112,7 +112,8 @@ function listSweepers(statements: Statements, { idle, jobs, queues }: AppProfile
     .filter(({ footprint }) => footprint.writes.length > 0);
   // A sweeper finds nothing while the application is idle. A DELETE is a cleanup, and enqueues nothing.
   const searches = idle.polls.filter(({ isEmpty, traits }) => isEmpty && traits.verb !== 'delete');
-  const belongsToQueue = (poll: Poll): boolean => jobs.polls.includes(poll) || queues.owns(poll);
+  const belongsToQueue = (poll: Poll): boolean =>
+    jobs.polls.includes(poll) || queues.usesOnlyInternalData(poll);
   return searches.filter(
     (poll) => !belongsToQueue(poll) && committedWrites.some((write) => mayCreateJobFor(write, poll)),
   );

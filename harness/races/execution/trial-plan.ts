@@ -41,7 +41,7 @@ export interface TrialRecord {
   /** What has succeeded in all the requests, for the target's invariants. */
   readonly successes: readonly Success[];
   /** Undefined in a serial run. */
-  readonly hold: BreakpointResult | undefined;
+  readonly breakpointResult: BreakpointResult | undefined;
   /** A job that the hold or the fault has kept from finishing, if any. */
   readonly unfinishedJob: UnfinishedJob | undefined;
   /** How long the slowest request took. */

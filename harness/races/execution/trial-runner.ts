@@ -177,7 +177,7 @@ export class TrialRunner {
       instances: ended.map(({ instance }) => instance),
       responses: ended.map(({ response }) => response),
       successes: ended.flatMap(({ response }) => response.successes),
-      hold: result,
+      breakpointResult: result,
       unfinishedJob,
       tookMs: Math.max(...ended.map(({ tookMs }) => tookMs)),
       isSettled,

@@ -187,7 +187,7 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       reason: 'A call may be best effort, if the response says that it has failed.',
       example: 'The invitation is stored, and the response has `mailed: false`.',
       applies: ({ mismatch, trial, alone, profile }) =>
-        mismatch.row.kind === 'call' && profile.hasOtherResponse(trial, alone),
+        mismatch.row.kind === 'call' && profile.haveDifferentResponses(trial, alone),
     },
     {
       name: 'lost expiring key',
@@ -211,7 +211,7 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       reason: 'A queue counts the attempts of its jobs, and a job may hand it the next job twice.',
       example: '`job.attempts` is 2 after a redelivery.',
       applies: ({ mismatch, isInJob, profile }) =>
-        isInJob && profile.queues.has(mismatch) && isJobAttempt(mismatch),
+        isInJob && profile.queues.isQueueTable(mismatch) && isJobAttempt(mismatch),
     },
     {
       name: 'further expiring key',
@@ -247,7 +247,8 @@ export const EXEMPTIONS: { readonly [List in keyof RuleInputs]: readonly Exempti
       verdict: 'warning',
       reason: 'The entry does no harm if its job, whose effect cannot be seen, is safe to repeat.',
       example: 'The driver resends the command that adds a job to a list in Redis.',
-      applies: ({ mismatch, profile }) => mismatch.row.kind === 'key' && profile.queues.has(mismatch),
+      applies: ({ mismatch, profile }) =>
+        mismatch.row.kind === 'key' && profile.queues.isQueueTable(mismatch),
     },
   ],
   unfinished: [

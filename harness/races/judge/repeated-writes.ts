@@ -73,5 +73,8 @@ function classifyRepetition(
   const hasWarningRule = findExemption('repeatedWrite', { mismatch, trial, profile, isInJob }) !== undefined;
   if (!hasWarningRule) return { severity: 'failure', kind: 'repeated effect' };
   // A harmless second entry in a queue is reported as a repeated job, even if a retry has added the entry.
-  return { severity: 'warning', kind: profile.queues.has(mismatch.row) ? 'repeated job' : 'repeated effect' };
+  return {
+    severity: 'warning',
+    kind: profile.queues.isQueueTable(mismatch.row) ? 'repeated job' : 'repeated effect',
+  };
 }

@@ -77,9 +77,11 @@ function findIncomparableColumn(firstState: State, secondState: State): string |
  * @param state the changes of the run that are compared
  */
 function listTablesHiddenByTimer(run: Observation, state: State, { ignored, queues }: AppProfile): string[] {
-  const statements = run.sent.filter((statement) => !isNoOp(statement) && !queues.owns(statement));
+  const statements = run.sent.filter(
+    (statement) => !isNoOp(statement) && !queues.usesOnlyInternalData(statement),
+  );
   return listTables(run.changes)
-    .filter((table) => ignored.hasTimer(table) && !ignored.hasTable(table.table))
+    .filter((table) => ignored.hasTimer(table) && !ignored.isIgnored(table.table))
     .filter((table) => statements.some((statement) => writes(statement, table)) && !hasTable(state, table))
     .map(({ table }) => table);
 }

@@ -29,7 +29,7 @@ const KEPT_PROGRESS_INTERVAL_MS = 60_000;
 /** @param begunMs when the search's time budget began, by `performance.now()` */
 export function createRaceDriver(begunMs = performance.now()): Driver {
   return {
-    needs: { tracesOrigins: true },
+    clusterPlanFields: { tracesOrigins: true },
     drive: (run, cluster, recorder) => driveRaces(run, cluster, recorder, begunMs),
     // The other checkers need the operations of clients, or would report the errors that the search provokes.
     checkers: [races, startup],
@@ -47,7 +47,7 @@ async function driveRaces(
   const { searchRaces } = await import('../search.ts');
   const time = fromNow(cluster.time);
   const startedMs = cluster.time.wall();
-  run.log.note({ startedMs });
+  run.log.saveFacts({ startedMs });
   // Entries that come from no client belong to the process `nemesis`.
   const addEntry: SearchContext['addEntry'] = (name, value) =>
     recorder.record({ process: 'nemesis', type: 'info', f: name, time: time.now(), value: value as Json });

@@ -121,7 +121,7 @@ export class HoldPlanner {
   #listRacingSteps(run: Observation, position: number): Step[] {
     const { queues, jobs } = this.#profile;
     const sent = run.sent.map((statement) => {
-      if (!queues.owns(statement)) return statement;
+      if (!queues.usesOnlyInternalData(statement)) return statement;
       const isOfWorker = statement.isJob || jobs.isUnrelated(run.requests[statement.by], statement);
       if (!isOfWorker) return statement;
       return { ...statement, footprint: { ...statement.footprint, mayRead: [], mayWrite: [] } };

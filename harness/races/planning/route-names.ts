@@ -33,7 +33,7 @@ export class RouteNames {
   /** Returns the general name, unless the target's `ignore`, `--only` or a regression has the literal name. */
   pick(generalName: string, literalName: string): string {
     const isLiteralInUse =
-      this.#ignored.hasTable(literalName) ||
+      this.#ignored.isIgnored(literalName) ||
       this.#selectedRoutes.some((route) => matchesGivenNames([literalName], [route]));
     const name = isLiteralInUse ? literalName : generalName;
     getOrInsert(this.#literalNames, name, () => new Set()).add(literalName);

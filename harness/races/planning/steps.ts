@@ -72,14 +72,16 @@ function listCascadeTables(run: Observation, profile: AppProfile): TableRef[] {
   const namedTables = listTables(
     run.sent.flatMap(({ service, footprint }) => listComparedTables(service, footprint.mayWrite, profile)),
   );
-  const changes = profile.ignored.filter(run.changes).filter((change) => !profile.queues.has(change));
+  const changes = profile.ignored
+    .removeIgnoredData(run.changes)
+    .filter((change) => !profile.queues.isQueueTable(change));
   return listTables(changes).filter((table) => !tablesOverlap([table], namedTables));
 }
 
 /** Returns those of the service's tables that the target's `ignore` does not name. */
 function listComparedTables(service: string, tables: readonly string[], { ignored }: AppProfile): TableRef[] {
   return tables
-    .filter((table) => table === ANY || !ignored.hasTable(table))
+    .filter((table) => table === ANY || !ignored.isIgnored(table))
     .map((table) => ({ service, table }));
 }
 

@@ -34,7 +34,7 @@ function isKeyWithDeadline(change: Change, { data, queues }: AppProfile): boolea
   if (change.after === null) return false;
   const hasTime = containsTime(change.after);
   // A queue's key with an expiry may be a job's lock, which ends by itself.
-  if (queues.has(change)) return hasTime || isExpiringKey(change);
+  if (queues.isQueueTable(change)) return hasTime || isExpiringKey(change);
   // A transient key, such as a list of the jobs in progress, stays changed only while a job is unfinished.
   return hasTime && hasTable(data.queues.transient, change);
 }

@@ -26,13 +26,13 @@ export class Ignored {
   }
 
   /** The entries of `ignore` that have matched nothing so far. The report has a note about them. */
-  get unused(): string[] {
+  get unusedEntries(): string[] {
     const usedEntries = [...this.#matchingEntries.values()].flat();
     return [...this.#patterns.keys()].filter((entry) => !usedEntries.includes(entry));
   }
 
   /** Whether `ignore` names this whole table, or this route. A request whose route is ignored is not raced. */
-  hasTable(name: string): boolean {
+  isIgnored(name: string): boolean {
     return this.#matchesEntry(name) || this.#matchesEntry(`${name}.*`);
   }
 
@@ -62,11 +62,11 @@ export class Ignored {
   }
 
   /** Returns the changes without the ignored rows. In the remaining rows, ignored columns appear unchanged. */
-  filter(changes: readonly Change[]): readonly Change[] {
+  removeIgnoredData(changes: readonly Change[]): readonly Change[] {
     if (this.#patterns.size === 0 && this.#data.timers.size === 0) return changes;
     return changes.flatMap((change) => {
       const timerWrites = this.#data.timers.get(toTableKey(change));
-      if (this.hasTable(change.table) || this.#isIgnoredKey(change)) return [];
+      if (this.isIgnored(change.table) || this.#isIgnoredKey(change)) return [];
       const isRowOfTimer = !isUpdated(change) && timerWrites?.shapes.has(toRowShape(change)) === true;
       return isRowOfTimer ? [] : this.#revertIgnoredColumns(change, timerWrites);
     });

@@ -72,7 +72,10 @@ export class Jobs {
   /** Whether the statement is background work or queue traffic that has fallen into the request's run by chance. */
   isUnrelated(request: string, statement: ObservedStatement): boolean {
     if (statement.isJob) return !hasStatementNamed(this.find(request)?.statements ?? [], statement.name);
-    return this.#queues.owns(statement) && !hasStatementNamed(this.listTypical(request), statement.name);
+    return (
+      this.#queues.usesOnlyInternalData(statement) &&
+      !hasStatementNamed(this.listTypical(request), statement.name)
+    );
   }
 
   /** Learns from a run of one request without a fault. */

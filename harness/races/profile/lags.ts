@@ -27,7 +27,9 @@ export function learnLags(
   { data, idle, queues }: { data: ProfileData; idle: IdleTraffic; queues: Queues },
 ): void {
   const jobStatements = sent.filter(({ isJob }) => isJob);
-  const work = jobStatements.filter((statement) => isClaim(statement) || !queues.owns(statement));
+  const work = jobStatements.filter(
+    (statement) => isClaim(statement) || !queues.usesOnlyInternalData(statement),
+  );
   if (work.length === 0) return;
   // Without a visible claim, a worker may still have taken the job with a poll whose reply looks as it does when
   // idle. The lag must then cover the wait for that poll.

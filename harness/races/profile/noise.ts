@@ -128,7 +128,7 @@ export class Noise {
 
   /** Returns the run's changes without the internal data of job queues, and without ignored data. */
   #listComparedChanges({ changes }: Observation, requests: readonly string[]): Change[] {
-    const compared = this.#ignored.filter(this.#queues.removeInternalData(changes, requests));
+    const compared = this.#ignored.removeIgnoredData(this.#queues.removeInternalData(changes, requests));
     return groupByTable(compared).flatMap(joinKeylessUpdate);
   }
 
@@ -141,7 +141,7 @@ export class Noise {
     if (!hasSkippedIds) return false;
     const [first, second, third] = runs;
     const jobWrites = first.sent
-      .filter((statement) => statement.isJob && !this.#queues.owns(statement))
+      .filter((statement) => statement.isJob && !this.#queues.usesOnlyInternalData(statement))
       .filter(({ footprint }) => footprint.writes.length > 0);
     const isMissingInSecondRun = (name: string): boolean =>
       countNamed(second, name) < Math.min(countNamed(first, name), countNamed(third, name));

@@ -67,7 +67,7 @@ export class AppProfile {
   }
 
   /** Whether the responses in two runs of one request differ by more than noise. False if that cannot be told. */
-  hasOtherResponse(run: Observation, otherRun: Observation): boolean {
+  haveDifferentResponses(run: Observation, otherRun: Observation): boolean {
     const noisyWords = this.data.responseNoise.get(run.requests[0]);
     if (noisyWords === undefined || noisyWords.has(WORD_COUNT_DIFFERS)) return false;
     return listDifferingWords(run, otherRun).some((index) => !noisyWords.has(index));

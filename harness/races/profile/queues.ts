@@ -30,7 +30,7 @@ export class Queues {
   }
 
   /** The report's names for the internal data that is left out of comparisons, such as `pgboss.*` and `outbox`. */
-  get names(): string[] {
+  get uncomparedNames(): string[] {
     const { polled, prefixes } = this.#tables;
     // If no job has a visible effect, the polled tables are compared after all (see `removeInternalData`).
     const candidates = this.#typicalRuns.some((run) => this.#hasVisibleJob(run)) ? polled : [];
@@ -42,7 +42,7 @@ export class Queues {
     return hasTable(this.#tables.polled, table);
   }
 
-  has(table: TableRef): boolean {
+  isQueueTable(table: TableRef): boolean {
     return this.isPolled(table) || this.#hasQueuePrefix(table);
   }
 
@@ -56,7 +56,7 @@ export class Queues {
   }
 
   /** False for a statement that names no table. */
-  owns(statement: TableUser): boolean {
+  usesOnlyInternalData(statement: TableUser): boolean {
     if (!this.#hasAnyQueue) return false;
     const usedTables = listUsedTables(statement);
     return usedTables.length > 0 && usedTables.every((table) => this.#isInternal(table));
@@ -65,7 +65,10 @@ export class Queues {
   /** Whether the statement works on internal data other than the jobs, such as a queue's statistics. */
   isMaintenance(statement: TableUser): boolean {
     if (this.#tables.prefixes.length === 0) return false;
-    return this.owns(statement) && !listPolledTables(statement).some((table) => this.isPolled(table));
+    return (
+      this.usesOnlyInternalData(statement) &&
+      !listPolledTables(statement).some((table) => this.isPolled(table))
+    );
   }
 
   /**
@@ -98,7 +101,7 @@ export class Queues {
   }
 
   #isInternal(table: TableRef): boolean {
-    return this.has(table) && !hasTable(this.#tables.sharedWithApplication, table);
+    return this.isQueueTable(table) && !hasTable(this.#tables.sharedWithApplication, table);
   }
 
   /** In Redis, a job's entry is a key that ends with an id, so its pattern ends with `*`, as in `bull:mail:*`. */

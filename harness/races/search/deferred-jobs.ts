@@ -46,7 +46,7 @@ export async function planRacesWithDeferredJobs(
 /** Whether the second request reads, updates or deletes from a table that the first request itself changes. */
 function secondUsesDataOfFirst(plainRun: Trial, first: number, { queues }: AppProfile): boolean {
   const firstStatements = listStatementsWithoutJobs(plainRun, first).filter(
-    (statement) => !queues.owns(statement),
+    (statement) => !queues.usesOnlyInternalData(statement),
   );
   const secondStatements = listStatementsWithoutJobs(plainRun, otherPosition(first));
   const secondNonInserts = secondStatements.filter(({ traits }) => traits.verb !== 'insert');

@@ -72,17 +72,17 @@ export async function runInterleavings(
   // The loop also visits the plans that it appends.
   for (const plan of worklist) {
     const trial = await runToBreakpoint(session, pair, plan, precautions);
-    const sharesConnection = session.isInTests && trial.hold === 'queued';
+    const sharesConnection = session.isInTests && trial.breakpointResult === 'queued';
     if (!sharesConnection) {
       interleavings.push({ schedule: plan, trial });
       continue;
     }
-    tally.note(
+    tally.addNote(
       'Some requests share one connection or a mutex, so they were raced only in the orders that this allows.',
     );
     // With `mayQueue`, a rerun of this schedule counts as reached too.
     const schedule = { ...plan, mayQueue: true };
-    interleavings.push({ schedule, trial: { ...trial, hold: 'reached' } });
+    interleavings.push({ schedule, trial: { ...trial, breakpointResult: 'reached' } });
 
     const earlierHolds = planEarlierHolds(schedule, orders, worklist, session.profile);
     const freeSlots = Math.max(0, QUICK_HOLDS_PER_PAIR - worklist.length);

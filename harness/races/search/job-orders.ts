@@ -118,7 +118,7 @@ function overwritesBlindly(run: Trial, plainRun: Trial, first: number, { queues 
   if (countTakenJobs(run) !== countTakenJobs(plainRun)) return false;
   const jobStatements = listStatements(plainRun, first)
     .filter(({ isJob, role }) => isJob && role === 'work')
-    .filter((statement) => touchesData(statement) && !queues.owns(statement));
+    .filter((statement) => touchesData(statement) && !queues.usesOnlyInternalData(statement));
   const secondStatements = listStatementsWithoutJobs(run, otherPosition(first));
   const isWrittenByBoth = (table: TableRef): boolean =>
     anyWrites(jobStatements, table) && anyWrites(secondStatements, table);

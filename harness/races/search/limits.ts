@@ -11,7 +11,7 @@ import { matchesGivenNames } from '../planning/selection.ts';
 import type { SearchContext } from './context.ts';
 import type { Tally } from './tally.ts';
 
-export async function noteLimits({ tally, options }: SearchContext, session: AppSession): Promise<void> {
+export async function reportLimits({ tally, options }: SearchContext, session: AppSession): Promise<void> {
   reportUntestedRequests(tally, session, options.settings);
   reportInstanceLimits(tally, session);
   reportUncomparedData(tally, session, options.settings);
@@ -37,15 +37,15 @@ function reportUntestedRequests(tally: Tally, session: AppSession, { part, only 
 function reportInstanceLimits(tally: Tally, { system, isInTests, profile }: AppSession): void {
   const { needsRestart, ignoresInstance } = profile.data;
   if (isInTests)
-    tally.note('The tests run the application in one process, so a mutex inside it may hide a race.');
+    tally.addNote('The tests run the application in one process, so a mutex inside it may hide a race.');
   else if (system.entries.length === 1)
-    tally.note('There was one instance, so a mutex inside its process may hide a race.');
+    tally.addNote('There was one instance, so a mutex inside its process may hide a race.');
   else if (ignoresInstance)
-    tally.note(
+    tally.addNote(
       'A request ignored the instance that it was given, so a mutex inside a process may hide a race.',
     );
   if (needsRestart.size > 0 && !isInTests)
-    tally.note(
+    tally.addNote(
       `The instances remember ${formatList([...needsRestart])}, so they were restarted for each such trial.`,
     );
 }
@@ -57,13 +57,13 @@ function reportUncomparedData(
 ): void {
   // Only a search of all requests can tell that an entry of the target's `ignore` matches nothing.
   const isCompleteSearch = part === undefined && only.length === 0;
-  const unusedEntries = isCompleteSearch ? profile.ignored.unused : [];
+  const unusedEntries = isCompleteSearch ? profile.ignored.unusedEntries : [];
   if (unusedEntries.length > 0)
-    tally.note(
+    tally.addNote(
       `No request changed ${formatList(unusedEntries)}, which the target ignores. Check the spelling.`,
     );
   if (log.unlogged.length > 0)
-    tally.note(`The data of ${formatList(log.unlogged)} was neither compared nor taken back.`);
+    tally.addNote(`The data of ${formatList(log.unlogged)} was neither compared nor taken back.`);
 }
 
 /** Reports on the workers, which take background jobs from a queue by polling it. */
@@ -84,12 +84,12 @@ async function reportUntestedJobs(
   const testedNodes = [...profile.data.workers, ...polls.flatMap(({ senders }) => [...senders])];
   const idleWorkers = workers.filter((node) => connectedNodes.includes(node) && !testedNodes.includes(node));
   if (idleWorkers.length > 0)
-    tally.note(`Untested: ${formatList(idleWorkers)}, because no request led to a job there.`);
+    tally.addNote(`Untested: ${formatList(idleWorkers)}, because no request led to a job there.`);
   if (polls.some(({ senders }) => senders.size === 1))
-    tally.note(
+    tally.addNote(
       'A queue has its workers in one process. Unless that runs jobs concurrently, no two of them were raced.',
     );
-  const queueTables = profile.queues.names;
+  const queueTables = profile.queues.uncomparedNames;
   if (queueTables.length > 0)
-    tally.note(`Not compared, because it is a queue's own data: ${queueTables.join(', ')}.`);
+    tally.addNote(`Not compared, because it is a queue's own data: ${queueTables.join(', ')}.`);
 }

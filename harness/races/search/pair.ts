@@ -168,7 +168,7 @@ function checkMaskedConflict(orders: readonly Trial[], { session, tally, pair, a
 }
 
 function countInterleavings({ interleavings }: PairRuns, { session, tally, pair }: PairContext): void {
-  const reached = interleavings.filter(({ trial }) => trial.hold === 'reached');
+  const reached = interleavings.filter(({ trial }) => trial.breakpointResult === 'reached');
   const isQueued = reached.every(({ schedule, trial }) => hasOnlyQueued(schedule, trial, session.profile));
   tally.finishPair(pair, reached.length, isQueued);
 }
@@ -188,12 +188,12 @@ function checkFailedHolds(
   for (const { schedule, trial } of interleavings) {
     // A cache may spare a request any read.
     if (schedule.breakpoint?.isRead) continue;
-    if (trial.hold === 'queued')
+    if (trial.breakpointResult === 'queued')
       tally.markUnknown(
         pair,
         `${names} share one connection or a mutex, so one cannot be held while the other runs. Use two instances`,
       );
-    else if (trial.hold === 'missed' && expectedHolds.includes(identifyHold(schedule)))
+    else if (trial.breakpointResult === 'missed' && expectedHolds.includes(identifyHold(schedule)))
       tally.markUnknown(
         pair,
         `${names} could not be held before a write that comes only sometimes. A cache is the usual cause; turn it off`,

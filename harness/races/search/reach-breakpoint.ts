@@ -14,12 +14,12 @@ export async function runToBreakpoint(
 ): Promise<Trial> {
   const firstTry = await session.run(requests, plan, precautions);
   // A cache may spare the request a read, so a missed read is not worth another try.
-  if (firstTry.hold !== 'missed' || plan.breakpoint?.isRead === true) return firstTry;
+  if (firstTry.breakpointResult !== 'missed' || plan.breakpoint?.isRead === true) return firstTry;
 
   // The first try may have met a pooled connection that an earlier fault has broken.
   const secondTry = await session.run(requests, plan, { ...precautions, isCareful: true });
   // If the request still fails before its fault, an earlier fault has probably damaged the instance.
-  const hasFailedEarly = secondTry.hold === 'missed' && secondTry.outcomes[0].type === 'failed';
+  const hasFailedEarly = secondTry.breakpointResult === 'missed' && secondTry.outcomes[0].type === 'failed';
   const needsRestart = hasFailedEarly && plan.fault !== undefined;
   return needsRestart ? session.run(requests, plan, { isCareful: true, restarts: true }) : secondTry;
 }

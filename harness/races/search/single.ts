@@ -101,7 +101,8 @@ export class SingleSearch {
   }
 
   #count({ schedule, trial }: LiveExperiment): void {
-    if (trial.hold === 'reached') this.#context.tally.counts[COUNTERS[schedule.fault ?? 'hold']]++;
+    if (trial.breakpointResult === 'reached')
+      this.#context.tally.counts[COUNTERS[schedule.fault ?? 'hold']]++;
   }
 
   #countAndSubmit(experiment: LiveExperiment): Promise<void> {
@@ -140,7 +141,7 @@ export class SingleSearch {
   /** Runs one trial with a broken connection, and learns from how the request reacts. */
   async #breakConnection(breakpoint: Breakpoint): Promise<LiveExperiment> {
     const experiment = await this.#runTrial(breakpoint, 'break');
-    if (experiment.trial.hold === 'reached') {
+    if (experiment.trial.breakpointResult === 'reached') {
       this.#reactions.learn(breakpoint, experiment.trial);
       this.#profile.bookkeeping.learnFailure(experiment.trial, this.#alone);
     }
@@ -154,8 +155,8 @@ export class SingleSearch {
     const schedule = { order: [0], breakpoint, fault, serialRuns: alone };
     const trial = await runToBreakpoint(session, [this.name], schedule);
     if (fault !== undefined) this.#noteWorkerTrouble(trial, fault);
-    if (trial.hold === 'missed' && (breakpoint.isJob || fault === 'kill'))
-      tally.note(
+    if (trial.breakpointResult === 'missed' && (breakpoint.isJob || fault === 'kill'))
+      tally.addNote(
         `Untested: a kill or a step of a job of ${this.name}, because its statement did not come again.`,
       );
     return { schedule, precautions: {}, trial, orders: [], alone };
@@ -165,7 +166,7 @@ export class SingleSearch {
     const { tally } = this.#context;
     if (awaitsRedelivery) tally.noteLateRedelivery(this.name, describeFault(fault));
     if (hasLostWorker)
-      tally.note(
+      tally.addNote(
         `A worker stopped polling after ${describeFault(fault)} in ${this.name}, so it was restarted.`,
       );
   }

@@ -174,7 +174,9 @@ class StateSearch {
     if (mayKill) {
       for (const breakpoint of kills) await this.#runStep([single.name], () => single.kill(breakpoint));
     } else if (kills.length > 0) {
-      tally.note('Untested: kills, because they could end the sessions of a recording. Use two instances.');
+      tally.addNote(
+        'Untested: kills, because they could end the sessions of a recording. Use two instances.',
+      );
     }
   }
 

@@ -31,7 +31,7 @@ const jobOrdersByRun = new WeakMap<Trial, Promise<Trial[]>>();
 export async function submitExperiment(submitted: LiveExperiment, context: StateContext): Promise<void> {
   const { findings, tally } = context;
   const { schedule, trial } = submitted;
-  if (trial.hold !== 'reached') return;
+  if (trial.breakpointResult !== 'reached') return;
   const withJobOrders = await addJobOrders(submitted, context);
   await relearnNoise(withJobOrders, context);
   const experiment = await awaitLateWork(withJobOrders, context);
@@ -86,5 +86,5 @@ async function awaitLateWork(
   if (!hasLateWork || !findings.suspicions.showsNewAnomaly(experiment)) return experiment;
   const precautions = { ...experiment.precautions, isCareful: true };
   const carefulTrial = await session.run(experiment.trial.requests, experiment.schedule, precautions);
-  return carefulTrial.hold === 'reached' ? { ...experiment, trial: carefulTrial } : experiment;
+  return carefulTrial.breakpointResult === 'reached' ? { ...experiment, trial: carefulTrial } : experiment;
 }

@@ -123,9 +123,11 @@ export class SuccessCheck {
   #noteWeakSuccess(name: string): void {
     const { tally } = this.#context;
     if (!this.#succeedsAlone(name))
-      tally.note(`${name} succeeds only after another request, so its races with the rest were not tested.`);
+      tally.addNote(
+        `${name} succeeds only after another request, so its races with the rest were not tested.`,
+      );
     else if (!tally.writingRequests.has(name))
-      tally.note(`${name} succeeded without changing any data. If it should write, look at its response.`);
+      tally.addNote(`${name} succeeded without changing any data. If it should write, look at its response.`);
   }
 }
 

@@ -116,7 +116,7 @@ export class Tally {
       for (const request of requests) this.noteLateRedelivery(request, fault);
     for (const request of source.writingRequests) this.writingRequests.add(request);
     for (const table of source.changedTables) this.changedTables.add(table);
-    for (const note of source.#notes) this.note(note);
+    for (const note of source.#notes) this.addNote(note);
   }
 
   /**
@@ -145,7 +145,7 @@ export class Tally {
   }
 
   /** Adds a sentence to the report that does not affect the verdict. Equal sentences appear once. */
-  note(sentence: string): void {
+  addNote(sentence: string): void {
     this.#notes.add(sentence);
   }
 

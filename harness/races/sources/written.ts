@@ -15,7 +15,7 @@ import { prepareRequests } from '../execution/send.ts';
 import { assertKnownRequests, selectTrials } from '../planning/selection.ts';
 import type { Pair, StartingState } from '../planning/starting-state.ts';
 import type { SearchContext } from '../search/context.ts';
-import { noteLimits } from '../search/limits.ts';
+import { reportLimits } from '../search/limits.ts';
 import { searchState } from '../search/state-search.ts';
 
 /** The target's `requests` may send many requests to create its data, so it gets more time than a single request. */
@@ -49,7 +49,7 @@ export class WrittenSearch {
       const afterStep = (): Promise<void> => this.#confirmFailuresIfDue(reproduce);
       search.showProgress('running each request alone');
       await search.confirmAfter(searchState(search, session, { ...selection, afterStep }), reproduce);
-      await noteLimits(search, session);
+      await reportLimits(search, session);
     });
   }
 
@@ -119,7 +119,7 @@ export class WrittenSearch {
       if (!hasStarted) this.#canStartSecondCluster = false;
       const isFailedStart = !hasStarted && error instanceof HarnessError;
       if (!isFailedStart || options.signal.aborted) throw error;
-      tally.note(`Findings were repeated after a restart of the instances, because ${error.message}`);
+      tally.addNote(`Findings were repeated after a restart of the instances, because ${error.message}`);
     });
     return hasStarted;
   }

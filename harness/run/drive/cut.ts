@@ -83,7 +83,7 @@ export class CutWatch {
   ) {
     this.#hooks = hooks;
     this.#world = isSimulated(cluster) ? cluster.world : undefined;
-    this.#freezesNodes = this.#world !== undefined && kind.isCostly === true;
+    this.#freezesNodes = this.#world !== undefined && kind.isSlowToSimulate === true;
     if (timeUp !== undefined) this.#signals.push(timeUp);
     // A user who interrupts such a run should not have to wait for its healing either.
     if (this.#freezesNodes) this.#signals.push(interrupted);

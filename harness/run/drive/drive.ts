@@ -57,7 +57,7 @@ export async function drive(
 async function runPhases(run: LiveRun): Promise<DriveOutcome> {
   const { request } = run;
   assertRequiredFaultsWork(run);
-  request.note?.({ startedMs: run.startedMs });
+  request.onFacts?.({ startedMs: run.startedMs });
   const unsubscribe = stopOnOnlineViolation(run);
   const watcher = createWatcher(run);
   const runtimeWatch = abortOnRuntimeFailure(run);
@@ -76,7 +76,7 @@ async function runPhases(run: LiveRun): Promise<DriveOutcome> {
   try {
     await watcher.start?.();
     await runMainPhase(run);
-    request.worked?.();
+    request.onMainPhaseEnded?.();
 
     activity = ACTIVITY.healing;
     if (!cutWatch.hasFrozenNodes) await heal(run);

@@ -132,7 +132,7 @@ export class Failovers {
 
   /** Each injection has two entries: the request and the outcome. */
   #addInjectionEntry({ time }: Operation): void {
-    if (this.#request.plan.awaitsInjections === true) this.pace.noteInjection();
+    if (this.#request.plan.awaitsInjections === true) this.pace.toggleInjectionPause();
     if (!this.#isSimulated) this.#latestInjection = { begunNs: time, leading: this.leaders.listLeading() };
   }
 
@@ -153,7 +153,7 @@ export class Failovers {
       this.#burst.begin();
       report(hold);
     };
-    if (isHeld) this.pace.hold(fault, victims, onHoldEnded, this.#latestInjection);
+    if (isHeld) this.pace.beginHold(fault, victims, onHoldEnded, this.#latestInjection);
     const leavesRequestsHanging = makesRequestsHang(record, { isHeld });
     if (leavesRequestsHanging) this.#victimsByFault.set(record, victims);
     this.#splitClients();
@@ -161,7 +161,7 @@ export class Failovers {
 
   /** Call when the healing of a fault begins. */
   onHealing(record: FaultRecord): void {
-    this.pace.noteHealing();
+    this.pace.onHealing();
     this.#victimsByFault.delete(record);
     this.#splitClients();
   }

@@ -173,7 +173,7 @@ export class LiveRun {
     if (refusalKind !== undefined) this.recordMarker(ANSWER, refusalKind, entry.time);
     const operation = this.recorder.record(entry);
     if (isClient(operation)) this.#addClientEntry(operation);
-    this.request.recorded?.();
+    this.request.onEntryRecorded?.();
     this.instances?.add(operation);
     this.serviceRecord?.add(operation);
     this.recovery.add(operation);
@@ -245,7 +245,7 @@ export class LiveRun {
   /** Whether the run stops as soon as a node exits on its own. That saves CPU time in simulated runs of servers. */
   get stopsAtExit(): boolean {
     if (!this.isSimulated || this.request.plan.failFast !== true) return false;
-    return this.kind.simulator?.stopsAtExit === true;
+    return this.kind.simulator?.stopsWhenNodeExits === true;
   }
 
   /** Call when a node has exited on its own. Stops the clients, unless the checkers may excuse the exit. */

@@ -51,9 +51,9 @@ function watchForExits(run: LiveRun, finished: Bell): void {
 
 /** The faults follow the schedule's times, and the clients work at the plan's rate. */
 function runSchedule(run: LiveRun): Promise<void> {
-  const { plan, schedule, operations, workUp } = run.request;
+  const { plan, schedule, operations, mainPhaseTimeUp } = run.request;
   // A search ends the main phase early if its budget runs out.
-  workUp?.addEventListener('abort', () =>
+  mainPhaseTimeUp?.addEventListener('abort', () =>
     run.recovery.setWorkEnd(Math.min(run.recovery.endNs, run.time.now())),
   );
   const faults = scheduleGenerator(schedule, {

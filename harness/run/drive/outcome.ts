@@ -32,7 +32,7 @@ function describeOutcome(run: LiveRun, clientWarnings: readonly string[]): Drive
     startedMs: run.startedMs,
     faults: [...run.nemesis.records],
     leaders: run.failovers.listLeaders(),
-    happened: run.nemesis.happened,
+    actualSchedule: run.nemesis.injectedSchedule,
     problems: [...run.problems],
     notes,
     keyPrefix: run.cluster.system?.keyPrefix ?? '',

@@ -50,7 +50,7 @@ export interface RunSetup extends ProgressRequest {
    * Aborts when the main phase must end, in which the clients work under faults. A search on real nodes sets it, so
    * that the healing and the final operations still fit into the search's budget.
    */
-  readonly workUp?: AbortSignal | undefined;
+  readonly mainPhaseTimeUp?: AbortSignal | undefined;
   readonly observer: RunObserver;
 }
 
@@ -63,11 +63,11 @@ export interface DriveRequest extends RunSetup {
   /** Stores what the clients of an external system send and receive. */
   readonly exchangeSink?: ExchangeSink | undefined;
   /** Receives parts of the outcome as soon as they are known, so that they can be stored before a crash. */
-  readonly note?: (facts: RunFacts) => void;
+  readonly onFacts?: (facts: RunFacts) => void;
   /** Called when the main phase has ended, before the healing and the final operations. */
-  readonly worked?: () => void;
+  readonly onMainPhaseEnded?: () => void;
   /** Called after each entry of the history, until the run is cut short. */
-  readonly recorded?: (() => void) | undefined;
+  readonly onEntryRecorded?: (() => void) | undefined;
 }
 
 /** Everything that a test produces besides its history. */
@@ -81,7 +81,7 @@ export interface DriveOutcome {
   /** Each node that was seen to lead, with the time. Undefined if no node led, or if no other node could take over. */
   readonly leaders?: RunResults['leaders'];
   /** The injected faults, with their actual times and nodes, as a schedule that can be given to another run. */
-  readonly happened: readonly GivenFault[];
+  readonly actualSchedule: readonly GivenFault[];
   /** The reasons why the harness could not run the test properly, such as an interruption. */
   readonly problems: readonly Problem[];
   /** Sentences for the user, such as which faults could not be injected into this system. */
@@ -100,5 +100,5 @@ export interface DriveOutcome {
 
 /** The outcome of a run whose clients never began. */
 export function createEmptyOutcome(startedMs: number): DriveOutcome {
-  return { startedMs, faults: [], happened: [], problems: [], notes: [], keyPrefix: '' };
+  return { startedMs, faults: [], actualSchedule: [], problems: [], notes: [], keyPrefix: '' };
 }

@@ -27,13 +27,13 @@ export function createWatcher(run: LiveRun): Watcher {
 
 /** Tests the assertions inside the nodes, and the invariants on the nodes' statuses. */
 function watchNodePrograms(run: LiveRun, target: ProgramTarget): Watcher {
-  const { plan, note } = run.request;
+  const { plan, onFacts } = run.request;
   return watchInvariants({
     cluster: run.cluster,
     target,
     onFirstCheck: (names) => {
       run.watchedInvariants = names;
-      note?.({ watched: names });
+      onFacts?.({ watched: names });
     },
     // A known failure must not hide a new one.
     continuesAfterViolation: plan.known !== undefined,
@@ -63,7 +63,7 @@ function watchExternalSystem(run: LiveRun): Watcher {
     findCutOff: (node) => run.instances?.findCutOff(node, run.nemesis.records),
     stopEarly: (violation) => run.earlyStopper.stop(violation),
     onTargetBug: (error) => run.abortForTargetError(error),
-    note: (facts) => run.request.note?.(facts),
+    note: (facts) => run.request.onFacts?.(facts),
     progress: (line) => run.request.observer.phase(line, 'routine'),
   });
 }

@@ -74,7 +74,7 @@ export function createNemesis(parts: BaseParts): Nemesis {
     isLeaderless: () => !failovers.leaders.hasSeenLeader,
     onInjected: failovers.onInjected.bind(failovers),
     onHealing: failovers.onHealing.bind(failovers),
-    onRecordChanged: (index, record) => request.note?.({ faults: { [index]: record } }),
+    onRecordChanged: (index, record) => request.onFacts?.({ faults: { [index]: record } }),
   });
   return nemesis;
 }

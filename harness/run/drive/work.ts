@@ -16,7 +16,7 @@ const MS_PER_SECOND = 1000;
 /** @param slowdown returns the current factor for the time between two operations; 2 halves the rate */
 export function createWork(
   { plan, workload, runtime }: DriveRequest,
-  { variesData = false }: Kind,
+  { variesDataWithinRun = false }: Kind,
   slowdown: () => number,
 ): Generator {
   const { concurrency, timeLimitMs, habits, rate } = plan;
@@ -25,7 +25,7 @@ export function createWork(
     timeLimitMs,
     contention: habits?.contention,
     keyLife: habits?.keyLife,
-    varies: variesData,
+    varies: variesDataWithinRun,
     sparesKeys: followsRule(plan, 'freeRefusals'),
     isReal: runtime.simulates !== true,
   });

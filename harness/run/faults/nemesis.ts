@@ -133,7 +133,7 @@ export class Nemesis {
   }
 
   /** The injected faults as a schedule, with the nodes that they affected and the times at which they happened. */
-  get happened(): readonly GivenFault[] {
+  get injectedSchedule(): readonly GivenFault[] {
     return this.#log.toSchedule();
   }
 

@@ -196,7 +196,7 @@ export class Pace {
   }
 
   /** Call when a fault with `until` has been injected. The clock stops, and `report` later gets the outcome. */
-  hold(
+  beginHold(
     fault: PacedFault,
     victims: readonly NodeId[],
     report: (outcome: Hold) => void,
@@ -249,13 +249,13 @@ export class Pace {
   }
 
   /** Call when an injection is requested, and again when it has ended. The clock stops between the two calls. */
-  noteInjection(): void {
+  toggleInjectionPause(): void {
     this.#clock.togglePause();
     this.version++;
   }
 
   /** Call when the healing of a fault begins. */
-  noteHealing(): void {
+  onHealing(): void {
     this.#healedNs = this.#options.time.now();
   }
 

@@ -1,7 +1,7 @@
 /**
  * Plays a fault schedule (schedule.ts) during a run. The generator yields the nemesis's operations, `start-<family>`
- * and `stop-<family>`, each at its time. A *family* is a fault type, such as `partition`. drive/main-phase.ts gives this
- * generator to the interpreter, beside the clients' generator.
+ * and `stop-<family>`, each at its time. A *family* is a fault type, such as `partition`. drive/main-phase.ts gives
+ * this generator to the interpreter, beside the clients' generator.
  *
  * Five things move a fault away from its planned time:
  *

@@ -65,7 +65,7 @@ export class FinalPhase {
   constructor(
     plan: TestPlan,
     workload: Workload,
-    { hasReplicas, finalTimeoutMs: minTimeoutMs }: Kind,
+    { hasReplicas, finalReadTimeoutMsMin: minTimeoutMs }: Kind,
     isSimulated: boolean,
   ) {
     this.#plan = plan;

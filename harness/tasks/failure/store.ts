@@ -70,7 +70,7 @@ export async function storeFailure(
     return { scenario, failure, directory, record, file: keepRepro(directory, repro) };
   }
   const killsProcess = isFatal(failure.kind);
-  const wasChecked = !killsProcess && findKind(context.testbed.target).isCostly === true;
+  const wasChecked = !killsProcess && findKind(context.testbed.target).isSlowToSimulate === true;
   const written = await storeSimulated(scenario, { ...destination, wasChecked }, context, killsProcess);
   const runtime = runtimeFieldForSimulation(context.testbed.target);
   const file = keepRepro(written.directory, { scenario, failure, runtime });

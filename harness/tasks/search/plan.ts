@@ -116,7 +116,7 @@ function goPastFailures(search: PlannedSearch, flags: ExploreOptions): PlannedSe
     ...search,
     createScenario(seed) {
       const drawn = { ...search.createScenario(seed), ...(isWhole && { failFast: false }) };
-      const scenario = search.kind.search?.keepsGoing === true ? withKeepGoing(drawn) : drawn;
+      const scenario = search.kind.search?.continuesAfterFailure === true ? withKeepGoing(drawn) : drawn;
       return knownFailure === undefined ? scenario : withKnownFailures(scenario, knownFailure);
     },
     command: (more) => search.command({ knownFailure, ...more }),

@@ -90,7 +90,7 @@ export class RealRuns implements Evaluator {
       drive: (run, ...rest) => {
         const { workMs, allMs } = this.budget?.limitRun(scenario) ?? {};
         return CLIENTS_AND_NEMESIS.drive(
-          { ...run, workUp: abortAfter(workMs), timeUp: abortAfter(allMs) },
+          { ...run, mainPhaseTimeUp: abortAfter(workMs), timeUp: abortAfter(allMs) },
           ...rest,
         );
       },

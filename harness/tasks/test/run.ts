@@ -92,7 +92,7 @@ export async function runOnce(
   const failure = findDecidingCheck(run.record.results, false);
   if (failure === undefined || watch.signal.aborted || !findRunTraits(scenario).hasClients) return run;
   const stored = { ...run, scenario, failure };
-  const quick = findKind(testbed.target).isCostly ? QUICK_COSTLY : QUICK;
+  const quick = findKind(testbed.target).isSlowToSimulate ? QUICK_COSTLY : QUICK;
   const budget =
     shrinkMs === undefined && runtime.simulates
       ? { ...quick, isPatient: true }

@@ -12,16 +12,14 @@
 import { resolve } from 'node:path';
 import { UsageError } from '../../../base/errors.ts';
 import { type Destination, formatDestination, isLocal } from '../../../project/destination.ts';
+import { REDIRECTIONS } from '../../../project/kinds.ts';
 
 const PORT_MAX = 65_535;
 const DATABASES_BY_PORT: Partial<Record<string, string>> = {
   1433: 'SQL Server',
   1521: 'Oracle',
   2379: 'etcd',
-  3306: 'MySQL',
-  5432: 'PostgreSQL',
   5984: 'CouchDB',
-  6379: 'Redis',
   6432: 'PgBouncer',
   7687: 'Neo4j',
   8123: 'ClickHouse',
@@ -30,6 +28,7 @@ const DATABASES_BY_PORT: Partial<Record<string, string>> = {
   26257: 'CockroachDB',
   27017: 'MongoDB',
   33060: 'MySQL',
+  ...Object.fromEntries(Object.values(REDIRECTIONS).map(({ port, title }) => [port, title])),
 };
 /** Such as `/tmp/.s.PGSQL.5432` or `/run/mysqld/mysqld.sock`. */
 const DATABASE_SOCKET = /(?:^|\/)(?:\.s\.PGSQL\.\d+|(?:mysql|mariadb|redis|valkey|mongodb)[\w-]*\.sock)$/;

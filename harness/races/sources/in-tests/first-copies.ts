@@ -79,7 +79,7 @@ async function tryNeighbours(
       case 'never-writes':
         // No race is possible, so the verdict does not become unknown.
         tally.dropPair(pair);
-        if (check.hasFailed) tally.note(`${notRaced}, because it fails if it comes first.`);
+        if (check.hasFailed) tally.addNote(`${notRaced}, because it fails if it comes first.`);
         break;
     }
   }
@@ -107,7 +107,7 @@ function describeDifference(
   if (type === 'refused') return session.explainUnrepeated(`its copy was refused (${message})`);
   // A job queue's table does not count: the original may have been recorded while its job was still in the queue.
   const unwritten = originalTables.find(
-    (table) => !hasTable(changes, table) && !session.profile.queues.has(table),
+    (table) => !hasTable(changes, table) && !session.profile.queues.isQueueTable(table),
   );
   if (unwritten === undefined) return undefined;
   return session.explainUnrepeated(`its copy did not write to \`${unwritten.table}\``);

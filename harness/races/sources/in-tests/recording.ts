@@ -68,9 +68,9 @@ export class TestRecording {
       onLost: (segment, reason) => {
         this.#samples.length = 0;
         this.#segmentEnds.push(segment.end);
-        coverage?.noteLostSegment(segment, reason);
+        coverage?.addLostSegment(segment, reason);
       },
-      onUnraced: (name, reason) => coverage?.noteUnraced(name, reason),
+      onUnraced: (name, reason) => coverage?.addUnraced(name, reason),
     });
   }
 
@@ -97,8 +97,8 @@ export class TestRecording {
     const canReadLog = await this.#statements.waitForCommits();
     const request = await this.recorder.record(serve, canReadLog);
     if (request.outcome === 'ok' && this.#writesInOpenTransaction(request, canReadLog))
-      coverage?.noteUnraced(request.name, UNRACED_REASONS.transaction);
-    if (isUnfinishedWrite(request)) coverage?.noteUnraced(request.name, UNRACED_REASONS.unfinished);
+      coverage?.addUnraced(request.name, UNRACED_REASONS.transaction);
+    if (isUnfinishedWrite(request)) coverage?.addUnraced(request.name, UNRACED_REASONS.unfinished);
     const sample = takeSample(request, this.recorder.file, this.#statements.lastRequestStatements);
     this.#samples.push(sample);
     onRequest(sample);

@@ -23,7 +23,7 @@ export class RoutesWithoutWrites {
       .filter(([name, hasWritten]) => !hasWritten && !racedRoutes.has(name))
       .map(([name]) => name);
     if (routes.length > 0)
-      tally.note(`Not raced, because no test made them succeed and change data: ${routes.join(', ')}.`);
+      tally.addNote(`Not raced, because no test made them succeed and change data: ${routes.join(', ')}.`);
   }
 }
 
@@ -34,5 +34,5 @@ export function noteCopiesQueuedOnLocks(tally: Tally): void {
     .pairs.filter(({ isQueued, requests: [first, second] }) => isQueued === true && first === second);
   if (queuedPairs.length === 0) return;
   const names = listFew(queuedPairs.map(({ requests }) => requests[0]));
-  tally.note(`Equal copies only queued on a lock, so a race would need different requests: ${names}.`);
+  tally.addNote(`Equal copies only queued on a lock, so a race would need different requests: ${names}.`);
 }

@@ -219,7 +219,7 @@ export class TestRun {
     await this.#statements.drain();
     for (const route of this.#directCalls.takeRoutes(this.#statements.lastTestWriteAtMs)) {
       this.#progress.hasDirectCalls = true;
-      this.#options.coverage?.noteUnraced(route, DIRECT_CALL_REASON);
+      this.#options.coverage?.addUnraced(route, DIRECT_CALL_REASON);
     }
   }
 

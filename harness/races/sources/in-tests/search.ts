@@ -19,7 +19,7 @@ import { fromHere } from '../../../base/shell.ts';
 import { formatList } from '../../../base/words.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import type { SearchContext } from '../../search/context.ts';
-import { noteLimits } from '../../search/limits.ts';
+import { reportLimits } from '../../search/limits.ts';
 import { PairCoverage } from '../record/coverage.ts';
 import { couldNotRun } from '../record/senders.ts';
 import { DerivedSearch } from './derived/search.ts';
@@ -61,7 +61,7 @@ class TestsSearch {
     this.#coverage = new PairCoverage(search);
     this.#recordedSearch = new RecordedPairSearch(search, this.#coverage);
     this.#unendedSearch = new UnendedTransactionSearch(search);
-    this.#derivedSearch = new DerivedSearch(search, this.#coverage.noteKnownNames);
+    this.#derivedSearch = new DerivedSearch(search, this.#coverage.addKnownNames);
     this.#serverNotes = search.options.cluster.notes ?? [];
     this.#runs = new TestRuns(search, {
       command,
@@ -84,13 +84,13 @@ class TestsSearch {
     try {
       await search.confirmAfter(racing, () => this.#confirmPendingResults());
     } finally {
-      for (const note of this.#writtenFiles.listNotes()) tally.note(note);
+      for (const note of this.#writtenFiles.listNotes()) tally.addNote(note);
     }
     // If nothing could be raced, the reason for that is all that the user needs.
     if (tally.isEmpty && tally.hasUnknownReasons) return;
     this.#derivedSearch.reportUntriedPairs();
     noteCopiesQueuedOnLocks(tally);
-    await noteLimits(search, session);
+    await reportLimits(search, session);
     this.#routesWithoutWrites.addNoteTo(tally);
   }
 
@@ -105,7 +105,7 @@ class TestsSearch {
     // The tests connect to a database that cannot be redirected, so another run would be stopped too.
     if (result.foreign !== undefined) return;
     if (unknownReasons.length === 0) this.#coverage.assertOnlyIsKnown();
-    for (const note of listRunNotes(result)) tally.note(note);
+    for (const note of listRunNotes(result)) tally.addNote(note);
     await this.#raceOpenPairs();
   }
 

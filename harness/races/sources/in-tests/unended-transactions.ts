@@ -90,7 +90,7 @@ export class UnendedTransactionSearch {
       const { name, outcome, start } = sample.recorded;
       if (!sample.hasUnendedBegin || outcome === 'unfinished') return [];
       // The target's `ignore` list holds routes as well as tables.
-      const isIgnored = profile.ignored.hasTable(name);
+      const isIgnored = profile.ignored.isIgnored(name);
       const isWanted = isSelected([name], options.settings) && !isIgnored;
       if (!isWanted || !canUndoTo(sample, log)) return [];
       // The id is the same in every run of the test, so `planConfirmation` finds the request again.

@@ -20,7 +20,7 @@ import { type StateTask, searchState } from '../../search/state-search.ts';
 import { Tally } from '../../search/tally.ts';
 import { PairProgress } from './pair-progress.ts';
 import type { Segment, SegmentId } from './recorder.ts';
-import { PAIRS_MAX, type RecordedState, findOccurrence, nameVariants } from './states.ts';
+import { PAIRS_MAX, type RecordedState, findOccurrence, toVariantsKey } from './states.ts';
 
 /** The pairs, and the *singles* (requests to test under faults), that are to be tried from one starting state. */
 export interface RecordedSelection extends Selection {
@@ -130,7 +130,7 @@ export class PairCoverage {
   /**
    * Records a *lost* segment, whose data cannot be restored, as after a change of the schema. Its pairs become open.
    */
-  readonly noteLostSegment = (lostSegment: Segment, reason: string): void => {
+  readonly addLostSegment = (lostSegment: Segment, reason: string): void => {
     for (const { state, pairs, singles, segment } of this.#select(lostSegment)) {
       const { name } = state.writer;
       const unknownReasons = [{ requests: [name], sentence: describeUnraced(name, reason) }];
@@ -140,12 +140,12 @@ export class PairCoverage {
   };
 
   /** Lets `--only` use these names, although they belong to no recorded starting state. */
-  readonly noteKnownNames = (names: readonly string[]): void => {
+  readonly addKnownNames = (names: readonly string[]): void => {
     for (const name of names) this.#knownNames.add(name);
   };
 
   /** Records a request that cannot be raced. The verdict is unknown, unless another request of that name is raced. */
-  readonly noteUnraced = (name: string, reason: string): void => {
+  readonly addUnraced = (name: string, reason: string): void => {
     this.#knownNames.add(name);
     this.#unracedReasons.set(name, reason);
   };
@@ -182,7 +182,7 @@ export class PairCoverage {
     const segment = { file, end };
     const takenSingles = new Set(this.#plannedSingles);
     return states.flatMap((state) => {
-      this.noteKnownNames(Object.keys(state.requests));
+      this.addKnownNames(Object.keys(state.requests));
       const selection = selectTrials(state, options.settings);
       const pairs = selection.pairs.filter((pair) => this.#isWorthRacing(state, pair, segment));
       const singles = selection.singles.filter((name) => !takenSingles.has(identifySingle(name, state)));
@@ -236,7 +236,7 @@ export class PairCoverage {
    */
   #isIgnored(name: string): boolean {
     const { options, profile } = this.#search;
-    return options.settings.tests !== undefined && profile.ignored.hasTable(name);
+    return options.settings.tests !== undefined && profile.ignored.isIgnored(name);
   }
 
   /**
@@ -248,7 +248,7 @@ export class PairCoverage {
     // Each test of a refusal may exercise another check, such as a unique address or a unique phone number. So a pair
     // with a refused request is raced in every segment.
     const refusalSegment = occurrence.partner.outcome === 'refused' ? segment.end : null;
-    const key = JSON.stringify([pair, nameVariants(occurrence), writer.name, writer.effect, refusalSegment]);
+    const key = JSON.stringify([pair, toVariantsKey(occurrence), writer.name, writer.effect, refusalSegment]);
     return getOrInsert(this.#progressByKey, key, () => new PairProgress(pair));
   }
 }

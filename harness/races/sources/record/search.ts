@@ -12,7 +12,7 @@ import { fromHere } from '../../../base/shell.ts';
 import type { AppSession } from '../../execution/app-session.ts';
 import { TIMESTAMP_GAP_MS } from '../../execution/background.ts';
 import type { SearchContext } from '../../search/context.ts';
-import { noteLimits } from '../../search/limits.ts';
+import { reportLimits } from '../../search/limits.ts';
 import { PairCoverage, type RecordedSelection } from './coverage.ts';
 import { recordRequests } from './record.ts';
 import { Recorder } from './recorder.ts';
@@ -52,7 +52,7 @@ export async function searchRecorded(search: SearchContext, command: string | tr
     } finally {
       coverage.reportOpenPairs();
     }
-    await noteLimits(search, session);
+    await reportLimits(search, session);
   });
 }
 
@@ -77,7 +77,7 @@ async function recordAndRace(run: RecordingRun, command: string | true): Promise
   // The time that a person takes does not count against the budget.
   if (isManual) search.deadlineMs += performance.now() - begunMs;
   for (const reason of unknownReasons) search.tally.markUnknown([], reason);
-  for (const note of notes) search.tally.note(note);
+  for (const note of notes) search.tally.addNote(note);
   await session.background.settle(TIMESTAMP_GAP_MS);
   const selections = coverage.planSegment(await recorder.finishSegment());
   coverage.assertOnlyIsKnown();
@@ -138,9 +138,9 @@ function createRecorder(
     settle: () => session.background.settle(quietMs),
     onLost(segment, reason) {
       onLostEnd?.(segment.end);
-      coverage.noteLostSegment(segment, reason);
+      coverage.addLostSegment(segment, reason);
     },
-    onUnraced: coverage.noteUnraced,
+    onUnraced: coverage.addUnraced,
   });
 }
 

@@ -48,7 +48,7 @@ export function findOccurrence({ pairs, occurrences }: RecordedState, pair: Pair
 }
 
 /** Returns a key that separates pairs whose requests have the same names, but may be different routes (namer.ts). */
-export function nameVariants(occurrence: Occurrence): string {
+export function toVariantsKey(occurrence: Occurrence): string {
   return toRequestsKey([occurrence.writer.variant, occurrence.partner.variant]);
 }
 
@@ -147,7 +147,7 @@ function toPair({ writer, partner }: Occurrence): Pair {
 }
 
 function identifyPair(occurrence: Occurrence): string {
-  return toRequestsKey(toPair(occurrence)) + nameVariants(occurrence);
+  return toRequestsKey(toPair(occurrence)) + toVariantsKey(occurrence);
 }
 
 function toState(writer: RecordedRequest, occurrences: readonly Occurrence[]): RecordedState {

@@ -139,7 +139,7 @@ class Audit {
     const isWanted =
       auditRemoval === 'chosen-by-seed' ? plansRemoval(request.plan) : auditRemoval === 'needed';
     // A removal takes one or two failovers, which a search cannot afford if even the main phase ran out of time.
-    const hasTime = request.workUp?.aborted !== true;
+    const hasTime = request.mainPhaseTimeUp?.aborted !== true;
     return isAllowed && isWanted && hasTime;
   }
 

@@ -27,18 +27,18 @@ interface AuditContext {
   /** Whether the user has listed the faults one by one. The audit then adds no fault of its own. */
   readonly hasFixedFaults: boolean;
   /** Whether the run belongs to a search on real clusters that picks its own fault types. */
-  readonly isOpenRound: boolean;
+  readonly isUnrestrictedRealSearch: boolean;
 }
 
 export function planAudit(run: AuditContext): AuditPlan {
   const allowsRemoval = !run.hasFixedFaults && run.limitMs !== 0;
-  const share = run.isOpenRound ? REMOVAL_SHARE.realSearch : REMOVAL_SHARE.otherwise;
+  const share = run.isUnrestrictedRealSearch ? REMOVAL_SHARE.realSearch : REMOVAL_SHARE.otherwise;
   return {
     limitMs: run.limitMs,
     sample: run.isSimulatedSearch ? SAMPLE.simulatedSearch : SAMPLE.otherwise,
     removalShare: allowsRemoval ? share : 0,
     // Most runs of a real search have no fault type that could take nodes away, so their audit may use a pause.
-    ...(run.isOpenRound && { mayPause: true }),
+    ...(run.isUnrestrictedRealSearch && { mayPause: true }),
   };
 }
 

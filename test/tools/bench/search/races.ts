@@ -112,8 +112,11 @@ async function prepareTrial(rows: number, stack: AsyncDisposableStack): Promise<
   const [breakpoint] = new HoldPlanner(profile).listHolds(serialRuns, 0);
   return async () => {
     const begunMs = performance.now();
-    const { hold, changes } = await session.run(pair, { order: [0, 1], breakpoint, serialRuns });
-    assert(hold === 'reached' && changes.length === 1, 'the trial has held a request and changed a row');
+    const { breakpointResult, changes } = await session.run(pair, { order: [0, 1], breakpoint, serialRuns });
+    assert(
+      breakpointResult === 'reached' && changes.length === 1,
+      'the trial has held a request and changed a row',
+    );
     return performance.now() - begunMs;
   };
 }

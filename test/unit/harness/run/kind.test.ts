@@ -42,8 +42,14 @@ describe('the kind of a system', () => {
   });
 
   it('should give a Maelstrom program the clients of a node program', () => {
-    const { name, routing, variesData, finalTimeoutMs } = findKind({ system: maelstrom('node') }, {});
-    assert.deepEqual([name, routing, variesData, finalTimeoutMs], ['server', {}, false, undefined]);
+    const { name, routing, variesDataWithinRun, finalReadTimeoutMsMin } = findKind(
+      { system: maelstrom('node') },
+      {},
+    );
+    assert.deepEqual(
+      [name, routing, variesDataWithinRun, finalReadTimeoutMsMin],
+      ['server', {}, false, undefined],
+    );
   });
 
   it('should refuse a flag only if it is given and does not apply', async () => {

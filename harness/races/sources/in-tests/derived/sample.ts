@@ -1,7 +1,7 @@
 /**
  * A *sample* is a request that a test has sent, together with what its database statements reveal about it: which
- * column each of its ids refers to, which tables it bases its decisions on, and which rows it counts. ../run.ts takes a
- * sample of every request. From those facts, pairs.ts and variants.ts make up races that no test has sent.
+ * column each of its ids refers to, which tables it bases its decisions on, and which rows it counts. ../recording.ts
+ * takes a sample of every request. From those facts, pairs.ts and variants.ts make up races that no test has sent.
  *
  * For example, `DELETE /teams/2/members/22` runs `DELETE FROM member WHERE team_id = 2 AND user_id = 22`. That shows
  * that the `22` in the path is a value of `member.user_id`, so another value of that column can take its place.

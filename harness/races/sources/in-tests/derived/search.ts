@@ -93,7 +93,7 @@ export class DerivedSearch {
     const wasTried = (key: string): boolean => this.#attemptCounts.has(key) || this.#racedPairs.has(key);
     const untriedCount = [...this.#skippedPairs].filter((key) => !wasTried(key)).length;
     if (untriedCount > 0)
-      this.#search.tally.note(
+      this.#search.tally.addNote(
         `To save time, ${plural(untriedCount, 'derived pair')} got no try. A larger --budget gives them more time.`,
       );
   }
@@ -109,7 +109,7 @@ export class DerivedSearch {
     return pairs.filter((pair) => {
       // The target's `ignore` list holds routes as well as tables.
       const routes = [pair.writer.recorded.name, pair.secondRoute];
-      const isIgnored = routes.some((route) => profile.ignored.hasTable(route));
+      const isIgnored = routes.some((route) => profile.ignored.isIgnored(route));
       return !isIgnored && isSelected(toRequestNames(pair), options.settings);
     });
   }

@@ -38,7 +38,7 @@ export function reportUnpairedRoutes(
 ): void {
   const routes = [...memory.writersByRoute]
     // The target's `ignore` list holds routes as well as tables.
-    .filter(([name]) => !profile.ignored.hasTable(name))
+    .filter(([name]) => !profile.ignored.isIgnored(name))
     .map(([name, samples]) => ({
       name,
       latestRequest: samples[0],
@@ -52,7 +52,7 @@ export function reportUnpairedRoutes(
     .sort((a, b) => b.priority - a.priority);
   tally.unpaired = unpaired.map(({ requests, table }) => ({ requests, table }));
   if (unpaired.length > 0)
-    tally.note(`Never paired, although they write the same table: ${formatPairs(unpaired)}.`);
+    tally.addNote(`Never paired, although they write the same table: ${formatPairs(unpaired)}.`);
 }
 
 function listPairsWithSharedTable(routes: readonly Route[]): RoutePair[] {

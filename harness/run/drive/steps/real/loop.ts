@@ -57,7 +57,7 @@ export class RealStepLoop {
   readonly #waits: Waits;
 
   constructor(run: LiveRun, settings: StepSettings) {
-    const { plan, workload, workUp } = run.request;
+    const { plan, workload, mainPhaseTimeUp } = run.request;
     const { concurrency, timeLimitMs } = plan;
     const random = createRandom(settings.seed);
     const dispatcher = new Dispatcher(run.time, () => run.wakeInterpreter());
@@ -71,7 +71,10 @@ export class RealStepLoop {
     this.generator = this.#bursts ? dispatcher : clientsAndNemesis(run.failovers.createWork(), dispatcher);
     this.#run = run;
     this.#settings = settings;
-    this.#ended = AbortSignal.any([this.#stopped.signal, ...(workUp === undefined ? [] : [workUp])]);
+    this.#ended = AbortSignal.any([
+      this.#stopped.signal,
+      ...(mainPhaseTimeUp === undefined ? [] : [mainPhaseTimeUp]),
+    ]);
     this.#attackPlanner = new AttackPlanner(run, random.fork('victims'));
     this.#waits = new Waits(run, this.#ended, () => this.#attackPlanner.noteRestored());
     this.#faults = new StepFaults(run, dispatcher, {

@@ -39,7 +39,7 @@ export class Waits {
     const limitMs = request.plan.recoveryLimitMs ?? FAILOVER_LIMIT_MS;
     let outcome: Hold | undefined;
     // A hold without victims waits only for the successes.
-    failovers.pace.hold({ limitMs }, [], (hold) => (outcome = hold));
+    failovers.pace.beginHold({ limitMs }, [], (hold) => (outcome = hold));
     await this.awaitHoldEnd();
     return outcome?.isReached === true && !this.#ended.aborted;
   }

@@ -194,7 +194,7 @@ describe('Noise', () => {
       true,
       true,
     ]);
-    assert.deepEqual(profile.ignored.unused, ['a(b']);
+    assert.deepEqual(profile.ignored.unusedEntries, ['a(b']);
   });
 
   it('should mask random tokens of common alphabets and lengths', () => {

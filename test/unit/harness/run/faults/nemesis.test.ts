@@ -338,7 +338,7 @@ describe('nemesis', () => {
     await nemesis.perform('start-kill', 0);
     await nemesis.perform('start-partition', 1);
     await nemesis.perform('stop-kill', 0);
-    const [kill, cut] = nemesis.happened;
+    const [kill, cut] = nemesis.injectedSchedule;
     assert.ok(kill !== undefined && cut !== undefined);
     assert.deepEqual(kill, { ...KILL.plan, kind: 'n1-n2', start: kill.start, end: kill.end });
     assert.ok((kill.end ?? 0) >= (kill.start ?? Infinity));

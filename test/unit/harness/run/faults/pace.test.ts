@@ -30,7 +30,7 @@ function createPace(options = {}) {
     holds,
     leading,
     succeed,
-    hold: (fault, victim = 'n1') => pace.hold(fault, [victim], (hold) => holds.push(hold)),
+    hold: (fault, victim = 'n1') => pace.beginHold(fault, [victim], (hold) => holds.push(hold)),
     elect: (node) => leading.unshift({ node, sinceNs: time.now() }),
     toActualMs: (plannedMs) => pace.toActualNs(plannedMs * NANOS_PER_MS) / NANOS_PER_MS,
   };
@@ -49,7 +49,7 @@ describe('Pace', () => {
     leading.pop();
     elect('n2');
     await time.sleep(500);
-    pace.hold(ATTACK, ['n1'], (hold) => holds.push(hold), { begunNs: 0, leading: ['n1'] });
+    pace.beginHold(ATTACK, ['n1'], (hold) => holds.push(hold), { begunNs: 0, leading: ['n1'] });
     await time.sleep(1);
     for (const f of ['read', 'write']) succeed(f, 'n2');
     assert.deepEqual([holds[0].leader, holds[0].successor], ['n1', 'n2']);
@@ -57,10 +57,10 @@ describe('Pace', () => {
 
   it('should stop the clock during an injection, and only then', async () => {
     const { time, pace, toActualMs } = createPace();
-    pace.noteInjection();
+    pace.toggleInjectionPause();
     await time.sleep(9000);
     assert.equal(toActualMs(100), 9100);
-    pace.noteInjection();
+    pace.toggleInjectionPause();
     await time.sleep(500);
     assert.equal(toActualMs(100), 9100);
   });
@@ -163,7 +163,7 @@ describe('Pace', () => {
     it(`should let an attack follow a healing only when ${title}`, async () => {
       const run = createPace();
       const { time, pace } = run;
-      pace.noteHealing();
+      pace.onHealing();
       assert.equal(pace.mayBegin(ATTACK), false);
       await time.sleep(1000);
       assert.equal(pace.mayBegin(ATTACK), false);
