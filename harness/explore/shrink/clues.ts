@@ -82,6 +82,7 @@ export function readClues(run: FailedRun, kind: Kind['name']): Clues {
   const { fromMs, toMs } = span ?? { fromMs: 0, toMs: scenario.timeLimitMs };
 
   const allCalls = listRecordedCalls(recorded, history);
+  // Setup operations are recognised by having no arguments, which is also true of an application's ordinary requests.
   const setupCount = kind === 'application' ? 0 : listSetupOperations(recorded.operations).length;
   const calls = span === undefined ? [] : allCalls.slice(setupCount).filter(({ at }) => at <= toMs);
   const citedIndexes = new Set(evidence.map(({ invoke }) => invoke.index));
@@ -141,14 +142,16 @@ function formatKey({ key = null }: Pick<Problem, 'key'>): string {
 }
 
 /**
- * The faults with their actual times and nodes. A fresh cluster has another leader. A fault that aimed at "the leader"
- * would there miss the nodes to which the few remaining operations go.
+ * The faults with the times and nodes that they really had. A guess sends the failure's operations to the same nodes as
+ * before. So its faults must name their nodes too: on a fresh cluster, "the leader" may be another node.
  */
 function listActualFaults({ history, injectedPlans = [] }: FailedRun, scenario: Scenario): ScheduledFault[] {
   const plansById = new Map(scenario.faults.map(({ id, plan }) => [id, plan]));
   return faultSpans(history).flatMap(({ id, start: startNs, stop: healingNs, end: healedNs }, index) => {
     const planned = plansById.get(id);
     if (planned === undefined) return [];
+    // The stored plans have no ids, so they are matched by their order. If the families differ, that match is wrong,
+    // and the planned fault is the safe choice.
     const injected = injectedPlans.at(index);
     const plan = injected?.family === planned.family ? injected : planned;
     // A fault of statements stays in force while it is being healed, because it waits for commits.

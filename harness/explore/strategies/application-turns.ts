@@ -41,9 +41,9 @@ const NUMERIC_SEED = /^\d{1,15}$/;
 interface Position {
   readonly workload: string;
   readonly turn: ApplicationTurn;
-  /** How many turns with `faults: 'repeated'` this workload has had before. It selects the kind of fault. */
+  /** The turns with `faults: 'repeated'` in earlier cycles, and earlier in the list. It selects the kind of fault. */
   readonly earlierRepeatedTurns: number;
-  /** How many turns with `start: 'broken'` this workload has had before. It selects the kind of fault at the start. */
+  /** The same count for the turns with `start: 'broken'`. It selects the kind of fault at the start. */
   readonly earlierBrokenStarts: number;
 }
 
@@ -78,7 +78,10 @@ export function createApplicationTurns(
   return { cycleLength: space.workloads.length * turns.length, draw, hasFewRuns: true };
 }
 
-/** The simulator skips a turn whose faults the search lacks, because a brief turn has no room for other faults. */
+/**
+ * The simulator's list has many short turns for one kind of fault each. Such a turn is skipped if the search lacks that
+ * kind, because the run would test nothing. A search without any faults keeps all turns, or none would be left.
+ */
 function listTurns(space: SearchSpace, isSimulated: boolean): readonly ApplicationTurn[] {
   const parts = listParts(space);
   const { real, simulated } = space.hasDevices ? DEVICE_TURNS : APPLICATION_TURNS;
@@ -94,11 +97,12 @@ function findPosition(
 ): Position {
   // Any other seed is hashed to a number.
   const runNumber = NUMERIC_SEED.test(seed) ? Number(seed) : fnv1a(seed);
+  // The workloads rotate with the run's number, and `pickPartnerIndex` pairs each of them with every turn in one cycle.
+  const pairedIndex = pickPartnerIndex(runNumber, workloads.length, turns.length);
   // Seeds count from 1, so the index moves back by one to give seed 1 the first turn.
-  const turnIndex =
-    (pickPartnerIndex(runNumber, workloads.length, turns.length) + turns.length - 1) % turns.length;
-  // In one cycle, each workload has each turn once.
-  const finishedCycles = Math.floor(Math.max(0, runNumber - 1) / (turns.length * workloads.length));
+  const turnIndex = (pairedIndex + turns.length - 1) % turns.length;
+  const earlierRuns = Math.max(0, runNumber - 1);
+  const finishedCycles = Math.floor(earlierRuns / (turns.length * workloads.length));
   const countEarlier = (matches: (turn: ApplicationTurn) => boolean): number =>
     finishedCycles * turns.filter(matches).length + turns.slice(0, turnIndex).filter(matches).length;
   return {
@@ -129,6 +133,7 @@ function drawParts(
   { turn, earlierRepeatedTurns }: Position,
   random: Random,
 ): readonly NemesisPart[] {
+  // Here, all rare fault types together get the chance that the swarm (swarm.ts) gives to each of them.
   const rareChance = WEIGHTS.faults.rare.chanceEach / rareParts.length;
   const available = [...parts, ...rareParts.filter(() => random.chance(rareChance))];
   return turn.faults === 'repeated' ? pickRepeatedKind(available, earlierRepeatedTurns) : available;

@@ -47,7 +47,10 @@ const FAULTS = {
     /** If the search has more of these families: the mean number of them in the run. */
     meanCounts: [0, 1, 1, 2, 2, 4, 8],
   },
-  /** The families under which the target drops some claims: the chance of each, and the limit on their sum. */
+  /**
+   * The families under which the target drops some claims: the chance of each, and the limit on their sum. In an
+   * application's search, all such families share `chanceEach`.
+   */
   rare: { chanceEach: 0.1, chanceSumMax: 0.4 },
   /** The chance that a run uses a given kind of one of its families. */
   kindChance: 0.5,

@@ -4,9 +4,9 @@
  *
  * `FinalPhase` follows the history, and creates the generator of the final operations with its time limit.
  * drive/phases.ts performs the operations, and the audit (drive/audit/audit.ts) retries the keys that remain unread.
+ * If the nodes are replicas, the successful reads are then repeated at each node, so that a stale replica shows too.
  */
 import { NANOS_PER_MS } from '../../base/time.ts';
-import { plural } from '../../base/words.ts';
 import type { Generator } from '../../generator/generator.ts';
 import { clients } from '../../generator/index.ts';
 import { withDeadline } from '../../generator/time.ts';
@@ -18,13 +18,9 @@ import type { TestPlan } from '../../store/results.ts';
 import type { Kind } from '../kind.ts';
 import { createGenerator } from '../operations.ts';
 import type { Workload } from '../target/workload.ts';
+import { type FinalLimits, chooseFinalLimits } from './final-limits.ts';
 import { ReplicaReads } from './replica-reads.ts';
 import { type UnreadKey, UnreadKeys } from './unread-keys.ts';
-
-/** The default time limit for all final operations together. */
-const LIMIT_MS = 15_000;
-/** The time limit allows for this many timeouts, so that a read that has timed out can be tried again. */
-const TRIES = 3;
 
 /**
  * Final generators retry without a pause, so a system that refuses at once would get millions of operations. After this
@@ -47,32 +43,37 @@ export interface FinalRetry {
   readonly limitMs: number;
 }
 
+/** A node that has not served some of the final reads that other nodes have served. */
+export interface ReplicaGap {
+  readonly node: string;
+  readonly missingReads: number;
+}
+
 export class FinalPhase {
   /** The timeout of one final operation. Undefined if the plan's usual timeout applies. */
   readonly timeoutMs: number | undefined;
   readonly #plan: TestPlan;
   readonly #workload: Workload;
+  readonly #limits: FinalLimits;
   readonly #unread = new UnreadKeys();
   /** Undefined unless the nodes are replicas, each of which should serve the final reads. */
   readonly #replicas: ReplicaReads | undefined;
   #hasBegun = false;
-  /** Whether the final operations have reached their time limit. */
+  /**
+   * Whether the time limit, and not the workload, has ended the final operations. The generator asks for its deadline
+   * before each operation and before it ends, so the flag is settled once the operations are over.
+   */
   #wasOutOfTime = false;
   #failuresInARow = 0;
   /** No final operation begins before this time; see `BACK_OFF`. */
   #pausedUntilNs = 0;
 
-  constructor(
-    plan: TestPlan,
-    workload: Workload,
-    { hasReplicas, finalReadTimeoutMsMin: minTimeoutMs }: Kind,
-    isSimulated: boolean,
-  ) {
+  constructor(plan: TestPlan, workload: Workload, kind: Kind, isSimulated: boolean) {
     this.#plan = plan;
     this.#workload = workload;
-    this.#replicas = hasReplicas ? new ReplicaReads(isSimulated) : undefined;
-    const kindTimeoutMs = minTimeoutMs && Math.max(minTimeoutMs, plan.operationTimeoutMs);
-    this.timeoutMs = plan.finalTimeoutMs ?? kindTimeoutMs;
+    this.#replicas = kind.hasReplicas ? new ReplicaReads(isSimulated) : undefined;
+    this.#limits = chooseFinalLimits(plan, workload, kind);
+    this.timeoutMs = this.#limits.timeoutMs;
   }
 
   /** Takes each entry of a client, from the start of the run. */
@@ -109,7 +110,7 @@ export class FinalPhase {
     });
     if (final === undefined) return undefined;
     this.#hasBegun = true;
-    const limitMs = retry?.limitMs ?? this.#chooseLimitMs();
+    const limitMs = retry?.limitMs ?? this.#limits.phaseMs;
     const endNs = nowNs + Math.round(limitMs * NANOS_PER_MS);
     const withBackOff = intercept(clients(final), (inner, context) =>
       context.time < this.#pausedUntilNs ? { until: this.#pausedUntilNs } : inner.next(context),
@@ -121,13 +122,6 @@ export class FinalPhase {
     });
   }
 
-  #chooseLimitMs(): number {
-    const defaultLimitMs = this.#workload.finalLimitMs ?? Math.max(LIMIT_MS, TRIES * (this.timeoutMs ?? 0));
-    // A timeout that the plan sets explicitly also overrides a shorter limit of the workload.
-    const { finalTimeoutMs } = this.#plan;
-    return finalTimeoutMs === undefined ? defaultLimitMs : Math.max(defaultLimitMs, TRIES * finalTimeoutMs);
-  }
-
   /** A long run has more keys than any fixed time allows for, so each newly read key grants one more timeout. */
   #extendDeadline(endNs: number): number {
     const { lastReadNs } = this.#unread;
@@ -137,24 +131,23 @@ export class FinalPhase {
   }
 
   /**
-   * Repeats the successful final reads at each node that has not served them. Returns a sentence for each node that
-   * still has not served them all.
+   * Repeats the successful final reads at each node that has not served them. Returns the nodes that still have
+   * not served them all.
    *
    * @param readAt performs the reads at the given node
    */
   async readEveryReplica(
     clientNodes: readonly string[],
     readAt: (node: string, reads: Generator) => Promise<void>,
-  ): Promise<string[]> {
+  ): Promise<ReplicaGap[]> {
     const replicas = this.#replicas;
     if (replicas === undefined || clientNodes.length < 2) return [];
-    const gaps: string[] = [];
+    const gaps: ReplicaGap[] = [];
     for (const node of clientNodes) {
       if (replicas.listMissing(node).length === 0) continue;
       await readAt(node, replicas.begin(node));
       const missing = replicas.listMissing(node).length;
-      if (missing > 0)
-        gaps.push(`${node} did not serve ${plural(missing, 'final read')} that other nodes served`);
+      if (missing > 0) gaps.push({ node, missingReads: missing });
     }
     return gaps;
   }
