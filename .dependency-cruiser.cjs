@@ -25,6 +25,7 @@ const LAYERS = {
   'harness/platform': 'docker',
   'harness/explore': 'coverage evaluate strategies shrink',
   'harness/databases': 'sql',
+  'harness/explore/shrink': 'simplify',
   'harness/history': 'findings',
   'harness/history/formats': 'entries',
   'harness/external':

@@ -5,11 +5,12 @@ import { UsageError } from '../base/errors.ts';
 import { SUPPORT } from './databases.ts';
 import { type Database, MAIN_KINDS, REDIRECTIONS } from './kinds.ts';
 
-const SCHEME = MAIN_KINDS.flatMap((kind) =>
+/** `--database` must begin with the database's own name, so aliases such as `mariadb` do not count. */
+const SCHEMES = MAIN_KINDS.flatMap((kind) =>
   REDIRECTIONS[kind].schemes.filter((name) => name.startsWith(kind)),
 );
 const ADDRESS = new RegExp(
-  String.raw`^(?:${SCHEME.join('|')})://(?:([\w.-]+)@)?(?:localhost|127\.0\.0\.1)(?::([1-9]\d*))?(?:/([\w.-]+)?)?$`,
+  String.raw`^(?:${SCHEMES.join('|')})://(?:([\w.-]+)@)?(?:localhost|127\.0\.0\.1)(?::([1-9]\d*))?(?:/([\w.-]+)?)?$`,
 );
 
 export interface Login {

@@ -2,7 +2,7 @@
 import { cpSync, existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Diagnosed } from '../../explore/diagnose/diagnose.ts';
-import type { ClusterTrier } from '../../explore/shrink/tries.ts';
+import type { ClusterTrier } from '../../explore/shrink/real/tries.ts';
 import { callsAt } from '../../history/operation.ts';
 import type { Testbed } from '../../run/testbed.ts';
 import { writeRun } from '../../run/write-run.ts';

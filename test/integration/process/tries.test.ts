@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { findTestbed } from '../../../harness/stock/testbed.ts';
 import { resolveRuntime } from '../../../harness/stock/registry.ts';
-import { ClusterTrier } from '../../../harness/explore/shrink/tries.ts';
+import { ClusterTrier } from '../../../harness/explore/shrink/real/tries.ts';
 import { ROOT } from '../../support/e2e/cli.ts';
 import { madeUp } from '../../unit/harness/explore/scenarios.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Makes a recipe smaller: less time, fewer clients, a lower rate. A *recipe* is a scenario for real clusters that does
- * not list its operations, and lets the workload generate them (run/repro/recipe.ts). ../real-recipe.ts shrinks
+ * not list its operations, and lets the workload generate them (run/repro/recipe.ts). ../real/real-recipe.ts shrinks
  * the recipe itself if a failure needs load, so that no short list of operations repeats it.
  */
 import type { Scenario } from '../../../run/repro/scenario.ts';

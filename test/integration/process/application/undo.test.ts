@@ -1,7 +1,7 @@
 /** The tries of shrinking on an application: when it is undone, and when it is started again. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { ClusterTrier } from '../../../../harness/explore/shrink/tries.ts';
+import { ClusterTrier } from '../../../../harness/explore/shrink/real/tries.ts';
 import { loadSubject } from '../../../../harness/plan/plan.ts';
 import { planTest } from '../../../../harness/plan/test.ts';
 import { ROOT } from '../../../support/e2e/cli.ts';

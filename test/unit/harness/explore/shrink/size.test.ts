@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { createRandom } from '../../../../../harness/base/random.ts';
-import { shrinkReal } from '../../../../../harness/explore/shrink/real.ts';
+import { shrinkReal } from '../../../../../harness/explore/shrink/real/real.ts';
 import { hashScenario } from '../../../../../harness/explore/shrink/candidate-runner.ts';
 import { shrink } from '../../../../../harness/explore/shrink/shrink.ts';
 import { endedAt } from '../../../../../harness/explore/shrink/simplify/timeline.ts';

@@ -3,10 +3,14 @@
  * server share a cluster, each with a new prefix for its keys (evaluate/kept-cluster.ts). A try is *fresh* if it is the
  * first on its cluster. Node programs never share a cluster.
  */
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { RunRecord } from '../../store/reporter.ts';
-import type { KeptCluster } from '../evaluate/kept-cluster.ts';
-import { canShareServer, hasLeftClusterHealthy, hasOnlyKeyedOperations } from '../evaluate/sharing-rules.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { RunRecord } from '../../../store/reporter.ts';
+import type { KeptCluster } from '../../evaluate/kept-cluster.ts';
+import {
+  canShareServer,
+  hasLeftClusterHealthy,
+  hasOnlyKeyedOperations,
+} from '../../evaluate/sharing-rules.ts';
 import type { Trier, Try } from './try-runner.ts';
 import type { TryStore } from './try-store.ts';
 

@@ -5,16 +5,16 @@
  *
  * A scenario (the description of a run) either lists its operations, or is a *recipe*, whose workload generates them.
  */
-import { ASSERTIONS } from '../../history/assertions.ts';
-import { isKnownFailure } from '../../history/findings/finding.ts';
-import { parseName } from '../../history/findings/key.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Outcome } from '../evaluate/evaluate.ts';
-import type { EvaluatedScenario } from './candidate-runner.ts';
-import { countPerformed, exceedsLimit } from './performed.ts';
-import { listSetupOperations } from './simplify/operations.ts';
-import { measureLengthMs } from './simplify/timeline.ts';
-import { countListed, countPhases } from './size.ts';
+import { ASSERTIONS } from '../../../history/assertions.ts';
+import { isKnownFailure } from '../../../history/findings/finding.ts';
+import { parseName } from '../../../history/findings/key.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Outcome } from '../../evaluate/evaluate.ts';
+import type { EvaluatedScenario } from '../candidate-runner.ts';
+import { countPerformed, exceedsLimit } from '../performed.ts';
+import { listSetupOperations } from '../simplify/operations.ts';
+import { measureLengthMs } from '../simplify/timeline.ts';
+import { countListed, countPhases } from '../size.ts';
 
 /** A guess, or a candidate that only saves time, is worth its tries if it is below this share of the best scenario. */
 const WORTHWHILE_SHARE = 0.75;

@@ -1,11 +1,11 @@
 /** Shrinking of failures that do not show every time, on invented clusters with a clock of their own. */
 import assert from 'node:assert/strict';
-import { UsageError } from '../../../../../harness/base/errors.ts';
-import { createRandom } from '../../../../../harness/base/random.ts';
-import { shrinkReal } from '../../../../../harness/explore/shrink/real.ts';
-import { countTriesNeeded } from '../../../../../harness/explore/shrink/real-list.ts';
-import { measureLengthMs } from '../../../../../harness/explore/shrink/simplify/timeline.ts';
-import { madeUp, outcomeOf } from '../scenarios.ts';
+import { UsageError } from '../../../../../../harness/base/errors.ts';
+import { createRandom } from '../../../../../../harness/base/random.ts';
+import { shrinkReal } from '../../../../../../harness/explore/shrink/real/real.ts';
+import { countTriesNeeded } from '../../../../../../harness/explore/shrink/real/real-list.ts';
+import { measureLengthMs } from '../../../../../../harness/explore/shrink/simplify/timeline.ts';
+import { madeUp, outcomeOf } from '../../scenarios.ts';
 
 const FIRST = { ...madeUp('1'), progressLimitMs: 0 };
 const KIND = 'linearizable';

@@ -6,13 +6,13 @@
  * A failure can be luck. So the session also *measures* the best scenario, by running it again, and keeps all accepted
  * scenarios, so that it can go back to the previous one.
  */
-import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import { hashScenario } from './candidate-runner.ts';
-import { type Clock, readRealTime } from './clock.ts';
+import type { MeasuredFailureRate } from '../../../run/repro/repro.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import { hashScenario } from '../candidate-runner.ts';
+import { type Clock, readRealTime } from '../clock.ts';
 import { exceedsOriginal, hasOriginalFailure } from './real-compare.ts';
-import type { ShrinkProgress } from './session.ts';
-import { measureLengthMs } from './simplify/timeline.ts';
+import type { ShrinkProgress } from '../session.ts';
+import { measureLengthMs } from '../simplify/timeline.ts';
 import { type Trier, type Try, TryRunner } from './try-runner.ts';
 
 export interface RealOptions {

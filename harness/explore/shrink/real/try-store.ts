@@ -6,14 +6,14 @@
 import { cpSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Runtime } from '../../cluster/cluster.ts';
-import { type Kind, findKind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Testbed } from '../../run/testbed.ts';
-import { writeRun } from '../../run/write-run.ts';
-import { discardDisks } from '../../store/directory.ts';
-import type { RunRecord } from '../../store/reporter.ts';
-import type { Outcome } from '../evaluate/evaluate.ts';
+import type { Runtime } from '../../../cluster/cluster.ts';
+import { type Kind, findKind } from '../../../run/kind.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Testbed } from '../../../run/testbed.ts';
+import { writeRun } from '../../../run/write-run.ts';
+import { discardDisks } from '../../../store/directory.ts';
+import type { RunRecord } from '../../../store/reporter.ts';
+import type { Outcome } from '../../evaluate/evaluate.ts';
 import { readTry } from './read-try.ts';
 import type { Try } from './try-runner.ts';
 

@@ -9,10 +9,10 @@
  * - The first try that changes data has another effect when it is repeated after the restore.
  * - Several tries have failed on the shared application, but not when they were repeated after a fresh start.
  */
-import { type Json, canonical } from '../../base/json.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { KeptCluster } from '../evaluate/kept-cluster.ts';
-import { canRestoreApplication, hasLeftClusterHealthy } from '../evaluate/sharing-rules.ts';
+import { type Json, canonical } from '../../../base/json.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { KeptCluster } from '../../evaluate/kept-cluster.ts';
+import { canRestoreApplication, hasLeftClusterHealthy } from '../../evaluate/sharing-rules.ts';
 import type { Trier, Try } from './try-runner.ts';
 import type { TryStore } from './try-store.ts';
 

@@ -3,7 +3,7 @@
  * serves, and a few operations. Such a scenario loses steps, and keeps its load. Each run that fails suggests versions
  * with fewer steps (steps.ts), and this file decides in which order and how often they are tried.
  */
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
 import type { RealSession } from './real-session.ts';
 
 const TRIES_PER_CANDIDATE = 3;

@@ -2,10 +2,10 @@
  * Applies a *pass* on real clusters. A pass knows one way to simplify a failing scenario, and offers simpler scenarios
  * one after another (simplify/pass.ts). The session (real-session.ts) tries each offer that gains enough.
  */
-import type { Scenario } from '../../run/repro/scenario.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
 import { isWorthTrying } from './real-compare.ts';
 import type { RealSession, Threshold } from './real-session.ts';
-import type { Cursor, Pass, PassRules, Simplification } from './simplify/pass.ts';
+import type { Cursor, Pass, PassRules, Simplification } from '../simplify/pass.ts';
 
 /** The passes that are used here need to know neither the fault families nor the target. */
 const PASS_RULES: PassRules = { families: [], nodesMin: 1, partsMax: Infinity };

@@ -6,17 +6,17 @@
  * A failure does not show in every run. How often the best scenario fails tells how many *misses*, runs without the
  * failure, it takes to rule out a candidate.
  */
-import { countRunsToFail } from '../../run/repro/recipe.ts';
-import type { MeasuredFailureRate } from '../../run/repro/repro.ts';
+import { countRunsToFail } from '../../../run/repro/recipe.ts';
+import type { MeasuredFailureRate } from '../../../run/repro/repro.ts';
 import { isMuchSmaller } from './real-compare.ts';
 import { applyPass, toOffers } from './real-pass.ts';
 import { type RealSession, type Threshold, EARLY_MEASUREMENT, INITIAL_TRIES } from './real-session.ts';
-import { fewerFamilies, fewerFaults } from './simplify/faults.ts';
-import { fewerFunctions, fewerKeys, fewerOperations, oneKey } from './simplify/operations.ts';
-import type { Pass } from './simplify/pass.ts';
-import { fewerPhases } from './simplify/phases.ts';
-import { measureLengthMs } from './simplify/timeline.ts';
-import { earlierEnd, laterStart, lessIdle } from './simplify/times.ts';
+import { fewerFamilies, fewerFaults } from '../simplify/faults.ts';
+import { fewerFunctions, fewerKeys, fewerOperations, oneKey } from '../simplify/operations.ts';
+import type { Pass } from '../simplify/pass.ts';
+import { fewerPhases } from '../simplify/phases.ts';
+import { measureLengthMs } from '../simplify/timeline.ts';
+import { earlierEnd, laterStart, lessIdle } from '../simplify/times.ts';
 
 /** For later guesses. Every failure brings new guesses, and they resemble the guesses that have missed already. */
 const SINGLE_TRY: Threshold = { failures: 1, misses: 1 };

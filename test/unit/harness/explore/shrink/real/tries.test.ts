@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { readTry } from '../../../../../harness/explore/shrink/read-try.ts';
-import { madeUp } from '../scenarios.ts';
+import { readTry } from '../../../../../../harness/explore/shrink/real/read-try.ts';
+import { madeUp } from '../../scenarios.ts';
 
 describe('the guesses of a real run that never recovered', () => {
   const wait = { healed: 1e9, limit: 1e9, stuck: ['invite'] };

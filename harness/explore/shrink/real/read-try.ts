@@ -5,17 +5,17 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { readJson } from '../../base/files/json-file.ts';
-import type { Runtime } from '../../cluster/cluster.ts';
-import type { FaultPlan } from '../../cluster/fault.ts';
-import { readAccesses } from '../../run/checks/evidence/statements.ts';
-import type { Kind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { WrittenRun } from '../../run/write-run.ts';
-import { RUN_FILES } from '../../store/directory.ts';
-import { summarizeRecord } from '../evaluate/real-evaluator.ts';
-import { listGuesses } from './guesses.ts';
-import { pickProblem } from './pick-problem.ts';
+import { readJson } from '../../../base/files/json-file.ts';
+import type { Runtime } from '../../../cluster/cluster.ts';
+import type { FaultPlan } from '../../../cluster/fault.ts';
+import { readAccesses } from '../../../run/checks/evidence/statements.ts';
+import type { Kind } from '../../../run/kind.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { WrittenRun } from '../../../run/write-run.ts';
+import { RUN_FILES } from '../../../store/directory.ts';
+import { summarizeRecord } from '../../evaluate/real-evaluator.ts';
+import { listGuesses } from '../guesses.ts';
+import { pickProblem } from '../pick-problem.ts';
 import type { Try } from './try-runner.ts';
 
 const faultPlansShape = z.array(z.object({ family: z.string(), kind: z.string(), parameters: z.json() }));

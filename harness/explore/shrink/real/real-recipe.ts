@@ -8,10 +8,10 @@
  */
 import { applyPass, toOffers } from './real-pass.ts';
 import { type RealSession, type Threshold, EARLY_MEASUREMENT, INITIAL_TRIES } from './real-session.ts';
-import { fewerFamilies, fewerFaults } from './simplify/faults.ts';
-import { listLighterLoads, shorterLoad } from './simplify/load.ts';
-import type { Pass } from './simplify/pass.ts';
-import { fewerPhases } from './simplify/phases.ts';
+import { fewerFamilies, fewerFaults } from '../simplify/faults.ts';
+import { listLighterLoads, shorterLoad } from '../simplify/load.ts';
+import type { Pass } from '../simplify/pass.ts';
+import { fewerPhases } from '../simplify/phases.ts';
 
 const FAILS_SOON: Threshold = { failures: 1, misses: INITIAL_TRIES };
 /** For less load, which makes a race rarer. One lucky failure must not replace a recipe that fails reliably. */

@@ -7,14 +7,14 @@
  * (server-trier.ts and application-trier.ts). This class owns the cluster and the files, and turns a failure of the
  * harness into an outcome.
  */
-import { HarnessError, messageOf } from '../../base/errors.ts';
-import type { Runtime } from '../../cluster/cluster.ts';
-import { findKind } from '../../run/kind.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Testbed } from '../../run/testbed.ts';
-import type { Outcome } from '../evaluate/evaluate.ts';
-import { KeptCluster } from '../evaluate/kept-cluster.ts';
-import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
+import { HarnessError, messageOf } from '../../../base/errors.ts';
+import type { Runtime } from '../../../cluster/cluster.ts';
+import { findKind } from '../../../run/kind.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Testbed } from '../../../run/testbed.ts';
+import type { Outcome } from '../../evaluate/evaluate.ts';
+import { KeptCluster } from '../../evaluate/kept-cluster.ts';
+import { HARNESS_FAILURE_OUTCOME } from '../../explore.ts';
 import { ApplicationTrier } from './application-trier.ts';
 import { ServerTrier } from './server-trier.ts';
 import type { Trier, Try } from './try-runner.ts';

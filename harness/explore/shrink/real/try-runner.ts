@@ -3,11 +3,11 @@
  * run). On a real cluster the harness itself can fail, as when a node does not start. Such a try says nothing about the
  * scenario, so this file repeats it, and gives up if the harness keeps failing.
  */
-import { UsageError } from '../../base/errors.ts';
-import type { Scenario } from '../../run/repro/scenario.ts';
-import type { Outcome } from '../evaluate/evaluate.ts';
-import { HARNESS_FAILURE_OUTCOME } from '../explore.ts';
-import type { Clock } from './clock.ts';
+import { UsageError } from '../../../base/errors.ts';
+import type { Scenario } from '../../../run/repro/scenario.ts';
+import type { Outcome } from '../../evaluate/evaluate.ts';
+import { HARNESS_FAILURE_OUTCOME } from '../../explore.ts';
+import type { Clock } from '../clock.ts';
 
 /** Shrinking gives up after the harness has failed in this many tries in a row. */
 const HARNESS_FAILURES_MAX = 3;

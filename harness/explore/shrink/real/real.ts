@@ -10,14 +10,14 @@
  *
  * Only failures on fresh clusters count. So the best scenario so far is a true result whenever the user interrupts.
  */
-import { defined } from '../../base/json.ts';
-import { countPerformed, hasDoneLess } from './performed.ts';
+import { defined } from '../../../base/json.ts';
+import { countPerformed, hasDoneLess } from '../performed.ts';
 import { shrinkList } from './real-list.ts';
 import { shrinkRecipe } from './real-recipe.ts';
 import { type FailingScenario, type RealOptions, FINAL_MEASUREMENT, RealSession } from './real-session.ts';
 import { shrinkSteps } from './real-steps.ts';
-import type { Shrunk } from './shrink.ts';
-import { withFaults } from './simplify/faults.ts';
+import type { Shrunk } from '../shrink.ts';
+import { withFaults } from '../simplify/faults.ts';
 import type { Trier } from './try-runner.ts';
 
 /** Resolves with the smallest failing scenario that was found within the budget. */
