@@ -90,8 +90,8 @@ function markExecutedCharacters(functions: readonly Profiler.FunctionCoverage[],
   // V8 lists outer ranges before inner ranges, so the innermost range around a character writes last, and decides.
   for (const { ranges } of functions) {
     for (const [rangeIndex, { startOffset, endOffset, count }] of ranges.entries()) {
-      // The first range is the whole function, or at offset 0 the whole script. The first character of a function is
-      // left to the code around it: a statement that begins with a function has run even if nobody calls the function.
+      // The first range is the whole function, or at offset 0 the whole script. A function's first character keeps the
+      // count of the enclosing code, because a statement that begins with an uncalled function has still run.
       const skipsFirstCharacter = rangeIndex === 0 && startOffset > 0;
       hasRun.fill(count > 0 ? 1 : 0, skipsFirstCharacter ? startOffset + 1 : startOffset, endOffset);
     }

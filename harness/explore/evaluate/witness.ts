@@ -110,8 +110,8 @@ export function withSimulatedStatements(
 }
 
 /**
- * Sorts an application's database statements by time. A shrunk run has constant delays, so many statements have the
- * same time. These are sorted by the turn in which they reached the database, and go last if they never did.
+ * Sorts an application's database statements by time. Statements with equal times, which are common in a shrunk run,
+ * keep the order in which the database received them. A statement that never reached the database comes last in a tie.
  */
 function orderStatements(log: EventLog, { startedMs, startedNs }: SimulatedRun): SavedStatement[] {
   const eventsByText = Map.groupBy(log.byTurn.values(), ({ content }) => content);

@@ -3,8 +3,8 @@
  * reports. triage.ts and `splitbrain merge` both use these rules, which do not depend on the order of the runs.
  *
  * A *trigger* is a set of faults that together cause a failure, such as `kill` and `pause`. It is *proved* if reruns
- * have confirmed it. Different triggers may mean different bugs. But nobody reads a list in which one bug has ten
- * entries, so in case of doubt the failures are joined. The rules, in the order in which they apply:
+ * have confirmed it. Different triggers may mean different bugs. But ten entries for one bug would clutter the
+ * report, so failures that may be the same bug are joined. The rules, in the order in which they apply:
  *
  * 1. A proved trigger absorbs the triggers that contain it: `kill` explains the same failure under `kill` and `pause`.
  * 2. Failures without proof are one finding if they have a fault in common.

@@ -31,8 +31,8 @@ export interface ExcerptPlan {
 }
 
 /**
- * Returns a list with the excerpt, so that callers can spread it into their guesses. The list is empty if there are no
- * calls, or if there are so many that the workload's generator is the better repro.
+ * Returns a list with the excerpt, so that callers can spread it into their guesses. The list is empty if the excerpt
+ * has no calls, or has too many calls to list in a repro. A repro then generates its calls from the workload.
  */
 export function cutExcerpt(clues: Clues, plan: ExcerptPlan): Scenario[] {
   const { scenario, recorded, allCalls, setupCalls } = clues;

@@ -2,9 +2,9 @@
  * Decides in which order, and under how many seeds, the guesses of zoom.ts are tried. A *guess* is a small scenario
  * that may fail like a long run. Costs are the estimates of size.ts.
  *
- * A *moved* guess is a new run that needs luck, and nobody knows which guess will have it. So all get equal effort: a
- * guess that costs 100 is tried under ten seeds before a guess that costs 1000 is tried once (Levin's universal
- * search). A guess *in place* depends on the seed of the failed run, so it gets a single, early try.
+ * A *moved* guess fails only under some seeds, and the shrinker cannot predict which guess will fail. So each guess
+ * gets equal effort: a guess that costs 100 is tried under ten seeds before a guess that costs 1000 is tried once
+ * (Levin's universal search). A guess *in place* depends on the seed of the failed run, so it gets a single, early try.
  */
 import type { Scenario } from '../../run/repro/scenario.ts';
 import { estimateCost } from './size.ts';

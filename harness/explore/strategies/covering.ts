@@ -2,10 +2,10 @@
  * Picks a small set of network partitions that together separate the nodes in every way of a certain sort. The swarm
  * uses it for the partitions of some runs (draw-faults.ts).
  *
- * Most bugs under partitions need only a few nodes to be separated, but nobody knows which nodes. A *goal* is a sort of
- * separation, such as "any two nodes". A partition *covers* a separation if it keeps those nodes apart. For four nodes,
- * `n1-n2/n3-n4` and `n1-n3/n2-n4` cover all six pairs. Independent random partitions need many more tries for that
- * (Majumdar and Niksic, "Why is random testing effective for partition tolerance bugs?", POPL 2018).
+ * Most bugs under partitions need only a few nodes to be separated, but the search cannot know which nodes. A *goal* is
+ * a sort of separation, such as "any two nodes". A partition *covers* a separation if it keeps those nodes apart. For
+ * four nodes, `n1-n2/n3-n4` and `n1-n3/n2-n4` cover all six pairs. Independent random partitions need many more tries
+ * for that (Majumdar and Niksic, "Why is random testing effective for partition tolerance bugs?", POPL 2018).
  */
 import type { NodeId } from '../../node/program.ts';
 import type { Random } from '../../base/random.ts';

@@ -106,7 +106,7 @@ export class TrialWaits {
   }
 
   /**
-   * Restarts the processes that a fault in a job has made exit, as any deployment would, but only once in a trial.
+   * Restarts the processes that have exited after a fault in a job, as a supervisor would. A trial gets one restart.
    * Returns whether this call has restarted a process.
    */
   async #rebootCrashedWorkers(): Promise<boolean> {
