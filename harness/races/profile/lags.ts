@@ -53,8 +53,11 @@ export function learnLags(
 
 /** Call when work of these requests has come after their run was thought to be over. */
 export function lengthenLags(requests: readonly string[], data: ProfileData): void {
-  for (const request of requests)
-    data.lagsMs.set(request, Math.min(LATE_WORK_WAIT_MS, addMargin(findLagMs([request], data))));
+  for (const request of requests) {
+    const lagMs = findLagMs([request], data);
+    // The lag of a known job may already be above the limit.
+    data.lagsMs.set(request, Math.max(lagMs, Math.min(LATE_WORK_WAIT_MS, addMargin(lagMs))));
+  }
 }
 
 /** Returns the longest lag of these requests, which is 0 if none of them works after its response. */

@@ -144,9 +144,8 @@ export class Findings {
     for (const { finding, experiments } of suspicions) {
       const candidates = experiments.filter(canRerun);
       const experiment = candidates[round % candidates.length];
-      if (picked.has(experiment)) continue;
+      if (finding !== undefined || picked.has(experiment) || session.hasLeakedInTests) continue;
       picked.add(experiment);
-      if (finding !== undefined || session.hasLeakedInTests) continue;
       const confirmation = await rerunExperiment(session, experiment);
       if (confirmation !== undefined) this.#acceptConfirmation(confirmation);
     }

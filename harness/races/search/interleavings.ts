@@ -121,7 +121,9 @@ function planEarlierHolds(
   assert(plan.breakpoint !== undefined, 'an interleaving has a breakpoint');
   const [held] = plan.order;
   const knownHolds = new Set(knownPlans.map(identifyHold));
-  return listEarlierBreakpoints(orders[held], held, plan.breakpoint, profile)
+  // A request that is paired with itself has only one serial order.
+  const order = orders.at(held) ?? orders[0];
+  return listEarlierBreakpoints(order, held, plan.breakpoint, profile)
     .map((breakpoint) => ({ ...plan, breakpoint }))
     .filter((earlierPlan) => !knownHolds.has(identifyHold(earlierPlan)));
 }

@@ -43,3 +43,40 @@ describe('a failure that was seen and not confirmed', () => {
     assert.equal(report({ a: 'booking', b: 'payment' }).doubts.length, 2);
   });
 });
+
+describe('two failures that one experiment has shown', () => {
+  const TABLES = ['booking', 'payment'];
+  const inserts = (tables) => tables.map((table) => insert(table));
+  const alone = () => run('a:ok', inserts(TABLES), [], { instances: ['n1'] });
+  const pair = (doubled) =>
+    run('a:ok a:ok', inserts([...TABLES, ...doubled]), [], { instances: ['n1', 'n2'] });
+
+  /** Each rerun leaves a second row in the tables of its entry. */
+  async function confirm(...reruns) {
+    const profile = createProfile();
+    const findings = new Findings(profile, new RouteNames(profile.ignored), () => undefined);
+    findings.suspicions.add(preparePair(pair(TABLES), [() => pair([])], alone, alone, profile)[0]);
+    const session = {
+      profile,
+      cluster: {},
+      run: async (requests, { breakpoint }) =>
+        requests.length === 1 ? alone() : pair(breakpoint === undefined ? [] : reruns.shift()),
+    };
+    await findings.confirm(session, { requests: { a: {} } });
+    assert.deepEqual(reruns, []);
+    return findings.confirmed.map(({ origin }) => origin);
+  }
+
+  it('should share a rerun', async () => {
+    assert.deepEqual(await confirm(TABLES), TABLES);
+  });
+
+  it('should get further reruns if the first rerun confirms only one failure', async () => {
+    for (const tables of [TABLES, TABLES.toReversed()])
+      assert.deepEqual(await confirm([tables[0]], [], [tables[1]]), TABLES);
+  });
+
+  it('should not be confirmed if three reruns do not show them', async () => {
+    assert.deepEqual(await confirm([], [], []), []);
+  });
+});
