@@ -1,7 +1,7 @@
 /**
  * Everything that a search for races has learned about an application, as one value. The classes of this folder fill
  * and query it (see profile.ts). It stays valid when the application is restarted. It contains no functions, so
- * `v8.serialize` can store it, and a stored search can be judged again (test/tools/races/capture.ts).
+ * a search can be stored and judged again (test/tools/races/capture.ts).
  *
  * A *trial* runs one or two requests, and then restores the data. *Noise* is data that differs between equal runs,
  * such as generated ids. A *job* is work that a worker or a timer does for a request. A *poll* is a statement with

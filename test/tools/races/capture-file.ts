@@ -15,7 +15,7 @@ export interface Capture {
 const HEADER = { format: 'splitbrain races capture', version: 1 };
 /** Shorter values are easier to read in place, and a reference would save little. */
 const SHARED_CHARS_MIN = 60;
-const TAGS = ['$map', '$set', '$ref', '$object'];
+const TAGS = ['$map', '$set', '$ref', '$object', '$undefined'];
 
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
@@ -26,6 +26,7 @@ function mapValues(value: object, convert: (inner: unknown) => unknown): object 
 
 /** Replaces what JSON lacks by tagged objects. Throws for a value that would not come back as it is. */
 function encode(value: unknown): unknown {
+  if (value === undefined) return { $undefined: true };
   if (value instanceof Map) return { $map: encode([...value]) };
   if (value instanceof Set) return { $set: encode([...value]) };
   if (!isObject(value)) {
@@ -79,6 +80,7 @@ export function readCapture(file: string): Capture {
     if (!isObject(value)) return value;
     if ('$ref' in value)
       return shared.get(value.$ref) ?? assert.fail(`${file}: no line has the id ${value.$ref}`);
+    if ('$undefined' in value) return undefined;
     if ('$map' in value) return new Map(decode(value.$map));
     if ('$set' in value) return new Set(decode(value.$set));
     if ('$object' in value) return Object.fromEntries(decode(value.$object));

@@ -12,9 +12,9 @@ describe('the file of a captured search', () => {
   });
   afterEach(() => directory.remove());
 
-  it('should keep maps, sets, and data that looks like a tag', () => {
+  it('should keep maps, sets, undefined elements, and data that looks like a tag', () => {
     const capture = {
-      profile: { noise: new Map([[1, new Set(['a', null])]]) },
+      profile: { noise: new Map([[1, new Set(['a', null])]]), redirects: [undefined, null] },
       experiments: [{ row: { $ref: 1, inner: { $map: 'text' } } }, { row: { $object: [] } }],
     };
     writeCapture(file, capture);
@@ -30,7 +30,7 @@ describe('the file of a captured search', () => {
   });
 
   it('should refuse a value that JSON would change', () => {
-    for (const value of [Infinity, 1n, [undefined]])
+    for (const value of [Infinity, 1n, [NaN]])
       assert.throws(() => writeCapture(file, { profile: { value }, experiments: [] }), /cannot hold/);
   });
 
