@@ -12,6 +12,7 @@ type Status = { account_details?: { stream_detail?: { name: string; cluster?: { 
 const ACK_WAIT_MS = 1000;
 /** Any replica may serve a consumer, and one that was down needs this time to catch up. */
 const CATCH_UP_MS = 5000;
+const SETUP_REQUEST_MS = 5000;
 const WRONG_REVISION = 10_071;
 const NO_MESSAGES = 404;
 /** NATS acknowledges a message before it is synced. */
@@ -23,6 +24,19 @@ const open = ({ reach, timeoutMs }: Access): Promise<NatsConnection> =>
 
 const manager = ({ connection, timeoutMs }: Omit<Keyed, 'key'>) =>
   connection.jetstreamManager({ checkAPI: false, timeout: timeoutMs });
+
+/** Nodes are healthy before they all have routes to each other, so NATS may lose a response. A repeat is harmless. */
+async function createStreams(connection: NatsConnection, triesLeft = 10): Promise<void> {
+  try {
+    const api = await manager({ connection, timeoutMs: SETUP_REQUEST_MS });
+    await api.streams.add({ name: 'log', subjects: ['log.*'], num_replicas: 3 });
+    await api.jetstream().views.kv('registers', { replicas: 3 });
+  } catch (error) {
+    const hasTimedOut = error instanceof NatsError && error.code === 'TIMEOUT';
+    if (!hasTimedOut || triesLeft === 1) throw error;
+    await createStreams(connection, triesLeft - 1);
+  }
+}
 
 async function publish({ connection, key, value, timeoutMs }: Call<Json, NatsConnection>): Promise<void> {
   await connection.jetstream({ timeout: timeoutMs }).publish(`log.${key}`, JSON.stringify(value));
@@ -100,10 +114,7 @@ export default defineTarget({
     },
     async setup(node) {
       const connection = await open(node);
-      const api = await manager({ ...node, connection });
-      await api.streams.add({ name: 'log', subjects: ['log.*'], num_replicas: 3 });
-      await api.jetstream().views.kv('registers', { replicas: 3 });
-      await connection.close();
+      await createStreams(connection).finally(() => connection.close());
     },
   }),
   connect: open,
